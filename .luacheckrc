@@ -2,3 +2,4 @@
 std = "lua54"
 files["plugins"] = { read_globals = { "tm", "t" } }
 files["core/docs"] = { read_globals = { "tm" } }
+files["core/tools/plugin/templates"] = { read_globals = { "tm", "t" } }

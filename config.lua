@@ -5,7 +5,7 @@
 -- default or commented out. After a change:
 --
 --   tidemark config check     names every mistake, without starting a broker
---   tidemark config list      prints all settings, as core/docs/settings.md
+--   tidemark config list      prints core/docs/reference/settings.md
 --
 -- Relative paths start at the folder of this file. The command line overrides
 -- the file:  tidemark serve --set limits.memory=1GiB

@@ -1,6 +1,6 @@
 -- errors.lua - every error this broker can name.
 --
--- One line each: number, name, retriable, text. scripts/errgen.lua makes
+-- One line each: number, name, retriable, text. scripts/gen/errgen.lua makes
 -- `enum err` and its functions of it (build/gen/base/errors.h).
 --
 -- `kafka` are the codes of the Kafka protocol, with their numbers; retriable

@@ -2,11 +2,12 @@
 --
 -- Carried out in the temporary schema of each connection, which comes before
 -- that of meta.db: so "partitions" here has the columns of the stored table and
--- more. Every column is explained in core/docs/sql.md. Names are an interface.
+-- more. Every column is explained in core/docs/reference/sql.md.
+-- Names are an interface.
 --
 -- A table gets its rows from the broker when a query opens it: each column that
 -- of the member with its name. The live_... functions ask the broker when a row
--- first needs them (core/sql/partition_live.c); a query that selects none of
+-- first needs them (core/tools/sql/partition_live.c); a query that selects none of
 -- their columns asks nothing.
 --
 -- Cast each computed column of a view. Without a type, `bytes > '3'` would

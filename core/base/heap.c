@@ -4,10 +4,9 @@
  * 1. nodes[place - 1]->place == place, for every node that is in: heap_has().
  * 2. No node has a smaller key than the one at place / 2. */
 #include "base/heap.h"
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/must.h"
-
-enum { HEAP_CAPACITY_MIN = 16 };
 
 static void heap_set(struct heap *heap, size_t place, struct heap_node *node)
 {
@@ -57,12 +56,7 @@ static bool heap_has(const struct heap *heap, const struct heap_node *node)
 void heap_put(struct heap *heap, struct heap_node *node, int64_t key)
 {
     if (node->place == 0) {
-        if (heap->count == heap->capacity) {
-            heap->capacity = MAX(2 * heap->capacity, (size_t)HEAP_CAPACITY_MIN);
-            heap->nodes =
-                mem_realloc(heap->nodes, heap->capacity * sizeof(*heap->nodes));
-        }
-        heap->count++;
+        (void)ARRAY_PUSH(NULL, heap->nodes, heap->count, heap->capacity);
         heap_set(heap, heap->count, node);
     }
     must(heap_has(heap, node));

@@ -36,7 +36,7 @@ MUST_USE enum err jsontree_parse_row(struct str text, struct arena *arena,
 /* A member of an object; a missing member is a JSONTREE_NULL. */
 const struct jsontree *jsontree_member(const struct jsontree *object,
                                        const char *name);
-/* The member NAME or NAME_base64, as jsonwrite_bytes() writes it. In the arena,
+/* The member NAME or NAME_base64, as JSON_BYTES() writes it. In the arena,
  * with a NUL behind it; null: there is no such text. */
 struct str jsontree_bytes(const struct jsontree *object, const char *name,
                           struct arena *arena);

@@ -24,11 +24,12 @@
  *  caller keeps them: the result lies in the caller's bytes or in the arena. */
 #include "wire/validate.h"
 
+#include "base/array.h"
 #include "base/must.h"
 #include "wire/framing.h"
 #include "wire/lane_id.h"
 
-enum { NO_TIMESTAMP = -1, ERRORS_ROOM_FIRST = 8 };
+enum { NO_TIMESTAMP = -1 };
 
 /* A check under way. Pointers are borrowed from the caller. */
 struct validation {
@@ -179,19 +180,7 @@ static void validate_blame(struct validation *v, int32_t index,
     if (out->errors_count == VALIDATE_ERRORS_MAX) {
         return;
     }
-    if (out->errors_count == v->errors_room) {
-        int32_t room = MAX(v->errors_room * 2, (int32_t)ERRORS_ROOM_FIRST);
-        struct validate_error *errors =
-            arena_array(v->arena, (size_t)room, sizeof(*errors));
-
-        if (out->errors_count > 0) {
-            memcpy(errors, out->errors,
-                   (size_t)out->errors_count * sizeof(*errors));
-        }
-        out->errors = errors;
-        v->errors_room = room;
-    }
-    out->errors[out->errors_count++] =
+    *ARRAY_PUSH(v->arena, out->errors, out->errors_count, v->errors_room) =
         (struct validate_error){.index = index, .text = text};
 }
 

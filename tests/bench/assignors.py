@@ -14,7 +14,7 @@ import brokers
 from options import PAIRS, ROOT, SHRINK
 from results import Row, above, progress, short
 
-sys.path.append(str(ROOT / "tests/it"))
+sys.path.append(str(ROOT / "tests/it/lib"))
 
 from consumers import Consumer, complete, rebalance  # noqa: E402
 from wire import Connection  # noqa: E402

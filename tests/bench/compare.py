@@ -28,7 +28,7 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
     is_warm = is_warm and not warmup.is_compiling(
         [turn["kafka"] for turn in turns
          if "compiling" in turn.get("kafka", {})])
-    title = case.title + ("" if is_warm else " (Kafka was still warming up)")
+    title = case.title + ("" if is_warm else " †")  # see "Machine and method"
     for figure in (name for name in FIGURES if name in turns[0]["tidemark"]):
         runs = {name: [turn[name][figure] for turn in turns if name in turn]
                 for name in BROKERS}

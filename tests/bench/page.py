@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Rewrites the tables and the chart of core/docs/performance.md from results.
+"""Rewrites the tables and the chart of the manual from results.
 
 A table stands between `<!-- cases: NAME ... -->` and `<!-- end -->`. It stays
 as it is unless all its cases have passed at full size."""
@@ -13,11 +13,13 @@ import chart
 import results
 from options import ROOT
 
-PAGE = ROOT / "core/docs/performance.md"
+GUIDE = ROOT / "core/docs/performance.md"
+PAGES = (GUIDE, ROOT / "core/docs/reference/benchmarks.md",
+         ROOT / "tests/bench/FIGURES.md")
 TABLE = re.compile(r"(<!-- cases: ([\w ]+) -->\n).*?(?=<!-- end -->)", re.S)
 MACHINE = re.compile(r"(?<=<!-- machine -->\n).*?(?=<!-- end -->)", re.S)
 CHART = re.compile(r"(?<=<!-- chart -->\n).*?(?=<!-- end -->)", re.S)
-PICTURE = PAGE.with_name("partitions.svg")
+PICTURE = GUIDE.with_name("partitions.svg")
 PICTURE_LINK = ("\n![Rate and CPU time of Tidemark and Kafka by the number of "
                 f"partitions]({PICTURE.name})\n\n")
 
@@ -34,8 +36,9 @@ def block(names: list[str], cases: dict[str, dict]) -> str:
                       *(f"{note}\n" for note in sorted(notes)), commands, ""])
 
 
-def rewrite(page: str, cases: dict[str, dict]) -> tuple[str, list[str]]:
-    """Returns the new page, and the cases that have no usable result."""
+def rewrite(pages: list[str],
+            cases: dict[str, dict]) -> tuple[list[str], list[str]]:
+    """Returns the new pages, and the cases that have no usable result."""
     machines = {results.table([{"part": part, "this machine": text}
                                for part, text in case["machine"].items()])
                 for case in cases.values()}
@@ -50,12 +53,12 @@ def rewrite(page: str, cases: dict[str, dict]) -> tuple[str, list[str]]:
         missing.extend(absent)
         return found[0] if absent else found[1] + block(names, cases)
 
-    page = TABLE.sub(replace, page)
+    pages = [TABLE.sub(replace, page) for page in pages]
     machine = f"\n{machines.pop()}\n"
-    if missing and MACHINE.search(page)[0] != machine:
+    if missing and MACHINE.search("".join(pages))[0] != machine:
         print("the tables that were kept are from another machine or version",
               file=sys.stderr)
-    return MACHINE.sub(lambda _: machine, page, count=1), missing
+    return [MACHINE.sub(lambda _: machine, page) for page in pages], missing
 
 
 def main() -> None:
@@ -73,13 +76,14 @@ def main() -> None:
     if not cases:
         sys.exit(f"{file} has no case that passed at full size: run make "
                  "bench without SHORT, SCALE and KAFKA")
-    page, missing = rewrite(PAGE.read_text(), cases)
+    pages, missing = rewrite([path.read_text() for path in PAGES], cases)
     if all(name in cases for name in chart.CASES):
         PICTURE.write_text(chart.draw(cases))
         print(f"wrote {PICTURE.relative_to(ROOT)}")
-        page = CHART.sub(PICTURE_LINK, page, count=1)
-    PAGE.write_text(page)
-    print(f"wrote {PAGE.relative_to(ROOT)}")
+        pages = [CHART.sub(PICTURE_LINK, page) for page in pages]
+    for path, page in zip(PAGES, pages, strict=True):
+        path.write_text(page)
+        print(f"wrote {path.relative_to(ROOT)}")
     if missing:
         sys.exit("some tables were kept; they need "
                  f'make bench T="{" ".join(missing)}"')

@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/must.h"
-#include "sql/records.h"
+#include "tools/sql/records.h"
 #include "wire/batch.h"
 #include <sqlite3.h>
 #include <stdio.h>

@@ -89,8 +89,8 @@ class Run:
 
     def note_hang(self, worker, function):
         """No broker can always free a client that has stopped asking (see
-        core/api/handover.h). But a healthy cluster must take the offsets of a
-        producer that still sends them."""
+        core/server/api/handover.h). But a healthy cluster must take the offsets
+        of a producer that still sends them."""
         self.hangs[function] += 1
         self.say(f"the watchdog ended {worker.name} in {function}")
         calm = time.monotonic() - self.recovered_at

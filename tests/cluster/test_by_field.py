@@ -84,6 +84,11 @@ def test_each_format_gets_javas_partition_on_every_broker(
     ("tm.avro.schema [[\"int\"]]", "", True),
     ("local _ = tm . protobuf", "", True),
     ("tm.msgpack.timestamp(1)", "", True),
+    ("local _ = tm['avro']", "", True),
+    ("local _ = tm.msgpack['extension']", "", True),
+    ("local function never() return tm.avro end", "", True),
+    ("", ', more = { { ["!"] = 1, ["$bytes"] = "AA==" } }', True),
+    ("", """, data = '{"$bytes":"AA=="}'""", False),
     ("tm.msgpack.encode { avro = 'tm.avro' } --[[ tm.protobuf ]]", "", False),
 ])
 def test_a_plugin_that_old_brokers_cannot_run_needs_the_new_level(
@@ -93,7 +98,8 @@ def test_a_plugin_that_old_brokers_cannot_run_needs_the_new_level(
     formats.compile_proto(folder, PROTO)
     (folder / "plugins").mkdir(exist_ok=True)
     (folder / "plugins/mine.lua").write_text(f"""return {{ api = 1,
-        options = {{ data = {{ type = "string" }} }},
+        options = {{ data = {{ type = "string" }},
+                     more = {{ type = "table" }} }},
         init = function() {init} end, partition = function() end }}""")
     with (folder / "config.lua").open("a") as config:
         config.write(f"""topics = {{

@@ -41,6 +41,8 @@ def test_numbers_stay_right_when_the_controller_dies_and_returns(cluster):
             for index in range(3):
                 assert calls.commit(raw, "g", topic, 0, index) == 0
     ask(keeper, "console.link")
+    # The first sample is taken at once, so the second covers less than 10 s.
+    await_newest(keeper, "records_in_per_second", 0)
 
     def write_and_check(lag):
         count = len(await_newest(keeper, "records_in_per_second", 0))

@@ -18,7 +18,7 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path.insert(0, str(ROOT / "tests" / "it"))
+sys.path.insert(0, str(ROOT / "tests" / "it" / "lib"))
 
 import power  # noqa: E402
 from suite import check_port  # noqa: E402

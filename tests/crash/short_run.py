@@ -6,7 +6,7 @@ from load import Load
 from node import FILES, Node
 from suite import FAST
 
-# `make test` tries one n in so many. A prime does not fall into step with the
+# FAST=1 tries one n in so many. A prime does not fall into step with the
 # calls that repeat in a run, such as the two writes of a page of SQLite.
 EVERY = 11 if FAST else 1
 # A number that so many runs in a row do not come to is beyond the last: how

@@ -16,7 +16,7 @@ WINDOW = 3  # requests in flight
 # 19 and 20: too few replicas are in sync; 45: an earlier batch has failed.
 FAILURES = RETRIABLE | {19, 20, 45}
 APPEND = 1  # the other kind of record makes a log's appends obsolete
-HEADER = struct.Struct(">8sIIIHH16sq44x")  # core/wal/wal_record_core.h
+HEADER = struct.Struct(">8sIIIHH16sq44x")  # core/storage/wal/wal_record_core.h
 Record = collections.namedtuple("Record", "at size write kind log end")
 
 

@@ -1,6 +1,6 @@
 /* auth_json.c - fuzzes the changes that the verb security.change takes: any
  * change that is read can be written and read again. */
-#include "auth/auth_json.h"
+#include "metadata/model/auth_json.h"
 #include "base/memtext.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
@@ -22,7 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct memtext text;
 
     if (read_change(str_sub(data, bytes), &arena, &change)) {
-        auth_json_write_change(memtext_open(&text), &change);
+        struct json bare = jsonwrite_bare(memtext_open(&text));
+
+        auth_json_write_change(&bare, &change);
         must(read_change(memtext_get(&text), &arena, &again));
         must(str_eq(auth_change_text(&change, &arena),
                     auth_change_text(&again, &arena)));

@@ -1,6 +1,6 @@
 /* backup_manifest.c - fuzzes the manifest of a backup: one that is accepted
  * names no path outside the backup, and can be written and read again. */
-#include "backup/manifest_core.h"
+#include "tools/backup/manifest_core.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"

@@ -5,7 +5,7 @@
  * what is accepted keeps its limits. */
 #include "base/mem.h"
 #include "base/must.h"
-#include "settings/settings.h"
+#include "config/settings/settings.h"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* console_request.c - fuzzes what the console makes of a request: its header,
  * its guards, and the line that its content becomes. */
-#include "console/browser_core.h"
+#include "server/console/browser_core.h"
 
 #include "base/jsontree.h"
 #include "base/must.h"

@@ -1,8 +1,9 @@
 /* consumer_group_events.c - fuzzes a consumer group of KIP-848 with requests of
  * both protocols, plans, failing stores and failovers.
  *
- * tests/unit/consumer/walk.h says what the bytes mean and what must hold. */
-#include "unit/consumer/walk.h"
+ * tests/unit/coordinator/consumer/walk.h says what the bytes mean
+ * and what must hold. */
+#include "unit/coordinator/consumer/walk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

@@ -1,7 +1,7 @@
 /* dlq_ledger.c - fuzzes the metadata of a replay's commit: any ledger that is
  * read can be counted, written and read again. */
 #include "base/must.h"
-#include "cli_plugin/dlq_ledger_core.h"
+#include "tools/dlq/dlq_ledger_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

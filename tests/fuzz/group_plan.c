@@ -4,8 +4,8 @@
  * The input: one byte that chooses the protocol, then texts with two bytes of
  * length each: two subscriptions and the leader's assignment. */
 #include "base/must.h"
-#include "coord/round_core.h"
-#include "tm/share_core.h"
+#include "coordinator/group/round_core.h"
+#include "plugin/tm/assign_core.h"
 #include "wire/reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
@@ -41,7 +41,7 @@ static const struct group_plan *plan(struct round *round)
     }
     must(seating_lay_out(seating, &round->arena, NULL) == ERR_NONE);
     must(!round_resume(round));
-    share_sticky(seating, 0);
+    assign_sticky(seating, 0);
     for (int32_t i = 0; i < seating->partitions_count; i++) {
         const struct seating_partition *p = &seating->partitions[i];
 

@@ -2,7 +2,7 @@
  * ends, whatever pieces it comes in, and what it asks for.
  *
  * The first byte is the size of the pieces. */
-#include "http/http_request.h"
+#include "io/http/http_request.h"
 
 #include "base/must.h"
 

@@ -3,7 +3,7 @@
  * The first byte says how many steps of the handshake are done correctly before
  * the input is sent, the second one the size of its pieces. No input may bring
  * a link up without the proof. */
-#include "net/link_private.h"
+#include "io/net/link_private.h"
 
 #include "base/bytes.h"
 #include "base/must.h"

@@ -12,8 +12,8 @@
 #include "base/trace.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "inspect/dump.h"
-#include "log/log.h"
+#include "storage/offline/dump.h"
+#include "storage/log/log.h"
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -3,9 +3,9 @@
  * them. Each parser gets the whole input. */
 #include "base/must.h"
 #include "base/scram.h"
-#include "sasl/claims.h"
-#include "sasl/jwt.h"
-#include "sasl/initial_core.h"
+#include "security/sasl/claims.h"
+#include "security/sasl/jwt.h"
+#include "security/sasl/initial_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

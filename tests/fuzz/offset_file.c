@@ -4,7 +4,7 @@
 #include "base/csv.h"
 #include "base/escape.h"
 #include "base/must.h"
-#include "cli/offset_list.h"
+#include "tools/group/offset_list.h"
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);

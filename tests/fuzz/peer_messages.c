@@ -5,10 +5,10 @@
  * and a body. One leader, one follower and one judge of liveness keep their
  * state from event to event. Logs, files and links are not involved. */
 #include "base/must.h"
-#include "cluster/forward_core.h"
-#include "cluster/liveness_core.h"
-#include "repair/repair_core.h"
-#include "replica/replica_core.h"
+#include "cluster/controller/forward_core.h"
+#include "cluster/controller/liveness_core.h"
+#include "cluster/repair/repair_core.h"
+#include "cluster/replica/replica_core.h"
 #include "wire/batch.h"
 #include "wire/control.h"
 #include "wire/members.h"

@@ -1,12 +1,12 @@
 /* plan_file.c - fuzzes saved plans. The bytes are read as a whole file, and
  * then as the body behind a correct checksum, which a fuzzer cannot guess. */
-#include "plan/plan_file.h"
+#include "config/plan/plan_file.h"
 #include "base/digest.h"
 #include "base/memtext.h"
 #include "base/must.h"
-#include "plan/plan_steps.h"
-#include "policy/policy_json.h"
-#include "policy/policy_text.h"
+#include "config/plan/plan_steps.h"
+#include "config/plan/policy_json.h"
+#include "config/plan/policy_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
@@ -18,6 +18,7 @@ static void use_plan(const struct plan_file *file)
     struct arena arena = {0};
     struct memtext text;
     FILE *out = memtext_open(&text);
+    struct json steps = jsonwrite_bare(out);
     struct why why;
 
     (void)!plan_file_check(file, &state, &why);
@@ -33,7 +34,7 @@ static void use_plan(const struct plan_file *file)
     for (size_t i = 0; i < file->plan.policy.count; i++) {
         const struct policy_item *item = &file->plan.policy.items[i];
 
-        policy_json_write_step(item, out);
+        policy_json_write_step(item, &steps);
         fputs(policy_subject(item, &arena).ptr, out);
         fputs(policy_text(item, &arena).ptr, out);
     }

@@ -3,9 +3,9 @@
  * The input is a schema, a path and a value, with "|||" between them. A path
  * must give the same result as a search in the whole decoded value. */
 #include "base/must.h"
-#include "plugin/plugin_globals.h"
-#include "script/vm.h"
-#include "tm/tm.h"
+#include "plugin/host/plugin_globals.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/tm.h"
 
 enum { MEMORY_BYTES = 32 << 20, LIMIT_MS = 5000 };
 

@@ -7,12 +7,12 @@
 #include "base/jsonscan.h"
 #include "base/must.h"
 #include "base/registry.h"
-#include "plugin/plugin_globals.h"
-#include "script/vm.h"
-#include "tm/json_path.h"
-#include "tm/luajson.h"
-#include "tm/tm_json.h"
-#include "tm/tm_msgpack.h"
+#include "plugin/host/plugin_globals.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/json_path.h"
+#include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_json.h"
+#include "plugin/tm/tm_msgpack.h"
 
 enum { MEMORY_BYTES = 32 << 20, LIMIT_MS = 5000 };
 

@@ -1,5 +1,5 @@
 /* principal.c - fuzzes the stored principal of a group's member. */
-#include "security/principal_core.h"
+#include "security/acl/principal_core.h"
 
 #include "base/must.h"
 

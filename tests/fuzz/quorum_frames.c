@@ -8,12 +8,12 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/must.h"
-#include "cluster/forming_core.h"
-#include "quorum/stable.h"
-#include "quorum/check_core.h"
-#include "quorum/entry_core.h"
-#include "quorum/transport_core.h"
-#include "quorum/voters_core.h"
+#include "cluster/controller/forming_core.h"
+#include "cluster/quorum/stable.h"
+#include "cluster/quorum/check_core.h"
+#include "cluster/quorum/entry_core.h"
+#include "cluster/quorum/transport_core.h"
+#include "cluster/quorum/voters_core.h"
 #include "wire/batch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);

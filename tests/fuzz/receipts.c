@@ -5,8 +5,8 @@
  * them, in any order, and holds together. */
 #include "base/bytes.h"
 #include "base/must.h"
-#include "route/lane_core.h"
-#include "route/memo_core.h"
+#include "plugin/route/lane_core.h"
+#include "plugin/route/memo_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

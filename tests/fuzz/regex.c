@@ -1,10 +1,10 @@
 /* regex.c - fuzzes the regular expressions of clients: the first line is the
  * expression, and the rest is a name to match. */
-#include "regex/regex.h"
+#include "base/regex.h"
 
 #include "base/must.h"
-#include "regex/re2_core.h"
-#include "script/watchdog.h"
+#include "base/re2_core.h"
+#include "plugin/lua/watchdog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

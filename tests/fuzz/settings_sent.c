@@ -1,6 +1,6 @@
 /* settings_sent.c - fuzzes the evaluated config that a caller sends for a plan.
  * An answer comes, with a report exactly when the config is refused. */
-#include "settings/settings_sent.h"
+#include "config/settings/settings_sent.h"
 #include "base/mem.h"
 #include "base/must.h"
 

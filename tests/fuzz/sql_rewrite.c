@@ -3,8 +3,8 @@
  * The input is a query. If SQLite accepts it, it must also accept the rewritten
  * query, with as many columns. */
 #include "base/must.h"
-#include "sql/rewrite.h"
-#include "sql/time_functions.h"
+#include "tools/sql/rewrite.h"
+#include "tools/sql/time_functions.h"
 
 #include <sqlite3.h>
 

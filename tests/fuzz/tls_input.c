@@ -5,10 +5,10 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/text.h"
-#include "net/tls_pem.h"
-#include "net/tls_principal.h"
-#include "net/tls_private.h"
-#include "net/tls_server.h"
+#include "io/net/tls_pem.h"
+#include "io/net/tls_principal.h"
+#include "io/net/tls_private.h"
+#include "io/net/tls_server.h"
 
 #include <openssl/err.h>
 

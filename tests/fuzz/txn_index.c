@@ -2,10 +2,10 @@
  *
  * The reader of tools and the index of an open log must agree, and so must the
  * index and the file that it leaves. */
-#include "aborts/txn_index.h"
+#include "storage/producer/txn_index.h"
 
-#include "aborts/abort_index.h"
-#include "aborts/aborted_set_core.h"
+#include "storage/producer/abort_index.h"
+#include "storage/producer/aborted_set_core.h"
 #include "base/must.h"
 #include "lib/simdisk.h"
 

@@ -1,8 +1,8 @@
 /* verb_request.c - fuzzes request 10000, from its header to the steps of an
  * apply; and the caller that travels with a relayed verb. */
 #include "wire/verb_request.h"
-#include "admin/admin_private.h"
-#include "admin/steps_read.h"
+#include "server/admin/admin_private.h"
+#include "server/admin/steps_read.h"
 #include "base/must.h"
 #include "wire/envelope.h"
 

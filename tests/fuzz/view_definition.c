@@ -4,8 +4,8 @@
  *
  * A view that was written and loaded again must be the same view. */
 #include "base/must.h"
-#include "view/view_read.h"
-#include "view/view_write.h"
+#include "plugin/view/view_read.h"
+#include "plugin/view/view_write.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

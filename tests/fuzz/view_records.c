@@ -5,8 +5,8 @@
  * that field gives JSON that still matches and that a second select keeps. */
 #include "base/mem.h"
 #include "base/must.h"
-#include "view/select_core.h"
-#include "view/where_text.h"
+#include "plugin/view/select_core.h"
+#include "plugin/view/where_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

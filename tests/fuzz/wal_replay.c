@@ -10,10 +10,10 @@
 #include "base/trace.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "log/log.h"
-#include "redo/redo.h"
-#include "wal/wal_files.h"
-#include "wal/wal_record_core.h"
+#include "storage/log/log.h"
+#include "storage/offline/redo.h"
+#include "storage/wal/wal_files.h"
+#include "storage/wal/wal_record_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 

@@ -3,14 +3,14 @@
 that we serve, its lines must show: each field with another value than its
 default, each nullable field null and not null, arrays of 0, 1 and 2 elements,
 each tagged field present and absent. They are read, and written again, by the
-test client's own codec (tests/it/wire.py), which shares no code with ours.
+test client's own codec (tests/it/lib/wire.py), which shares no code with ours.
 
 Prints what is missing, then "N passed, N failed", of messages."""
 import pathlib
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "it"))
+sys.path.insert(0, str(HERE.parent / "it" / "lib"))
 
 import wire  # noqa: E402
 

@@ -18,12 +18,10 @@ import uuid
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-import clients  # noqa: E402
-from clients import OURS  # noqa: E402
-from suite import check_port  # noqa: E402
-from wire import Connection  # noqa: E402
+import clients
+from clients import OURS
+from suite import check_port
+from wire import Connection
 
 
 def pytest_configure(config):

@@ -3,7 +3,7 @@
 #ifndef LIB_BACKSTAGE_H
 #define LIB_BACKSTAGE_H
 
-#include "run/loop.h"
+#include "io/loop/loop.h"
 
 #include <stdatomic.h>
 #include <unistd.h>

@@ -12,7 +12,7 @@
 #ifndef LIB_FAULT_H
 #define LIB_FAULT_H
 
-#include "run/file.h"
+#include "io/loop/file.h"
 #include <stdatomic.h>
 
 enum fault_kind {

@@ -4,8 +4,8 @@
 #define LIB_PARTITION_CHECK_H
 
 #include "base/must.h"
-#include "meta/state_core.h"
-#include "meta/topics_private.h"
+#include "metadata/state/state_core.h"
+#include "metadata/model/topics_private.h"
 
 #define PARTITION_HAS(p, list, id)                                             \
     broker_ids_have((p)->list, (p)->list##_count, (id))

@@ -17,7 +17,7 @@
 #ifndef LIB_SIMDISK_H
 #define LIB_SIMDISK_H
 
-#include "run/file.h"
+#include "io/loop/file.h"
 
 struct simdisk;
 

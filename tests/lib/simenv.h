@@ -8,7 +8,7 @@
 #define LIB_SIMENV_H
 
 #include "lib/simclock.h"
-#include "run/env.h"
+#include "io/loop/env.h"
 
 struct simenv;
 

@@ -1,12 +1,20 @@
 """The pytest plugin of tests/it, tests/crash and tests/cluster. It selects the
-cases of `make test`, repeats a failed set-up and counts the results."""
+cases of `make test` and `make test-more`, repeats a failed set-up and counts
+the results."""
 import collections
 import os
 import pathlib
+import re
 
 import pytest
 
-FAST = os.environ.get("FAST", "0") != "0"
+GATE = os.environ.get("GATE", "")  # "quick", "more", or "" for both
+FAST = os.environ.get("FAST", "0") != "0" or bool(GATE)
+QUICK_LIST = pathlib.Path(__file__).resolve().parents[1] / "quick.txt"
+QUICK_PARTS = ("it", "crash", "cluster")
+PATTERNS = pytest.StashKey[list]()
+# The origins in clients.txt that `make test` does not install.
+LARGE_SOURCES = ("maven", "go", "npm")
 
 # A developer's default profile would send commands to a real cluster.
 os.environ["XDG_CONFIG_HOME"] = "/nonexistent"
@@ -30,6 +38,10 @@ def pytest_configure(config):
     config.addinivalue_line(
         "markers", "slow(cover): only in `make test-all`, except for enough "
         "cases to use every value of the parameters named in `cover`")
+    if GATE not in ("", "quick", "more"):
+        raise pytest.UsageError(f"GATE={GATE} is not quick or more")
+    if GATE:
+        config.stash[PATTERNS] = list(read_quick_list(config.rootpath.name))
 
 
 def covering(cases, names):
@@ -60,11 +72,72 @@ def only_in_test_all(items):
     return left_out
 
 
+def read_quick_list(wanted_part):
+    """The tests that quick.txt lists for this part."""
+    for line in QUICK_LIST.read_text().splitlines():
+        if line.strip() and not line.startswith("#"):
+            part, _, pattern = line.partition(" ")
+            if part not in QUICK_PARTS or "::" not in pattern:
+                raise pytest.UsageError(
+                    f"{QUICK_LIST.name}: '{line}' is not PART FILE::TEST")
+            if part == wanted_part:
+                yield pattern.strip()
+
+
+def matches(pattern, name):
+    """Only * is special, because the names of cases have brackets."""
+    return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name)
+
+
+def selects(pattern, item):
+    params = item.callspec.params if hasattr(item, "callspec") else {}
+    if getattr(params.get("client"), "source", None) in LARGE_SOURCES:
+        return False
+    return any(matches(pattern, f"{item.path.name}::{name}")
+               for name in (item.name, item.originalname))
+
+
+def report_error(config, text):
+    """A fault of quick.txt. pytest-xdist would not show an exception's text."""
+    config.hook.pytest_collectreport(report=pytest.CollectReport(
+        QUICK_LIST.name, "failed", text, []))
+
+
+def quick_cases(config, items):
+    """Fails if a line of quick.txt selects nothing, unless the command line
+    has named the files to collect."""
+    found = set()
+    for pattern in config.stash[PATTERNS]:
+        cases = [item for item in items if selects(pattern, item)]
+        if not cases and not config.option.file_or_dir:
+            report_error(config, f"{pattern} selects no test")
+        found.update(cases)
+    return found
+
+
+def pytest_ignore_collect(collection_path, config):
+    """`make test` imports only its own files: the others need time, and
+    libraries that it does not install."""
+    if GATE == "quick" and collection_path.suffix == ".py" and not any(
+            matches(pattern.partition("::")[0], collection_path.name)
+            for pattern in config.stash[PATTERNS]):
+        return True
+    return None
+
+
+def deselect(config, items, left_out):
+    config.hook.pytest_deselected(items=list(left_out))
+    items[:] = [item for item in items if item not in left_out]
+
+
+# Before -k, so that a case belongs to the same target with and without it.
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     if FAST:
-        left_out = only_in_test_all(items)
-        config.hook.pytest_deselected(items=list(left_out))
-        items[:] = [item for item in items if item not in left_out]
+        deselect(config, items, only_in_test_all(items))
+    if GATE:
+        quick = quick_cases(config, items)
+        deselect(config, items, quick if GATE == "more" else set(items) - quick)
     for item in items:
         if item.get_closest_marker("flaky"):
             raise pytest.UsageError(

@@ -2,7 +2,7 @@
 #ifndef SIM_CONSUMER_MODEL_H
 #define SIM_CONSUMER_MODEL_H
 
-#include "unit/consumer/rig.h"
+#include "unit/coordinator/consumer/rig.h"
 
 enum {
     CLIENTS = 8,

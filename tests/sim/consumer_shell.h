@@ -1,5 +1,6 @@
 /* consumer_shell.h - the coordinator of consumer_group_world.c. It does what
- * core/consumer/README.md asks of a shell, unless a bug is planted. */
+ * core/coordinator/consumer/README.md asks of a shell, unless a bug is
+ * planted. */
 #ifndef SIM_CONSUMER_SHELL_H
 #define SIM_CONSUMER_SHELL_H
 

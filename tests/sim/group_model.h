@@ -6,7 +6,7 @@
 #define SIM_GROUP_MODEL_H
 
 #include "base/must.h"
-#include "coord/round_core.h"
+#include "coordinator/group/round_core.h"
 #include "wire/consumer_protocol.h"
 #include <stdio.h>
 

@@ -7,7 +7,7 @@
  * After the storm the group comes to rest, and every partition is read. */
 #include "group_model.h"
 
-#include "tm/share_core.h"
+#include "plugin/tm/assign_core.h"
 #include <stdlib.h>
 
 enum { STORM_MS = 300000, CALM_MS = 60000 };
@@ -51,7 +51,7 @@ static enum err run_script(struct seating *seating)
         for (int32_t i = 0; i < seating->partitions_count; i++) {
             seating->partitions[i].weight = 1 << below(10);
         }
-        share_sticky(seating, below(3) / 10.0);
+        assign_sticky(seating, below(3) / 10.0);
         return ERR_NONE;
     }
     for (int32_t i = 0; !err && i < seating->partitions_count; i++) {
@@ -64,7 +64,7 @@ static enum err run_script(struct seating *seating)
                                slips ? below(PARTITIONS + 1) : p->id, NULL);
         }
     }
-    share_rest(seating);
+    assign_rest(seating);
     return err;
 }
 

@@ -5,9 +5,9 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "log/producer_state_core.h"
-#include "route/answer_order_core.h"
-#include "route/lane_core.h"
+#include "storage/producer/producer_state_core.h"
+#include "plugin/route/answer_order_core.h"
+#include "plugin/route/lane_core.h"
 #include "wire/lane_id.h"
 #include "sim/seeds.h"
 

@@ -4,7 +4,7 @@
 #ifndef SIM_LOG_TXNS_H
 #define SIM_LOG_TXNS_H
 
-#include "aborts/txn_index.h"
+#include "storage/producer/txn_index.h"
 #include "wire/lane_id.h"
 
 enum { TXN_CLIENTS = 3, TXN_FIRST_CLIENT = 100 };

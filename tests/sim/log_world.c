@@ -31,12 +31,12 @@
 #include "base/trace.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "log/lazy_file.h"
-#include "log/log_private.h"
-#include "mend/log_repair.h"
-#include "redo/redo.h"
+#include "storage/files/lazy_file.h"
+#include "storage/log/log_private.h"
+#include "storage/log/log_repair.h"
+#include "storage/offline/redo.h"
 #include "sim/txn_history.h"
-#include "wal/wal.h"
+#include "storage/wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

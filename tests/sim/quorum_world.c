@@ -24,9 +24,9 @@
 #include "lib/fault.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "quorum/quorum.h"
-#include "quorum/stable.h"
-#include "quorum/transport_core.h"
+#include "cluster/quorum/quorum.h"
+#include "cluster/quorum/stable.h"
+#include "cluster/quorum/transport_core.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 #define SIM_REPLICA_MODEL_H
 
 #include "base/mem.h"
-#include "replica/replica_core.h"
+#include "cluster/replica/replica_core.h"
 #include "lib/simclock.h"
-#include "meta/election_core.h"
+#include "metadata/model/election_core.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef SIM_TXN_CHECKS_H
 #define SIM_TXN_CHECKS_H
 
-#include "aborts/aborted_set_core.h"
+#include "storage/producer/aborted_set_core.h"
 #include "sim/txn_model.h"
 
 /* ---- readers ---- */

@@ -4,7 +4,7 @@
 #define SIM_TXN_HISTORY_H
 
 #include "base/mem.h"
-#include "log/log_txn.h"
+#include "storage/log/log_txn.h"
 #include "wire/marker.h"
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 #ifndef SIM_TXN_LOGS_H
 #define SIM_TXN_LOGS_H
 
-#include "log/compact_batch_core.h"
+#include "storage/log/compact_batch_core.h"
 #include "sim/txn_checks.h"
 
 static void gates_run(struct copy *copy);

@@ -6,10 +6,10 @@
 #define SIM_TXN_MODEL_H
 
 #include "base/mem.h"
-#include "replica/gate_core.h"
-#include "route/lane_core.h"
-#include "txn/txn_core.h"
-#include "unit/meta/script.h"
+#include "cluster/replica/gate_core.h"
+#include "plugin/route/lane_core.h"
+#include "coordinator/txn/txn_core.h"
+#include "unit/metadata/state/script.h"
 #include "wire/lane_id.h"
 #include "wire/marker.h"
 

@@ -5,9 +5,9 @@
 #define SIM_WAL_DISK_H
 
 #include "base/bytes.h"
-#include "log/log_private.h"
+#include "storage/log/log_private.h"
 #include "sim/wal_model.h"
-#include "wal/wal_files.h"
+#include "storage/wal/wal_files.h"
 
 enum { RECORD_TOPIC_AT = 24 };
 

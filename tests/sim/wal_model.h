@@ -10,10 +10,10 @@
 #include "lib/fault.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "log/log.h"
+#include "storage/log/log.h"
 #include "sim/seeds.h"
 #include "sim/txn_history.h"
-#include "wal/wal.h"
+#include "storage/wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -18,8 +18,8 @@
  *   6. a clean stop, a replay and a long silence leave no write-ahead file;
  *   7. a start finds the open and the aborted transactions of its batches.
  *
- * Each planted bug breaks a rule of core/wal/README.md. A run that begins with
- * seed 1 fails unless it finds all of them.
+ * Each planted bug breaks a rule of core/storage/wal/README.md. A run that
+ * begins with seed 1 fails unless it finds all of them.
  *
  *   answer     appends are acknowledged before the sync
  *   replay     a replay does not sync the segments
@@ -32,7 +32,7 @@
  *   barrier    a sync of the volume does nothing */
 #include "base/arena.h"
 #include "base/trace.h"
-#include "redo/redo.h"
+#include "storage/offline/redo.h"
 #include "sim/wal_disk.h"
 #include <stdlib.h>
 

@@ -102,7 +102,7 @@ class Brokers:
         return self.run("apply", "--yes", "--config", folder / "config.lua")
 
     def connect(self, user=None, node=1, **options):
-        """A raw Kafka connection, for the functions of tests/it/calls.py."""
+        """A raw Kafka connection, for the calls of tests/it/lib/calls.py."""
         connection = Connection(self.address(node), **options)
         if user is not None:
             log_in(connection, user)

@@ -23,7 +23,7 @@ expect.set_options(timeout=DEADLINE_MS)
 def chromium():
     """Debian's Chromium. It can reach no host but 127.0.0.1."""
     program = shutil.which("chromium")
-    assert program, "needs chromium: run scripts/deps test"
+    assert program, "needs chromium: run scripts/deps test-more"
     with sync_playwright() as playwright:
         with playwright.chromium.launch(
                 executable_path=program, args=FLAGS) as browser:

@@ -14,7 +14,7 @@ from secure import PASSWORD
 
 FOLDER = ROOT / "build/web"
 HANDLE = FOLDER / "demo"
-SOURCES = ROOT / "core/console/web"
+SOURCES = ROOT / "core/server/console/web"
 LOADED = "!document.querySelector('.loading, [aria-busy=true]')"
 
 

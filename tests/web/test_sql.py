@@ -11,7 +11,7 @@ from brokers import BIG, FORMULA, HOSTILE, HTML, unique
 from browser import card, go, route, row, write
 from clients import ROOT
 
-MANUAL = (ROOT / "core/docs/sql.md").read_text()
+MANUAL = (ROOT / "core/docs/reference/sql.md").read_text()
 QUESTIONS = re.findall(r"^### (.*\?)$", MANUAL, re.M)
 COUNT = "with recursive n(i) as (select 1 union all select i + 1 from n) "
 

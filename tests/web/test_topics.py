@@ -49,6 +49,22 @@ def test_the_list_searches_sorts_and_creates(broker, raw, console):
         {"partitions": 2, "value": "86400000"}]
 
 
+def test_a_slow_creation_leads_to_the_topic(broker, console):
+    """The answer of a slow job begins with a heartbeat."""
+    def add_heartbeat(call):
+        answer = call.fetch()
+        call.fulfill(response=answer,
+                     body='{"running":true}\n' + answer.text())
+
+    name = unique("slow")
+    page = console(broker, route("topics"))
+    page.route("**/api/topic.create", add_heartbeat)
+    dialog = act(page, "Create topic")
+    dialog.get_by_label("Name").fill(name)
+    submit(dialog)
+    expect(page.get_by_role("heading", level=1)).to_have_text(name)
+
+
 def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
     topic = unique("orders")
     broker.apply(f'topics = {{ ["{topic}"] = {{}} }}')

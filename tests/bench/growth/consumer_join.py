@@ -13,7 +13,7 @@ from collections.abc import Callable
 import ask
 import brokers
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "it"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "it/lib"))
 
 from wire import Connection  # noqa: E402
 

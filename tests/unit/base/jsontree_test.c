@@ -88,8 +88,8 @@ static void a_row_has_the_same_tree_as_with_the_full_parser(void **state)
         assert_int_equal(
             jsontree_parse_row(str_of(texts[i]), &arena, &trees[1], NULL), err);
         if (!err) {
-            jsonwrite_tree(memtext_open(&written[0]), trees[0]);
-            jsonwrite_tree(memtext_open(&written[1]), trees[1]);
+            JSON_WRITE(memtext_open(&written[0]), JSON_TREE("v", trees[0]));
+            JSON_WRITE(memtext_open(&written[1]), JSON_TREE("v", trees[1]));
             assert_true(
                 str_eq(memtext_get(&written[0]), memtext_get(&written[1])));
             memtext_free(&written[0]);

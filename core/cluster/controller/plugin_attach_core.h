@@ -1,0 +1,29 @@
+/* plugin_attach_core.h - the rules of attachments: which topic may have which
+ * plugin, and when two plugins are the same. Pure; any thread. */
+#ifndef CLUSTER_PLUGIN_ATTACH_CORE_H
+#define CLUSTER_PLUGIN_ATTACH_CORE_H
+
+#include "metadata/model/plugin_sources_core.h"
+#include "metadata/model/topic_config_core.h"
+
+enum { PLUGIN_ATTACH_DIGEST_BYTES = 65 }; /* SHA-256 as text, and a NUL */
+
+/* Whether a topic with this name and these settings may have a plugin that
+ * moves its records. is_by_key: records of equal keys go to one partition.
+ * Errors: ERR_INVALID_CONFIG; why says what to do instead. */
+MUST_USE enum err plugin_attach_allows(struct str topic,
+                                       const struct topic_settings *settings,
+                                       bool is_by_key, struct why *why);
+
+/* Whether the lineup with this name may have an item with these flags.
+ * Errors: as above. */
+MUST_USE enum err plugin_attach_allows_item(struct str topic, int32_t flags,
+                                            struct why *why);
+
+/* The SHA-256 of the code of a plugin's files, wherever they are. Older
+ * versions hashed the paths too: to compare with a stored source, hash its
+ * files. */
+void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
+                          char sha256[PLUGIN_ATTACH_DIGEST_BYTES]);
+
+#endif

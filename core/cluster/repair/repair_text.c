@@ -1,0 +1,101 @@
+/* repair_text.c - see repair_text.h. */
+#include "cluster/repair/repair_text.h"
+
+/* The name by which operators know the topic. */
+static const char *text_topic(const struct topic *topic)
+{
+    return topic->name.ptr + (topic->is_lanes ? TOPIC_LANES_PREFIX_BYTES : 0);
+}
+
+struct str repair_text_name(const struct topic *topic, int32_t partition,
+                            struct arena *arena)
+{
+    return arena_printf(arena, "%s%s-%d",
+                        topic->is_lanes ? "the journal of " : "",
+                        text_topic(topic), partition);
+}
+
+struct str repair_text_progress(const struct repair_finding *finding,
+                                struct arena *arena)
+{
+    const struct repair_verdict *verdict = &finding->verdict;
+
+    if (verdict->state == REPAIR_UNDER_WAY) {
+        return STR_LIT("being repaired");
+    }
+    if (verdict->state == REPAIR_BLOCKED) {
+        return arena_printf(arena, "cannot store the repair: %s",
+                            err_text(verdict->err));
+    }
+    if (finding->is_old_level) {
+        return STR_LIT("a repair in place needs feature level 8");
+    }
+    return arena_printf(
+        arena, "waiting for broker %d%s", verdict->broker,
+        verdict->err == ERR_CORRUPT ? ", which has other records there" : "");
+}
+
+struct str repair_text_state(const struct repair_finding *finding,
+                             struct arena *arena)
+{
+    const struct log_damage *damage = &finding->damage;
+    struct str name =
+        repair_text_name(finding->topic, finding->partition, arena);
+
+    if (finding->verdict.state == REPAIR_LOST) {
+        return arena_printf(
+            arena, "offsets %lld to %lld of %s are lost: no replica has them",
+            (long long)damage->from, (long long)damage->to - 1, name.ptr);
+    }
+    return arena_printf(
+        arena, "broker %d lacks offsets %lld to %lld of %s (%s): %s",
+        finding->broker, (long long)damage->from, (long long)damage->to - 1,
+        name.ptr, damage_cause_text(damage->cause),
+        repair_text_progress(finding, arena).ptr);
+}
+
+struct str repair_text_remedy(const struct repair_finding *finding,
+                              struct arena *arena)
+{
+    const struct repair_verdict *verdict = &finding->verdict;
+
+    if (verdict->state == REPAIR_UNDER_WAY) {
+        return STR_LIT("wait; the records come from another replica");
+    }
+    if (verdict->state == REPAIR_BLOCKED) {
+        return arena_printf(arena,
+                            "check the disk and the free space of broker %d",
+                            finding->broker);
+    }
+    if (verdict->state == REPAIR_LOST &&
+        finding->damage.cause == LOG_DAMAGE_SKIPPED) {
+        return arena_printf(arena,
+                            "the other replicas begin behind these offsets: "
+                            "run `tidemark cluster accept-loss %s --partition "
+                            "%d`",
+                            text_topic(finding->topic), finding->partition);
+    }
+    if (verdict->state == REPAIR_LOST) {
+        return arena_printf(
+            arena,
+            "if you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
+            "put it back and start the broker (for a backup, see \"Lost "
+            "offsets\" in the page Recovery); otherwise run `tidemark cluster "
+            "accept-loss %s --partition %d`",
+            finding->topic->name.ptr, finding->partition,
+            (long long)finding->damage.base, finding->broker,
+            text_topic(finding->topic), finding->partition);
+    }
+    if (finding->is_old_level) {
+        return arena_printf(arena,
+                            "finish the upgrade; or restart broker %d while "
+                            "the other replicas are in sync and undamaged",
+                            finding->broker);
+    }
+    return arena_printf(
+        arena,
+        "%s broker %d; if it is gone for good, run `tidemark cluster "
+        "accept-loss %s --partition %d --force`",
+        verdict->err ? "read the log of" : "start", verdict->broker,
+        text_topic(finding->topic), finding->partition);
+}

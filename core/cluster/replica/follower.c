@@ -1,0 +1,263 @@
+/* follower.c - carries out a leader's update on the follower's log.
+ *
+ * Records are written at once, and synced by the log's own group commit.
+ * Shortening a log or importing its producers blocks for some syncs, so a loop
+ * does that for one log a turn. */
+#include "cluster/replica/copy.h"
+
+#include "base/bytes.h"
+#include "base/mem.h"
+
+static void follower_queue_cut(struct copy *copy, struct replica_step step)
+{
+    copy->cut = step;
+    list_remove(&copy->due);
+    list_push(&copy->copies->cutting, &copy->due);
+    env_timer_set(copy->copies->env, &copy->copies->cut, 1);
+}
+
+/* Errors: ERR_BUSY (a disk thread is storing the log's start), and those of
+ * log_truncate(). */
+static enum err follower_cut(struct replica *replica, struct replica_step step)
+{
+    enum err err;
+
+    if (!list_is_empty(&replica->trims)) {
+        return ERR_BUSY;
+    }
+    err = step.kind == STEP_RESTART
+              ? log_restart_at(replica->log, step.offset, NULL)
+              : log_truncate(replica->log, step.offset, NULL);
+    if (!err) {
+        replica_watch_disk(replica);
+        replica_advance(replica);
+    }
+    return err;
+}
+
+/* Lowers the start of an empty log. Errors: ERR_BUSY, as for a cut, and those
+ * of log_rewind(). */
+static enum err follower_rewind(struct replica *replica, int64_t offset)
+{
+    enum err err;
+
+    if (!list_is_empty(&replica->trims)) {
+        return ERR_BUSY;
+    }
+    err = log_rewind(replica->log, offset);
+    if (log_end_offset(replica->log) == offset) {
+        replica_watch_disk(replica);
+        replica_advance(replica);
+    }
+    return err;
+}
+
+static void follower_fail(struct copy *copy, enum err err)
+{
+    if (err != ERR_BUSY) {
+        copy_warn(copy, "copy from", copy->replica->core.leader, err);
+    }
+    fetcher_retry(copy);
+}
+
+static void follower_import(struct copy *copy)
+{
+    enum err err = log_import_producers(
+        copy->replica->log, str_sub(copy->producers, copy->producers_bytes));
+
+    mem_free(copy->producers);
+    copy->producers = NULL;
+    if (err) {
+        follower_fail(copy, err);
+        return;
+    }
+    replica_want_retention(copy->replica); /* some ids may have expired */
+    fetcher_queue(copy);
+}
+
+static void follower_shorten(struct copy *copy)
+{
+    char name[COPY_NAME_BYTES];
+    int64_t old_end = log_end_offset(copy->replica->log);
+    enum err err = follower_cut(copy->replica, copy->cut);
+
+    copy->is_repairing = false;
+    if (err) {
+        follower_fail(copy, err);
+        return;
+    }
+    trace(TRACE_INFO,
+          "partition \"%s\": this replica ended at offset %lld; it follows "
+          "broker "
+          "%d from offset %lld",
+          copy_name(copy, name), (long long)old_end, copy->replica->core.leader,
+          (long long)log_end_offset(copy->replica->log));
+    fetcher_retry(copy);
+}
+
+static void follower_save(struct copy *copy)
+{
+    enum err err = follower_keep_step(copy);
+
+    if (err) {
+        follower_fail(copy, err);
+    } else {
+        follower_queue_cut(copy, copy->cut);
+    }
+}
+
+void follower_cut_next(struct env_timer *timer)
+{
+    struct copies *copies = container_of(timer, struct copies, cut);
+    struct list *node = list_pop(&copies->cutting);
+    struct copy *copy;
+
+    if (node == NULL) {
+        return;
+    }
+    env_timer_set(copies->env, timer, 1);
+    copy = container_of(node, struct copy, due);
+    if (copy->cut.kind == STEP_IMPORT) {
+        follower_import(copy);
+    } else if (copy->cut.keeps) {
+        follower_save(copy);
+    } else {
+        follower_shorten(copy);
+    }
+}
+
+/* Only before the first session of a leader epoch: later, the leader may be
+ * about to add it to the ISR for the records that it has reported. A copy that
+ * cannot be spared now stays damaged, and resigns if it becomes the leader. */
+void follower_refetch(struct copy *copy,
+                      const struct topic_partition *partition)
+{
+    struct replica *replica = copy->replica;
+    struct replica_core *core = &replica->core;
+    struct replica_ends ends = replica_ends(replica);
+    struct log_damage damage;
+
+    if (copy_repairs_in_place(copy) ||
+        !log_damage_in(replica->log, ends.start, INT64_MAX, &damage) ||
+        broker_ids_have(partition->isr, partition->isr_count, core->node) ||
+        broker_ids_have(partition->elr, partition->elr_count, core->node) ||
+        (!replica_core_has_enough(core) && log_bytes(replica->log) > 0)) {
+        return;
+    }
+    copy->is_repairing = true;
+    if (damage.from > ends.start) {
+        /* At the batch before it: the search must not reach the damage. */
+        follower_queue_cut(copy,
+                           (struct replica_step){.kind = STEP_TRUNCATE,
+                                                 .offset = damage.from - 1});
+    } else {
+        follower_queue_cut(copy, (struct replica_step){.kind = STEP_RESTART,
+                                                       .offset = ends.start});
+    }
+}
+
+/* A batch's offset and length lie outside its CRC. If one of them went bad on
+ * the leader's disk, the batches do not fit the update, and writing them would
+ * leave a gap. Only a batch behind the update may come in part. */
+static bool follower_batches_fit(struct str rest, int64_t next_offset)
+{
+    struct batch_header batch;
+    int64_t offset = 0;
+    enum err err;
+
+    while (!(err = batch_header_parse(rest.ptr, rest.len, &batch))) {
+        if (batch.base_offset < offset || batch.base_offset >= next_offset ||
+            batch.last_offset_delta >= next_offset - batch.base_offset) {
+            return false;
+        }
+        offset = batch_last_offset(&batch) + 1;
+        rest = str_sub(rest.ptr + batch.bytes, rest.len - (size_t)batch.bytes);
+    }
+    return err == ERR_TORN && (rest.len < sizeof(int64_t) ||
+                               bytes_get_i64(rest.ptr) >= next_offset);
+}
+
+static enum err follower_append(struct replica *replica,
+                                const struct copy_reply_update *update)
+{
+    struct str batches =
+        str_sub(update->records.ptr, (size_t)update->records.bytes);
+    int64_t end = log_end_offset(replica->log);
+    struct batch_header first;
+    enum err err = ERR_NONE;
+
+    if (!follower_batches_fit(batches, update->next_offset)) {
+        return ERR_CORRUPT;
+    }
+    /* DeleteRecords can leave the start of a log inside a batch. */
+    if (end == log_start_offset(replica->log) &&
+        !batch_parse(batches.ptr, batches.len, &first) &&
+        first.base_offset >= 0 && first.base_offset < end) {
+        err = follower_rewind(replica, first.base_offset);
+    }
+    replica_want_retention(replica);
+    return err ? err : log_copy(replica->log, batches, update->epoch);
+}
+
+bool follower_take(struct copy *copy, const struct copy_reply_update *update)
+{
+    struct replica *replica = copy->replica;
+    struct replica_ends ends = replica_ends(replica);
+    struct replica_step step =
+        follower_core_take(&replica->core, update, &ends);
+
+    if (step.kind == STEP_RETRY) {
+        fetcher_retry(copy);
+    } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
+        follower_queue_cut(copy, step);
+    } else if (step.kind == STEP_IMPORT) {
+        mem_free(copy->producers);
+        copy->producers_bytes = (size_t)MAX(update->records.bytes, 0);
+        copy->producers = mem_dup(update->records.ptr, copy->producers_bytes);
+        follower_queue_cut(copy, step);
+    }
+    if (step.kind != STEP_APPEND) {
+        return false;
+    }
+    if (update->records.bytes > 0) {
+        enum err err;
+
+        /* Each leader gets the same share of the disk threads as a client. */
+        log_sync_for(replica->log, (uintptr_t)copy->fetcher);
+        err = follower_append(replica, update);
+        if (err) {
+            copy->got_damage = err == ERR_CORRUPT;
+            follower_fail(copy, err);
+            return false;
+        }
+        copy->told_err = ERR_NONE;
+    }
+    replica_advance(replica);
+    return true;
+}
+
+static void follower_trimmed(struct replica_trim *trim)
+{
+    struct copy *copy = trim->replica->copy;
+    enum err err = trim->err;
+
+    mem_free(trim);
+    copy->trim = NULL;
+    if (err && copy->fetcher != NULL) {
+        follower_fail(copy, err);
+    }
+    replica_advance(copy->replica);
+}
+
+void follower_trim(struct copy *copy, const struct replica_ends *ends)
+{
+    int64_t start = follower_core_wanted_start(&copy->replica->core);
+
+    if (start > ends->start && copy->trim == NULL) {
+        copy->trim = MEM_NEW(struct replica_trim);
+        copy->trim->replica = copy->replica;
+        copy->trim->offset = start;
+        copy->trim->done = follower_trimmed;
+        replica_trim_copy(copy->trim);
+    }
+}

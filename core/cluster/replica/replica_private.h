@@ -1,0 +1,188 @@
+/* replica_private.h - struct replica, for the files that share the work on it:
+ *
+ *   replica.c         open, close, the guest, small questions
+ *   replica_role.c    leading and following; moves the high watermark
+ *   replica_append.c  a client's batch, until it is answered
+ *   replica_trim.c    raising the start of the log
+ *   replica_read.c    readers on any loop: their waits and their counters
+ *   replica_records_end.c  the last record for consumers, for their lag
+ *   replica_damage.c  questions about damage in the log
+ *   replica_folder.c  notices a deleted folder
+ *   replica_retain.c  retention, compaction, idle files
+ *   gate.c            transactions; gate_private.h has its calls
+ *
+ * copy.h has the part that only replicas with copies need. */
+#ifndef REPLICA_REPLICA_PRIVATE_H
+#define REPLICA_REPLICA_PRIVATE_H
+
+#include "base/counter.h"
+#include "base/meter.h"
+#include "io/loop/wakeup.h"
+#include "storage/log/log_txn.h"
+#include "storage/producer/producer_state_core.h"
+#include "cluster/replica/replica.h"
+#include "cluster/replica/replica_core.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+/* What one loop has of a replica.
+ *
+ * News for it: the high watermark has moved. in_flight: the mail is on its way;
+ * it will see everything that was published before it arrives.
+ *
+ * And what it has read: each loop counts by itself, so that readers on several
+ * loops write to no common place. */
+struct replica_news {
+    struct mail mail;
+    struct replica *replica;
+    struct list waiters; /* of that loop */
+    _Atomic bool in_flight;
+    struct counter records_out; /* that loop counts */
+    struct counter bytes_out;
+    _Atomic int64_t read_at_ms;  /* 0: never */
+    _Atomic int64_t lowest_read; /* one more than that offset; 0: never */
+};
+
+struct replica {
+    struct loops *loops;
+    struct loop *loop;
+    struct env *env;
+    struct log *log;
+    int64_t opened_end; /* the log's end at first */
+    struct producer_state producers;
+    struct replica_core core;
+    struct replication *replication; /* NULL: see struct replica_options */
+    struct copy *copy;               /* NULL: it never had other copies */
+    char *topic_name;                /* for messages */
+    struct uuid topic_id;
+    int32_t partition;
+    _Atomic int32_t leader_epoch;
+    _Atomic bool leads;
+    _Atomic bool is_settled;
+    _Atomic int32_t reconciled_epoch; /* -1: it is not a reconciled leader */
+    _Atomic bool is_reconcile_sent;   /* and has not arrived */
+    struct mail reconcile;
+    int64_t writable_at_ms; /* when it last began to take acks=all */
+    bool awaits_repair;     /* see struct replica_ends */
+    bool is_only_copy;      /* replicas that a move is adding do not count */
+    _Atomic int64_t skipped_end; /* see replica_start_offset() */
+    _Atomic bool has_lost_folder;
+    int64_t folder_check_at_ms;
+    char *marker;         /* NULL: none is due */
+    char *records_marker; /* the same */
+    void (*failed)(void *arg, const struct why *why);
+    void *failed_arg;
+    void (*damage_changed)(void *arg);
+    void *damage_arg;
+    struct watch committed; /* the high watermark */
+    bool flush_commit;
+    bool removing;
+    int64_t retention_check_ms;
+    struct wall *wall;
+    struct wakeup *traffic;
+    struct waiter flushed;
+    int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
+    struct env_timer retention;
+    _Atomic bool read;    /* somebody asked for the log: was_read was sent */
+    struct mail was_read; /* sent again only after read_is_known was cleared */
+    bool read_is_known;   /* was_read has arrived; the owner loop's */
+    bool ticking;         /* appends_tick is set */
+    struct env_timer appends_tick;
+    struct list appends; /* in flight */
+    struct list trims;   /* the first one is under way */
+    struct list trimmed; /* stored here; they wait for the followers */
+    struct gate_joiner *joiner;
+    struct replica_gates *gates; /* NULL: it has led no transaction yet */
+    int32_t gates_epoch; /* the leader epoch of the gates; -1: not loaded */
+    /* replica_markers_written(): the gates call nothing that calls them. */
+    void (*markers_written)(struct replica *replica, enum err err);
+    struct replica_guest *guest;
+    /* Its topic has serializers. A batch that was checked just before they were
+     * attached must not be stored unencoded under a codec's leader epoch. */
+    bool needs_guest;
+    _Atomic bool is_full; /* the guest */
+    void (*closed)(void *arg);
+    void *closed_arg;
+    struct env_fence fence;
+    struct counter records_in; /* the owner loop counts */
+    struct counter bytes_in;
+    struct meter rate; /* of records_in */
+    /* A bit for each loop that waits for the high watermark, or for the last
+     * stable offset. */
+    _Atomic uint32_t interest;
+    _Atomic uint32_t stable_interest;
+    int64_t told_stable;         /* the owner loop's */
+    pthread_mutex_t hidden_lock; /* guards the next two */
+    struct log_hidden hidden;
+    int32_t hidden_epoch;
+    _Atomic bool open;
+    unsigned loops_count;
+    struct replica_news news[];
+};
+
+/* replica_role.c */
+/* Watches the log's flushed end: at open, and again after a truncation. */
+void replica_watch_disk(struct replica *replica);
+/* partition: NULL gives it no role. */
+void replica_take_role(struct replica *replica,
+                       const struct topic_partition *partition);
+void replica_deliver_reconcile(struct mail *mail);
+/* For log_options.damage_changed. */
+void replica_damage_changed(void *arg);
+/* Ends the guest and answers or wakes everybody that waits. */
+void replica_dismiss(struct replica *replica);
+struct replica_ends replica_ends(const struct replica *replica);
+/* After any change of the log or the core: acts on what follows from it. */
+void replica_advance(struct replica *replica);
+/* Why it takes nothing from clients; ERR_NONE: it does. */
+enum err replica_refusal(const struct replica *replica);
+
+/* replica_append.c */
+/* Whether the parts that the log remembers for a lane id and epoch may be of an
+ * ended transaction, whose marker is lost. Parts count from 0 in each
+ * transaction, so new ones would pass for retries. */
+bool replica_doubts_parts(struct replica *replica, int64_t lane_id,
+                          int16_t epoch);
+void replica_appends_tick(struct env_timer *timer);
+/* The log has taken or refused the markers of a gate. */
+void replica_markers_written(struct replica *replica, enum err err);
+/* Fails the appends that are written and wait. */
+void replica_appends_fail(struct replica *replica, enum err err);
+
+/* replica_trim.c */
+/* Answers the trims that need not wait for followers any longer. */
+void replica_trims_answer(struct replica *replica);
+
+/* replica_read.c */
+void replica_deliver_news(struct mail *mail);
+/* Wakes the waiters of all loops. */
+void replica_tell(struct replica *replica);
+/* The high watermark has moved. Readers of committed records are woken only if
+ * the last stable offset has moved too. */
+void replica_tell_progress(struct replica *replica);
+
+/* replica_damage.c */
+/* Publishes skipped_end, after a change of the damage or of the replicas. */
+void replica_note_skipped(struct replica *replica);
+/* The log's start, as other replicas are to see it. */
+int64_t replica_shared_start(const struct replica *replica);
+/* If the only replica lacks its oldest segments and all new replicas are empty,
+ * lets them begin at the first remaining offset. */
+void replica_skip_oldest(struct replica *replica);
+
+/* replica_folder.c */
+/* For log_options.failed. The loss of the folder does not end the process. */
+void replica_log_failed(void *arg, const struct why *why);
+/* Creates the file records_marker. */
+void replica_mark_records(struct replica *replica);
+void replica_check_folder(struct replica *replica);
+/* The same, unless the last check was a moment ago. Writes a due marker. */
+void replica_check_folder_maybe(struct replica *replica);
+
+/* replica_retain.c */
+void replica_retain_init(struct replica *replica);
+/* The log has grown: retention looks at it within retention_check_ms. */
+void replica_want_retention(struct replica *replica);
+
+#endif

@@ -1,0 +1,87 @@
+/* replica_retain.c - the timer for retention, compaction and idle files.
+ *
+ * Leaders and followers each run it on their own log. An idle log has none. */
+#include "cluster/replica/replica_private.h"
+
+/* From one round to the next while more segments are due. A round renames files
+ * for some milliseconds, and a request needs several turns of the loop: with a
+ * shorter pause it would wait for a round in each of them. */
+enum { RETAIN_PAUSE_MS = 25 };
+
+/* Runs retention within delay_ms. */
+static void replica_retain_in(struct replica *replica, int64_t delay_ms)
+{
+    int64_t at_ms = env_now_ms(replica->env) + delay_ms;
+
+    if (at_ms < replica->retention_at_ms) {
+        replica->retention_at_ms = at_ms;
+        env_timer_set(replica->env, &replica->retention, delay_ms);
+    }
+}
+
+/* Whether somebody has asked for the log since the last call. Those who ask
+ * from now on send was_read again: it must have arrived before. */
+static bool replica_take_read(struct replica *replica)
+{
+    bool was_read = replica->read_is_known;
+
+    if (was_read) {
+        replica->read_is_known = false;
+        atomic_store(&replica->read, false);
+    }
+    return was_read;
+}
+
+/* Deletes old segments, compacts the log and closes idle files. Runs again
+ * while a file is open, and once more after somebody asked for the log, since
+ * readers open files. */
+static void replica_retain(struct env_timer *timer)
+{
+    struct replica *replica = container_of(timer, struct replica, retention);
+    int64_t wall_ms = wall_look(replica->wall, replica->env);
+    int64_t due = log_retain(replica->log, wall_ms);
+
+    log_compact(replica->log, wall_ms);
+    replica_check_folder_maybe(replica);
+    replica->retention_at_ms = INT64_MAX;
+    if (log_close_idle(replica->log) || replica_take_read(replica)) {
+        due = MIN(due, replica->retention_check_ms);
+    }
+    if (due == 0) {
+        replica_retain_in(replica, RETAIN_PAUSE_MS);
+    } else if (due != INT64_MAX) {
+        replica_retain_in(replica, MAX(due, replica->retention_check_ms));
+    }
+}
+
+void replica_want_retention(struct replica *replica)
+{
+    replica_retain_in(replica, replica->retention_check_ms);
+}
+
+/* Somebody reads, on any loop, and opens files. */
+static void replica_deliver_read(struct mail *mail)
+{
+    struct replica *replica = container_of(mail, struct replica, was_read);
+
+    replica->read_is_known = true;
+    if (atomic_load(&replica->open)) {
+        replica_want_retention(replica);
+    }
+}
+
+void replica_retain_init(struct replica *replica)
+{
+    replica->retention_at_ms = INT64_MAX;
+    replica->retention.fire = replica_retain;
+    replica->was_read.deliver = replica_deliver_read;
+}
+
+struct log *replica_log(struct replica *replica)
+{
+    if (!atomic_load_explicit(&replica->read, memory_order_relaxed) &&
+        !atomic_exchange(&replica->read, true)) {
+        mail_send(replica->loop, &replica->was_read);
+    }
+    return replica->log;
+}

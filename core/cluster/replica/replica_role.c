@@ -1,0 +1,263 @@
+/* replica_role.c - leading and following, and the high watermark.
+ *
+ * replica_core.c decides. Every event ends in replica_advance(), which shows
+ * the result to readers, to the other copies and to waiting appends. */
+#include "cluster/replica/replica_private.h"
+
+#include "base/must.h"
+#include "storage/log/log_txn.h"
+#include "cluster/replica/copy.h"
+#include "cluster/replica/gate_private.h"
+
+struct replica_ends replica_ends(const struct replica *replica)
+{
+    int64_t end = log_end_offset(replica->log);
+
+    return (struct replica_ends){
+        .start = replica_shared_start(replica),
+        .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
+        .end = end,
+        .epochs = log_epochs(replica->log),
+        .awaits_repair = replica->awaits_repair,
+        .lacks_producers = log_lacks_producers(replica->log) ||
+                           log_doubts_producers(replica->log)};
+}
+
+/* Other loops see the high watermark before they see that it is settled, and
+ * both before they see that the replica leads. */
+static void replica_publish(struct replica *replica)
+{
+    const struct replica_core *core = &replica->core;
+    bool is_settled = replica_core_is_settled(core);
+    int32_t reconciled_epoch = core->is_reconciled ? core->leader_epoch : -1;
+    bool has_moved = core->high_watermark > log_visible_end(replica->log);
+    bool is_news = false;
+
+    log_set_visible_end(replica->log, core->high_watermark);
+    if (is_settled != replica_is_settled(replica)) {
+        atomic_store(&replica->is_settled, is_settled);
+        is_news = true;
+    }
+    if (reconciled_epoch != atomic_load(&replica->reconciled_epoch)) {
+        atomic_store(&replica->reconciled_epoch, reconciled_epoch);
+    }
+    if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
+        meter_start(&replica->rate, env_now_ms(replica->env));
+        atomic_store(&replica->leads, true);
+    }
+    if (is_news) {
+        replica_tell(replica);
+    } else if (has_moved) {
+        replica_tell_progress(replica);
+    }
+}
+
+void replica_advance(struct replica *replica)
+{
+    struct replica_ends ends;
+
+    if (!replica_is_open(replica)) {
+        return;
+    }
+    ends = replica_ends(replica);
+    replica_core_advance(&replica->core, &ends);
+    if (replica->records_marker != NULL &&
+        (replica->is_only_copy ? ends.durable : replica->core.high_watermark) >
+            0) {
+        replica_mark_records(replica);
+    }
+    replica_publish(replica);
+    if (replica->copy != NULL) {
+        copy_changed(replica->copy, &ends);
+    }
+    watch_advance(&replica->committed, replica->core.high_watermark);
+    replica_trims_answer(replica);
+    if (replica->gates != NULL) {
+        gate_advance(replica);
+    }
+}
+
+static void replica_flushed(struct waiter *waiter)
+{
+    struct replica *replica = container_of(waiter, struct replica, flushed);
+
+    replica_watch_disk(replica);
+    replica_advance(replica);
+    replica_check_folder_maybe(replica);
+}
+
+void replica_watch_disk(struct replica *replica)
+{
+    replica->flushed.wake = replica_flushed;
+    watch_cancel(&replica->flushed);
+    must(watch_wait(log_flushed_watch(replica->log), &replica->flushed,
+                    log_flushed_end(replica->log) + 1));
+}
+
+enum err replica_refusal(const struct replica *replica)
+{
+    if (!replica_is_open(replica)) {
+        return replica->removing ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                                 : ERR_STOPPING;
+    }
+    return replica_leads(replica) ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void replica_end_guest(struct replica *replica, enum err err)
+{
+    struct replica_guest *guest = replica->guest;
+
+    if (guest != NULL) {
+        replica->guest = NULL;
+        replica_set_full(replica, false);
+        guest->closing(guest, err);
+    }
+}
+
+void replica_dismiss(struct replica *replica)
+{
+    atomic_store(&replica->leads, false);
+    atomic_store(&replica->is_settled, false);
+    replica_end_guest(replica, replica_refusal(replica));
+    gate_end(replica, replica_refusal(replica));
+    replica_appends_fail(replica, replica_refusal(replica));
+    replica_trims_answer(replica);
+    replica_tell(replica);
+}
+
+/* If it was the leader before, its appends wait on: its log was not cut. */
+static void replica_begin_epoch(struct replica *replica)
+{
+    int32_t epoch = replica->core.leader_epoch;
+
+    if (log_last_epoch(replica->log) < epoch) {
+        enum err err = log_begin_epoch(replica->log, epoch, NULL);
+
+        (void)err; /* a log that fails here is ending the process already */
+    }
+    atomic_store(&replica->is_settled, replica_core_is_settled(&replica->core));
+    atomic_store(&replica->leader_epoch, epoch);
+    replica_end_guest(replica, ERR_NOT_LEADER_OR_FOLLOWER);
+    gate_end(replica, ERR_NOT_LEADER_OR_FOLLOWER);
+    replica_tell(replica);
+}
+
+/* From feature level 8 on, the controller takes the leadership from a damaged
+ * replica. Below it, the leader resigns, and is then fetched again. */
+static void replica_review_damage(struct replica *replica)
+{
+    bool is_damaged = replica->copy != NULL && replica_needs_repair(replica);
+
+    replica->awaits_repair = is_damaged && copy_repairs_in_place(replica->copy);
+    replica->core.is_damaged = is_damaged && !replica->awaits_repair;
+    replica_note_skipped(replica);
+}
+
+void replica_damage_changed(void *arg)
+{
+    struct replica *replica = arg;
+
+    if (!replica_is_open(replica)) {
+        return;
+    }
+    replica_check_folder(replica);
+    replica_review_damage(replica);
+    gate_abort_orphans(replica);
+    replica_advance(replica);
+    replica_want_retention(replica);
+    if (replica->damage_changed != NULL) {
+        replica->damage_changed(replica->damage_arg);
+    }
+}
+
+void replica_take_role(struct replica *replica,
+                       const struct topic_partition *partition)
+{
+    struct replica_core *core = &replica->core;
+    bool was_writable = replica_leads(replica) && replica_core_has_enough(core);
+    bool is_new =
+        replica_core_assign(core, partition, log_next_offset(replica->log));
+
+    if (!was_writable) {
+        replica->writable_at_ms = env_now_ms(replica->env);
+    }
+    if (partition != NULL) {
+        replica->is_only_copy =
+            partition->replicas_count - partition->adding_count == 1;
+    }
+    copy_assign(replica, partition, is_new);
+    replica_review_damage(replica);
+    if (is_new && core->role == REPLICA_LEADER) {
+        replica_begin_epoch(replica);
+    } else if (is_new) {
+        log_end_epoch(replica->log);
+        replica_dismiss(replica);
+        atomic_store(&replica->leader_epoch, core->leader_epoch);
+    }
+    replica_advance(replica);
+    if (!replica_core_has_enough(core)) {
+        watch_wake_all(&replica->committed); /* these appends fail now */
+    }
+}
+
+void replica_assign(struct replica *replica, const struct topic *topic)
+{
+    const struct topic_partition *partition = NULL;
+
+    must(loop_is_current(replica->loop) && replica_is_open(replica));
+    if (topic != NULL) {
+        must(replica->partition < topic->partitions_count);
+        partition = &topic->partitions[replica->partition];
+        replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
+        replica->needs_guest = lineup_count(topic->serializers) > 0;
+    }
+    log_allow_dropping_markers(replica->log, partition != NULL &&
+                                                 partition->isr_count ==
+                                                     partition->replicas_count);
+    /* Most changes of a topic concern only a few of its partitions. */
+    if (partition == NULL || replica->core.role == REPLICA_IDLE ||
+        partition->leader_epoch != replica->core.leader_epoch ||
+        partition->partition_epoch != replica->core.partition_epoch) {
+        replica_take_role(replica, partition);
+    }
+}
+
+bool replica_leads(const struct replica *replica)
+{
+    return atomic_load(&replica->leads);
+}
+
+bool replica_is_settled(const struct replica *replica)
+{
+    return atomic_load(&replica->is_settled);
+}
+
+void replica_deliver_reconcile(struct mail *mail)
+{
+    struct replica *replica = container_of(mail, struct replica, reconcile);
+
+    atomic_store(&replica->is_reconcile_sent, false);
+    replica->core.must_reconcile = true;
+    replica_advance(replica);
+}
+
+bool replica_reconcile(struct replica *replica, int32_t leader_epoch)
+{
+    if (atomic_load(&replica->reconciled_epoch) == leader_epoch) {
+        return true;
+    }
+    if (!atomic_exchange(&replica->is_reconcile_sent, true)) {
+        mail_send(replica->loop, &replica->reconcile);
+    }
+    return false;
+}
+
+bool replica_has_enough(const struct replica *replica)
+{
+    return replica_core_has_enough(&replica->core);
+}
+
+int32_t replica_leader_epoch(const struct replica *replica)
+{
+    return atomic_load(&replica->leader_epoch);
+}

@@ -1,0 +1,132 @@
+/* replica_trim.c - raises the start of a log.
+ *
+ * The start is stored on a disk thread, then raised. A leader answers when its
+ * in-sync followers have done the same, so that a failover brings no deleted
+ * record back. */
+#include "cluster/replica/replica_private.h"
+
+enum { TRIM_WAIT_MS = 15000 };
+
+/* On a disk thread: the start is stored. */
+static void replica_trim_store(struct work *work)
+{
+    struct replica_trim *trim = container_of(work, struct replica_trim, work);
+
+    trim->err = log_store_start(trim->replica->log, trim->offset, &trim->why);
+}
+
+static void replica_trim_stored(struct work *work);
+
+/* Starts the next trim. One at a time: a lower start that is stored behind a
+ * higher one would bring deleted records back after a crash. */
+static void replica_trim_next(struct replica *replica)
+{
+    while (!list_is_empty(&replica->trims)) {
+        struct replica_trim *trim =
+            container_of(replica->trims.next, struct replica_trim, node);
+
+        if (atomic_load(&replica->open)) {
+            log_pin(replica->log);
+            trim->work = (struct work){.run = replica_trim_store,
+                                       .done = replica_trim_stored,
+                                       .key = (uint64_t)(uintptr_t)trim,
+                                       .client = trim->client};
+            env_work(replica->env, &trim->work);
+            return;
+        }
+        trim->err = replica_refusal(replica);
+        list_remove(&trim->node);
+        call_return(&trim->call);
+    }
+}
+
+void replica_trims_answer(struct replica *replica)
+{
+    while (!list_is_empty(&replica->trimmed)) {
+        struct replica_trim *trim =
+            container_of(replica->trimmed.next, struct replica_trim, node);
+
+        trim->err = replica_refusal(replica);
+        if (!trim->err &&
+            !replica_core_all_start_at(&replica->core, trim->offset)) {
+            if (env_now_ms(replica->env) < trim->deadline_ms) {
+                return;
+            }
+            trim->err = ERR_REQUEST_TIMED_OUT;
+        }
+        list_remove(&trim->node);
+        call_return(&trim->call);
+    }
+}
+
+/* On the owner loop: the log begins there, unless it closes. */
+static void replica_trim_stored(struct work *work)
+{
+    struct replica_trim *trim = container_of(work, struct replica_trim, work);
+    struct replica *replica = trim->replica;
+
+    if (!trim->err && atomic_load(&replica->open)) {
+        trim->err = log_raise_start(replica->log, trim->offset, &trim->why);
+        replica_tell(replica); /* the last stable offset may have risen */
+    }
+    /* Of a log that closes, the start is on disk and not in memory. */
+    trim->start_offset = MAX(log_start_offset(replica->log), trim->offset);
+    list_remove(&trim->node);
+    replica_trim_next(replica);
+    log_unpin(replica->log);
+    if (!trim->err && trim->deadline_ms > 0 && replica->copy != NULL) {
+        list_push(&replica->trimmed, &trim->node);
+        replica_trims_answer(replica);
+        replica_advance(replica);
+    } else {
+        call_return(&trim->call);
+    }
+}
+
+static void replica_trim_queue(struct call *call)
+{
+    struct replica_trim *trim = container_of(call, struct replica_trim, call);
+    struct replica *replica = trim->replica;
+    bool is_first = list_is_empty(&replica->trims);
+
+    list_init(&trim->node);
+    list_push(&replica->trims, &trim->node);
+    if (is_first) {
+        replica_trim_next(replica);
+    }
+}
+
+static void replica_trim_run(struct call *call)
+{
+    struct replica_trim *trim = container_of(call, struct replica_trim, call);
+
+    trim->deadline_ms = env_now_ms(trim->replica->env) + TRIM_WAIT_MS;
+    trim->err = replica_refusal(trim->replica);
+    if (trim->err) {
+        call_return(call);
+    } else {
+        replica_trim_queue(call);
+    }
+}
+
+static void replica_trim_returned(struct call *call)
+{
+    struct replica_trim *trim = container_of(call, struct replica_trim, call);
+
+    trim->done(trim);
+}
+
+void replica_trim(struct replica_trim *trim)
+{
+    trim->call.run = replica_trim_run;
+    trim->call.done = replica_trim_returned;
+    call_start(&trim->call, trim->replica->loop);
+}
+
+void replica_trim_copy(struct replica_trim *trim)
+{
+    trim->deadline_ms = 0; /* it waits for nobody */
+    trim->call.run = replica_trim_queue;
+    trim->call.done = replica_trim_returned;
+    call_start(&trim->call, trim->replica->loop);
+}

@@ -1,0 +1,526 @@
+/* reconcile.c - runs rounds until no selected item is left:
+ *
+ *   reconcile_round: compares, and picks the items of the earliest phase
+ *   reconcile_try, on a plugin thread: do the plugins fit their topics?
+ *   steps_preflight, in a reload: can every broker load them?
+ *   steps_queue_start -> reconcile_ran: counts, logs, starts the next round
+ *
+ * Each round compares again. So if another broker was first, the item vanishes
+ * or is selected anew against that broker's change. */
+#include "config/apply/reconcile_private.h"
+
+#include "base/mem.h"
+#include "base/trace.h"
+#include "config/apply/step_of_item.h"
+#include "config/apply/steps_preflight.h"
+#include "config/settings/settings_create.h"
+
+enum { RECONCILE_RETRY_MS = 20, RECONCILE_CONFLICTS_MAX = 100 };
+
+static void reconcile_round(struct reconcile *reconcile);
+
+static const struct state *reconcile_state(const struct reconcile *reconcile)
+{
+    return controller_state(reconcile->options.controller);
+}
+
+static bool reconcile_is_start(const struct reconcile *reconcile)
+{
+    return reconcile->options.occasion == RECONCILE_SINGLE_START ||
+           reconcile->options.occasion == RECONCILE_CLUSTER_START;
+}
+
+/* Whether a topic that does not exist must not be created. */
+static bool reconcile_stays_deleted(const struct reconcile *reconcile,
+                                    struct str name)
+{
+    const struct reconcile_topic *topic = map_find(&reconcile->topics, name);
+
+    return topic == NULL ||
+           (topic->deleted_at > 0 &&
+            topic->deleted_at > declared_since(reconcile->options.declared,
+                                               name, DECLARED_TOPIC));
+}
+
+static bool reconcile_lacks_topic(const struct plan_item *item)
+{
+    return item->wanted != NULL && uuid_is_zero(item->topic_id);
+}
+
+static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
+                                             const struct plan_item *item)
+{
+    bool stays_deleted = item->kind != PLAN_ERROR &&
+                         reconcile_lacks_topic(item) &&
+                         reconcile_stays_deleted(reconcile, item->topic);
+    bool creates = item->kind == PLAN_CREATE ||
+                   (item->kind == PLAN_VIEW && reconcile_lacks_topic(item));
+    enum reconcile_age age =
+        stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
+
+    if (map_find(&reconcile->finished[item->kind], item->topic) != NULL ||
+        (stays_deleted && !creates) ||
+        (plan_item_is_view(item) ? reconcile->result.awaits_level
+                                 : reconcile->options.only_views)) {
+        return RECONCILE_IGNORE;
+    }
+    if (!creates &&
+        (plan_item_is_partitioner(item) || plan_item_has_lineup(item))) {
+        age = reconcile_plugin_age(item, reconcile_state(reconcile),
+                                   reconcile->options.declared);
+    }
+    return reconcile_select(reconcile->options.occasion, item->kind,
+                            map_find(&reconcile->topics, item->topic) != NULL,
+                            age);
+}
+
+/* The phase of a selected item; RECONCILE_PHASES: it cannot run now. */
+static enum reconcile_phase
+reconcile_phase_of(const struct reconcile *reconcile,
+                   const struct plan_item *item)
+{
+    if (item->kind == PLAN_CREATE) {
+        return RECONCILE_TOPICS;
+    }
+    if (item->kind == PLAN_VIEW && reconcile_lacks_topic(item)) {
+        return RECONCILE_VIEWS;
+    }
+    if (reconcile_lacks_topic(item)) {
+        return item->kind == PLAN_LINEUP ? RECONCILE_SERIALIZERS
+                                         : RECONCILE_PHASES;
+    }
+    return reconcile->options.occasion == RECONCILE_RELOAD &&
+                   map_find(&reconcile->topics, item->topic) == NULL
+               ? RECONCILE_FIRST
+               : RECONCILE_PLUGINS;
+}
+
+static void reconcile_add(struct reconcile *reconcile,
+                          const struct plan_item *item)
+{
+    struct steps_queue *queue = &reconcile->queue;
+    struct reconcile_change *change = &reconcile->changes[queue->count];
+    const struct topic *topic =
+        topics_find(&reconcile_state(reconcile)->topics,
+                    plan_item_is_view(item) ? item->view_of : item->topic);
+    const struct reconcile_topic *missing =
+        map_find(&reconcile->topics, item->topic);
+    const struct attachment *before = item->attached;
+
+    change->step = &queue->steps[queue->count++];
+    *change->step = step_of_item(item, &reconcile->round);
+    change->wanted = item->wanted;
+    change->partitions = topic == NULL ? 0 : topic->partitions_count;
+    if (plan_item_has_lineup(item)) {
+        change->plugins = item->lineup->items;
+        change->plugins_count = item->lineup->count;
+        change->before_count = lineup_count(item->lineup_now);
+        before = lineup_at(item->lineup_now, 0);
+    } else if (plan_item_is_partitioner(item)) {
+        change->plugins = plan_item_partitioner(item);
+        change->plugins_count = 1;
+        change->before_count = before != NULL;
+    } else if (missing->lacks_serializers) {
+        change->step->err = ERR_INVALID;
+        change->step->error =
+            STR_LIT("serializers could not be stored, see above");
+    }
+    change->before = arena_array(&reconcile->round,
+                                 (size_t)change->before_count, sizeof(*before));
+    for (int32_t i = 0; i < change->before_count; i++) {
+        change->before[i] = attachment_copy(&before[i], &reconcile->round);
+    }
+}
+
+/* A view must not show fields that its source is declared to mask. phases: one
+ * for each item. */
+static void reconcile_guard_views(struct reconcile *reconcile,
+                                  const struct plan *plan,
+                                  const enum reconcile_phase *phases)
+{
+    const struct settings *settings = reconcile->options.settings;
+    struct step *step = reconcile->queue.steps;
+    struct map unguarded = {0};
+
+    for (const struct settings_skipped *at = settings->skipped; at != NULL;
+         at = at->next) {
+        const struct settings_topic *topic =
+            settings_find_topic(settings, str_of(at->topic));
+
+        if (topic != NULL && topic->serializers == NULL) {
+            (void)map_put(&unguarded, str_of(topic->name), reconcile);
+        }
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (phases[i] != reconcile->phase) {
+            if (item->kind == PLAN_LINEUP) {
+                (void)map_put(&unguarded, item->topic, reconcile);
+            }
+            continue;
+        }
+        if (item->kind == PLAN_VIEW && !item->is_early &&
+            map_find(&unguarded, item->view_of) != NULL) {
+            step->err = ERR_INVALID;
+            step->error = arena_printf(
+                &reconcile->round,
+                "was not %s, because the serializers of its source differ "
+                "from the file: run `tidemark apply`",
+                reconcile_lacks_topic(item) ? "created" : "changed");
+        }
+        step++;
+    }
+    map_fini(&unguarded);
+}
+
+/* Such a view may show more than the file declares. */
+static void reconcile_note_differing_views(struct reconcile *reconcile,
+                                           const struct plan *plan)
+{
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
+    struct map *views = &reconcile->differing_views;
+
+    map_fini(views);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (plan_item_is_view(item) && !reconcile_lacks_topic(item)) {
+            (void)map_put(views, item->topic, reconcile);
+        }
+    }
+    for (const struct settings_skipped *at =
+             reconcile->options.settings->skipped;
+         at != NULL; at = at->next) {
+        const struct topic *stored = topics_find(topics, str_of(at->topic));
+
+        if (stored != NULL && topic_is_view(stored)) {
+            (void)map_put(views, stored->name, reconcile);
+        }
+    }
+}
+
+/* Makes the steps of the earliest phase that has selected items. The first call
+ * also warns about the items that are not selected. */
+static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
+{
+    struct arena *arena = &reconcile->round;
+    enum reconcile_phase *phases =
+        arena_array(arena, plan->count, sizeof(*phases));
+    size_t counts[RECONCILE_PHASES + 1] = {0};
+    size_t warnings = 0;
+    size_t count;
+
+    reconcile->phase = RECONCILE_VIEWS;
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+        enum reconcile_action action = reconcile_judge(reconcile, item);
+
+        if (action == RECONCILE_WARN && !reconcile->has_warned) {
+            reconcile_log_difference(item, &warnings);
+        }
+        phases[i] = action == RECONCILE_RUN
+                        ? reconcile_phase_of(reconcile, item)
+                        : RECONCILE_PHASES;
+        counts[phases[i]]++;
+        reconcile->phase = MIN(reconcile->phase, phases[i]);
+    }
+    reconcile_log_remedy(reconcile->options.settings, warnings);
+    reconcile->has_warned = true;
+
+    count = counts[reconcile->phase];
+    reconcile->changes = arena_array(arena, count, sizeof(*reconcile->changes));
+    reconcile->queue.steps = arena_array(arena, count, sizeof(struct step));
+    reconcile->queue.count = 0;
+    for (size_t i = 0; i < plan->count; i++) {
+        if (phases[i] == reconcile->phase) {
+            reconcile_add(reconcile, &plan->items[i]);
+        }
+    }
+    reconcile_guard_views(reconcile, plan, phases);
+}
+
+/* A broker of a cluster starts even if it could not attach serializers. It must
+ * not store unchecked records then, also if a client creates the topic. */
+static void reconcile_bar_unguarded(const struct reconcile *reconcile)
+{
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
+    struct str name;
+    void *value;
+    size_t at = 0;
+
+    while (map_next(&reconcile->finished[PLAN_LINEUP], &at, &name, &value)) {
+        const struct settings_topic *wanted =
+            settings_find_topic(reconcile->options.settings, name);
+
+        if (wanted != NULL && wanted->serializers->count > 0 &&
+            topics_find_lineup(topics, name) == NULL) {
+            plugin_manager_bar(reconcile->options.plugins, name);
+            trace(TRACE_ERROR,
+                  "topic \"%s\" refuses records until it has its serializers, "
+                  "or until you remove them and send SIGHUP",
+                  wanted->name);
+        }
+    }
+}
+
+static void reconcile_settled(void *arg)
+{
+    struct reconcile *reconcile = arg;
+
+    for (size_t i = 0; i < PLAN_KINDS; i++) {
+        map_fini(&reconcile->finished[i]);
+    }
+    map_fini(&reconcile->topics);
+    arena_reset(&reconcile->round);
+    arena_reset(&reconcile->arena);
+    if (reconcile->result.is_refused ||
+        reconcile->options.occasion == RECONCILE_AUTO_CREATE) {
+        map_fini(&reconcile->differing_views);
+        reconcile->options.done(reconcile->options.arg, &reconcile->result);
+    } else {
+        reconcile_policy_start(&reconcile->options, &reconcile->result,
+                               reconcile->differing_views);
+    }
+    mem_free(reconcile);
+}
+
+static void reconcile_end(struct reconcile *reconcile)
+{
+    if (reconcile_is_start(reconcile)) {
+        reconcile_bar_unguarded(reconcile);
+    } else if (reconcile->options.occasion == RECONCILE_RELOAD &&
+               reconcile->result.errors == 0) {
+        plugin_manager_lift_bars(reconcile->options.plugins);
+    }
+    plugin_manager_settle(reconcile->options.plugins, reconcile_settled,
+                          reconcile);
+}
+
+static void reconcile_fail_topic(const struct reconcile *reconcile,
+                                 const struct step *step)
+{
+    const struct reconcile_options *options = &reconcile->options;
+    struct why why;
+
+    (void)why_set(&why, step->err, "cannot create topic \"%s\" of %s: %s",
+                  step->topic.ptr, reconcile_log_path(options->settings),
+                  step->error.ptr);
+    if (reconcile_is_start(reconcile)) {
+        options->failed(options->failed_arg, &why);
+    } else {
+        trace(TRACE_ERROR, "%s", why.text);
+    }
+}
+
+static void reconcile_fail_plugins(struct reconcile *reconcile,
+                                   const struct reconcile_change *change)
+{
+    const struct step *step = change->step;
+    struct reconcile_topic *missing = map_find(&reconcile->topics, step->topic);
+    struct why why;
+
+    reconcile->result.errors++;
+    reconcile_log_error(change);
+    if (step->kind != STEP_LINEUP || step_sets_view(step)) {
+        return;
+    }
+    if (missing != NULL) {
+        missing->lacks_serializers = true;
+    }
+    if (reconcile_is_start(reconcile) && change->partitions > 0 &&
+        change->before_count == 0) {
+        (void)why_set(&why, ERR_INVALID,
+                      "topic \"%s\" did not get its serializers: correct the "
+                      "error above, or remove them",
+                      step->topic.ptr);
+        reconcile->options.failed(reconcile->options.failed_arg, &why);
+    }
+}
+
+/* Counts and logs a step that will not be tried again. */
+static void reconcile_finish(struct reconcile *reconcile,
+                             const struct reconcile_change *change)
+{
+    static const enum plan_kind kinds[] = {[STEP_CREATE] = PLAN_CREATE,
+                                           [STEP_ATTACH] = PLAN_PLUGIN,
+                                           [STEP_LINEUP] = PLAN_LINEUP};
+    const struct step *step = change->step;
+    enum plan_kind kind = step_is_shadow(step)   ? PLAN_SHADOW
+                          : step_sets_view(step) ? PLAN_VIEW
+                                                 : kinds[step->kind];
+    struct reconcile_result *result = &reconcile->result;
+
+    map_put(&reconcile->finished[kind], step->topic, reconcile);
+    if (step->kind == STEP_CREATE) {
+        /* The step also fails if only the topic's dead letters are missing. */
+        if (step->err != ERR_NONE &&
+            topics_find(&reconcile_state(reconcile)->topics, step->topic) ==
+                NULL) {
+            reconcile_fail_topic(reconcile, step);
+            return;
+        }
+        result->topics++;
+    }
+    if (step->err != ERR_NONE) {
+        reconcile_fail_plugins(reconcile, change);
+    } else if (step->kind != STEP_CREATE) {
+        result->partitioners += step->kind == STEP_ATTACH;
+        result->views += kind == PLAN_VIEW;
+        result->lineups +=
+            kind == PLAN_LINEUP && reconcile->phase != RECONCILE_SERIALIZERS;
+        reconcile_log_change(change);
+    }
+}
+
+/* Whether the step failed because another change of its topic came first. */
+static bool reconcile_is_conflict(const struct step *step)
+{
+    return step->is_outdated || step->err == ERR_BUSY ||
+           step->err == ERR_TOPIC_ALREADY_EXISTS;
+}
+
+static bool reconcile_may_retry(const struct reconcile *reconcile,
+                                const struct step *step)
+{
+    if (step->err == ERR_NOT_CONTROLLER || step->err == ERR_UNKNOWN_OUTCOME) {
+        return reconcile_is_start(reconcile) &&
+               !*reconcile->options.is_stopping;
+    }
+    return step->is_left_out ||
+           (reconcile_is_conflict(step) &&
+            reconcile->conflicts < RECONCILE_CONFLICTS_MAX);
+}
+
+static void reconcile_retry(struct env_timer *timer)
+{
+    reconcile_round(container_of(timer, struct reconcile, retry));
+}
+
+static void reconcile_ran(struct steps_queue *queue)
+{
+    struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
+    struct reconcile_result *result = &reconcile->result;
+    bool has_conflict = false;
+
+    for (size_t i = 0; i < queue->count; i++) {
+        if (reconcile_may_retry(reconcile, &queue->steps[i])) {
+            has_conflict |= reconcile_is_conflict(&queue->steps[i]);
+        } else {
+            reconcile_finish(reconcile, &reconcile->changes[i]);
+        }
+    }
+    result->is_refused =
+        reconcile->phase == RECONCILE_FIRST && result->errors > 0 &&
+        result->partitioners + result->lineups + result->views == 0;
+    if (result->is_refused) {
+        reconcile_end(reconcile);
+    } else if (has_conflict) {
+        reconcile->conflicts++;
+        env_timer_set(reconcile->env, &reconcile->retry, RECONCILE_RETRY_MS);
+    } else {
+        reconcile_round(reconcile);
+    }
+}
+
+/* The settings have loaded each plugin with the declared number of partitions.
+ * An existing topic may have another number. */
+static void reconcile_try(struct work *work)
+{
+    struct reconcile *reconcile = container_of(work, struct reconcile, work);
+
+    for (size_t i = 0; i < reconcile->queue.count; i++) {
+        const struct reconcile_change *change = &reconcile->changes[i];
+        struct why why = {""};
+
+        if (change->partitions > 0 &&
+            settings_try_plugins(reconcile->options.settings, change->wanted,
+                                 change->plugins, change->plugins_count,
+                                 change->partitions, &why) != ERR_NONE) {
+            change->step->err = ERR_INVALID;
+            change->step->error =
+                arena_str(&reconcile->round, str_of(why.text));
+        }
+    }
+}
+
+/* A plugin that cannot be loaded refuses a whole reload. */
+static void reconcile_run(struct steps_queue *queue)
+{
+    struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
+
+    for (size_t i = 0; i < reconcile->queue.count; i++) {
+        if (reconcile->phase == RECONCILE_FIRST &&
+            reconcile->queue.steps[i].err != ERR_NONE) {
+            reconcile_fail_plugins(reconcile, &reconcile->changes[i]);
+            reconcile->result.is_refused = true;
+        }
+    }
+    if (reconcile->result.is_refused) {
+        reconcile_end(reconcile);
+    } else {
+        steps_queue_start(&reconcile->queue);
+    }
+}
+
+/* A start or a client does not wait for other brokers. It must attach a topic's
+ * first serializers even if one of those cannot load them. */
+static void reconcile_preflight(struct reconcile *reconcile)
+{
+    if (reconcile->options.occasion == RECONCILE_RELOAD) {
+        steps_preflight(&reconcile->queue, reconcile_run);
+    } else {
+        reconcile_run(&reconcile->queue);
+    }
+}
+
+static void reconcile_tried(struct work *work)
+{
+    reconcile_preflight(container_of(work, struct reconcile, work));
+}
+
+static void reconcile_round(struct reconcile *reconcile)
+{
+    struct plan *plan =
+        plan_new(&(struct plan_input){.settings = reconcile->options.settings,
+                                      .state = reconcile_state(reconcile),
+                                      .is_for_broker = true});
+
+    arena_reset(&reconcile->round);
+    reconcile_pick(reconcile, plan);
+    reconcile_note_differing_views(reconcile, plan);
+    plan_free(plan);
+    if (reconcile->queue.count == 0) {
+        reconcile_end(reconcile);
+    } else if (reconcile->phase == RECONCILE_TOPICS) {
+        reconcile_preflight(reconcile);
+    } else {
+        reconcile->work = (struct work){.run = reconcile_try,
+                                        .done = reconcile_tried,
+                                        .key = (uint64_t)(uintptr_t)reconcile};
+        env_compute(reconcile->env, &reconcile->work);
+    }
+}
+
+void reconcile_start(const struct reconcile_options *options)
+{
+    struct reconcile *reconcile = MEM_NEW(struct reconcile);
+    int level = (int)controller_state(options->controller)->schema_version;
+
+    reconcile->options = *options;
+    reconcile->env = loop_env(controller_loop(options->controller));
+    reconcile->retry.fire = reconcile_retry;
+    reconcile->queue = (struct steps_queue){
+        .options = {.controller = options->controller,
+                    .plugins = options->plugins,
+                    .topic_defaults =
+                        settings_create_defaults(options->settings)},
+        .arena = &reconcile->round,
+        .done = reconcile_ran};
+    if (options->occasion != RECONCILE_AUTO_CREATE &&
+        options->settings->view_count > 0 && level < STATE_SCHEMA_OF_FEATURES) {
+        reconcile_log_level(options->settings, level);
+        reconcile->result.awaits_level = true;
+    }
+    reconcile_find_missing(reconcile, reconcile_round);
+}

@@ -1,0 +1,49 @@
+/* reconcile.h - brings a broker's own config into the metadata.
+ *
+ * Compares as `tidemark plan` does, selects the items that the occasion allows
+ * (reconcile_core.h), and runs them as the steps of `tidemark apply`. Logs each
+ * plugin that changes, each error, and the differences that remain.
+ * Control loop. */
+#ifndef PLAN_RECONCILE_H
+#define PLAN_RECONCILE_H
+
+#include "plugin/attach/plugin_manager.h"
+#include "config/plan/reconcile_core.h"
+
+struct reconcile_result {
+    size_t topics;       /* that were created */
+    size_t partitioners; /* that have changed */
+    size_t lineups;      /* likewise, without the serializers of new topics */
+    size_t views;        /* that were created or have changed */
+    size_t rights;       /* items of security that have changed */
+    bool awaits_level; /* the feature level is too low for security or views */
+    size_t errors;     /* about plugins */
+    bool is_refused;   /* a reload has changed nothing because of them */
+};
+
+/* All pointers are borrowed until done. */
+struct reconcile_options {
+    enum reconcile_occasion occasion;
+    bool only_views; /* and security: the feature level has risen */
+    const struct settings *settings;
+    const struct declared *declared;
+    int64_t auth_version; /* of the state, just before `declared` was noted */
+    const char *data_folder;
+    struct controller *controller;
+    struct plugin_manager *plugins;
+    /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */
+    const struct map *created;
+    const bool *is_stopping; /* ends a start's wait for a controller */
+    /* A start cannot create a topic, give a topic its first serializers, or
+     * store the security. It continues if this returns. */
+    void (*failed)(void *arg, const struct why *why);
+    void *failed_arg;
+    /* Called later, when the plugins run. */
+    void (*done)(void *arg, const struct reconcile_result *result);
+    void *arg;
+};
+
+/* options: copied. */
+void reconcile_start(const struct reconcile_options *options);
+
+#endif

@@ -1,0 +1,164 @@
+/* reconcile_log.c - the log lines about changes and remaining differences. */
+#include "config/apply/reconcile_private.h"
+
+#include "base/trace.h"
+#include "config/plan/plan_text.h"
+#include "plugin/lua/value.h"
+#include "plugin/view/view_describe.h"
+
+enum { RECONCILE_WARNINGS_MAX = 20 }; /* further differences are only counted */
+
+const char *reconcile_log_path(const struct settings *settings)
+{
+    return settings->config_path == NULL ? "the settings"
+                                         : settings->config_path;
+}
+
+/* Logs a removed plugin, or changed options. For a serializer that is a
+ * warning, because it can uncover a masked field. */
+static void reconcile_log_removal(const struct reconcile_change *change,
+                                  const struct attachment *old)
+{
+    bool stays = false;
+
+    for (int32_t i = 0; i < change->plugins_count; i++) {
+        const struct attachment_spec *spec = &change->plugins[i].spec;
+
+        if (str_eq(spec->plugin, old->plugin) &&
+            str_eq(spec->pattern, old->pattern)) {
+            if (str_eq(spec->options, old->options)) {
+                return;
+            }
+            stays = true;
+        }
+    }
+    if (!str_is_null(old->plugin)) {
+        trace(old->stage == ATTACHMENT_SERIALIZER ? TRACE_WARN : TRACE_INFO,
+              "%s the %s %s %s %s \"%s\"",
+              stays ? "changed the options of" : "removed",
+              attachment_stage_name(old->stage), old->plugin.ptr,
+              stays ? "of" : "from",
+              change->wanted == NULL ? "groups" : step_noun(change->step),
+              change->wanted == NULL ? old->pattern.ptr : change->wanted->name);
+    }
+}
+
+static void reconcile_log_view(const struct step *step)
+{
+    struct arena arena = {0};
+    struct str text =
+        view_describe(STR_NULL, step->to.lineup.view->definition, &arena);
+
+    trace(TRACE_INFO, "%s the view \"%s\": %s",
+          uuid_is_zero(step->topic_id) ? "created" : "changed", step->topic.ptr,
+          value_escape(&arena, text).ptr);
+    arena_reset(&arena);
+}
+
+void reconcile_log_change(const struct reconcile_change *change)
+{
+    const char *name = change->step->topic.ptr;
+
+    for (int32_t i = 0; i < change->before_count; i++) {
+        reconcile_log_removal(change, &change->before[i]);
+    }
+    if (step_sets_view(change->step)) {
+        reconcile_log_view(change->step);
+    } else if (change->plugins_count == 0 && change->wanted == NULL) {
+        trace(TRACE_INFO, "no group has an assignor any more");
+    } else if (change->plugins_count == 0) {
+        trace(TRACE_INFO, "topic \"%s\" has no serializers any more", name);
+    }
+    for (int32_t i = 0; i < change->plugins_count; i++) {
+        const struct attachment_spec *spec = &change->plugins[i].spec;
+        const char *plugin = spec->plugin.ptr;
+
+        if (change->wanted == NULL) {
+            trace(TRACE_INFO, "groups \"%s\" have the assignor %s",
+                  spec->pattern.ptr,
+                  plugin == NULL ? "of their members" : plugin);
+        } else if (plugin == NULL) {
+            trace(TRACE_INFO, "topic \"%s\" has no %s any more", name,
+                  attachment_stage_name(spec->stage));
+        } else {
+            trace(TRACE_INFO, "%s \"%s\" has the %s %s, mode %s",
+                  step_noun(change->step), name,
+                  attachment_stage_name(spec->stage), plugin,
+                  spec->words.mode.ptr);
+        }
+    }
+}
+
+void reconcile_log_error(const struct reconcile_change *change)
+{
+    const struct step *step = change->step;
+    const char *file = str_is_null(step->by.file) ? "--set" : step->by.file.ptr;
+
+    if (change->wanted == NULL) {
+        trace(TRACE_ERROR, "%s:%d: groups: %s", file, step->by.line,
+              step->error.ptr);
+    } else if (step_sets_view(step)) {
+        trace(TRACE_ERROR, "%s:%d: views.%s: %s", file, step->by.line,
+              change->wanted->name, step->error.ptr);
+    } else {
+        trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
+              change->wanted->name,
+              step->kind == STEP_ATTACH
+                  ? attachment_stage_name(step->to.attach.wanted.stage)
+                  : "serializers",
+              step->error.ptr);
+    }
+}
+
+static void reconcile_log_line(void *arg, const struct plan_line *line)
+{
+    size_t *lines = arg;
+
+    if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN, "%.*s: %.*s (not applied)", STR_ARG(line->what),
+              STR_ARG(line->text));
+    }
+}
+
+void reconcile_log_difference(const struct plan_item *item, size_t *lines)
+{
+    struct arena arena = {0};
+
+    if (item->kind != PLAN_CREATE &&
+        (item->kind != PLAN_VIEW || !uuid_is_zero(item->topic_id))) {
+        plan_tell(item, &arena, reconcile_log_line, lines);
+        arena_reset(&arena);
+    } else if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN,
+              "%s \"%s\" was not created, because that could undo its "
+              "deletion: remove it from the config, or create it with "
+              "`tidemark apply`",
+              plan_item_noun(item), item->wanted->name);
+    }
+}
+
+void reconcile_log_level(const struct settings *settings, int level)
+{
+    trace(TRACE_WARN,
+          "the views of %s need feature level %d, and the cluster is at %d: "
+          "they are created when all brokers are upgraded, and "
+          "cluster.max_feature_level allows it",
+          reconcile_log_path(settings), STATE_SCHEMA_OF_FEATURES, level);
+}
+
+void reconcile_log_remedy(const struct settings *settings, size_t lines)
+{
+    const char *path = reconcile_log_path(settings);
+
+    if (lines > RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN, "%zu more differences from %s",
+              lines - RECONCILE_WARNINGS_MAX, path);
+    }
+    if (lines > 0) {
+        trace(TRACE_WARN,
+              "existing topics were not changed: `tidemark plan` shows all "
+              "differences from %s, `tidemark apply` changes the topics; if "
+              "the cluster is right, update the file instead",
+              path);
+    }
+}

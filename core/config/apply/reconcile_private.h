@@ -1,0 +1,87 @@
+/* reconcile_private.h - shared by reconcile.c and its parts. */
+#ifndef PLAN_RECONCILE_PRIVATE_H
+#define PLAN_RECONCILE_PRIVATE_H
+
+#include "config/apply/reconcile.h"
+#include "config/apply/steps_queue.h"
+
+/* A declared topic or view that was missing at first, or was auto-created. */
+struct reconcile_topic {
+    /* The index at which an apply deleted it, or may have; 0: never. Of a
+     * view, every deletion counts. */
+    uint64_t deleted_at;
+    bool is_listed;         /* in the table deleted_topics */
+    bool lacks_serializers; /* they could not be stored */
+};
+
+/* A selected item. Unlike the item, it borrows nothing from the state. */
+struct reconcile_change {
+    struct step *step;
+    const struct settings_topic *wanted; /* NULL: the assignors */
+    const struct settings_plugin *plugins;
+    int32_t plugins_count;
+    int32_t partitions;        /* of the topic; 0: it does not exist */
+    struct attachment *before; /* the plugins that the step replaces */
+    int32_t before_count;
+};
+
+/* Each round runs the items of one phase. */
+enum reconcile_phase {
+    RECONCILE_FIRST, /* a reload: plugins of existing topics, and assignors */
+    RECONCILE_SERIALIZERS, /* of topics that do not exist yet */
+    RECONCILE_TOPICS,
+    RECONCILE_PLUGINS,
+    RECONCILE_VIEWS, /* that do not exist yet */
+    RECONCILE_PHASES,
+};
+
+struct reconcile {
+    struct reconcile_options options;
+    struct reconcile_result result;
+    struct env *env;
+    struct arena arena;
+    struct map topics; /* struct reconcile_topic, by name */
+    /* Names of the topics whose item of a kind has run, or failed for good. */
+    struct map finished[PLAN_KINDS];
+    /* Names of the stored views that differed from the file in the last round.
+     */
+    struct map differing_views;
+    struct work work;
+    struct db_wait db_wait;
+    void (*found_missing)(struct reconcile *reconcile);
+    uint64_t start_index; /* of the state */
+    bool has_warned;
+    int conflicts; /* rounds in which another change came first */
+
+    struct arena round; /* holds the steps and changes of this round */
+    enum reconcile_phase phase;
+    struct reconcile_change *changes;
+    struct steps_queue queue;
+    struct env_timer retry;
+};
+
+/* reconcile_missing.c: fills reconcile->topics. done: perhaps at once. */
+void reconcile_find_missing(struct reconcile *reconcile,
+                            void (*done)(struct reconcile *reconcile));
+
+/* reconcile_policy.c: the last part, the security. so_far: is added to.
+ * differing_views: get no new readers; it takes the map over.
+ * options->done: perhaps at once. */
+void reconcile_policy_start(const struct reconcile_options *options,
+                            const struct reconcile_result *so_far,
+                            struct map differing_views);
+
+/* reconcile_log.c: logs the plugins that a step has attached and removed. */
+void reconcile_log_change(const struct reconcile_change *change);
+/* Logs why the plugins of a step could not be attached. */
+void reconcile_log_error(const struct reconcile_change *change);
+/* Warns about an item that is not carried out. lines: counts the warnings. */
+void reconcile_log_difference(const struct plan_item *item, size_t *lines);
+/* Warns that the views wait for a higher feature level. */
+void reconcile_log_level(const struct settings *settings, int level);
+/* Ends these warnings with the remedy. */
+void reconcile_log_remedy(const struct settings *settings, size_t lines);
+/* The name of the config in messages. */
+const char *reconcile_log_path(const struct settings *settings);
+
+#endif

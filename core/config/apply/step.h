@@ -1,0 +1,111 @@
+/* step.h - one change of a plan, and the state that the plan saw. */
+#ifndef PLAN_STEP_H
+#define PLAN_STEP_H
+
+#include "plugin/attach/plugin_attach.h"
+#include "cluster/controller/topic_alter.h"
+#include "cluster/controller/topic_grow.h"
+
+enum step_kind {
+    STEP_CREATE,
+    STEP_CONFIGS,
+    STEP_PARTITIONS,
+    STEP_COPIES,
+    STEP_ATTACH,
+    STEP_LINEUP,
+    STEP_DELETE,
+};
+
+struct step {
+    enum step_kind kind;
+    struct str topic;
+    /* The source, if the step is about a view; else null. A STEP_LINEUP then
+     * sets the whole view. Of a deletion, steps_queue_start() sets it. */
+    struct str view_of;
+    struct author by;
+    /* A step before this one that gives the topic its plugin; NULL: none does.
+     * The caller's to set. */
+    const struct step *attached;
+    /* For steps_preflight(), where later queues make the rest of a topic. */
+    int32_t declared_partitions; /* 0 or less: the default */
+    const struct attachment_spec *declared_partitioner; /* may be NULL */
+    /* How the cluster was. */
+    struct uuid topic_id; /* zero: the topic was not there yet */
+    union {
+        /* The values of the same configs before; null: was not set. */
+        const struct str *configs;
+        int32_t partitions;
+        int32_t copies; /* of some partition */
+        struct {
+            struct str name; /* null: the topic had none */
+            int32_t generation;
+        } plugin;
+        uint64_t lineup; /* its index */
+    } from;
+    /* What is asked for. */
+    union {
+        struct topic_create_spec create;
+        struct topic_alter_spec alter;
+        struct topic_grow_spec grow;
+        int32_t copies;
+        struct plugin_attach_spec attach;
+        struct plugin_attach_lineup lineup;
+    } to;
+    /* The outcome. */
+    bool is_over;
+    bool is_left_out; /* an earlier step of its topic failed */
+    bool is_outdated; /* the topic has changed since the plan */
+    bool has_changed; /* the plugins are other ones than before */
+    enum err err;
+    struct str error; /* null: it succeeded */
+};
+
+static inline bool step_sets_view(const struct step *step)
+{
+    return step->kind == STEP_LINEUP && step->to.lineup.view != NULL;
+}
+
+/* Makes a STEP_LINEUP set a view. Copies the texts. */
+static inline void step_add_view(struct step *step, struct str from,
+                                 struct str definition, struct arena *arena)
+{
+    struct view_wanted *view = ARENA_NEW(arena, struct view_wanted);
+
+    *view = (struct view_wanted){.from = arena_str(arena, from),
+                                 .definition = arena_str(arena, definition),
+                                 .source = "config.lua"};
+    step->view_of = view->from;
+    step->to.lineup.view = view;
+}
+
+/* The subject of the step in messages. */
+static inline const char *step_noun(const struct step *step)
+{
+    return str_is_null(step->view_of) ? "topic" : "view";
+}
+
+/* Whether the step attaches or detaches a shadow_partitioner. */
+static inline bool step_is_shadow(const struct step *step)
+{
+    return step->kind == STEP_ATTACH &&
+           step->to.attach.wanted.stage == ATTACHMENT_SHADOW_PARTITIONER;
+}
+
+static inline bool step_has_plugins(const struct step *step)
+{
+    return step->kind == STEP_ATTACH || step->kind == STEP_LINEUP;
+}
+
+/* The plugins that the step asks for; gives how many. */
+static inline int32_t step_plugins(const struct step *step,
+                                   const struct attachment_spec **out)
+{
+    if (step->kind == STEP_LINEUP) {
+        *out = step->to.lineup.items;
+        return step->to.lineup.count;
+    }
+    *out = &step->to.attach.wanted;
+    return step->kind == STEP_ATTACH;
+}
+
+#endif

@@ -1,0 +1,24 @@
+/* steps_change.h - does one step: asks the controller for its change. Control
+ * loop. */
+#ifndef PLAN_STEPS_CHANGE_H
+#define PLAN_STEPS_CHANGE_H
+
+#include "config/apply/step.h"
+
+struct plugin_manager;
+
+struct steps_options {
+    struct controller *controller;
+    struct plugin_manager *plugins;
+    struct topic_create_defaults topic_defaults;
+};
+
+/* Called once, perhaps from within steps_change(). error: valid during the
+ * call; null if the step succeeded. */
+typedef void (*steps_change_cb)(void *arg, enum err err, struct str error);
+
+/* options, step: borrowed until done. */
+void steps_change(const struct steps_options *options, struct step *step,
+                  steps_change_cb done, void *arg);
+
+#endif

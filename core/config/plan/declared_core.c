@@ -1,0 +1,442 @@
+/* declared_core.c - fingerprints of declarations, and the format of their file:
+ *
+ *   u32 CRC-32C of the rest, u32 version, 22 bytes cluster id,
+ *   then for each entry: u64 key, u64 fingerprint, u64 since
+ *
+ * Whoever changes a fingerprint, also by a new row of attachment_settings[],
+ * must raise DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
+#include "config/plan/declared_core.h"
+
+#include "base/array.h"
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "base/fingerprint.h"
+#include "config/plan/policy_core.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
+
+#include <stdlib.h>
+
+enum {
+    DECLARED_VERSION = 1,
+    DECLARED_CRC_BYTES = 4,
+    DECLARED_HEAD_BYTES = DECLARED_CRC_BYTES + 4 + CLUSTER_ID_BYTES,
+    DECLARED_ENTRY_BYTES = 24,
+    DECLARED_MISSING_MAX = 100000, /* entries that the config no longer has */
+    DECLARED_ABSENT = 1,           /* the fingerprint of state = "absent" */
+    /* The fingerprints of DECLARED_POLICY. */
+    DECLARED_IN_FILE = 2,
+    DECLARED_REVOKED = 3, /* it has left the file, which revokes it */
+    DECLARED_AWAY = 4,    /* it has left the file, without any effect */
+};
+
+struct declared_builder {
+    const struct declared *before;
+    const struct auth *auth;
+    uint64_t index;
+    struct declared next;
+    size_t capacity;
+    struct map skipped; /* names of topics with a plugin that failed to load */
+};
+
+static uint64_t declared_key(struct str topic, enum declared_part part)
+{
+    uint64_t key = 0;
+
+    fingerprint_text(&key, topic);
+    fingerprint_int(&key, part);
+    return key;
+}
+
+static int declared_order(const void *a, const void *b)
+{
+    const struct declared_entry *left = a;
+    const struct declared_entry *right = b;
+
+    return (left->key > right->key) - (left->key < right->key);
+}
+
+static const struct declared_entry *
+declared_find(const struct declared *declared, uint64_t key)
+{
+    struct declared_entry wanted = {.key = key};
+
+    return declared->count == 0
+               ? NULL
+               : bsearch(&wanted, declared->entries, declared->count,
+                         sizeof(wanted), declared_order);
+}
+
+uint64_t declared_since(const struct declared *declared, struct str topic,
+                        enum declared_part part)
+{
+    const struct declared_entry *entry =
+        declared_find(declared, declared_key(topic, part));
+
+    return entry == NULL ? 0 : entry->since;
+}
+
+bool declared_policy_since(const struct declared *declared,
+                           const struct auth_change *change, uint64_t *since)
+{
+    struct arena arena = {0};
+    struct str key = wanted_key(change, &arena);
+    const struct declared_entry *entry =
+        declared_find(declared, declared_key(key, DECLARED_POLICY));
+
+    *since = entry == NULL
+                 ? 0
+                 : MAX(entry->since,
+                       declared_since(declared, key, DECLARED_POLICY_VALUE));
+    arena_reset(&arena);
+    return entry != NULL;
+}
+
+bool declared_policy_is_revoked(const struct declared *declared,
+                                const struct auth_change *change)
+{
+    struct arena arena = {0};
+    const struct declared_entry *entry = declared_find(
+        declared, declared_key(wanted_key(change, &arena), DECLARED_POLICY));
+
+    arena_reset(&arena);
+    return entry != NULL && entry->fingerprint == DECLARED_REVOKED;
+}
+
+static void declared_push(struct declared_builder *builder,
+                          struct declared_entry entry)
+{
+    struct declared *next = &builder->next;
+
+    *ARRAY_PUSH(NULL, next->entries, next->count, builder->capacity) = entry;
+}
+
+/* fingerprint 0: a plugin failed to load, which does not count as an edit. If
+ * it was never readable, its correction counts as an edit of the source only.
+ */
+static void declared_add(struct declared_builder *builder, struct str topic,
+                         enum declared_part part, uint64_t fingerprint)
+{
+    struct declared_entry entry = {declared_key(topic, part), fingerprint, 0};
+    const struct declared_entry *old =
+        declared_find(builder->before, entry.key);
+    bool is_source = part == DECLARED_PARTITIONER_SOURCE ||
+                     (part >= DECLARED_LINEUP_SOURCE &&
+                      part != DECLARED_SHADOW && part < DECLARED_POLICY);
+
+    if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
+        entry = *old;
+    } else if (old == NULL ? builder->before->is_known
+                           : old->fingerprint != DECLARED_AWAY &&
+                                 (old->fingerprint != 0 || is_source)) {
+        entry.since = builder->index;
+    } else if (old != NULL) {
+        entry.since = old->since;
+    }
+    declared_push(builder, entry);
+}
+
+static uint64_t declared_hash_source(const struct plugin_source_file *files,
+                                     int32_t count)
+{
+    uint64_t hash = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        fingerprint_text(&hash, plugin_source_code(&files[i]));
+    }
+    return hash;
+}
+
+static void declared_hash_settings(uint64_t *hash,
+                                   const struct attachment_spec *spec)
+{
+    fingerprint_text(hash, spec->pattern);
+    fingerprint_text(hash, spec->plugin);
+    fingerprint_text(hash, spec->options);
+    for (const struct attachment_setting *at = attachment_settings;
+         at->name != NULL; at++) {
+        fingerprint_text(hash, attachment_spec_get(spec, at));
+    }
+}
+
+/* Adds the part and its source. lineup: NULL if the settings have none.
+ * definition: null, except for a view. */
+static void declared_add_plugins(struct declared_builder *builder,
+                                 struct str topic, enum declared_part part,
+                                 const struct settings_lineup *lineup,
+                                 struct str definition)
+{
+    uint64_t settings = 0;
+    uint64_t source = 0;
+
+    if (lineup != NULL) {
+        fingerprint_int(&settings, lineup->dead_letter_retention_ms);
+        /* A call of tm.dead_letter in the source sets this too. */
+        fingerprint_int(&source, lineup->has_dead_letters);
+        for (int32_t i = 0; i < lineup->count; i++) {
+            const struct attachment_spec *spec = &lineup->items[i].spec;
+            uint64_t code =
+                declared_hash_source(spec->files, spec->files_count);
+
+            declared_hash_settings(&settings, spec);
+            fingerprint_int(&source, (int64_t)code);
+            if (part == DECLARED_LINEUP) {
+                declared_add(builder, topic, declared_item_source(i), code);
+            }
+        }
+        if (!str_is_null(definition)) {
+            fingerprint_text(&settings, definition);
+        }
+    } else if (map_find(&builder->skipped, topic) == NULL) {
+        return;
+    }
+    declared_add(builder, topic, part, settings);
+    declared_add(builder, topic, declared_source_of(part), source);
+}
+
+static void declared_add_topic(struct declared_builder *builder,
+                               const struct settings_topic *topic)
+{
+    struct settings_lineup partitioner = {.items = topic->partitioner,
+                                          .count = 1};
+    struct settings_lineup shadow = {.items = topic->shadow, .count = 1};
+    struct str name = str_of(topic->name);
+    uint64_t hash = 0;
+
+    if (topic->absent) {
+        declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
+        return;
+    }
+    fingerprint_int(&hash, topic->partitions);
+    fingerprint_int(&hash, topic->replication_factor);
+    for (size_t i = 0; i < topic->configs.count; i++) {
+        uint64_t config = 0;
+
+        fingerprint_text(&config, str_of(topic->configs.items[i].name));
+        fingerprint_text(&config, str_of(topic->configs.items[i].value));
+        hash += config; /* their order does not matter */
+    }
+    declared_add(builder, name, DECLARED_TOPIC, hash);
+    declared_add_plugins(builder, name, DECLARED_PARTITIONER,
+                         topic->partitioner == NULL ? NULL : &partitioner,
+                         STR_NULL);
+    declared_add_plugins(builder, name, DECLARED_SHADOW,
+                         topic->shadow == NULL ? NULL : &shadow, STR_NULL);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers,
+                         STR_NULL);
+}
+
+static void declared_add_view(struct declared_builder *builder,
+                              const struct settings_topic *view)
+{
+    struct str name = str_of(view->name);
+    uint64_t hash = 0;
+
+    if (view->absent) {
+        declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
+        return;
+    }
+    fingerprint_text(&hash, view->definition);
+    declared_add(builder, name, DECLARED_TOPIC, hash);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, view->serializers,
+                         view->definition);
+}
+
+static void declared_add_policy(struct declared_builder *builder,
+                                const struct wanted_item *item)
+{
+    const struct auth_change *change = &item->change;
+    struct arena arena = {0};
+    struct str key;
+    uint64_t hash = 0;
+
+    /* A default without effect must not make a lower mode look new later. */
+    if (change->kind == AUTH_SET_MODE && !change->origin.is_declared &&
+        change->mode == builder->auth->mode) {
+        return;
+    }
+    key = wanted_key(change, &arena);
+    declared_add(builder, key, DECLARED_POLICY, DECLARED_IN_FILE);
+    if (change->kind != AUTH_ADD_ACL) {
+        fingerprint_int(&hash, change->kind);
+        fingerprint_int(&hash, change->mode);
+        fingerprint_int(&hash, change->origin.is_declared);
+        fingerprint_int(&hash, change->quota.produce);
+        fingerprint_int(&hash, change->quota.consume);
+        fingerprint_int(&hash, (int64_t)item->password_hash);
+        declared_add(builder, key, DECLARED_POLICY_VALUE, hash);
+    }
+    arena_reset(&arena);
+}
+
+static void declared_sort(struct declared *declared)
+{
+    if (declared->count > 0) {
+        qsort(declared->entries, declared->count, sizeof(*declared->entries),
+              declared_order);
+    }
+}
+
+/* A stored right that has just left the file is revoked. That is an edit, and
+ * so is its return. Items that were already gone or that stay are only away. */
+static void declared_mark_revoked(struct declared_builder *builder,
+                                  const struct auth_wanted *wanted)
+{
+    struct arena arena = {0};
+    struct policy_plan plan = policy_compare(
+        wanted, builder->auth, POLICY_OF_ANY_CONFIG, false, &arena);
+
+    for (size_t i = 0; i < plan.count; i++) {
+        uint64_t key = declared_key(wanted_key(&plan.items[i].change, &arena),
+                                    DECLARED_POLICY);
+        const struct declared_entry *old = declared_find(builder->before, key);
+        const struct declared_entry *now = declared_find(&builder->next, key);
+
+        if (plan.items[i].action == POLICY_REMOVE && now != NULL &&
+            old != NULL && old->fingerprint == DECLARED_IN_FILE) {
+            builder->next.entries[now - builder->next.entries] =
+                (struct declared_entry){key, DECLARED_REVOKED, builder->index};
+        }
+    }
+    arena_reset(&arena);
+}
+
+/* An included file may be missing for one read. Its declarations must not look
+ * new when it is back. */
+static void declared_keep_missing(struct declared_builder *builder,
+                                  const struct settings *settings)
+{
+    const struct declared *before = builder->before;
+    struct declared *next = &builder->next;
+    size_t count = next->count;
+    bool has_lost_security = false;
+
+    for (size_t i = 0;
+         i < before->count && next->count - count < DECLARED_MISSING_MAX; i++) {
+        struct declared present = {.entries = next->entries, .count = count};
+        struct declared_entry entry = before->entries[i];
+
+        if (declared_find(&present, entry.key) != NULL) {
+            continue;
+        }
+        if (entry.fingerprint == DECLARED_IN_FILE &&
+            settings->config_path != NULL &&
+            !settings->security.wanted->is_incomplete) {
+            entry.fingerprint = DECLARED_AWAY;
+            has_lost_security = true;
+        }
+        declared_push(builder, entry);
+    }
+    if (next->count > count) {
+        declared_sort(next);
+    }
+    if (has_lost_security) {
+        declared_mark_revoked(builder, settings->security.wanted);
+    }
+}
+
+struct declared declared_next(const struct declared *before,
+                              const struct settings *settings,
+                              const struct auth *auth, uint64_t index)
+{
+    const struct auth_wanted *wanted = settings->security.wanted;
+    struct declared_builder builder = {
+        .before = before,
+        .auth = auth,
+        .index = index,
+        .next = {.is_known = true, .is_first = !before->is_known}};
+
+    for (const struct settings_skipped *at = settings->skipped; at != NULL;
+         at = at->next) {
+        map_put(&builder.skipped, str_of(at->topic), &builder);
+    }
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        declared_add_topic(&builder, &settings->topics[i]);
+    }
+    for (size_t i = 0; i < settings->view_count; i++) {
+        declared_add_view(&builder, &settings->views[i]);
+    }
+    declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
+                         settings->assignors, STR_NULL);
+    for (size_t i = 0; wanted != NULL && i < wanted->count; i++) {
+        declared_add_policy(&builder, &wanted->items[i]);
+    }
+    map_fini(&builder.skipped);
+    declared_sort(&builder.next);
+    declared_keep_missing(&builder, settings);
+    return builder.next;
+}
+
+void declared_fini(struct declared *declared)
+{
+    mem_free(declared->entries);
+    *declared = (struct declared){0};
+}
+
+bool declared_eq(const struct declared *a, const struct declared *b)
+{
+    return a->is_known == b->is_known && a->count == b->count &&
+           (a->count == 0 || memcmp(a->entries, b->entries,
+                                    a->count * sizeof(*a->entries)) == 0);
+}
+
+static uint32_t declared_crc(struct str file)
+{
+    return crc32c(0, file.ptr + DECLARED_CRC_BYTES,
+                  file.len - DECLARED_CRC_BYTES);
+}
+
+struct str declared_encode(const struct declared *declared,
+                           const struct state *state, struct arena *arena)
+{
+    struct writer w;
+    struct str file;
+
+    writer_init(&w, arena,
+                DECLARED_HEAD_BYTES + declared->count * DECLARED_ENTRY_BYTES);
+    writer_u32(&w, 0);
+    writer_u32(&w, DECLARED_VERSION);
+    writer_raw(&w, state->cluster_id, CLUSTER_ID_BYTES);
+    for (size_t i = 0; i < declared->count; i++) {
+        writer_i64(&w, (int64_t)declared->entries[i].key);
+        writer_i64(&w, (int64_t)declared->entries[i].fingerprint);
+        writer_i64(&w, (int64_t)declared->entries[i].since);
+    }
+    file = writer_output(&w);
+    bytes_put_u32((uint8_t *)(uintptr_t)file.ptr, declared_crc(file));
+    return file;
+}
+
+enum err declared_decode(struct str bytes, const struct state *state,
+                         struct declared *out, struct why *why)
+{
+    struct reader r;
+
+    *out = (struct declared){0};
+    reader_init(&r, bytes.ptr, bytes.len);
+    if (bytes.len < DECLARED_HEAD_BYTES ||
+        reader_u32(&r) != declared_crc(bytes)) {
+        return why_set(why, ERR_DAMAGED, "its checksum is wrong");
+    }
+    if (reader_u32(&r) != DECLARED_VERSION) {
+        return why_set(why, ERR_DAMAGED, "another version wrote it");
+    }
+    if (!str_eq(str_sub(reader_take(&r, CLUSTER_ID_BYTES), CLUSTER_ID_BYTES),
+                str_sub(state->cluster_id, CLUSTER_ID_BYTES))) {
+        return why_set(why, ERR_DAMAGED, "it belongs to another cluster");
+    }
+    out->is_known = true;
+    out->count = reader_left(&r) / DECLARED_ENTRY_BYTES;
+    out->entries = mem_alloc((out->count + 1) * sizeof(*out->entries));
+    for (size_t i = 0; i < out->count; i++) {
+        out->entries[i].key = (uint64_t)reader_i64(&r);
+        out->entries[i].fingerprint = (uint64_t)reader_i64(&r);
+        out->entries[i].since = (uint64_t)reader_i64(&r);
+        if (out->entries[i].since > state->index) {
+            declared_fini(out);
+            return why_set(why, ERR_DAMAGED, "it is newer than the metadata");
+        }
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,232 @@
+/* plan.h - what config.lua declares, beside what the cluster has.
+ *
+ * A plan is the list of the differences, with a reason for each. It changes
+ * nothing: plan_steps.h turns its items into the steps that `tidemark apply`
+ * sends to the broker. Topics and configs that the file does not mention are
+ * listed and left alone; a topic is deleted only if the file says
+ * state = "absent" and the flags allow it. */
+#ifndef PLAN_PLAN_H
+#define PLAN_PLAN_H
+
+#include "metadata/state/state_core.h"
+#include "config/plan/policy_core.h"
+#include "config/settings/settings.h"
+
+struct plan_failures;
+
+enum plan_kind {
+    /* Apply does these, in this order. */
+    PLAN_CREATE,
+    PLAN_CONFIGS,
+    PLAN_PARTITIONS, /* more than there are */
+    PLAN_COPIES,     /* another replication factor */
+    PLAN_PLUGIN,     /* attach, change or detach */
+    PLAN_LINEUP, /* serializers or assignors; of a new topic: first of all */
+    PLAN_SHADOW, /* as PLAN_PLUGIN, for the shadow_partitioner */
+    PLAN_VIEW,   /* create or change; it has the fields of PLAN_LINEUP */
+    PLAN_DELETE, /* views before topics */
+    /* Apply does nothing about these. */
+    PLAN_ERROR,     /* the file asks for something that is not possible */
+    PLAN_UNMANAGED, /* a topic, or a part of one, that the file leaves out */
+    PLAN_KINDS,
+};
+
+/* Who made the present value, and when. */
+struct plan_origin {
+    struct author by; /* texts may be null: not known */
+    int64_t at_ms;
+    bool is_drift; /* a client did, after a config file had set the value */
+};
+
+/* A config of a topic. Texts as Kafka writes them. */
+struct plan_config {
+    struct str name;
+    struct str from;    /* null: nobody has set it */
+    struct str initial; /* where from is null: the default that it has */
+    struct str to;      /* null: it is not in the file, and stays */
+    bool is_reset;      /* the value is removed, and `to` is the default */
+    const struct plan_origin *origin; /* of from; NULL: not known */
+};
+
+/* One plugin, before and after. */
+struct plan_plugin {
+    const struct attachment *attached;    /* NULL: there is none */
+    const struct plugin_source *source;   /* of attached */
+    const struct settings_plugin *wanted; /* NULL: there shall be none */
+    const char *digest;                   /* SHA-256 of its files */
+};
+
+/* A group that has not read records which a change would delete. */
+struct plan_unread {
+    struct str group_id;
+    int64_t records;
+};
+
+/* The stored records that a change would delete. */
+struct plan_loss {
+    struct str topic; /* the item's, or that of its dead letters */
+    int64_t records;
+    int64_t records_at_once; /* of these, at the next retention check */
+    bool may_be_fewer;       /* not all records were read */
+    bool may_be_more;
+    int32_t unknown_partitions; /* without a leader that answers */
+    struct plan_unread *groups; /* the most records first */
+    size_t groups_count;
+};
+
+/* A setting of the file that brokers do not run with. */
+struct plan_setting {
+    struct str name;
+    const char *wanted;
+    const char *running;
+    const int32_t *brokers; /* sorted; none if there is no cluster */
+    size_t brokers_count;
+    const char *why;                      /* with the remedy */
+    const struct settings_origin *origin; /* NULL: its line was removed */
+    struct plan_setting *next;
+};
+
+/* The latest records of a view's source. */
+struct plan_matches {
+    int32_t records;
+    int32_t shown;      /* by the view as it is declared */
+    int32_t failed;     /* a plugin or `select` fails for them */
+    struct str unknown; /* why they were not counted; null: they were */
+};
+
+struct plan_item {
+    enum plan_kind kind;
+    struct str topic;     /* empty: the item is about the assignors */
+    struct uuid topic_id; /* zero: the topic does not exist */
+    /* What the file declares; NULL: it does not mention the topic. */
+    const struct settings_topic *wanted;
+    struct str view_of; /* the source; null: the item is not about a view */
+    struct str definition_now; /* of a view; null: it does not exist */
+    /* Which part of the topic it is about: "partitions", "partitioner",
+     * "serializers", "assignors", "config", "replication factor"; NULL: the
+     * whole topic. */
+    const char *part;
+    struct plan_config *configs; /* of the part "config" */
+    size_t configs_count;
+    int32_t from; /* partitions, or copies, that there are ... */
+    int32_t to;   /* ... and that there shall be; also of PLAN_CREATE */
+    /* The plugin that the topic has; NULL: it has none. */
+    const struct attachment *attached;
+    const struct plugin_source *source; /* of attached; NULL: as above */
+    const char *digest; /* PLAN_PLUGIN: SHA-256 of the plugin that the file
+                           names; NULL: the topic shall have none */
+    const struct settings_lineup *lineup; /* PLAN_LINEUP: the wanted one */
+    const struct lineup *lineup_now;      /* NULL: it was never set */
+    const struct plan_plugin *plugins;    /* those of it that change */
+    size_t plugins_count;
+    /* For people: all wanted plugins in order, then the removed ones. Here a
+     * serializer is paired with the stored one of its name, not of its place.
+     */
+    const struct plan_plugin *chain;
+    size_t chain_count;
+    const struct plan_origin *origin; /* of the part; NULL: not known */
+    /* Which attached plugins are not loaded on which broker; null: all are. */
+    struct str failure;
+
+    /* PLAN_PLUGIN: it comes before the configs of the topic: compaction refuses
+     * some plugins, so the topic must have lost such a one. Of a view: it comes
+     * before the serializers of its source, because that order hides more. */
+    bool is_early;
+
+    /* What a look at the files of the broker has found. */
+    int64_t bytes;        /* of the topic's records; -1: not known */
+    int64_t last_read_ms; /* when a group last read it; 0: not known */
+    int32_t groups;       /* that have committed offsets */
+    int32_t keys;         /* of the latest records ... */
+    int32_t keys_moved;   /* ... and those that would change partitions */
+    int32_t keys_failed;  /* ... or for which only the new plugin fails */
+    bool has_unkeyed;     /* plugins place records without a key too */
+    const struct plan_loss *loss;       /* NULL: it deletes no records */
+    const struct plan_matches *matches; /* NULL: the source has no records */
+    const struct str *warnings;         /* about views */
+    size_t warnings_count;
+
+    /* Apply leaves the item out until these flags are given; NULL: it does not.
+     */
+    const char *needs;
+    struct str saved_step; /* its JSON, if it comes from a saved plan */
+    struct str why; /* the cause of an error and its remedy; may be empty */
+};
+
+static inline bool plan_item_is_view(const struct plan_item *item)
+{
+    return !str_is_null(item->view_of);
+}
+
+/* The subject of the item in messages. */
+static inline const char *plan_item_noun(const struct plan_item *item)
+{
+    return plan_item_is_view(item) ? "view" : "topic";
+}
+
+static inline bool plan_item_has_lineup(const struct plan_item *item)
+{
+    return item->kind == PLAN_LINEUP || item->kind == PLAN_VIEW;
+}
+
+/* Whether the item changes a partitioner or a shadow. */
+static inline bool plan_item_is_partitioner(const struct plan_item *item)
+{
+    return item->kind == PLAN_PLUGIN || item->kind == PLAN_SHADOW;
+}
+
+/* The plugin that such an item asks for. */
+static inline const struct settings_plugin *
+plan_item_partitioner(const struct plan_item *item)
+{
+    return item->kind == PLAN_SHADOW ? item->wanted->shadow
+                                     : item->wanted->partitioner;
+}
+
+/* All borrowed, until plan_free(). */
+struct plan_input {
+    const struct settings *settings;
+    const struct state *state;
+    struct plan_failures *failures; /* NULL: the brokers were not asked */
+    /* A broker runs only some items, so an error must not hide other items.
+     * Leaves the checks to the controller, and omits unmanaged topics. */
+    bool is_for_broker;
+    bool allow_delete;  /* --allow-delete */
+    bool force;         /* --force: also topics that somebody reads */
+    bool confirms_loss; /* a person will be asked about deleted records */
+    int64_t now_ms;     /* since 1970 */
+    /* Fills in what the state does not tell; NULL: nobody does. */
+    void (*look)(void *arg, struct plan_item *items, size_t count,
+                 struct arena *arena);
+    void *arg;
+};
+
+struct plan {
+    const struct plan_item *items; /* in the order of their kinds, then names */
+    size_t count;
+    size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
+    size_t blocked;           /* ... those that need a flag */
+    size_t blocked_losses;    /* of these, those that delete records */
+    size_t blocked_deletions; /* and those that delete a topic, if strict */
+    size_t blocked_users;     /* the same for a user */
+    struct plan_setting *settings; /* set by plan_look_at_settings() */
+    size_t settings_count;
+    struct policy_plan policy; /* set by plan_look_at_policy() */
+    size_t
+        strays; /* unmanaged items that strict = true counts as differences */
+    struct arena arena; /* private */
+};
+
+/* Whether it has a change, also a blocked one, or an error. */
+static inline bool plan_has_changes(const struct plan *plan)
+{
+    return plan->count > plan->kinds[PLAN_UNMANAGED] ||
+           policy_count_changes(&plan->policy) > 0 || plan->blocked > 0;
+}
+
+/* Compares. Pure, but for input->look. Any thread that may read the state. */
+struct plan *plan_new(const struct plan_input *input);
+/* plan: NULL is accepted. */
+void plan_free(struct plan *plan);
+
+#endif

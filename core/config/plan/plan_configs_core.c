@@ -1,0 +1,190 @@
+/* plan_configs_core.c - compares the configs of a topic.
+ *
+ * Values are compared as Kafka writes them: "7d" is 604800000, and the order of
+ * "compact,delete" does not matter. */
+#include "config/plan/plan_private.h"
+
+/* The value as Kafka writes it. One that this version does not know is what it
+ * is. */
+static struct str plan_config_text(struct plan_work *work, struct str name,
+                                   struct str value)
+{
+    const struct topic_config *config = topic_config_find(name);
+    struct topic_settings settings = work->defaults;
+
+    if (config == NULL ||
+        topic_config_set(&settings, name, value, NULL) != ERR_NONE) {
+        return value;
+    }
+    return topic_config_text(config, &settings, work->arena);
+}
+
+/* The value of a config that nobody has set, for a topic with so many replicas.
+ */
+static struct str plan_config_initial(struct plan_work *work, int32_t replicas,
+                                      struct str name)
+{
+    struct topic_settings settings = work->defaults;
+
+    topic_settings_settle(&settings, replicas);
+    return topic_config_text(topic_config_find(name), &settings, work->arena);
+}
+
+/* Whether the topic has another value than the declared one; then *out says
+ * so. Where nobody has set a value, the default counts: to set the same one
+ * would change nothing. */
+static bool plan_config_differs(struct plan_work *work,
+                                const struct topic *topic, int32_t replicas,
+                                const struct settings_config *wanted,
+                                struct plan_config *out)
+{
+    struct str name = str_of(wanted->name);
+    struct str from = topic_find_override(topic, name);
+
+    if (str_eq(from, str_of(wanted->value))) {
+        return false; /* by far the most: it costs no memory */
+    }
+    *out = (struct plan_config){
+        .name = name,
+        .from = from,
+        .to = plan_config_text(work, name, str_of(wanted->value))};
+    if (!str_is_null(from)) {
+        return !str_eq(plan_config_text(work, name, from), out->to);
+    }
+    out->initial = plan_config_initial(work, replicas, name);
+    return !str_eq(out->initial, out->to);
+}
+
+/* Whether the topic has a value that the file takes back; then *out says so. */
+static bool plan_reset_differs(struct plan_work *work,
+                               const struct topic *topic, int32_t replicas,
+                               const struct settings_config *reset,
+                               struct plan_config *out)
+{
+    struct str name = str_of(reset->name);
+    struct str from = topic_find_override(topic, name);
+
+    if (str_is_null(from)) {
+        return false;
+    }
+    *out = (struct plan_config){.name = name,
+                                .from = from,
+                                .to = plan_config_initial(work, replicas, name),
+                                .is_reset = true};
+    return true;
+}
+
+/* The configs that differ; gives how many. */
+static size_t plan_find_differences(struct plan_work *work,
+                                    const struct settings_topic *wanted,
+                                    const struct topic *topic,
+                                    struct plan_config **out)
+{
+    size_t sets = wanted->configs.count;
+    size_t all = sets + wanted->resets.count;
+    /* The default of min.insync.replicas follows the replication factor. */
+    int32_t replicas = wanted->replication_factor > 0
+                           ? wanted->replication_factor
+                           : topic->partitions[0].replicas_count;
+    struct plan_config config;
+    size_t count = 0;
+
+    for (size_t i = 0; i < all; i++) {
+        if (i < sets ? !plan_config_differs(work, topic, replicas,
+                                            &wanted->configs.items[i], &config)
+                     : !plan_reset_differs(work, topic, replicas,
+                                           &wanted->resets.items[i - sets],
+                                           &config)) {
+            continue;
+        }
+        if (count == 0) {
+            *out = arena_array(work->arena, all, sizeof(**out));
+        }
+        (*out)[count++] = config;
+    }
+    return count;
+}
+
+static void plan_find_undeclared(struct plan_work *work,
+                                 const struct settings_topic *wanted,
+                                 const struct topic *topic)
+{
+    struct plan_config *configs = NULL;
+    struct plan_item *item;
+    size_t count = 0;
+
+    for (int32_t i = 0; i < topic->overrides_count; i++) {
+        const struct topic_override *has = &topic->overrides[i];
+
+        if (settings_mentions_config(wanted, has->name)) {
+            continue;
+        }
+        if (configs == NULL) {
+            configs = arena_array(work->arena, (size_t)topic->overrides_count,
+                                  sizeof(*configs));
+        }
+        configs[count++] =
+            (struct plan_config){.name = has->name, .from = has->value};
+    }
+    if (count > 0) {
+        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, "config");
+        item->configs = configs;
+        item->configs_count = count;
+    }
+}
+
+/* What the topic's configs, with the declared ones, come to. */
+static enum err plan_settle(struct plan_work *work,
+                            const struct settings_topic *wanted,
+                            const struct topic *topic,
+                            struct topic_settings *after, struct why *why)
+{
+    int32_t count = topic == NULL ? 0 : topic->overrides_count;
+
+    *after = work->defaults;
+    for (int32_t i = 0; i < count; i++) {
+        if (settings_mentions_config(wanted, topic->overrides[i].name)) {
+            continue;
+        }
+        /* One that this version does not know has no effect. */
+        (void)!topic_config_set(after, topic->overrides[i].name,
+                                topic->overrides[i].value, NULL);
+    }
+    for (size_t i = 0; i < wanted->configs.count; i++) {
+        (void)!topic_config_set(after, str_of(wanted->configs.items[i].name),
+                                str_of(wanted->configs.items[i].value), NULL);
+    }
+    topic_settings_settle(
+        after, topic == NULL ? 1 : topic->partitions[0].replicas_count);
+    return topic_settings_check(after, why);
+}
+
+bool plan_compare_configs(struct plan_work *work,
+                          const struct settings_topic *wanted,
+                          const struct topic *topic,
+                          struct topic_settings *after)
+{
+    struct plan_config *configs = NULL;
+    size_t count = topic == NULL
+                       ? 0
+                       : plan_find_differences(work, wanted, topic, &configs);
+    struct plan_item *item;
+    struct why why = {{0}};
+
+    if (topic != NULL) {
+        plan_find_undeclared(work, wanted, topic);
+        *after = topic->settings;
+    }
+    if ((topic == NULL || count > 0) &&
+        plan_settle(work, wanted, topic, after, &why) != ERR_NONE) {
+        plan_add(work, PLAN_ERROR, wanted, topic, "config")->why =
+            arena_printf(work->arena, "%s", why.text);
+        return false;
+    }
+    if (count > 0) {
+        item = plan_add(work, PLAN_CONFIGS, wanted, topic, "config");
+        item->configs = configs;
+        item->configs_count = count;
+    }
+    return true;
+}

@@ -1,0 +1,430 @@
+/* plan_core.c - compares the declared topics with the cluster.
+ *
+ *  1. Two walks: over the topics of the settings, and over those of the cluster
+ *     that the settings do not mention. Then the same for views.
+ *  2. input->look() fills in what the state does not tell.
+ *  3. plan_guard() holds back what needs a flag. */
+#include "config/plan/plan_core.h"
+
+#include "base/array.h"
+#include "config/plan/plan_private.h"
+#include "plugin/view/topic_view_core.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { PLAN_DAY_MS = 24 * 60 * 60 * 1000 };
+
+struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
+                           const struct settings_topic *wanted,
+                           const struct topic *topic, const char *part)
+{
+    struct plan_item *item;
+
+    item = ARRAY_PUSH(work->arena, work->items, work->count, work->capacity);
+    *item =
+        (struct plan_item){.kind = kind,
+                           .topic = str_of(wanted == NULL ? "" : wanted->name),
+                           .wanted = wanted,
+                           .part = part,
+                           .bytes = -1,
+                           .why = STR_LIT("")};
+    if (topic != NULL) {
+        item->topic = topic->name;
+        item->topic_id = topic->id;
+    }
+    if (topic != NULL && topic_is_view(topic)) {
+        item->view_of = topic->view_of;
+        item->definition_now = topic->view_definition;
+    } else if (wanted != NULL && wanted->view != NULL) {
+        item->view_of = wanted->view->from;
+    }
+    return item;
+}
+
+/* Counts partitions that would be added; false, with an item that says so:
+ * there would be too many. */
+static bool plan_take_partitions(struct plan_work *work, int32_t count,
+                                 const struct settings_topic *wanted,
+                                 const struct topic *topic)
+{
+    int64_t most = work->input->settings->limits.partitions;
+    struct plan_item *item;
+
+    if (work->input->is_for_broker || count == 0 ||
+        work->partitions + count <= most) {
+        work->partitions += count;
+        return true;
+    }
+    item = plan_add(work, PLAN_ERROR, wanted, topic, "partitions");
+    item->why =
+        arena_printf(work->arena,
+                     "with these the cluster would have %" PRId64 " "
+                     "partitions, limits.partitions allows %" PRId64 ": raise "
+                     "it and restart the broker",
+                     work->partitions + count, most);
+    return false;
+}
+
+/* False, with an item that says so: there are too few brokers for the copies.
+ */
+static bool plan_take_copies(struct plan_work *work,
+                             const struct settings_topic *wanted,
+                             const struct topic *topic)
+{
+    int32_t brokers = brokers_count_staying(work->input->state->brokers);
+
+    if (wanted->replication_factor <= MAX(brokers, 1)) {
+        return true;
+    }
+    plan_add(work, PLAN_ERROR, wanted, topic, "replication factor")->why =
+        arena_printf(
+            work->arena,
+            "%d replicas need as many brokers, and the cluster has %d: "
+            "declare fewer, or let brokers join",
+            wanted->replication_factor, brokers);
+    return false;
+}
+
+/* The partitions of new lanes and dead letters, for a topic with so many. */
+static int32_t plan_count_companions(const struct plan_work *work,
+                                     const struct settings_topic *wanted,
+                                     const struct topic *topic,
+                                     int32_t partitions)
+{
+    const struct topics *topics = &work->input->state->topics;
+    const struct settings_lineup *lineup = wanted->serializers;
+    bool needs_lanes =
+        (wanted->partitioner != NULL &&
+         !str_is_null(wanted->partitioner->spec.plugin)) ||
+        (wanted->shadow != NULL && !str_is_null(wanted->shadow->spec.plugin)) ||
+        (lineup != NULL && lineup->count > 0);
+    int32_t count = 0;
+
+    if (needs_lanes &&
+        (topic == NULL || topics_find_lanes(topics, topic) == NULL)) {
+        count += partitions;
+    }
+    if (settings_has_dead_letters(wanted)) {
+        char name[TOPIC_NAME_BYTES_MAX];
+        const struct topic *dlq = topics_find(
+            topics, topic_name_of_dead_letters(str_of(wanted->name), name));
+
+        count += MAX(partitions - (dlq == NULL ? 0 : dlq->partitions_count), 0);
+    }
+    return count;
+}
+
+/* False, with an item that says why: the topic cannot be created. */
+static bool plan_check_create(struct plan_work *work,
+                              const struct settings_topic *wanted,
+                              int32_t partitions, struct topic_settings *after)
+{
+    const struct topic *like =
+        topics_find_like(&work->input->state->topics, str_of(wanted->name));
+
+    if (like != NULL) {
+        plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why = arena_printf(
+            work->arena,
+            "collides with the existing topic \"%.*s\": names must differ in "
+            "more than \".\" and \"_\"",
+            STR_ARG(like->name));
+        return false;
+    }
+    return plan_take_copies(work, wanted, NULL) &&
+           plan_compare_configs(work, wanted, NULL, after) &&
+           plan_take_partitions(work,
+                                partitions + plan_count_companions(work, wanted,
+                                                                   NULL,
+                                                                   partitions),
+                                wanted, NULL);
+}
+
+static void plan_create(struct plan_work *work,
+                        const struct settings_topic *wanted)
+{
+    int32_t partitions = wanted->partitions >= 0
+                             ? wanted->partitions
+                             : work->input->settings->defaults.partitions;
+    struct topic_settings after = work->defaults;
+
+    if (!work->input->is_for_broker &&
+        !plan_check_create(work, wanted, partitions, &after)) {
+        return;
+    }
+    plan_add(work, PLAN_CREATE, wanted, NULL, NULL)->to = partitions;
+    plan_compare_plugin(work, wanted, NULL, &after);
+    plan_compare_lineup(work, wanted, NULL);
+}
+
+static void plan_compare_partitions(struct plan_work *work,
+                                    const struct settings_topic *wanted,
+                                    const struct topic *topic)
+{
+    int32_t from = topic->partitions_count;
+    int32_t more = wanted->partitions - from;
+    struct plan_item *item;
+
+    if (wanted->partitions < 0 || more == 0) {
+        return;
+    }
+    if (more > 0) {
+        const struct topics *topics = &work->input->state->topics;
+        bool has_lanes = topics_find_lanes(topics, topic) != NULL;
+
+        if (!plan_take_partitions(work, has_lanes ? 2 * more : more, wanted,
+                                  topic)) {
+            return;
+        }
+        item = plan_add(work, PLAN_PARTITIONS, wanted, topic, "partitions");
+    } else {
+        item = plan_add(work, PLAN_ERROR, wanted, topic, "partitions");
+        item->why = arena_printf(
+            work->arena,
+            "Kafka cannot remove partitions: declare %d, or create another "
+            "topic and copy the records",
+            from);
+    }
+    item->from = from;
+    item->to = wanted->partitions;
+}
+
+static void plan_compare_copies(struct plan_work *work,
+                                const struct settings_topic *wanted,
+                                const struct topic *topic)
+{
+    int32_t to = wanted->replication_factor;
+    int32_t from = to;
+    struct plan_item *item;
+
+    for (int32_t i = 0; i < topic->partitions_count && from == to; i++) {
+        from = topic_partition_target_count(&topic->partitions[i]);
+    }
+    if (to < 0 || to == from || !plan_take_copies(work, wanted, topic)) {
+        return;
+    }
+    item = plan_add(work, PLAN_COPIES, wanted, topic, "replication factor");
+    item->from = from;
+    item->to = to;
+    item->why = to > from ? STR_LIT("new replicas fill in the background")
+                          : STR_LIT("the other replicas are deleted");
+}
+
+static void plan_compare_topic(struct plan_work *work,
+                               const struct settings_topic *wanted)
+{
+    const struct topic *topic =
+        topics_find(&work->input->state->topics, str_of(wanted->name));
+    struct topic_settings after;
+
+    if (topic != NULL && topic_is_view(topic)) {
+        if (!wanted->absent) {
+            plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
+                STR_LIT("a view has this name: rename the topic, or first "
+                        "delete the view with state = \"absent\" in views");
+        }
+    } else if (topic == NULL && !wanted->absent) {
+        plan_create(work, wanted);
+    } else if (topic == NULL) {
+        plan_compare_lineup(work, wanted, NULL);
+    } else if (wanted->absent) {
+        plan_add(work, PLAN_DELETE, wanted, topic, NULL);
+    } else {
+        int32_t companions = plan_count_companions(
+            work, wanted, topic,
+            MAX(topic->partitions_count, wanted->partitions));
+
+        plan_compare_partitions(work, wanted, topic);
+        plan_compare_copies(work, wanted, topic);
+        if ((plan_compare_configs(work, wanted, topic, &after) ||
+             work->input->is_for_broker) &&
+            plan_take_partitions(work, companions, wanted, topic)) {
+            plan_compare_lineup(work, wanted, topic);
+            plan_compare_plugin(work, wanted, topic, &after);
+        }
+    }
+}
+
+/* Whether the broker itself keeps the topic. */
+static bool plan_is_internal(const struct topics *topics,
+                             const struct topic *topic)
+{
+    struct str name = topic_name_without_dlq(topic->name);
+    const struct topic *owner =
+        str_is_null(name) ? NULL : topics_find(topics, name);
+
+    return topic->is_lanes || topic_name_is_reserved(topic->name) ||
+           (owner != NULL && topic_has_dead_letters(owner));
+}
+
+/* The topics that the settings do not mention, and the serializers that such
+ * topics have left behind. */
+static void plan_find_unmanaged(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    const struct topics *topics = &work->input->state->topics;
+    const struct lineup *lineup;
+    struct topic *topic;
+    size_t at = 0;
+
+    while (topics_next(topics, &at, &topic)) {
+        if (!plan_is_internal(topics, topic) &&
+            settings_find_topic(settings, topic->name) == NULL) {
+            plan_add(work, PLAN_UNMANAGED, NULL, topic, NULL);
+        }
+    }
+    at = 0;
+    while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
+        if (lineup->topic.len > 0 &&
+            topics_find(topics, lineup->topic) == NULL &&
+            settings_find_topic(settings, lineup->topic) == NULL &&
+            settings_find_view(settings, lineup->topic) == NULL) {
+            plan_add(work, PLAN_UNMANAGED, NULL, NULL, "serializers")->topic =
+                lineup->topic;
+        }
+    }
+}
+
+/* Where apply comes to the item. */
+static int plan_rank(const struct plan_item *item)
+{
+    if (item->kind == PLAN_LINEUP && item->wanted != NULL &&
+        uuid_is_zero(item->topic_id)) {
+        return -1;
+    }
+    if (item->kind == PLAN_DELETE && plan_item_is_view(item) &&
+        !item->is_early) {
+        return 2 * PLAN_DELETE - 1;
+    }
+    return item->is_early ? 2 * PLAN_CONFIGS - 1 : 2 * (int)item->kind;
+}
+
+static int plan_order(const void *a, const void *b)
+{
+    const struct plan_item *left = a;
+    const struct plan_item *right = b;
+    int order = plan_rank(left) - plan_rank(right);
+
+    order = order != 0 ? order : str_cmp(left->topic, right->topic);
+    return order != 0 || left->part == NULL || right->part == NULL
+               ? order
+               : strcmp(left->part, right->part);
+}
+
+/* Brokers remember reads in memory only. Whether a broker of the topic is down,
+ * or has restarted within a day. */
+static bool plan_has_forgotten(const struct plan_input *input,
+                               const struct topic *topic)
+{
+    int64_t since_ms = MAX(topic->created_at_ms, input->now_ms - PLAN_DAY_MS);
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct topic_partition *p = &topic->partitions[i];
+
+        for (int32_t j = 0; j < p->replicas_count; j++) {
+            const struct broker *broker =
+                brokers_find(input->state->brokers, p->replicas[j]);
+
+            if (broker != NULL && (broker->registered_at_ms > since_ms ||
+                                   broker->state != BROKER_LIVE)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A topic goes only if that was asked for, and one in use only by force. With
+ * strict = true, records go only if that was asked for. */
+static void plan_guard(const struct plan_input *input, struct plan_item *item)
+{
+    bool is_read = item->last_read_ms > input->now_ms - PLAN_DAY_MS;
+
+    if (item->loss != NULL && input->settings->strict && !input->allow_delete &&
+        !input->confirms_loss) {
+        item->needs = "--allow-delete";
+    }
+    if (item->kind != PLAN_DELETE) {
+        return;
+    }
+    if (!is_read && item->bytes != 0 && !plan_item_is_view(item) &&
+        plan_has_forgotten(input,
+                           topics_find(&input->state->topics, item->topic))) {
+        is_read = true;
+        item->why = STR_LIT("it may have been read before a broker stopped");
+    }
+    if (!input->allow_delete) {
+        item->needs = is_read && !input->force ? "--allow-delete --force"
+                                               : "--allow-delete";
+    } else if (is_read && !input->force) {
+        item->needs = "--force";
+    }
+}
+
+/* No declaration could match the serializers of a deleted topic, so they do not
+ * count. */
+static bool plan_is_stray(const struct plan_input *input,
+                          const struct plan_item *item)
+{
+    return input->settings->strict && item->kind == PLAN_UNMANAGED &&
+           !uuid_is_zero(item->topic_id);
+}
+
+/* A topic stays as long as one of its views does. kept: a blocked deletion of a
+ * view, by the name of its source. */
+static void plan_guard_source(struct map *kept, struct plan_item *item)
+{
+    const struct plan_item *view = map_find(kept, item->topic);
+
+    if (item->kind != PLAN_DELETE) {
+        return;
+    }
+    if (plan_item_is_view(item) && item->needs != NULL) {
+        (void)map_put(kept, item->view_of, item);
+    } else if (view != NULL && item->needs == NULL) {
+        item->needs = view->needs;
+    }
+}
+
+void plan_compare(const struct plan_input *input,
+                  const struct topic_settings *defaults, struct plan *plan)
+{
+    struct plan_work work = {
+        .input = input,
+        .arena = &plan->arena,
+        .defaults = *defaults,
+        .partitions = topics_partitions_count(&input->state->topics)};
+    struct map kept = {0};
+
+    for (size_t i = 0; i < input->settings->topic_count; i++) {
+        plan_compare_topic(&work, &input->settings->topics[i]);
+    }
+    plan_compare_lineup(&work, NULL, NULL);
+    plan_compare_views(&work);
+    if (!input->is_for_broker) {
+        plan_find_unmanaged(&work);
+    }
+    map_fini(&work.digests);
+    if (input->look != NULL) {
+        input->look(input->arg, work.items, work.count, &plan->arena);
+    }
+    if (work.count > 0) {
+        qsort(work.items, work.count, sizeof(work.items[0]), plan_order);
+    }
+    for (size_t i = 0; i < work.count; i++) {
+        plan_guard(input, &work.items[i]);
+        plan_guard_source(&kept, &work.items[i]);
+        if (work.items[i].needs != NULL) {
+            plan->blocked++;
+            plan->blocked_losses += work.items[i].loss != NULL;
+            plan->blocked_deletions +=
+                input->settings->strict && work.items[i].kind == PLAN_DELETE;
+        } else {
+            plan->kinds[work.items[i].kind]++;
+        }
+        plan->strays += plan_is_stray(input, &work.items[i]);
+    }
+    map_fini(&kept);
+    plan->items = work.items;
+    plan->count = work.count;
+}

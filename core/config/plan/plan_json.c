@@ -1,0 +1,186 @@
+/* plan_json.c - the items of a plan for programs.
+ *
+ *   {"kind":"configs","topic":"orders","configs":[{"name":"retention.ms",
+ *    "from":"604800000","to":"259200000","set":{"drift":true,
+ *    "by":"User:alice",...}}],"file":"config.lua","line":12} */
+#include "config/plan/plan_json.h"
+
+#include "base/jsonwrite.h"
+#include "config/plan/plan_private.h"
+
+static void json_origin(struct json *object, const struct plan_origin *origin)
+{
+    if (origin == NULL) {
+        return;
+    }
+    JSON_ADD(
+        object,
+        JSON_OBJECT("set", JSON_NUMBER("at", origin->at_ms),
+                    JSON_BOOL("drift", origin->is_drift),
+                    JSON_OPTIONAL(JSON_TEXT("principal", origin->by.principal)),
+                    JSON_OPTIONAL(JSON_TEXT("client_id", origin->by.client_id)),
+                    JSON_OPTIONAL(JSON_TEXT("address", origin->by.address)),
+                    JSON_OPTIONAL(JSON_TEXT("file", origin->by.file)),
+                    JSON_IF(origin->by.line > 0,
+                            JSON_NUMBER("line", origin->by.line))));
+}
+
+static void json_configs(struct json *object, const struct plan_item *item)
+{
+    struct json list = jsonwrite_array(object, "configs");
+
+    for (size_t i = 0; i < item->configs_count; i++) {
+        const struct plan_config *config = &item->configs[i];
+        struct json entry = jsonwrite_object(&list, NULL);
+
+        JSON_ADD(&entry, JSON_TEXT("name", config->name),
+                 JSON_OPTIONAL(JSON_TEXT("from", config->from)),
+                 JSON_OPTIONAL(JSON_TEXT("default", config->initial)),
+                 JSON_OPTIONAL(JSON_TEXT("to", config->to)),
+                 JSON_IF(config->is_reset, JSON_BOOL("reset", true)));
+        json_origin(&entry, config->origin);
+        jsonwrite_end(&entry);
+    }
+    jsonwrite_end(&list);
+}
+
+static void json_wanted_configs(struct json *object,
+                                const struct settings_configs *configs)
+{
+    struct json list = jsonwrite_array(object, "configs");
+
+    for (size_t i = 0; i < configs->count; i++) {
+        JSON_ADD(&list,
+                 JSON_OBJECT(
+                     NULL, JSON_WORD("name", configs->items[i].name),
+                     JSON_OPTIONAL(JSON_WORD("to", configs->items[i].value))));
+    }
+    jsonwrite_end(&list);
+}
+
+static void json_numbers(struct json *object, const struct plan_item *item)
+{
+    int replicas =
+        item->kind == PLAN_CREATE ? item->wanted->replication_factor : 0;
+
+    JSON_ADD(
+        object, JSON_IF(item->from > 0, JSON_NUMBER("from", item->from)),
+        JSON_IF(item->to > 0, JSON_NUMBER("to", item->to)),
+        JSON_IF(replicas > 0, JSON_NUMBER("replication_factor", replicas)),
+        JSON_IF(item->bytes >= 0, JSON_NUMBER("bytes", item->bytes)),
+        JSON_IF(item->kind == PLAN_DELETE, JSON_NUMBER("groups", item->groups)),
+        JSON_IF(item->last_read_ms > 0,
+                JSON_NUMBER("last_read_at", item->last_read_ms)),
+        JSON_IF(item->keys > 0, JSON_NUMBER("keys", item->keys),
+                JSON_NUMBER("keys_moved", item->keys_moved)),
+        JSON_IF(item->keys_failed > 0,
+                JSON_NUMBER("keys_failed", item->keys_failed)));
+}
+
+static void json_loss(struct json *object, const struct plan_loss *loss)
+{
+    struct json deletes;
+    struct json unread;
+
+    if (loss == NULL) {
+        return;
+    }
+    deletes = jsonwrite_object(object, "deletes");
+    JSON_ADD(&deletes, JSON_NUMBER("records", loss->records),
+             JSON_NUMBER("at_once", loss->records_at_once),
+             JSON_BOOL("exact", !loss->may_be_fewer && !loss->may_be_more),
+             JSON_OPTIONAL(JSON_TEXT("topic", loss->topic)));
+    unread = jsonwrite_array(&deletes, "unread");
+    for (size_t i = 0; i < loss->groups_count; i++) {
+        JSON_ADD(&unread,
+                 JSON_OBJECT(NULL, JSON_TEXT("group", loss->groups[i].group_id),
+                             JSON_NUMBER("records", loss->groups[i].records)));
+    }
+    jsonwrite_end(&unread);
+    jsonwrite_end(&deletes);
+}
+
+/* Definitions are JSON already. */
+static void json_view(struct json *object, const struct plan_item *item)
+{
+    const struct plan_matches *matches = item->matches;
+
+    JSON_ADD(object, JSON_OPTIONAL(JSON_RAW("before", item->definition_now)),
+             JSON_RAW("after", item->wanted->definition));
+    if (matches != NULL && str_is_null(matches->unknown)) {
+        JSON_ADD(object, JSON_NUMBER("records", matches->records),
+                 JSON_NUMBER("matches", matches->shown),
+                 JSON_NUMBER("failed", matches->failed));
+    } else if (matches != NULL) {
+        JSON_ADD(object, JSON_TEXT("uncounted", matches->unknown));
+    }
+}
+
+void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
+{
+    JSON_WRITE(out, JSON_WORD("kind", "setting"),
+               JSON_OPTIONAL(JSON_TEXT("name", setting->name)),
+               JSON_OPTIONAL(JSON_WORD("running", setting->running)),
+               JSON_OPTIONAL(JSON_WORD("wanted", setting->wanted)),
+               JSON_IF(setting->brokers_count > 0,
+                       JSON_INT32S("brokers", setting->brokers,
+                                   setting->brokers_count)),
+               JSON_OPTIONAL(JSON_WORD("why", setting->why)),
+               JSON_IF(setting->origin != NULL,
+                       JSON_OPTIONAL(JSON_WORD("file", setting->origin->file)),
+                       JSON_NUMBER("line", setting->origin->line)));
+}
+
+void plan_json_write(const struct plan_item *item, FILE *out)
+{
+    static const char *const kinds[PLAN_KINDS] = {
+        [PLAN_CREATE] = "create",
+        [PLAN_CONFIGS] = "configs",
+        [PLAN_PARTITIONS] = "partitions",
+        [PLAN_PLUGIN] = "plugin",
+        [PLAN_DELETE] = "delete",
+        [PLAN_ERROR] = "error",
+        [PLAN_COPIES] = "copies",
+        [PLAN_UNMANAGED] = "unmanaged",
+        [PLAN_LINEUP] = "plugin",
+        [PLAN_SHADOW] = "plugin",
+        [PLAN_VIEW] = "view"};
+    struct arena arena = {0};
+    struct json object =
+        JSON_BEGIN(out, JSON_WORD("kind", kinds[item->kind]),
+                   JSON_OPTIONAL(JSON_TEXT("topic", item->topic)),
+                   JSON_OPTIONAL(JSON_TEXT("view_of", item->view_of)),
+                   JSON_OPTIONAL(JSON_WORD("part", item->part)));
+
+    if (item->kind == PLAN_CREATE) {
+        json_wanted_configs(&object, &item->wanted->configs);
+    } else if (item->kind == PLAN_VIEW) {
+        json_view(&object, item);
+    } else if (item->configs != NULL) {
+        json_configs(&object, item);
+    }
+    if (item->warnings_count > 0) {
+        JSON_ADD(&object,
+                 JSON_TEXTS("warnings", item->warnings, item->warnings_count));
+    }
+    json_numbers(&object, item);
+    json_loss(&object, item->loss);
+    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
+        (item->kind == PLAN_VIEW && item->plugins_count > 0)) {
+        JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT(
+                              "plugin", plan_plugin_text(item, &arena))));
+        plan_details_write(item, &object);
+    } else if (item->attached != NULL) {
+        JSON_ADD(&object,
+                 JSON_OPTIONAL(JSON_TEXT("plugin", item->attached->plugin)));
+    }
+    json_origin(&object, item->origin);
+    JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT("failure", item->failure)),
+             JSON_OPTIONAL(JSON_WORD("needs", item->needs)),
+             JSON_IF(item->why.len > 0, JSON_TEXT("why", item->why)),
+             JSON_IF(item->wanted != NULL,
+                     JSON_OPTIONAL(JSON_WORD("file", item->wanted->file)),
+                     JSON_NUMBER("line", item->wanted->line)));
+    jsonwrite_end(&object);
+    arena_reset(&arena);
+}

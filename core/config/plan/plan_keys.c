@@ -1,0 +1,221 @@
+/* plan_keys.c - how many keys a change would move to another partition.
+ *
+ * There, their records lose the order with the older ones. The latest records
+ * are placed twice: as today, and as the plan wants it. Where a plugin decides,
+ * it runs here. Where clients decide, they are taken to hash as Java's do. */
+#include "config/plan/plan_look_private.h"
+
+#include "base/murmur2.h"
+#include "base/must.h"
+
+enum { KEYS_DECODED_BYTES_MAX = 64 << 20 };
+
+/* The topic before or after the change. */
+struct keys_side {
+    struct look_plugin partitioner;
+    int32_t partitions;
+};
+
+struct keys_job {
+    struct look_sample sample;
+    struct plan_item *item; /* that gets the result */
+    struct keys_side before;
+    struct keys_side after;
+};
+
+/* False: the records cannot be placed as the plan wants it. */
+static bool keys_open_sides(struct keys_job *job)
+{
+    const struct topic *topic = job->sample.used->topic;
+    const struct settings_plugin *wanted = job->item->wanted->partitioner;
+    bool is_live = topic_has_partitioner(topic) &&
+                   topic->partitioner->mode == ATTACHMENT_LIVE;
+
+    if (is_live) {
+        /* If it fails, the partitions of the records stand for its answers. */
+        (void)plan_sample_open_stored(&job->sample, topic->partitioner,
+                                      job->before.partitions,
+                                      &job->before.partitioner);
+    }
+    if (job->sample.used->partitioner == NULL) {
+        return !is_live || plan_sample_open_stored(
+                               &job->sample, topic->partitioner,
+                               job->after.partitions, &job->after.partitioner);
+    }
+    return str_is_null(wanted->spec.plugin) ||
+           !str_eq(wanted->spec.words.mode, STR_LIT("live")) ||
+           plan_sample_open(&job->sample, wanted, job->after.partitions,
+                            &job->after.partitioner);
+}
+
+/* Partitioners read values as they were before the codec. False: the codec
+ * cannot be loaded. */
+static bool keys_decode(struct keys_job *job, struct plugin_batch *batch,
+                        struct arena *arena)
+{
+    struct chain_member codec;
+    struct chain_input input = {.members = &codec,
+                                .header = batch->header,
+                                .payload = batch->payload,
+                                .context = &job->sample.context,
+                                .partition = job->sample.partition,
+                                .record_bytes_max = KEYS_DECODED_BYTES_MAX,
+                                .bytes_max = KEYS_DECODED_BYTES_MAX};
+    struct chain_result plain;
+    struct record_iter iter;
+    struct record record;
+    struct str *values;
+
+    if (!plan_sample_add_codec(&job->sample, batch->header, &input)) {
+        return false;
+    }
+    if (input.members_count == 0) {
+        return true;
+    }
+    if (chain_fetch(&input, arena, &plain, &job->sample.why)) {
+        return false;
+    }
+    values = arena_array(arena, (size_t)batch->header->record_count,
+                         sizeof(*values));
+    record_iter_init(&iter, &plain.header, plain.payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        values[i] = record.value;
+    }
+    batch->plain_values = values;
+    return true;
+}
+
+/* The plugin's answer for each record; NULL: the clients decide. */
+static const int32_t *keys_ask(struct keys_job *job,
+                               const struct keys_side *side,
+                               struct plugin_batch batch, struct arena *arena)
+{
+    struct str apply_to = side->partitioner.words.apply_to;
+
+    if (side->partitioner.state == NULL) {
+        return NULL;
+    }
+    batch.partitions = side->partitions;
+    batch.skips_keyed = str_eq(apply_to, STR_LIT("unkeyed"));
+    batch.skips_unkeyed = str_eq(apply_to, STR_LIT("keyed"));
+    batch.store.arena = arena;
+    batch.homes = arena_array(arena, (size_t)batch.header->record_count,
+                              sizeof(*batch.homes));
+    plugin_partition(side->partitioner.state, &batch);
+    job->sample.is_over |= batch.overruns.count > 0;
+    return batch.homes;
+}
+
+/* The record's partition; PLUGIN_KEEP if its client decides; or lower if the
+ * topic would not store it. */
+static int32_t keys_settle(const struct keys_side *side, int32_t answer,
+                           struct str key)
+{
+    struct str on_error = side->partitioner.words.on_error;
+
+    if (answer != PLUGIN_FAILED) {
+        return answer;
+    }
+    if (str_eq(on_error, STR_LIT("murmur2"))) {
+        return str_is_null(key) ? PLUGIN_KEEP
+                                : murmur2_partition(key, side->partitions);
+    }
+    return str_eq(on_error, STR_LIT("keep")) ? PLUGIN_KEEP : PLUGIN_FAILED;
+}
+
+static void keys_compare(struct keys_job *job, struct str key, int32_t before,
+                         int32_t after)
+{
+    struct plan_item *item = job->item;
+    bool fails = after == PLUGIN_FAILED && before != PLUGIN_FAILED;
+    int32_t from = keys_settle(&job->before, before, key);
+    int32_t to = keys_settle(&job->after, after, key);
+
+    /* A record without a key has an order only if plugins give it a place. */
+    if (str_is_null(key) && (from < 0 || (to < 0 && !fails))) {
+        return;
+    }
+    item->keys++;
+    item->keys_failed += fails;
+    item->has_unkeyed |= str_is_null(key);
+    if (str_is_null(key) ? to < 0 : MIN(from, to) < PLUGIN_KEEP) {
+        return;
+    }
+    if (from == PLUGIN_KEEP) {
+        from = to == PLUGIN_KEEP
+                   ? murmur2_partition(key, job->before.partitions)
+                   : job->sample.partition;
+    }
+    if (to == PLUGIN_KEEP) {
+        to = murmur2_partition(key, job->after.partitions);
+    }
+    item->keys_moved += from != to;
+}
+
+/* peek's each_batch */
+static bool keys_take_batch(void *arg, const struct batch_header *header,
+                            struct str payload)
+{
+    struct keys_job *job = arg;
+    struct plugin_batch batch = {.header = header,
+                                 .payload = payload,
+                                 .context = &job->sample.context,
+                                 .lane = job->sample.partition};
+    bool has_plugins = job->before.partitioner.state != NULL ||
+                       job->after.partitioner.state != NULL;
+    struct arena arena = {0};
+    const int32_t *before;
+    const int32_t *after;
+    struct record_iter iter;
+    struct record record;
+
+    if (has_plugins && !keys_decode(job, &batch, &arena)) {
+        job->sample.is_over = true;
+        arena_reset(&arena);
+        return false;
+    }
+    before = keys_ask(job, &job->before, batch, &arena);
+    after = keys_ask(job, &job->after, batch, &arena);
+    record_iter_init(&iter, header, payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        if (peek_wants(&job->sample.peek, header, &record)) {
+            keys_compare(job, record.key,
+                         before == NULL ? PLUGIN_KEEP : before[i],
+                         after == NULL ? PLUGIN_KEEP : after[i]);
+        }
+    }
+    arena_reset(&arena);
+    return plan_sample_goes_on(&job->sample);
+}
+
+void plan_keys_count(const struct plan_look *look,
+                     const struct look_topic *used, size_t topics,
+                     struct arena *arena)
+{
+    int32_t count = used->topic->partitions_count;
+    struct keys_job job = {
+        .sample = plan_sample_begin(look, used),
+        .item = used->partitioner != NULL ? used->partitioner : used->growth,
+        .before.partitions = count,
+        .after.partitions = used->growth != NULL ? used->growth->to : count};
+
+    must(job.item != NULL);
+    if (job.sample.records > 0 && keys_open_sides(&job)) {
+        plan_sample_read(&job.sample, topics, keys_take_batch, &job);
+    }
+    if (job.item->keys == 0 && job.sample.why.text[0] != '\0') {
+        job.item->why = arena_printf(
+            arena, "keys may move, but no sample could be placed: %s",
+            job.sample.why.text);
+    }
+    if (job.before.partitioner.state != NULL &&
+        job.after.partitioner.state == NULL && job.item->keys > 0 &&
+        job.item->keys_moved == 0 && job.item->why.len == 0) {
+        job.item->why =
+            STR_LIT("keys move if a client does not hash them as Java's do; "
+                    "librdkafka needs partitioner=murmur2_random for that");
+    }
+    plan_sample_close(&job.before.partitioner);
+    plan_sample_close(&job.after.partitioner);
+    plan_sample_end(&job.sample);
+}

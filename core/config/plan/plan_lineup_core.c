@@ -1,0 +1,147 @@
+/* plan_lineup_core.c - compares serializers by their place, and assignors by
+ * their pattern. */
+#include "config/plan/plan_failures_core.h"
+#include "config/plan/plan_private.h"
+
+/* The place in now of the item that wanted->items[place] replaces; -1: none. */
+static int32_t plan_find_forerunner(const struct lineup *now,
+                                    const struct settings_plugin *wanted,
+                                    int32_t place)
+{
+    for (int32_t i = 0; i < lineup_count(now); i++) {
+        if (str_is_null(wanted->spec.pattern)
+                ? i == place
+                : str_eq(now->items[i].pattern, wanted->spec.pattern)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+/* Lists the plugins that are added, changed or removed; gives how many. */
+static size_t plan_pair_plugins(struct plan_work *work,
+                                const struct settings_lineup *wanted,
+                                const struct lineup *now,
+                                struct plan_plugin *out)
+{
+    bool *stays =
+        arena_array(work->arena, (size_t)lineup_count(now), sizeof(bool));
+    size_t count = 0;
+
+    for (int32_t i = 0; i < wanted->count; i++) {
+        int32_t old = plan_find_forerunner(now, &wanted->items[i], i);
+
+        out[count] = (struct plan_plugin){.wanted = &wanted->items[i]};
+        if (old >= 0) {
+            stays[old] = true;
+            out[count].attached = lineup_at(now, old);
+        }
+        count += !plan_plugin_is_same(work, &out[count]) || old < 0;
+    }
+    for (int32_t i = 0; i < lineup_count(now); i++) {
+        if (!stays[i]) {
+            out[count] = (struct plan_plugin){.attached = &now->items[i]};
+            (void)plan_plugin_is_same(work, &out[count++]);
+        }
+    }
+    return count;
+}
+
+/* The place in now of the first unpaired plugin with the wanted pattern, or of
+ * the first such serializer with the wanted name; -1: none. */
+static int32_t plan_find_namesake(const struct lineup *now,
+                                  const struct attachment_spec *wanted,
+                                  const bool *is_paired)
+{
+    for (int32_t i = 0; i < lineup_count(now); i++) {
+        if (!is_paired[i] &&
+            (str_is_null(wanted->pattern)
+                 ? str_eq(now->items[i].plugin, wanted->plugin)
+                 : str_eq(now->items[i].pattern, wanted->pattern))) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static void plan_list_chain(struct plan_work *work, struct plan_item *item)
+{
+    const struct lineup *now = item->lineup_now;
+    size_t stored = (size_t)lineup_count(now);
+    size_t count = (size_t)item->lineup->count;
+    struct plan_plugin *chain =
+        arena_array(work->arena, count + stored, sizeof(*chain));
+    bool *is_paired = arena_array(work->arena, stored, sizeof(bool));
+
+    for (size_t i = 0; i < count; i++) {
+        const struct settings_plugin *wanted = &item->lineup->items[i];
+        int32_t old = plan_find_namesake(now, &wanted->spec, is_paired);
+
+        chain[i].wanted = wanted;
+        if (old >= 0) {
+            is_paired[old] = true;
+            chain[i].attached = &now->items[old];
+        }
+    }
+    for (size_t i = 0; i < stored; i++) {
+        if (!is_paired[i]) {
+            chain[count++].attached = &now->items[i];
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)plan_plugin_is_same(work, &chain[i]);
+    }
+    item->chain = chain;
+    item->chain_count = count;
+}
+
+void plan_compare_lineup(struct plan_work *work,
+                         const struct settings_topic *wanted,
+                         const struct topic *topic)
+{
+    static const struct settings_lineup none;
+    const char *part = wanted == NULL ? "assignors" : "serializers";
+    const struct lineup *now =
+        topics_find_lineup(&work->input->state->topics,
+                           str_of(wanted == NULL ? "" : wanted->name));
+    const struct settings_lineup *lineup = work->input->settings->assignors;
+    bool is_view = wanted != NULL && wanted->view != NULL;
+    struct plan_plugin *plugins;
+    struct plan_item *item;
+    struct str failure = STR_NULL;
+    size_t count;
+
+    if (wanted != NULL) {
+        lineup = wanted->absent ? &none : wanted->serializers;
+    }
+    if (lineup == NULL) {
+        if (lineup_count(now) > 0) {
+            plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
+        }
+        return;
+    }
+    plugins = arena_array(work->arena,
+                          (size_t)lineup->count + (size_t)lineup_count(now),
+                          sizeof(*plugins));
+    count = plan_pair_plugins(work, lineup, now, plugins);
+    if (now != NULL) {
+        failure = plan_failures_claim(work->input->failures, now->topic,
+                                      lineup_stage(now->topic), work->arena);
+    }
+    if (count == 0 && str_is_null(failure) &&
+        (!is_view || (topic != NULL &&
+                      str_eq(topic->view_definition, wanted->definition))) &&
+        (now == NULL ||
+         (now->has_dead_letters == lineup->has_dead_letters &&
+          now->dead_letter_retention_ms == lineup->dead_letter_retention_ms))) {
+        return;
+    }
+    item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
+                    is_view ? NULL : part);
+    item->failure = failure;
+    item->lineup = lineup;
+    item->lineup_now = now;
+    item->plugins = plugins;
+    item->plugins_count = count;
+    plan_list_chain(work, item);
+}

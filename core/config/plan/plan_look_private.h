@@ -1,0 +1,136 @@
+/* plan_look_private.h - what the parts of a look share. */
+#ifndef PLAN_PLAN_LOOK_PRIVATE_H
+#define PLAN_PLAN_LOOK_PRIVATE_H
+
+#include "storage/offline/peek.h"
+#include "config/plan/plan_look.h"
+#include "plugin/host/chain.h"
+#include "security/acl/authorizer_core.h"
+
+/* A partition as its leader describes it. */
+struct look_partition {
+    struct disk *disk; /* of the leader; NULL: no leader has answered */
+    /* For reading records: the asked broker's disk if it has the same records
+     * as the leader, because that needs no requests. */
+    struct disk *nearest;
+    int64_t start;      /* the first offset ... */
+    int64_t end;        /* ... and the one behind the last */
+    int64_t stable_end; /* the last stable offset */
+};
+
+/* An existing topic whose records or readers matter for the plan. */
+struct look_topic {
+    const struct topic *topic;
+    struct look_partition *partitions;
+    struct map groups; /* that have offsets or members in it; by id */
+    /* Its items; NULL: the plan has none of the kind. */
+    struct plan_item *deletion;
+    struct plan_item *growth;
+    struct plan_item *partitioner;
+    struct plan_item *cleanup;   /* makes retention or compaction stricter */
+    struct topic_settings after; /* of cleanup */
+};
+
+/* A plugin that runs in this process. */
+struct look_plugin {
+    struct plugin_program *program;
+    struct plugin *state; /* NULL: there is none, or it cannot be loaded */
+    struct attachment_words words;
+};
+
+/* The latest records of a topic, while they are read. */
+struct look_sample {
+    const struct plan_look *look;
+    const struct look_topic *used;
+    int64_t records; /* of the whole topic */
+    struct plugin_context context;
+    int32_t partition; /* that is being read */
+    struct peek peek;
+    bool is_over;
+    struct why why;           /* of a plugin that could not be loaded or run */
+    struct look_plugin codec; /* private from here on */
+    int32_t codec_place;      /* in the topic's codecs; -1: none is loaded */
+    int64_t end_ms;           /* of the thread's CPU time */
+};
+
+/* The folder of a partition, for its disk. In the arena. */
+static inline const char *plan_look_folder(const struct plan_look *look,
+                                           const struct topic *topic,
+                                           int32_t partition,
+                                           struct arena *arena)
+{
+    return arena_printf(arena, "%s/log/%.*s-%d", look->folder,
+                        STR_ARG(topic->name), (int)partition)
+        .ptr;
+}
+
+/* plan_running.c: asks all brokers for their settings. Completes settings with
+ * those of the asked broker, and gives its defaults for topics. */
+MUST_USE enum err plan_running_read(struct plan_look *look,
+                                    struct settings *settings,
+                                    struct topic_settings *defaults,
+                                    struct why *why);
+/* plan_history.c: who set the values that would change. */
+void plan_look_at_history(struct plan_look *look, struct plan_item *items,
+                          size_t count, struct arena *arena);
+
+/* plan_loss.c: whether a topic could lose records that it keeps today. */
+bool plan_loss_is_possible(const struct topic_settings *before,
+                           const struct topic_settings *after);
+/* Sets the loss of used->cleanup. So many topics share the limits of reading.
+ */
+void plan_loss_count(const struct plan_look *look,
+                     const struct look_topic *used, size_t topics,
+                     struct arena *arena);
+
+/* plan_keys.c: counts the keys that used->growth and used->partitioner would
+ * move. So many topics share the limits of reading. */
+void plan_keys_count(const struct plan_look *look,
+                     const struct look_topic *used, size_t topics,
+                     struct arena *arena);
+
+/* plan_matches.c: sets item->matches of a view of used->topic. So many views
+ * share the limits of reading. */
+void plan_matches_count(const struct plan_look *look,
+                        const struct principal *caller,
+                        const struct look_topic *used, size_t views,
+                        struct plan_item *item, struct arena *arena);
+
+/* plan_policy.c: the user that has asked for the plan, in the arena. It has no
+ * rights if the broker does not answer. */
+struct principal plan_policy_caller(const struct plan_look *look,
+                                    struct arena *arena);
+
+/* plan_sample.c: ends with plan_sample_end(). In between, plugins log only
+ * errors. */
+struct look_sample plan_sample_begin(const struct plan_look *look,
+                                     const struct look_topic *used);
+void plan_sample_end(struct look_sample *sample);
+/* A stored plugin as if it were declared. False: see sample->why. */
+bool plan_sample_declare(struct look_sample *sample,
+                         const struct attachment *stored, struct arena *arena,
+                         struct settings_plugin *out);
+/* Load a plugin as if the topic had so many partitions. out: ends with
+ * plan_sample_close(), also after a failure. False: see sample->why. */
+bool plan_sample_open(struct look_sample *sample,
+                      const struct settings_plugin *plugin, int32_t partitions,
+                      struct look_plugin *out);
+bool plan_sample_open_stored(struct look_sample *sample,
+                             const struct attachment *stored,
+                             int32_t partitions, struct look_plugin *out);
+void plan_sample_close(struct look_plugin *plugin);
+/* Calls each_batch, which returns plan_sample_goes_on(). So many samples share
+ * the limits of records, bytes and time. */
+void plan_sample_read(struct look_sample *sample, size_t samples,
+                      bool (*each_batch)(void *arg,
+                                         const struct batch_header *batch,
+                                         struct str payload),
+                      void *arg);
+bool plan_sample_goes_on(struct look_sample *sample);
+/* Adds the decode() of an encoded batch to the members, which have room for it.
+ * False: the sample is over; see sample->why. */
+bool plan_sample_add_codec(struct look_sample *sample,
+                           const struct batch_header *batch,
+                           struct chain_input *input);
+
+#endif

@@ -1,0 +1,214 @@
+/* plan_matches.c - how many of the latest records a declared view would show.
+ *
+ * They pass the filter of a fetch, with plugins that are loaded here. These see
+ * a reader without a login. */
+#include "config/plan/plan_look_private.h"
+
+#include "plugin/render/render_filter.h"
+
+/* The plugins with on_fetch() of the source, or of the view. */
+struct matches_chain {
+    struct look_plugin plugins[LINEUP_SERIALIZERS_MAX];
+    struct chain_member members[LINEUP_SERIALIZERS_MAX + 1]; /* and a codec */
+    int32_t count;
+    struct plugin_context context;
+};
+
+struct matches_job {
+    struct look_sample sample;
+    struct topic_view view;
+    struct matches_chain source;
+    struct matches_chain own;
+    struct plan_matches *out;
+};
+
+static bool matches_open_plugin(struct matches_job *job,
+                                struct matches_chain *chain,
+                                const struct settings_plugin *plugin)
+{
+    return (plugin->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0 ||
+           !str_eq(plugin->spec.words.mode, STR_LIT("live")) ||
+           plan_sample_open(&job->sample, plugin,
+                            job->sample.used->topic->partitions_count,
+                            &chain->plugins[chain->count++]);
+}
+
+static bool matches_open_declared(struct matches_job *job,
+                                  struct matches_chain *chain,
+                                  const struct settings_lineup *lineup)
+{
+    bool is_open = true;
+
+    for (int32_t i = 0; is_open && i < lineup->count; i++) {
+        is_open = matches_open_plugin(job, chain, &lineup->items[i]);
+    }
+    return is_open;
+}
+
+/* Loads the plugins that the source has after the plan. */
+static bool matches_open_source(struct matches_job *job, struct arena *arena)
+{
+    const struct topic *source = job->sample.used->topic;
+    const struct settings_topic *wanted =
+        settings_find_topic(job->sample.look->settings, source->name);
+    bool is_open = true;
+
+    job->source.context = job->sample.context;
+    if (wanted != NULL && wanted->serializers != NULL) {
+        return matches_open_declared(job, &job->source, wanted->serializers);
+    }
+    for (int32_t i = 0; is_open && i < lineup_count(source->serializers); i++) {
+        struct settings_plugin stored;
+
+        is_open =
+            plan_sample_declare(&job->sample, &source->serializers->items[i],
+                                arena, &stored) &&
+            matches_open_plugin(job, &job->source, &stored);
+    }
+    return is_open;
+}
+
+static bool matches_open_own(struct matches_job *job,
+                             const struct plan_item *item)
+{
+    bool is_open;
+
+    job->sample.context.topic = item->topic;
+    job->own.context = job->sample.context;
+    is_open = matches_open_declared(job, &job->own, item->lineup);
+    job->sample.context = job->source.context;
+    return is_open;
+}
+
+static struct chain_input matches_input(const struct matches_job *job,
+                                        struct matches_chain *chain)
+{
+    for (int32_t i = 0; i < chain->count; i++) {
+        chain->members[i] =
+            (struct chain_member){.plugin = chain->plugins[i].state,
+                                  .hooks = PLUGIN_BIT(PLUGIN_ON_FETCH),
+                                  .may_hide = chain == &job->own};
+    }
+    return (struct chain_input){.members = chain->members,
+                                .members_count = chain->count,
+                                .context = &chain->context,
+                                .partition = job->sample.partition};
+}
+
+static int32_t matches_count_failures(const struct chain_input *input)
+{
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < input->members_count; i++) {
+        count += input->members[i].tally.failures;
+    }
+    return count;
+}
+
+/* The records of the sample as a batch without compression. False: it has none.
+ */
+static bool matches_build(const struct peek *peek, struct batch_header *header,
+                          struct str payload, struct arena *arena,
+                          struct str *out)
+{
+    struct batch_builder builder;
+    struct record_iter iter;
+    struct record record;
+    int32_t count = 0;
+
+    chain_begin_batch(header, payload.len, arena, &builder);
+    record_iter_init(&iter, header, payload);
+    while (record_iter_next(&iter, &record)) {
+        if (peek_wants(peek, header, &record)) {
+            chain_add_record(&builder, header, &record, record.offset_delta);
+            count++;
+        }
+    }
+    return count > 0 && batch_builder_finish(&builder, out) == ERR_NONE &&
+           batch_header_parse(out->ptr, out->len, header) == ERR_NONE;
+}
+
+/* peek's each_batch */
+static bool matches_take_batch(void *arg, const struct batch_header *stored,
+                               struct str payload)
+{
+    struct matches_job *job = arg;
+    struct render_filter filter = {.view = &job->view,
+                                   .source = matches_input(job, &job->source),
+                                   .own = matches_input(job, &job->own),
+                                   .last_try_offset = -1};
+    struct batch_header header = *stored;
+    struct render_filtered filtered;
+    struct arena arena = {0};
+    struct str batch;
+
+    if (plan_sample_add_codec(&job->sample, stored, &filter.source) &&
+        matches_build(&job->sample.peek, &header, payload, &arena, &batch) &&
+        render_filter(&filter, batch, &header, &arena, &filtered) == ERR_NONE) {
+        job->out->records += filtered.scanned_count;
+        job->out->shown += filtered.shown_count;
+        job->out->failed += filtered.failures +
+                            matches_count_failures(&filter.source) +
+                            matches_count_failures(&filter.own);
+        if (filtered.halt != CHAIN_HALT_NONE) {
+            job->sample.is_over = true;
+            (void)why_set(&job->sample.why, ERR_INVALID,
+                          "it ran out of time or memory at offset %lld",
+                          (long long)filtered.end_offset);
+        }
+    }
+    arena_reset(&arena);
+    return plan_sample_goes_on(&job->sample);
+}
+
+static void matches_close(struct matches_chain *chain)
+{
+    for (int32_t i = 0; i < chain->count; i++) {
+        plan_sample_close(&chain->plugins[i]);
+    }
+}
+
+/* Why the records are not counted; null: they may be. */
+static struct str matches_refusal(const struct principal *caller,
+                                  const struct plan_look *look,
+                                  const struct plan_item *item,
+                                  struct arena *arena)
+{
+    struct access read = {ACL_READ, ACL_TOPIC, item->view_of};
+
+    if (!authorizer_decide(look->state.auth, caller, &read).is_allowed) {
+        return arena_printf(arena, "you may not read the topic %.*s",
+                            STR_ARG(item->view_of));
+    }
+    return item->wanted->view->where.needs_reader
+               ? STR_LIT("they depend on the reader")
+               : STR_NULL;
+}
+
+void plan_matches_count(const struct plan_look *look,
+                        const struct principal *caller,
+                        const struct look_topic *used, size_t views,
+                        struct plan_item *item, struct arena *arena)
+{
+    struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
+    struct matches_job job = {.sample = plan_sample_begin(look, used),
+                              .view = *item->wanted->view,
+                              .out = out};
+
+    job.view.stops_on_error = false; /* so that all failures are counted */
+    out->unknown = matches_refusal(caller, look, item, arena);
+    if (str_is_null(out->unknown) && job.sample.records > 0 &&
+        matches_open_source(&job, arena) && matches_open_own(&job, item)) {
+        plan_sample_read(&job.sample, views, matches_take_batch, &job);
+    }
+    if (job.sample.why.text[0] != '\0') {
+        out->unknown = arena_printf(arena, "a plugin does not run here: %s",
+                                    job.sample.why.text);
+    }
+    if (out->records > 0 || !str_is_null(out->unknown)) {
+        item->matches = out;
+    }
+    matches_close(&job.source);
+    matches_close(&job.own);
+    plan_sample_end(&job.sample);
+}

@@ -1,0 +1,194 @@
+/* plan_plugin_core.c - compares the partitioner of a topic: the plugin's text,
+ * its options, and the host's settings.
+ *
+ * The layout of a JSON text counts only if the plugin gets that text. */
+#include "config/plan/plan_private.h"
+
+#include "cluster/controller/plugin_attach_core.h"
+#include "base/diff_json_core.h"
+#include "config/plan/plan_failures_core.h"
+
+bool plan_option_find(struct str options, struct str name,
+                      struct jsonscan_value *out)
+{
+    struct jsonscan scan = {.at = options.ptr,
+                            .end = options.ptr + options.len};
+    struct jsonscan_value key;
+
+    while (jsonscan_next(&scan, &key, out)) {
+        if (str_eq(key.text, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
+                         const struct jsonscan_value *from,
+                         const struct jsonscan_value *to)
+{
+    if (from->kind == to->kind && str_eq(from->text, to->text)) {
+        return true;
+    }
+    for (int32_t i = 0; i < wanted->tables_count; i++) {
+        if (str_eq(wanted->tables[i], name)) {
+            return diff_json_is_same(from, to);
+        }
+    }
+    return false;
+}
+
+/* Both objects have their members in the order of their names. */
+static bool options_are_same(const struct settings_plugin *wanted,
+                             struct str stored)
+{
+    struct str given = wanted->spec.options;
+    struct jsonscan old = {.at = stored.ptr, .end = stored.ptr + stored.len};
+    struct jsonscan new = {.at = given.ptr, .end = given.ptr + given.len};
+    struct jsonscan_value old_key;
+    struct jsonscan_value key;
+    struct jsonscan_value from;
+    struct jsonscan_value to;
+
+    while (jsonscan_next(&new, &key, &to)) {
+        if (!jsonscan_next(&old, &old_key, &from) ||
+            !str_eq(key.text, old_key.text) ||
+            !plan_option_is_same(wanted, key.text, &from, &to)) {
+            return false;
+        }
+    }
+    return !jsonscan_next(&old, &old_key, &from) && !old.failed && !new.failed;
+}
+
+bool plan_plugin_matches(const struct plan_plugin *pair)
+{
+    struct attachment_spec spec = pair->wanted->spec;
+    struct str stored = pair->attached->options;
+
+    if (pair->wanted->tables_count > 0 && stored.len > 0 &&
+        !str_eq(spec.options, stored) &&
+        options_are_same(pair->wanted, stored)) {
+        spec.options = stored;
+    }
+    return attachment_spec_matches(&spec, pair->attached);
+}
+
+/* The digest of a plugin's files, which topics share. */
+static const char *plan_digest(struct plan_work *work,
+                               const struct plugin_source_file *files,
+                               int32_t count)
+{
+    uintptr_t address = (uintptr_t)files;
+    struct str key = str_sub(&address, sizeof(address));
+    char *digest = map_find(&work->digests, key);
+
+    if (digest != NULL) {
+        return digest;
+    }
+    digest = arena_alloc(work->arena, PLUGIN_ATTACH_DIGEST_BYTES);
+    plugin_attach_digest(files, count, digest);
+    (void)map_put(&work->digests, key, digest);
+    return digest;
+}
+
+bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
+{
+    const struct settings_plugin *wanted = plugin->wanted;
+    const struct attachment *now = plugin->attached;
+
+    if (now != NULL && !str_is_null(now->plugin)) {
+        plugin->source = plugin_sources_find(work->input->state->plugins,
+                                             now->plugin, now->generation);
+    }
+    if (wanted != NULL && !str_is_null(wanted->spec.plugin)) {
+        plugin->digest =
+            plan_digest(work, wanted->spec.files, wanted->spec.files_count);
+    }
+    if (now == NULL || wanted == NULL || plugin->source == NULL ||
+        plugin->digest == NULL) {
+        return plugin->source == NULL && plugin->digest == NULL;
+    }
+    return plan_plugin_matches(plugin) && now->flags == wanted->spec.flags &&
+           strcmp(plugin->digest, plan_digest(work, plugin->source->files,
+                                              plugin->source->files_count)) ==
+               0;
+}
+
+/* Empty, unless a plugin that moves no records replaces a live partitioner. */
+static struct str plan_warn_of_mode(const struct plan_plugin *pair,
+                                    struct arena *arena)
+{
+    struct str mode = pair->wanted->spec.words.mode;
+
+    if (pair->attached == NULL || pair->attached->mode != ATTACHMENT_LIVE ||
+        pair->digest == NULL || str_eq(mode, STR_LIT("live"))) {
+        return STR_LIT("");
+    }
+    return arena_printf(arena,
+                        "routing stops, because mode = \"%.*s\" replaces the "
+                        "live partitioner: to compare a plugin with it, "
+                        "declare that plugin as shadow_partitioner",
+                        STR_ARG(mode));
+}
+
+static void plan_compare_stage(struct plan_work *work,
+                               const struct settings_topic *wanted,
+                               const struct topic *topic,
+                               const struct topic_settings *after,
+                               enum attachment_stage stage)
+{
+    bool is_live = stage == ATTACHMENT_PARTITIONER;
+    const char *part = attachment_stage_name(stage);
+    const struct settings_plugin *plugin =
+        is_live ? wanted->partitioner : wanted->shadow;
+    const struct attachment *stored =
+        topic == NULL ? NULL : topic_partitioner_at(topic, stage);
+    const struct attachment *now =
+        stored == NULL || str_is_null(stored->plugin) ? NULL : stored;
+    struct plan_plugin pair = {.attached = now, .wanted = plugin};
+    bool is_same = plan_plugin_is_same(work, &pair);
+    struct str failure =
+        plugin == NULL || now == NULL
+            ? STR_NULL
+            : plan_failures_claim(work->input->failures, topic->name,
+                                  now->stage, work->arena);
+    struct plan_item *item;
+    struct why why = {{0}};
+
+    if (plugin == NULL && now != NULL) {
+        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
+    } else if (plugin == NULL || (is_same && str_is_null(failure))) {
+        return;
+    } else if (!work->input->is_for_broker &&
+               !str_is_null(plugin->spec.plugin) &&
+               plugin_attach_allows(str_of(wanted->name), after,
+                                    plugin->spec.is_by_key, &why) != ERR_NONE) {
+        item = plan_add(work, PLAN_ERROR, wanted, topic, part);
+        item->why = arena_printf(work->arena, "%s", why.text);
+    } else {
+        item = plan_add(work, is_live ? PLAN_PLUGIN : PLAN_SHADOW, wanted,
+                        topic, part);
+        item->is_early =
+            is_live && topic != NULL &&
+            (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
+            (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
+        item->digest = pair.digest;
+        item->chain = memcpy(ARENA_NEW(work->arena, struct plan_plugin), &pair,
+                             sizeof(pair));
+        item->chain_count = 1;
+        item->why = plan_warn_of_mode(&pair, work->arena);
+    }
+    item->attached = now;
+    item->failure = failure;
+    item->source = pair.source;
+}
+
+void plan_compare_plugin(struct plan_work *work,
+                         const struct settings_topic *wanted,
+                         const struct topic *topic,
+                         const struct topic_settings *after)
+{
+    plan_compare_stage(work, wanted, topic, after, ATTACHMENT_PARTITIONER);
+    plan_compare_stage(work, wanted, topic, after,
+                       ATTACHMENT_SHADOW_PARTITIONER);
+}

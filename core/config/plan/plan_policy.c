@@ -1,0 +1,311 @@
+/* plan_policy.c - adds the declared security to a plan, and warns of the
+ * clients that it would harm, and of views that would hide nothing. */
+#include "config/plan/plan_look_private.h"
+
+#include "config/plan/policy_loss_core.h"
+#include "config/plan/policy_text.h"
+#include "config/plan/policy_views_core.h"
+#include "plugin/view/topic_view_core.h"
+
+/* Each client costs a pass over all ACLs. */
+enum { POLICY_CLIENTS_MAX = 2000 };
+/* ACLs and users, times the views whose readers are checked. */
+enum { POLICY_VIEW_CHECKS_MAX = 2000000 };
+
+struct policy_look {
+    struct plan *plan;
+    struct policy_loss loss;
+    struct policy_warning **end;
+    struct map clients; /* that were looked at */
+    size_t omitted;
+};
+
+static struct policy_warning *policy_warn(struct policy_look *look,
+                                          struct str text)
+{
+    struct policy_warning *warning =
+        ARENA_NEW(&look->plan->arena, struct policy_warning);
+
+    warning->text = arena_str(&look->plan->arena, text);
+    *look->end = warning;
+    look->end = &warning->next;
+    return warning;
+}
+
+static struct principal policy_read_principal(const struct jsontree *row,
+                                              struct arena *arena)
+{
+    struct principal principal = {
+        .name = jsontree_member(row, "principal")->text,
+        .address =
+            principal_parse_address(jsontree_member(row, "address")->text)};
+    const struct jsontree *first = jsontree_member(row, "roles")->first;
+    struct str *roles;
+    size_t count = 0;
+
+    for (const struct jsontree *at = first; at != NULL; at = at->next) {
+        count++;
+    }
+    principal.roles = roles = arena_array(arena, count, sizeof(*roles));
+    for (const struct jsontree *at = first; at != NULL; at = at->next) {
+        roles[principal.roles_count++] = at->text;
+    }
+    return principal;
+}
+
+static void policy_check_client(struct policy_look *look,
+                                const struct jsontree *row, struct arena *arena)
+{
+    struct principal client = policy_read_principal(row, arena);
+    struct str host = jsontree_member(row, "address")->text;
+    struct str id = jsontree_member(row, "client_id")->text;
+    struct str mechanism = jsontree_member(row, "mechanism")->text;
+    struct policy_warning *warning;
+    const char *port;
+    struct str text;
+
+    if (client.name.len == 0 || !client.address.is_known) {
+        return;
+    }
+    port = memrchr(host.ptr, ':', host.len);
+    host.len = port == NULL ? host.len : (size_t)(port - host.ptr);
+    if (map_put(&look->clients,
+                arena_printf(arena, "%.*s %.*s %.*s", STR_ARG(host),
+                             STR_ARG(client.name), STR_ARG(id)),
+                look) != NULL) {
+        return;
+    }
+    if (map_count(&look->clients) > POLICY_CLIENTS_MAX) {
+        look->omitted++;
+        return;
+    }
+    text = policy_loss_of_client(
+        &look->loss, &client,
+        mechanism.len > 0 && !str_eq(mechanism, STR_LIT("OAUTHBEARER")), arena);
+    if (!str_is_null(text)) {
+        warning = policy_warn(look, text);
+        warning->principal = arena_str(&look->plan->arena, client.name);
+        warning->address = arena_str(&look->plan->arena, host);
+        warning->client_id = arena_str(&look->plan->arena, id);
+    }
+}
+
+/* A row of live.connections. */
+static void policy_take_client(void *arg, const struct jsontree *row)
+{
+    struct arena arena = {0};
+
+    policy_check_client(arg, row, &arena);
+    arena_reset(&arena);
+}
+
+struct policy_caller {
+    struct principal principal;
+    struct arena *arena;
+};
+
+/* The row of security.caller. */
+static void policy_take_caller(void *arg, const struct jsontree *row)
+{
+    struct policy_caller *caller = arg;
+    struct principal told = policy_read_principal(row, caller->arena);
+
+    caller->principal = principal_copy(&told, caller->arena);
+}
+
+struct principal plan_policy_caller(const struct plan_look *look,
+                                    struct arena *arena)
+{
+    struct policy_caller caller = {
+        {.name = STR_LIT(""), .is_admin_socket = true}, arena};
+    struct why why = {""};
+
+    if (look->asker->ask(look, STR_LIT("{\"verb\":\"security.caller\"}"),
+                         policy_take_caller, &caller, &why) != ERR_NONE) {
+        return (struct principal){.name = STR_LIT("")};
+    }
+    return caller.principal;
+}
+
+static void policy_check_caller(struct policy_look *look,
+                                const struct plan_look *cluster)
+{
+    struct arena arena = {0};
+    struct principal caller = plan_policy_caller(cluster, &arena);
+
+    if (caller.name.len > 0 && policy_loss_locks_out(&look->loss, &caller)) {
+        (void)policy_warn(
+            look, arena_printf(&arena,
+                               "this locks you out: %.*s would lose its login "
+                               "or alter on the cluster, so the next `apply` "
+                               "must run as another user, or on the machine of "
+                               "a broker",
+                               STR_ARG(caller.name)));
+    }
+    arena_reset(&arena);
+}
+
+static void policy_warn_of_losses(struct policy_look *own,
+                                  const struct plan_look *look)
+{
+    struct arena *arena = &own->plan->arena;
+    struct why why = {""};
+
+    own->loss = policy_loss_open(look->state.auth, &own->plan->policy);
+    policy_check_caller(own, look);
+    if (look->asker->ask(
+            look, STR_LIT("{\"verb\":\"live.connections\",\"broker\":\"all\"}"),
+            policy_take_client, own, &why) != ERR_NONE) {
+        (void)policy_warn(own, arena_printf(arena,
+                                            "not all connected clients were "
+                                            "checked: %s",
+                                            why.text));
+    }
+    if (own->omitted > 0) {
+        (void)policy_warn(own, arena_printf(arena,
+                                            "%zu more clients were not checked",
+                                            own->omitted));
+    }
+    policy_loss_close(&own->loss);
+    map_fini(&own->clients);
+}
+
+/* is_changed: the plan creates or changes the view. Otherwise only new readers
+ * of both get a warning. */
+static void policy_warn_of_view(struct policy_look *own, struct str name,
+                                const struct topic_view *view, bool is_changed)
+{
+    struct arena *arena = &own->plan->arena;
+    struct str readers;
+
+    if (authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE) {
+        if (is_changed && view->where.needs_reader) {
+            (void)policy_warn(
+                own,
+                arena_printf(arena,
+                             "ACLs are not enforced, so each reader of the "
+                             "view %.*s may also read its source %.*s",
+                             STR_ARG(name), STR_ARG(view->from)));
+        }
+        return;
+    }
+    readers = policy_views_bypassers(own->loss.after, name, view->from, arena);
+    if (readers.len > 0 &&
+        (is_changed ||
+         !str_eq(readers, policy_views_bypassers(own->loss.before, name,
+                                                 view->from, arena)))) {
+        (void)policy_warn(
+            own, arena_printf(arena,
+                              "%s may read the view %.*s and also its source "
+                              "%.*s, so the view hides nothing from them",
+                              readers.ptr, STR_ARG(name), STR_ARG(view->from)));
+    }
+}
+
+static void policy_warn_of_views(struct policy_look *own,
+                                 const struct plan_look *look)
+{
+    const struct plan *plan = own->plan;
+    bool changes_rights = policy_count_changes(&plan->policy) > 0;
+    struct map changed = {0};
+    int64_t checks = 0;
+
+    own->loss = policy_loss_open(look->state.auth, &plan->policy);
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->items[i].kind == PLAN_VIEW) {
+            (void)map_put(&changed, plan->items[i].topic, own);
+        }
+    }
+    for (size_t i = 0; i < look->settings->view_count; i++) {
+        const struct settings_topic *view = &look->settings->views[i];
+        bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
+
+        if (view->absent || (!is_changed && !changes_rights)) {
+            continue;
+        }
+        checks += auth_count(own->loss.after, AUTH_ACLS) +
+                  auth_count(own->loss.after, AUTH_USERS);
+        if (checks > POLICY_VIEW_CHECKS_MAX) {
+            (void)policy_warn(own, STR_LIT("the readers of further views were "
+                                           "not checked"));
+            break;
+        }
+        policy_warn_of_view(own, str_of(view->name), view->view, is_changed);
+    }
+    map_fini(&changed);
+    policy_loss_close(&own->loss);
+}
+
+/* Whether the plan adds an ACL that no broker would look at. */
+static bool policy_adds_idle_acl(const struct policy_plan *policy,
+                                 const struct auth *auth)
+{
+    enum auth_mode mode = authorizer_mode(auth);
+    bool adds = false;
+
+    for (size_t i = 0; i < policy_count_changes(policy); i++) {
+        const struct auth_change *change = &policy->items[i].change;
+
+        adds |= change->kind == AUTH_ADD_ACL;
+        mode = change->kind == AUTH_SET_MODE ? change->mode : mode;
+    }
+    return adds && mode == AUTH_MODE_OFF;
+}
+
+/* Rights that have outlived their users count as one user. */
+static size_t policy_count_blocked_users(const struct policy_plan *policy)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < policy->count; i++) {
+        count += policy->items[i].action == POLICY_BLOCKED &&
+                 policy->items[i].change.kind == AUTH_REMOVE_USER;
+    }
+    return count > 0 ? count : policy->counts[POLICY_BLOCKED] > 0;
+}
+
+void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
+                         struct plan *plan)
+{
+    const struct settings *settings = look->settings;
+    const struct auth_wanted *wanted = settings->security.wanted;
+    struct policy_plan *policy = &plan->policy;
+    struct policy_look own = {.plan = plan, .end = &policy->warnings};
+
+    *policy = policy_compare(wanted, look->state.auth,
+                             wanted->has_table || settings->strict
+                                 ? POLICY_OF_ANY_FILE
+                                 : POLICY_OF_THIS_FILE,
+                             allow_delete, &plan->arena);
+    plan->blocked += policy->counts[POLICY_BLOCKED];
+    plan->blocked_users =
+        settings->strict ? policy_count_blocked_users(policy) : 0;
+    plan->strays += settings->strict ? policy->declarable : 0;
+    if (policy->count > 0 &&
+        look->state.schema_version < STATE_SCHEMA_OF_FEATURES) {
+        policy->error = arena_printf(
+            &plan->arena,
+            "needs feature level %d, and the cluster is at %d: upgrade all "
+            "brokers, and remove cluster.max_feature_level",
+            STATE_SCHEMA_OF_FEATURES, (int)look->state.schema_version);
+        plan->kinds[PLAN_ERROR]++;
+        return;
+    }
+    if (policy->withheld > 0) {
+        policy->error = policy_withheld_text(policy, &plan->arena);
+        plan->kinds[PLAN_ERROR]++;
+        return;
+    }
+    if (policy_adds_idle_acl(policy, look->state.auth)) {
+        (void)policy_warn(&own,
+                          STR_LIT("the mode is \"off\", so ACLs do not limit "
+                                  "clients: write mode = \"audit\" or "
+                                  "\"enforce\""));
+    }
+    if (policy_may_take_rights(policy)) {
+        policy_warn_of_losses(&own, look);
+    }
+    if (settings->view_count > 0) {
+        policy_warn_of_views(&own, look);
+    }
+}

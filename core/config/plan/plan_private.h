@@ -1,0 +1,91 @@
+/* plan_private.h - what the parts of plan_*_core.c share. */
+#ifndef PLAN_PLAN_PRIVATE_H
+#define PLAN_PLAN_PRIVATE_H
+
+#include "base/jsonscan.h"
+#include "base/jsonwrite.h"
+#include "config/plan/plan.h"
+
+/* Longer values of options are shown by their changed keys or lines. */
+enum { PLAN_OPTION_SHOWN = 60 };
+
+/* A plan that is being made. */
+struct plan_work {
+    const struct plan_input *input;
+    struct arena *arena; /* of the plan */
+    struct plan_item *items;
+    size_t count;
+    size_t capacity;
+    struct topic_settings defaults; /* of topics that say nothing else */
+    struct map digests;             /* of plugins, by the address of files */
+    int64_t partitions;             /* that the cluster would have */
+};
+
+/* Adds an item about a topic, or about a part of it. wanted, topic: may be
+ * NULL. The item is valid until the next one is added. */
+struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
+                           const struct settings_topic *wanted,
+                           const struct topic *topic, const char *part);
+
+/* plan_configs_core.c: differences in configs. after: gets what the configs of
+ * the topic come to once they are applied; topic: NULL: it does not exist.
+ * False: they do not go together; an item says so. */
+bool plan_compare_configs(struct plan_work *work,
+                          const struct settings_topic *wanted,
+                          const struct topic *topic,
+                          struct topic_settings *after);
+
+/* plan_plugin_core.c: differences in the partitioner. after: of the topic. */
+void plan_compare_plugin(struct plan_work *work,
+                         const struct settings_topic *wanted,
+                         const struct topic *topic,
+                         const struct topic_settings *after);
+
+/* Completes the source and the digest; gives whether nothing changes. */
+bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin);
+
+/* plan_lineup_core.c: differences in the serializers of a topic, which may not
+ * exist. wanted NULL: in the assignors. Of a view, also in its definition. */
+void plan_compare_lineup(struct plan_work *work,
+                         const struct settings_topic *wanted,
+                         const struct topic *topic);
+
+/* plan_view_core.c: differences in the views; after those of the topics. */
+void plan_compare_views(struct plan_work *work);
+
+/* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
+ * nothing new. In the arena. */
+struct str plan_origin_text(const struct plan_item *item,
+                            const struct plan_origin *origin,
+                            struct arena *arena);
+
+/* Whether the item gives a topic that does not exist yet its first plugins. */
+static inline bool plan_adds_to_new_topic(const struct plan_item *item)
+{
+    return item->topic.len > 0 && uuid_is_zero(item->topic_id) &&
+           lineup_count(item->lineup_now) == 0;
+}
+
+/* plan_plugin_text.c: of an item with plugins. In the arena. */
+struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);
+
+/* plan_details.c: the changed keys and lines of the item's plugins, as indented
+ * lines in the arena, or as further members of a JSON object. */
+struct str plan_details_text(const struct plan_item *item, struct arena *arena);
+void plan_details_write(const struct plan_item *item, struct json *object);
+/* Whether the option must not be shown. The pair has both plugins. */
+bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
+
+/* plan_plugin_core.c: a member of a JSON object. False: it has none of this
+ * name. */
+bool plan_option_find(struct str options, struct str name,
+                      struct jsonscan_value *out);
+/* Whether the plugin would get the same value for the option. */
+bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
+                         const struct jsonscan_value *from,
+                         const struct jsonscan_value *to);
+/* Whether the two plugins of the pair have the same name, settings and options.
+ * Their code may differ. */
+bool plan_plugin_matches(const struct plan_plugin *pair);
+
+#endif

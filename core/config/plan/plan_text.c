@@ -1,0 +1,547 @@
+/* plan_text.c - the items of a plan as lines for people. */
+#include "config/plan/plan_text.h"
+
+#include "base/must.h"
+#include "base/units.h"
+#include "config/plan/plan_private.h"
+#include "io/loop/file.h"
+#include "plugin/lua/value.h"
+#include "plugin/view/view_describe.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+enum { PLAN_GROUPS_SHOWN = 10 };
+
+/* Where the lines of an item go. */
+struct plan_teller {
+    const struct plan_item *item;
+    struct arena *arena;
+    void (*each)(void *arg, const struct plan_line *line);
+    void *arg;
+};
+
+static void plan_say(const struct plan_teller *to, char mark, struct str text)
+{
+    static const char *const notes[PLAN_KINDS] = {[PLAN_ERROR] = "[error]"};
+    const struct plan_item *item = to->item;
+    const char *note = notes[item->kind];
+    bool has_part = item->part != NULL && item->configs == NULL;
+    struct plan_line line = {
+        .mark = mark,
+        .what = arena_printf(to->arena, "%s %.*s%s%s", plan_item_noun(item),
+                             STR_ARG(item->topic), has_part ? " " : "",
+                             has_part ? item->part : ""),
+        .text = text,
+        .note = str_of(note == NULL ? "" : note)};
+
+    if (item->topic.len == 0) {
+        line.what = STR_LIT("group assignors");
+    }
+    if (!str_is_null(item->failure)) {
+        line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
+                                 text.len > 0 ? "; " : "",
+                                 value_escape(to->arena, item->failure).ptr);
+    }
+    if (item->needs != NULL) {
+        line.note = arena_printf(to->arena, "[needs %s]", item->needs);
+    }
+    to->each(to->arg, &line);
+}
+
+/* "User:al, client app-1, 10.0.0.7:51234", or "/b.lua:12 (User:al on b1)" */
+static struct str plan_author_text(const struct author *by, struct arena *arena)
+{
+    const struct str parts[] = {by->principal, by->client_id, by->address};
+    struct str text = STR_LIT("");
+
+    if (!str_is_null(by->file)) {
+        text = arena_printf(arena, "%.*s:%d", STR_ARG(by->file), by->line);
+        if (!str_is_null(by->principal) && !str_is_null(by->address)) {
+            text = arena_printf(arena, "%s (%.*s on %.*s)", text.ptr,
+                                STR_ARG(by->principal), STR_ARG(by->address));
+        }
+        return value_escape(arena, text);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        if (!str_is_null(parts[i]) && parts[i].len > 0) {
+            text =
+                arena_printf(arena, "%.*s%s%s%.*s", STR_ARG(text),
+                             text.len > 0 ? ", " : "", i == 1 ? "client " : "",
+                             STR_ARG(value_escape(arena, parts[i])));
+        }
+    }
+    return text.len > 0 ? text : STR_LIT("the broker");
+}
+
+/* "2026-11-25T10:00:00Z" */
+static const char *plan_time_text(struct arena *arena, int64_t at_ms)
+{
+    time_t seconds = at_ms / 1000;
+    char text[32] = "";
+    struct tm tm;
+
+    if (gmtime_r(&seconds, &tm) != NULL) {
+        (void)!strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+    }
+    return arena_str(arena, str_of(text)).ptr;
+}
+
+struct str plan_origin_text(const struct plan_item *item,
+                            const struct plan_origin *origin,
+                            struct arena *arena)
+{
+    const char *file = item->wanted == NULL ? NULL : item->wanted->file;
+
+    if (origin == NULL ||
+        (file != NULL && !str_is_null(origin->by.file) &&
+         (str_eq(origin->by.file, str_of(file)) ||
+          str_eq(origin->by.file, disk_full_path(file, arena))))) {
+        return STR_LIT(""); /* somebody has edited the file */
+    }
+    return arena_printf(arena, " (%sset by %.*s at %s)",
+                        origin->is_drift ? "drift: " : "",
+                        STR_ARG(plan_author_text(&origin->by, arena)),
+                        plan_time_text(arena, origin->at_ms));
+}
+
+/* "604800000 (7d)" */
+static struct str plan_value_text(struct str name, struct str value,
+                                  struct arena *arena)
+{
+    static const char *const ends[] = {".ms", ".bytes"};
+    int64_t number;
+
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        struct str end = str_of(ends[i]);
+        const char *text;
+
+        if (name.len < end.len || !str_to_i64(value, &number) ||
+            number < 1000 ||
+            memcmp(name.ptr + name.len - end.len, end.ptr, end.len) != 0) {
+            continue;
+        }
+        text = i == 0 ? units_duration_text(arena, number)
+                      : units_size_text(arena, number);
+        if (strlen(text) < value.len) {
+            return arena_printf(arena, "%.*s (%s)", STR_ARG(value), text);
+        }
+    }
+    return value.len == 0 ? STR_LIT("\"\"") : value_escape(arena, value);
+}
+
+static void plan_tell_configs(const struct plan_teller *to)
+{
+    struct arena *arena = to->arena;
+
+    for (size_t i = 0; i < to->item->configs_count; i++) {
+        const struct plan_config *c = &to->item->configs[i];
+        bool is_default = str_is_null(c->from);
+        struct str name = value_escape(arena, c->name);
+        struct str from =
+            plan_value_text(c->name, is_default ? c->initial : c->from, arena);
+
+        if (str_is_null(c->to)) {
+            plan_say(to, '?',
+                     arena_printf(arena,
+                                  "%.*s %.*s: not in the file, unmanaged",
+                                  STR_ARG(name), STR_ARG(from)));
+            continue;
+        }
+        plan_say(to, '~',
+                 arena_printf(
+                     arena, "%.*s %.*s%s -> %.*s%s%.*s", STR_ARG(name),
+                     STR_ARG(from), is_default ? " by default" : "",
+                     STR_ARG(plan_value_text(c->name, c->to, arena)),
+                     c->is_reset ? " by default" : "",
+                     STR_ARG(plan_origin_text(to->item, c->origin, arena))));
+    }
+}
+
+static void plan_tell_create(const struct plan_teller *to)
+{
+    const struct settings_configs *configs = &to->item->wanted->configs;
+    struct arena *arena = to->arena;
+    struct str text = arena_printf(arena, "%d partition%s", to->item->to,
+                                   to->item->to == 1 ? "" : "s");
+
+    if (to->item->wanted->replication_factor > 0) {
+        text = arena_printf(arena, "%.*s, replication factor %d", STR_ARG(text),
+                            to->item->wanted->replication_factor);
+    }
+    for (size_t i = 0; i < configs->count; i++) {
+        struct str name = str_of(configs->items[i].name);
+        struct str value = str_of(configs->items[i].value);
+
+        text =
+            arena_printf(arena, "%.*s, %.*s %.*s", STR_ARG(text), STR_ARG(name),
+                         STR_ARG(plan_value_text(name, value, arena)));
+    }
+    plan_say(to, '+', text);
+}
+
+/* "; warning: ..." about moved keys; empty if none moves. */
+static const char *plan_keys_text(const struct plan_item *item,
+                                  struct arena *arena)
+{
+    const char *which = item->has_unkeyed ? "" : " with a key";
+    const char *text = "";
+
+    if (item->keys_moved > 0) {
+        double percent = 100.0 * item->keys_moved / item->keys;
+
+        text = arena_printf(arena,
+                            "; warning: %.*f %% of the last %d records%s would "
+                            "go to another partition",
+                            percent < 1 ? 2 : 0, percent, item->keys, which)
+                   .ptr;
+    }
+    if (item->keys_failed > 0) {
+        text = arena_printf(arena,
+                            "%s; warning: the partitioner would fail for %d of "
+                            "the last %d records%s",
+                            text, item->keys_failed, item->keys, which)
+                   .ptr;
+    }
+    return text;
+}
+
+static void plan_tell_plugins(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+
+    plan_say(to, plan_adds_to_new_topic(item) ? '+' : '~',
+             arena_printf(arena, "%s%s", plan_plugin_text(item, arena).ptr,
+                          plan_keys_text(item, arena)));
+}
+
+/* "; shows 2 of the last 3 records"; empty if the source has none. */
+static const char *plan_matches_text(const struct plan_matches *matches,
+                                     struct arena *arena)
+{
+    if (matches == NULL) {
+        return "";
+    }
+    if (!str_is_null(matches->unknown)) {
+        return arena_printf(arena, "; matches were not counted: %s",
+                            value_escape(arena, matches->unknown).ptr)
+            .ptr;
+    }
+    return arena_printf(
+               arena, "; shows %d of the last %d record%s%s", matches->shown,
+               matches->records, matches->records == 1 ? "" : "s",
+               matches->failed == 0
+                   ? ""
+                   : arena_printf(arena,
+                                  "; warning: a plugin or select fails for %d",
+                                  matches->failed)
+                         .ptr)
+        .ptr;
+}
+
+static void plan_tell_view(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+    struct str text =
+        value_escape(arena, view_describe(item->definition_now,
+                                          item->wanted->definition, arena));
+
+    if (item->plugins_count > 0 || text.len == 0) {
+        text = arena_printf(arena, "%s%sserializers %s", text.ptr,
+                            text.len > 0 ? ", " : "",
+                            plan_plugin_text(item, arena).ptr);
+    }
+    plan_say(to, str_is_null(item->definition_now) ? '+' : '~',
+             arena_printf(arena, "%s%s", text.ptr,
+                          plan_matches_text(item->matches, arena)));
+}
+
+static void plan_tell_warnings(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        plan_say(to, '-',
+                 arena_printf(arena, "warning: %s",
+                              value_escape(arena, item->warnings[i]).ptr));
+    }
+}
+
+/* "; not read by the groups billing (100), audit (7)" */
+static const char *plan_unread_text(const struct plan_loss *loss,
+                                    struct arena *arena)
+{
+    size_t shown = MIN(loss->groups_count, (size_t)PLAN_GROUPS_SHOWN);
+    const char *text = shown == 0   ? ""
+                       : shown == 1 ? "; not read by the group "
+                                    : "; not read by the groups ";
+
+    for (size_t i = 0; i < shown; i++) {
+        text = arena_printf(arena, "%s%s%s (%" PRId64 ")", text,
+                            i == 0 ? "" : ", ",
+                            value_escape(arena, loss->groups[i].group_id).ptr,
+                            loss->groups[i].records)
+                   .ptr;
+    }
+    return shown == loss->groups_count
+               ? text
+               : arena_printf(arena, "%s and %zu more", text,
+                              loss->groups_count - shown)
+                     .ptr;
+}
+
+static const char *plan_loss_time_text(const struct plan_loss *loss,
+                                       struct arena *arena)
+{
+    if (loss->records_at_once == 0) {
+        return loss->records == 0 ? "" : " when their log file is cleaned up";
+    }
+    return loss->records_at_once == loss->records
+               ? " at the next retention check"
+               : arena_printf(
+                     arena, ", %" PRId64 " of them at the next retention check",
+                     loss->records_at_once)
+                     .ptr;
+}
+
+const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
+{
+    const char *bound = loss->may_be_more
+                            ? (loss->may_be_fewer ? "about " : "at least ")
+                            : (loss->may_be_fewer ? "up to " : "");
+
+    return loss->records == 0
+               ? "an unknown number of records"
+               : arena_printf(arena, "%s%" PRId64 " record%s", bound,
+                              loss->records, loss->records == 1 ? "" : "s")
+                     .ptr;
+}
+
+static void plan_tell_loss(const struct plan_teller *to)
+{
+    const struct plan_loss *loss = to->item->loss;
+    struct arena *arena = to->arena;
+    bool is_own = str_eq(loss->topic, to->item->topic);
+    struct str text = arena_printf(
+        arena, "warning: this would delete %s%s%s%s%s",
+        plan_loss_amount(loss, arena), is_own ? "" : " of ",
+        is_own ? "" : loss->topic.ptr, plan_loss_time_text(loss, arena),
+        plan_unread_text(loss, arena));
+
+    if (loss->unknown_partitions > 0) {
+        text = arena_printf(arena, "%s; %d partition%s could not be read",
+                            text.ptr, (int)loss->unknown_partitions,
+                            loss->unknown_partitions == 1 ? "" : "s");
+    } else if (loss->may_be_more) {
+        text = arena_printf(
+            arena, "%s; the topic is too large to read all records", text.ptr);
+    }
+    plan_say(to, '-', text);
+}
+
+/* "4 -> 12", and how many keys that moves. */
+static void plan_tell_numbers(const struct plan_teller *to, char mark)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+    struct str text = STR_LIT("");
+
+    if (item->to > 0) {
+        text =
+            arena_printf(arena, "%d -> %d%.*s", item->from, item->to,
+                         STR_ARG(plan_origin_text(item, item->origin, arena)));
+    }
+    text = arena_printf(arena, "%.*s%s", STR_ARG(text),
+                        plan_keys_text(item, arena));
+    if (item->why.len > 0) {
+        text = arena_printf(arena, "%.*s%s%.*s", STR_ARG(text),
+                            text.len > 0 ? ": " : "",
+                            STR_ARG(value_escape(arena, item->why)));
+    }
+    plan_say(to, mark, text);
+}
+
+static void plan_tell_delete(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+    struct str text = STR_LIT("state = \"absent\"");
+
+    if (item->bytes >= 0) {
+        text = arena_printf(arena, "%.*s; %s", STR_ARG(text),
+                            units_size_about(arena, item->bytes));
+    }
+    if (item->groups > 0) {
+        text = arena_printf(arena, "%.*s, %d consumer group%s", STR_ARG(text),
+                            item->groups, item->groups == 1 ? "" : "s");
+    }
+    if (item->last_read_ms > 0) {
+        text = arena_printf(arena, "%.*s, last read at %s", STR_ARG(text),
+                            plan_time_text(arena, item->last_read_ms));
+    }
+    if (item->why.len > 0) {
+        text = arena_printf(arena, "%.*s; %.*s", STR_ARG(text),
+                            STR_ARG(item->why));
+    }
+    plan_say(to, '-', text);
+}
+
+static void plan_tell_change(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+
+    if (item->configs != NULL) {
+        plan_tell_configs(to);
+        return;
+    }
+    switch (item->kind) {
+    case PLAN_CREATE:
+        plan_tell_create(to);
+        return;
+    case PLAN_PLUGIN:
+    case PLAN_LINEUP:
+    case PLAN_SHADOW:
+        plan_tell_plugins(to);
+        plan_tell_warnings(to);
+        return;
+    case PLAN_VIEW:
+        plan_tell_view(to);
+        plan_tell_warnings(to);
+        return;
+    case PLAN_DELETE:
+        plan_tell_delete(to);
+        return;
+    case PLAN_UNMANAGED:
+        plan_say(
+            to, '?',
+            item->attached == NULL
+                ? STR_LIT("not in the file, unmanaged")
+                : arena_printf(to->arena, "%.*s: not in the file, unmanaged",
+                               STR_ARG(value_escape(to->arena,
+                                                    item->attached->plugin))));
+        return;
+    case PLAN_CONFIGS:
+    case PLAN_PARTITIONS:
+    case PLAN_ERROR:
+    case PLAN_COPIES:
+    case PLAN_KINDS:
+        break;
+    }
+    plan_tell_numbers(to, item->kind == PLAN_ERROR ? '!' : '~');
+}
+
+void plan_tell(const struct plan_item *item, struct arena *arena,
+               void (*each)(void *arg, const struct plan_line *line), void *arg)
+{
+    const struct plan_teller to = {item, arena, each, arg};
+
+    plan_tell_change(&to);
+    if (item->loss != NULL) {
+        plan_tell_loss(&to);
+    }
+}
+
+struct plan_line plan_setting_line(const struct plan_setting *setting,
+                                   struct arena *arena)
+{
+    size_t count = setting->brokers_count;
+    const char *who = count == 0   ? "the broker"
+                      : count == 1 ? "broker"
+                                   : "brokers";
+    struct str text;
+
+    for (size_t i = 0; i < count; i++) {
+        who = arena_printf(arena, "%s%s %d", who, i == 0 ? "" : ",",
+                           (int)setting->brokers[i])
+                  .ptr;
+    }
+    text = arena_printf(arena, "%s = %s is not in force: %s run%s with %s; %s",
+                        setting->name.ptr, setting->wanted, who,
+                        count > 1 ? "" : "s", setting->running, setting->why);
+    return (struct plan_line){.mark = '*',
+                              .what = STR_LIT("setting"),
+                              .text = value_escape(arena, text),
+                              .note = STR_LIT("")};
+}
+
+const char *plan_title(const struct state *state, const char *file,
+                       struct arena *arena)
+{
+    int32_t count = state->brokers == NULL ? 0 : state->brokers->count;
+    const struct broker *first = count == 0 ? NULL : &state->brokers->items[0];
+    struct str address = STR_LIT("");
+
+    if (first != NULL && first->listeners_count > 0) {
+        struct str host = first->listeners[0].host;
+        bool is_ipv6 = host.len > 0 && memchr(host.ptr, ':', host.len) != NULL;
+
+        address = arena_printf(arena, is_ipv6 ? ", [%.*s]:%d" : ", %.*s:%d",
+                               STR_ARG(host), (int)first->listeners[0].port);
+    }
+    return arena_printf(arena, "Cluster %s (%d broker%s%.*s), file %.*s",
+                        state->cluster_id, (int)count, count == 1 ? "" : "s",
+                        STR_ARG(value_escape(arena, address)),
+                        STR_ARG(value_escape(arena, str_of(file))))
+        .ptr;
+}
+
+static size_t plan_count_new_views(const struct plan *plan)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        count += plan->items[i].kind == PLAN_VIEW &&
+                 str_is_null(plan->items[i].definition_now);
+    }
+    return count;
+}
+
+struct str plan_summary(const struct plan *plan, struct arena *arena)
+{
+    size_t new_views = plan_count_new_views(plan);
+    const size_t *kinds = plan->kinds;
+    const size_t *policy = plan->policy.counts;
+    const struct {
+        size_t count;
+        const char *text;
+    } parts[] = {
+        {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD], "to create"},
+        {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
+             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] +
+             kinds[PLAN_VIEW] - new_views + policy[POLICY_CHANGE],
+         "to change"},
+        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
+        {kinds[PLAN_ERROR], "refused"},
+        {plan->blocked, "blocked"},
+        {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED], "unmanaged"},
+        {plan->settings_count, plan->settings_count == 1
+                                   ? "setting not in force"
+                                   : "settings not in force"},
+    };
+    struct str text = STR_LIT("");
+
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        if (parts[i].count > 0) {
+            text = arena_printf(arena, "%.*s%s%zu %s", STR_ARG(text),
+                                text.len > 0 ? ", " : "", parts[i].count,
+                                parts[i].text);
+        }
+    }
+    if (plan->strays > 0) {
+        return arena_printf(
+            arena,
+            "Plan: %.*s.\nWith strict = true, unmanaged items are differences, "
+            "but apply leaves them: declare them (`tidemark export` prints "
+            "them), or write \"default\" or state = \"absent\".",
+            STR_ARG(text));
+    }
+    if (!plan_has_changes(plan)) {
+        return arena_printf(arena, "Nothing to %s%s%.*s.",
+                            plan->settings_count > 0 ? "apply" : "do",
+                            text.len > 0 ? ": " : "", STR_ARG(text));
+    }
+    return arena_printf(arena, "Plan: %.*s.", STR_ARG(text));
+}

@@ -1,0 +1,318 @@
+/* plan_usage.c - the records and the readers that the items would affect.
+ *
+ * Finds the topics that would go, lose records, move keys or get views, and
+ * asks the brokers about their partitions and groups. plan_loss.c, plan_keys.c
+ * and plan_matches.c then read the records. */
+#include "config/plan/plan_look_private.h"
+
+#include "base/jsonwrite.h"
+#include "base/mem.h"
+#include "base/memtext.h"
+
+struct usage {
+    struct plan_look *look;
+    struct map topics; /* struct look_topic, by name */
+    struct map disks;  /* of other brokers, by id */
+    size_t views;      /* items whose matches are counted */
+    struct arena arena;
+};
+
+static struct look_topic *usage_add(struct usage *usage,
+                                    const struct topic *topic)
+{
+    struct look_topic *used = map_find(&usage->topics, topic->name);
+
+    if (used == NULL) {
+        used = ARENA_NEW(&usage->arena, struct look_topic);
+        used->topic = topic;
+        used->after = topic->settings;
+        used->partitions =
+            arena_array(&usage->arena, (size_t)topic->partitions_count,
+                        sizeof(used->partitions[0]));
+        (void)map_put(&usage->topics, topic->name, used);
+    }
+    return used;
+}
+
+static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
+                              const struct topic *topic,
+                              const struct topic_settings *after)
+{
+    if (plan_loss_is_possible(&topic->settings, after)) {
+        struct look_topic *used = usage_add(usage, topic);
+
+        used->cleanup = item;
+        used->after = *after;
+    }
+}
+
+static void usage_add_configs(struct usage *usage, struct plan_item *item,
+                              const struct topic *topic)
+{
+    struct topic_settings after = topic->settings;
+
+    for (size_t i = 0; i < item->configs_count; i++) {
+        /* The comparison has checked the values. */
+        (void)!topic_config_set(&after, item->configs[i].name,
+                                item->configs[i].to, NULL);
+    }
+    usage_add_cleanup(usage, item, topic, &after);
+}
+
+/* dead_letter.retention becomes the retention.ms of NAME.dlq. */
+static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
+{
+    const struct topics *topics = &usage->look->state.topics;
+    int64_t wanted_ms = item->lineup->dead_letter_retention_ms;
+    char room[TOPIC_NAME_BYTES_MAX];
+    const struct topic *dlq =
+        topics_find(topics, topic_name_of_dead_letters(item->topic, room));
+    struct topic_settings after;
+
+    if (dlq == NULL || !item->lineup->has_dead_letters ||
+        (wanted_ms == 0 && (item->lineup_now == NULL ||
+                            item->lineup_now->dead_letter_retention_ms == 0))) {
+        return;
+    }
+    after = dlq->settings;
+    after.retention_ms =
+        wanted_ms == 0 ? topics->defaults.retention_ms : wanted_ms;
+    usage_add_cleanup(usage, item, dlq, &after);
+}
+
+static void usage_add_item(struct usage *usage, struct plan_item *item)
+{
+    const struct topic *topic =
+        topics_find(&usage->look->state.topics,
+                    item->kind == PLAN_VIEW ? item->view_of : item->topic);
+
+    if (topic == NULL) {
+        return;
+    }
+    if (item->kind == PLAN_DELETE) {
+        usage_add(usage, topic)->deletion = item;
+    } else if (item->kind == PLAN_PARTITIONS) {
+        usage_add(usage, topic)->growth = item;
+    } else if (item->kind == PLAN_PLUGIN) {
+        usage_add(usage, topic)->partitioner = item;
+    } else if (item->kind == PLAN_CONFIGS) {
+        usage_add_configs(usage, item, topic);
+    } else if (item->kind == PLAN_LINEUP) {
+        usage_add_dead_letters(usage, item);
+    } else if (item->kind == PLAN_VIEW) {
+        (void)usage_add(usage, topic);
+        usage->views++;
+    }
+}
+
+static struct disk *usage_find_disk(struct usage *usage, int64_t broker_id)
+{
+    struct str key = str_sub(&broker_id, sizeof(broker_id));
+    struct disk *disk = map_find(&usage->disks, key);
+
+    if (broker_id == usage->look->broker_id && !usage->look->is_remote) {
+        return disk_real();
+    }
+    if (disk == NULL) {
+        disk = usage->look->asker->open_disk(usage->look, broker_id,
+                                             &usage->arena);
+        (void)map_put(&usage->disks, key, disk);
+    }
+    return disk;
+}
+
+/* Whether the asked broker has the same records as the leader. Each replica
+ * compacts its log in its own time. */
+static bool usage_has_own_copy(const struct usage *usage,
+                               const struct topic *topic, int64_t index)
+{
+    const struct topic_partition *p = &topic->partitions[index];
+    bool is_in_sync = false;
+
+    for (int32_t i = 0; i < p->isr_count; i++) {
+        is_in_sync |= p->isr[i] == usage->look->broker_id;
+    }
+    return is_in_sync && p->damaged_count == 0 &&
+           (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
+}
+
+/* A row of live.partitions. */
+static void usage_take_partition(void *arg, const struct jsontree *row)
+{
+    struct usage *usage = arg;
+    struct look_topic *used =
+        map_find(&usage->topics, jsontree_member(row, "topic")->text);
+    struct str role = jsontree_member(row, "role")->text;
+    int64_t index = jsontree_number(row, "partition");
+    int64_t bytes = jsontree_number(row, "bytes");
+    struct plan_item *deletion = used == NULL ? NULL : used->deletion;
+
+    if (used == NULL || index < 0 || index >= used->topic->partitions_count) {
+        return;
+    }
+    if (deletion != NULL) {
+        deletion->last_read_ms =
+            MAX(deletion->last_read_ms, jsontree_number(row, "last_read_at"));
+    }
+    if (bytes < 0 || (!str_is_null(role) && !str_eq(role, STR_LIT("leader")))) {
+        return;
+    }
+    if (deletion != NULL) {
+        deletion->bytes = MAX(deletion->bytes, 0) + bytes;
+    }
+    used->partitions[index] = (struct look_partition){
+        .disk = usage_find_disk(usage, jsontree_number(row, "broker")),
+        .start = jsontree_number(row, "log_start"),
+        .end = jsontree_number(row, "high_watermark"),
+        .stable_end = jsontree_number(row, "last_stable_offset")};
+    if (used->partitions[index].stable_end < 0) { /* an older broker */
+        used->partitions[index].stable_end = used->partitions[index].end;
+    }
+    used->partitions[index].nearest =
+        usage_has_own_copy(usage, used->topic, index)
+            ? usage_find_disk(usage, usage->look->broker_id)
+            : used->partitions[index].disk;
+}
+
+static void usage_ask_partitions(struct usage *usage)
+{
+    struct memtext text;
+    struct json request =
+        JSON_BEGIN(memtext_open(&text), JSON_WORD("verb", "live.partitions"));
+    struct json topics = jsonwrite_array(&request, "topic");
+    struct str name;
+    size_t at = 0;
+    void *used;
+
+    while (map_next(&usage->topics, &at, &name, &used)) {
+        JSON_ADD(&topics, JSON_TEXT(NULL, name));
+    }
+    jsonwrite_end(&topics);
+    jsonwrite_end(&request);
+    /* Partitions without an answer count as unknown. */
+    (void)!usage->look->asker->ask(usage->look, memtext_get(&text),
+                                   usage_take_partition, usage, NULL);
+    memtext_free(&text);
+}
+
+static void usage_note_commits(struct plan_item *deletion,
+                               const struct offsets_topic *read)
+{
+    deletion->groups++;
+    for (int32_t i = 0; i < read->count; i++) {
+        deletion->last_read_ms =
+            MAX(deletion->last_read_ms, read->items[i].committed_at_ms);
+    }
+}
+
+static void usage_find_committers(struct usage *usage)
+{
+    const struct state *state = &usage->look->state;
+    const struct offsets_group *group;
+    size_t at = 0;
+
+    while (offsets_next(&state->offsets, &at, &group)) {
+        for (int32_t i = 0; i < group->count; i++) {
+            const struct topic *topic =
+                topics_find_id(&state->topics, group->topics[i].topic_id);
+            struct look_topic *used =
+                topic == NULL ? NULL : map_find(&usage->topics, topic->name);
+
+            if (used != NULL && used->deletion != NULL) {
+                usage_note_commits(used->deletion, &group->topics[i]);
+            } else if (used != NULL && used->cleanup != NULL) {
+                (void)map_put(&used->groups,
+                              str_sub(group->group_id, group->group_id_bytes),
+                              used);
+            }
+        }
+    }
+}
+
+/* A row of live.members: its group may never have committed. */
+static void usage_take_member(void *arg, const struct jsontree *row)
+{
+    struct usage *usage = arg;
+
+    for (const struct jsontree *at = jsontree_member(row, "assignment")->first;
+         at != NULL; at = at->next) {
+        struct look_topic *used = map_find(&usage->topics, at->name);
+
+        if (used != NULL && used->cleanup != NULL) {
+            (void)map_put(&used->groups, jsontree_member(row, "group_id")->text,
+                          used);
+        }
+    }
+}
+
+static void usage_read_records(struct usage *usage, struct arena *arena)
+{
+    size_t losing = 0;
+    size_t moving = 0;
+    struct str name;
+    size_t at = 0;
+    void *value;
+
+    while (map_next(&usage->topics, &at, &name, &value)) {
+        const struct look_topic *used = value;
+
+        losing += used->cleanup != NULL;
+        moving += used->growth != NULL || used->partitioner != NULL;
+    }
+    if (losing > 0) {
+        /* Without an answer, only the groups with offsets are named. */
+        (void)!usage->look->asker->ask(usage->look,
+                                       STR_LIT("{\"verb\":\"live.members\"}"),
+                                       usage_take_member, usage, NULL);
+    }
+    for (at = 0; map_next(&usage->topics, &at, &name, &value);) {
+        struct look_topic *used = value;
+
+        if (used->cleanup != NULL) {
+            plan_loss_count(usage->look, used, losing, arena);
+        }
+        if (used->growth != NULL || used->partitioner != NULL) {
+            plan_keys_count(usage->look, used, moving, arena);
+        }
+        map_fini(&used->groups);
+    }
+}
+
+static void usage_count_matches(struct usage *usage, struct plan_item *items,
+                                size_t count, struct arena *arena)
+{
+    struct principal caller = plan_policy_caller(usage->look, &usage->arena);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct look_topic *source =
+            items[i].kind == PLAN_VIEW
+                ? map_find(&usage->topics, items[i].view_of)
+                : NULL;
+
+        if (source != NULL) {
+            plan_matches_count(usage->look, &caller, source, usage->views,
+                               &items[i], arena);
+        }
+    }
+}
+
+void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
+                        size_t count, struct arena *arena)
+{
+    struct usage usage = {.look = look};
+
+    for (size_t i = 0; i < count && look->asker != NULL; i++) {
+        usage_add_item(&usage, &items[i]);
+    }
+    if (map_count(&usage.topics) > 0) {
+        usage_ask_partitions(&usage);
+        usage_find_committers(&usage);
+        usage_read_records(&usage, arena);
+    }
+    if (usage.views > 0) {
+        usage_count_matches(&usage, items, count, arena);
+    }
+    map_fini(&usage.topics);
+    map_fini(&usage.disks);
+    arena_reset(&usage.arena);
+}

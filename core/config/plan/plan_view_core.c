@@ -1,0 +1,330 @@
+/* plan_view_core.c - compares the declared views with the cluster.
+ *
+ * A view changes as a whole, so one item has its definition and its
+ * serializers. A view and the serializers of its source change in two steps.
+ * Their order decides what readers see in between, or if the second fails. */
+#include "config/plan/plan_private.h"
+
+#include "cluster/controller/view_set_core.h"
+#include "plugin/view/topic_view_core.h"
+
+/* False, with an item that says why: the cluster would refuse the view. */
+static bool plan_check_view(struct plan_work *work,
+                            const struct settings_topic *wanted,
+                            const struct topic *view)
+{
+    struct view_wanted asked = {.from = wanted->view->from,
+                                .definition = wanted->definition};
+    struct why why = {""};
+    enum err err =
+        view_set_check(work->input->state, str_of(wanted->name), &asked, &why);
+
+    if (err == ERR_NONE ||
+        (err == ERR_UNKNOWN_TOPIC_OR_PARTITION &&
+         settings_provides_topic(work->input->settings, asked.from))) {
+        return true;
+    }
+    plan_add(work, PLAN_ERROR, wanted, view, NULL)->why =
+        arena_str(work->arena, str_of(why.text));
+    return false;
+}
+
+/* Whether the source is compacted after the plan. */
+static bool plan_source_is_compacted(const struct plan_work *work,
+                                     struct str name)
+{
+    const struct settings_topic *wanted =
+        settings_find_topic(work->input->settings, name);
+    const struct topic *topic = topics_find(&work->input->state->topics, name);
+    struct topic_settings after =
+        topic == NULL ? work->defaults : topic->settings;
+    const struct settings_config *policy =
+        wanted == NULL
+            ? NULL
+            : settings_find_config(&wanted->configs, STR_LIT("cleanup.policy"));
+
+    if (policy != NULL) {
+        /* The settings have checked the value. */
+        (void)!topic_config_set(&after, str_of(policy->name),
+                                str_of(policy->value), NULL);
+    }
+    return (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+}
+
+/* Notes the ids of the topics in which groups have offsets. */
+static void plan_find_readers(const struct state *state, struct map *readers)
+{
+    const struct offsets_group *group;
+    size_t at = 0;
+
+    while (offsets_next(&state->offsets, &at, &group)) {
+        for (int32_t i = 0; i < group->count; i++) {
+            const struct uuid *id = &group->topics[i].topic_id;
+
+            (void)map_put(readers, str_sub(id->bytes, sizeof(id->bytes)),
+                          readers);
+        }
+    }
+}
+
+/* Classic groups do not tell the broker their patterns. So a view gets this
+ * warning if its name begins like that of a topic that groups read. */
+static bool plan_may_match_pattern(const struct plan_work *work,
+                                   const struct map *readers,
+                                   const struct plan_item *item)
+{
+    const struct topic *source =
+        topics_find(&work->input->state->topics, item->view_of);
+
+    return source != NULL && item->topic.len > source->name.len &&
+           memcmp(item->topic.ptr, source->name.ptr, source->name.len) == 0 &&
+           map_find(readers, str_sub(source->id.bytes,
+                                     sizeof(source->id.bytes))) != NULL;
+}
+
+static void plan_warn(const struct plan_work *work, struct plan_item *item,
+                      struct str text)
+{
+    struct str *warnings =
+        arena_array(work->arena, item->warnings_count + 1, sizeof(*warnings));
+
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        warnings[i] = item->warnings[i];
+    }
+    warnings[item->warnings_count++] = text;
+    item->warnings = warnings;
+}
+
+static void plan_warn_of_view(const struct plan_work *work,
+                              const struct map *readers, struct plan_item *item)
+{
+    bool is_new = str_is_null(item->definition_now);
+
+    if (is_new && !str_is_null(topic_name_without_dlq(item->view_of))) {
+        plan_warn(work, item,
+                  STR_LIT("dead letters are not masked, and an ACL with a "
+                          "prefix or \"*\" allows reading this view of them"));
+    }
+    if (is_new && plan_may_match_pattern(work, readers, item)) {
+        plan_warn(work, item,
+                  arena_printf(work->arena,
+                               "if a group subscribes to a pattern such as "
+                               "\"%.*s.*\", it gets this "
+                               "view too, and reads these records twice",
+                               STR_ARG(item->view_of)));
+    } else if (!is_new &&
+               (item->plugins_count > 0 ||
+                !str_eq(item->definition_now, item->wanted->definition))) {
+        plan_warn(
+            work, item,
+            STR_LIT("the change applies to old offsets too, but a group does "
+                    "not go back for records that it has passed"));
+    }
+    if (!item->wanted->view->has_tombstones &&
+        plan_source_is_compacted(work, item->view_of)) {
+        plan_warn(
+            work, item,
+            STR_LIT("the source is compacted, and readers do not learn of "
+                    "deleted keys: tombstones = true shows them"));
+    }
+}
+
+static void plan_warn_of_views(struct plan_work *work, size_t first)
+{
+    struct map readers = {0};
+
+    if (first < work->count) {
+        plan_find_readers(work->input->state, &readers);
+    }
+    for (size_t i = first; i < work->count; i++) {
+        if (work->items[i].kind == PLAN_VIEW) {
+            plan_warn_of_view(work, &readers, &work->items[i]);
+        }
+    }
+    map_fini(&readers);
+}
+
+static void plan_compare_view(struct plan_work *work,
+                              const struct settings_topic *wanted)
+{
+    const struct topic *stored =
+        topics_find(&work->input->state->topics, str_of(wanted->name));
+    const struct topic *view =
+        stored != NULL && topic_is_view(stored) ? stored : NULL;
+
+    if (wanted->absent && view != NULL) {
+        plan_add(work, PLAN_DELETE, wanted, view, NULL);
+    } else if (!wanted->absent && wanted->serializers != NULL &&
+               plan_check_view(work, wanted, view)) {
+        plan_compare_lineup(work, wanted, view);
+    }
+}
+
+/* --- the order of a view and its source --- */
+
+/* Whether each stored serializer stays as it is. */
+static bool plan_only_appends(const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->plugins_count; i++) {
+        if (item->plugins[i].attached != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether each wanted serializer is stored as it is. */
+static bool plan_only_removes(struct plan_work *work,
+                              const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count; i++) {
+        struct plan_plugin pair = item->chain[i];
+
+        if (pair.wanted != NULL && !plan_plugin_is_same(work, &pair)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The text of a member of a JSON object; empty: there is none. */
+static struct str plan_member(struct str object, struct str name)
+{
+    struct jsonscan_value value;
+
+    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
+}
+
+/* Whether the changed view surely shows nothing that it hides now. */
+static bool plan_only_narrows(const struct plan_item *item)
+{
+    struct str now = item->definition_now;
+    struct str wanted = item->wanted->definition;
+    struct str select = plan_member(now, STR_LIT("select"));
+    struct str where = plan_member(now, STR_LIT("where"));
+    struct str wanted_where = plan_member(wanted, STR_LIT("where"));
+    struct jsonscan scan = {.at = where.ptr, .end = where.ptr + where.len};
+    struct jsonscan_value field;
+    struct jsonscan_value test;
+
+    while (jsonscan_next(&scan, &field, &test)) {
+        if (!str_eq(test.text, plan_member(wanted_where, field.text))) {
+            return false;
+        }
+    }
+    return plan_only_appends(item) &&
+           (select.len == 0 ||
+            str_eq(select, plan_member(wanted, STR_LIT("select")))) &&
+           (!item->wanted->view->has_tombstones ||
+            str_eq(plan_member(now, STR_LIT("tombstones")), STR_LIT("true")));
+}
+
+/* item: changes or deletes a view. source: changes the source's serializers. */
+static void plan_order_view(struct plan_work *work, struct plan_item *item,
+                            const struct plan_item *source)
+{
+    item->is_early = item->kind == PLAN_DELETE || plan_only_narrows(item) ||
+                     plan_only_removes(work, source);
+    if (!item->is_early && !plan_only_appends(source)) {
+        plan_warn(work, item,
+                  STR_LIT("for a moment, the old view runs behind the new "
+                          "serializers of its source: if a mask moves between "
+                          "them, apply the change that hides more first"));
+    }
+}
+
+/* sources: the items that change serializers, by topic. */
+static void plan_warn_of_sources(struct plan_work *work,
+                                 const struct map *sources)
+{
+    struct topic *view;
+    size_t at = 0;
+
+    while (topics_next_view(&work->input->state->topics, &at, &view)) {
+        struct plan_item *source = map_find(sources, view->view_of);
+
+        if (source != NULL && source->warnings_count == 0 &&
+            !plan_only_appends(source)) {
+            plan_warn(work, source,
+                      STR_LIT("the topic has views: they show a field that "
+                              "these serializers no longer mask"));
+        }
+    }
+}
+
+static void plan_order_views(struct plan_work *work)
+{
+    struct map sources = {0};
+
+    /* The items of topics come first. */
+    for (size_t i = 0; i < work->count; i++) {
+        struct plan_item *item = &work->items[i];
+        bool changes_view =
+            !str_is_null(item->definition_now) &&
+            (item->kind == PLAN_VIEW || item->kind == PLAN_DELETE);
+        const struct plan_item *source =
+            changes_view ? map_find(&sources, item->view_of) : NULL;
+
+        if (item->kind == PLAN_LINEUP) {
+            (void)map_put(&sources, item->topic, item);
+        } else if (source != NULL) {
+            plan_order_view(work, item, source);
+        } else if (changes_view && item->kind == PLAN_VIEW &&
+                   work->input->is_for_broker) {
+            /* A start may have skipped the serializers of the source. */
+            item->is_early = plan_only_narrows(item);
+        }
+    }
+    plan_warn_of_sources(work, &sources);
+    map_fini(&sources);
+}
+
+/* The controller refuses to delete a topic that has views. */
+static void plan_keep_sources(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    struct map kept = {0}; /* a view that stays, by the name of its source */
+    struct topic *view;
+    size_t at = 0;
+
+    while (topics_next_view(&work->input->state->topics, &at, &view)) {
+        const struct settings_topic *wanted =
+            settings_find_view(settings, view->name);
+
+        if (wanted == NULL || !wanted->absent) {
+            (void)map_put(&kept, view->view_of, view);
+        }
+        if (wanted == NULL) {
+            plan_add(work, PLAN_UNMANAGED, NULL, view, NULL);
+        }
+    }
+    for (size_t i = 0; i < work->count; i++) {
+        struct plan_item *item = &work->items[i];
+
+        view = item->kind == PLAN_DELETE ? map_find(&kept, item->topic) : NULL;
+        if (view != NULL) {
+            item->kind = PLAN_ERROR;
+            item->why = arena_printf(work->arena,
+                                     "cannot be deleted, because the view "
+                                     "\"%.*s\" reads it: declare "
+                                     "that view with state = \"absent\" too",
+                                     STR_ARG(view->name));
+        }
+    }
+    map_fini(&kept);
+}
+
+void plan_compare_views(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    size_t first = work->count;
+
+    for (size_t i = 0; i < settings->view_count; i++) {
+        plan_compare_view(work, &settings->views[i]);
+    }
+    if (!work->input->is_for_broker) {
+        plan_warn_of_views(work, first);
+        plan_keep_sources(work);
+    }
+    plan_order_views(work);
+}

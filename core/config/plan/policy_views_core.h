@@ -1,0 +1,21 @@
+/* policy_views_core.h - who may read views: the readers that may also read the
+ * source, and the ACLs that would add readers.
+ * Pure; any thread. */
+#ifndef POLICY_POLICY_VIEWS_CORE_H
+#define POLICY_POLICY_VIEWS_CORE_H
+
+#include "base/map.h"
+#include "config/plan/policy_core.h"
+
+/* "Role:eu, User:ann and 2 more", in the arena; empty: there is none. It looks
+ * at the principals of ACLs and at stored users, but not at superusers. That
+ * takes a decision for each ACL and user. */
+struct str policy_views_bypassers(const struct auth *auth, struct str view,
+                                  struct str source, struct arena *arena);
+
+/* Whether the item adds an ACL that allows reading one of the views. views: a
+ * set of names. */
+bool policy_views_grants_read(const struct policy_item *item,
+                              const struct map *views);
+
+#endif

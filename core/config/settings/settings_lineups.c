@@ -1,0 +1,377 @@
+/* settings_lineups.c - the serializers of a topic or a view, and the assignors
+ * of groups.
+ *
+ *   serializers = { "msgpack", { "json-schema", on_error = "dead_letter" } }
+ *   dead_letter = { retention = "30d" }
+ *   groups = { ["billing*"] = { assignor = "lag-aware" } } */
+#include "config/settings/settings_take.h"
+
+#include "cluster/controller/plugin_attach_core.h"
+#include "metadata/model/lineup_core.h"
+
+enum { LINEUPS_PATTERN_BYTES_MAX = 1000 };
+
+/* A lineup on its way. */
+struct lineups_taken {
+    struct settings_work *work;
+    struct settings_lineup *out;
+    struct settings_plugin *items;
+    bool is_wrong; /* and it has been said */
+};
+
+static struct lineups_taken lineups_begin(struct settings_work *work,
+                                          struct value_place place, size_t room)
+{
+    struct arena *arena = &work->out->arena;
+    struct lineups_taken l = {.work = work,
+                              .out = ARENA_NEW(arena, struct settings_lineup),
+                              .items =
+                                  arena_array(arena, room, sizeof(*l.items))};
+
+    l.out->items = l.items;
+    l.out->file = arena_str(arena, str_of(place.file)).ptr;
+    l.out->line = place.line;
+    return l;
+}
+
+/* A lineup is applied whole or not at all. */
+static const struct settings_lineup *lineups_end(const struct lineups_taken *l,
+                                                 const char *topic)
+{
+    for (int32_t i = 0; l->is_wrong && i < l->out->count; i++) {
+        settings_skip_plugin(l->work, topic, &l->items[i].spec);
+    }
+    return l->is_wrong ? NULL : l->out;
+}
+
+/* The entry of a table that may have only this one; complains about others. */
+static struct setting_given
+lineups_only_field(struct settings_work *work,
+                   const struct setting_given *table,
+                   const struct setting *field)
+{
+    const struct value *value = table->value;
+    struct setting_given found = {0};
+
+    for (size_t i = 0; i < value->table.count; i++) {
+        struct str key = value->table.keys[i];
+        struct taken taken = {&value->table.items[i],
+                              arena_printf(work->complaints.arena, "%s.%.*s",
+                                           table->path, STR_ARG(key))
+                                  .ptr,
+                              table->source};
+
+        if (str_eq(key, str_of(field->path))) {
+            take_give(work, &found, &taken);
+        } else {
+            complaint_add(&work->complaints, taken.value->place, table->path,
+                          "unknown key \"%s\"; the only key here is \"%s\"",
+                          value_escape(work->complaints.arena, key).ptr,
+                          field->path);
+        }
+    }
+    return found;
+}
+
+bool settings_may_divert(const struct settings_plugin *plugin)
+{
+    struct str verdict = STR_LIT("tm.dead_letter");
+    bool may = strcmp(plugin->spec.words.on_error.ptr, "dead_letter") == 0;
+
+    for (int32_t i = 0; !may && i < plugin->spec.files_count; i++) {
+        struct str text = plugin->files[i].text;
+
+        may = memmem(text.ptr, text.len, verdict.ptr, verdict.len) != NULL;
+    }
+    return may;
+}
+
+/* A stored value that is not encoded could not be told from one that is. */
+static void lineups_check_codec(const struct lineups_taken *l,
+                                struct plugin_taken *p)
+{
+    const struct settings_plugin *codec = p->out;
+
+    if (strcmp(codec->spec.words.mode.ptr, "live") != 0) {
+        settings_refuse_plugin(
+            p, "a plugin with encode() cannot run in shadow mode: remove mode");
+    }
+    if ((codec->spec.flags & ATTACHMENT_HAS_ON_PRODUCE) == 0 &&
+        (strcmp(codec->spec.words.on_error.ptr, "mark") == 0 ||
+         strcmp(codec->spec.words.on_error.ptr, "pass") == 0)) {
+        settings_refuse_plugin(
+            p, "a value that cannot be encoded cannot be stored: set on_error "
+               "to \"reject\", \"dead_letter\" or \"drop\"");
+    }
+    for (const struct settings_plugin *at = l->items; at != codec; at++) {
+        if ((at->spec.flags & ATTACHMENT_HAS_CODEC) != 0) {
+            settings_refuse_plugin(
+                p, arena_printf(l->work->complaints.arena,
+                                "a topic can have one plugin with encode(), "
+                                "and %s is one already: remove one of them",
+                                at->spec.plugin.ptr)
+                       .ptr);
+        }
+    }
+}
+
+/* A view only reads, and its own on_error decides about failures. */
+static void lineups_check_in_view(struct plugin_taken *p)
+{
+    const struct attachment_spec *spec = &p->out->spec;
+
+    if (p->is_wrong || p->work->input->skips_plugin_checks) {
+        return;
+    }
+    if ((spec->flags & ATTACHMENT_HAS_ON_FETCH) == 0) {
+        settings_refuse_plugin(
+            p, "a view needs a plugin with on_fetch(): add that function, or "
+               "an option that turns it on, such as on = \"fetch\" of redact");
+    } else if ((spec->flags & ATTACHMENT_HAS_CODEC) != 0) {
+        settings_refuse_plugin(p, "a view stores nothing: attach a plugin with "
+                                  "encode() to its source");
+    }
+}
+
+static void lineups_add_serializer(struct lineups_taken *l,
+                                   const struct setting_given *given,
+                                   const struct settings_topic *topic)
+{
+    int32_t place = l->out->count++;
+    struct plugin_taken p = {
+        .work = l->work,
+        .given = given,
+        .topic = topic,
+        .inline_name = arena_printf(l->work->complaints.arena, "%s:%d",
+                                    topic->name, (int)place + 1)
+                           .ptr,
+        .out = &l->items[place]};
+    struct why why = {""};
+
+    p.out->spec.stage = ATTACHMENT_SERIALIZER;
+    settings_take_plugin(&p);
+    if (topic->view != NULL) {
+        lineups_check_in_view(&p);
+        l->is_wrong |= p.is_wrong;
+        return;
+    }
+    if (plugin_attach_allows_item(str_of(topic->name), p.out->spec.flags,
+                                  &why)) {
+        settings_refuse_plugin(&p, why.text);
+    }
+    if ((p.out->spec.flags & ATTACHMENT_HAS_CODEC) != 0) {
+        lineups_check_codec(l, &p);
+    }
+    l->is_wrong |= p.is_wrong;
+    l->out->has_dead_letters |= !p.is_wrong && settings_may_divert(p.out);
+}
+
+/* Whether options stand between the plugins: { "a", "b", on_error = "drop" } */
+static bool lineups_is_mixed(const struct value *value)
+{
+    for (size_t i = 0; value->kind == VALUE_MAP && i < value->table.count;
+         i++) {
+        struct str key = value->table.keys[i];
+
+        if (str_eq(key, STR_LIT("2")) ||
+            (str_eq(key, STR_LIT("1")) &&
+             value_is_table(&value->table.items[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A single plugin needs no list around it. */
+static void lineups_add_serializers(struct lineups_taken *l,
+                                    const struct setting_given *given,
+                                    const struct settings_topic *topic)
+{
+    struct complaints *complaints = &l->work->complaints;
+    const struct value *value = given->value;
+
+    if (settings_is_off(given) ||
+        (value_is_table(value) && value->table.count == 0)) {
+        return;
+    }
+    if (lineups_is_mixed(value)) {
+        complaint_add(complaints, value->place, given->path,
+                      "options belong in the table of their plugin: write { "
+                      "\"a\", { \"b\", on_error = \"drop\" } }");
+    } else if (value->kind != VALUE_LIST) {
+        lineups_add_serializer(l, given, topic);
+    } else if (value->table.count > LINEUP_SERIALIZERS_MAX) {
+        complaint_add(complaints, value->place, given->path,
+                      "a %s can have %d serializers, not %zu: merge some "
+                      "into one plugin",
+                      topic->view == NULL ? "topic" : "view",
+                      LINEUP_SERIALIZERS_MAX, value->table.count);
+    } else {
+        for (size_t i = 0; i < value->table.count; i++) {
+            struct setting_given item = {
+                &value->table.items[i],
+                arena_printf(complaints->arena, "%s.%zu", given->path, i + 1)
+                    .ptr,
+                given->source};
+
+            lineups_add_serializer(l, &item, topic);
+        }
+    }
+}
+
+static void lineups_take_dead_letter(struct lineups_taken *l,
+                                     const struct setting_given *given)
+{
+    const struct setting *field = &settings_dead_letter_retention;
+    struct setting_given retention;
+
+    if (!take_is_map(l->work, given->value, given->path,
+                     "{ retention = \"30d\" }")) {
+        return;
+    }
+    retention = lineups_only_field(l->work, given, field);
+    l->out->has_dead_letters = l->out->count > 0;
+    if (retention.source != SETTING_NOT_GIVEN) {
+        if (retention.value->kind == VALUE_INT &&
+            retention.value->integer == -1) {
+            l->out->dead_letter_retention_ms = -1;
+        } else {
+            settings_store(l->work, field, &retention, l->out);
+        }
+    }
+    if (l->out->count == 0) {
+        l->out->dead_letter_retention_ms = 0;
+    }
+}
+
+void settings_check_serializers(struct settings_work *work,
+                                const struct topic_given *given,
+                                struct settings_topic *out)
+{
+    const struct setting_given *list = &given->fields[TOPIC_SERIALIZERS];
+    const struct setting_given *letters = &given->fields[TOPIC_DEAD_LETTER];
+    struct lineups_taken l;
+
+    if (list->source == SETTING_NOT_GIVEN) {
+        if (letters->source != SETTING_NOT_GIVEN) {
+            complaint_add(&work->complaints, letters->value->place,
+                          letters->path,
+                          "needs serializers: add serializers = { ... } to the "
+                          "topic, or declare NAME.dlq as a topic");
+        }
+        return;
+    }
+    l = lineups_begin(work, list->value->place, LINEUP_SERIALIZERS_MAX);
+    lineups_add_serializers(&l, list, out);
+    if (letters->source != SETTING_NOT_GIVEN) {
+        lineups_take_dead_letter(&l, letters);
+    }
+    out->serializers = lineups_end(&l, out->name);
+}
+
+void settings_check_view_serializers(struct settings_work *work,
+                                     const struct setting_given *list,
+                                     struct settings_topic *out)
+{
+    struct lineups_taken l = lineups_begin(
+        work, (struct value_place){out->file, out->line},
+        list->source == SETTING_NOT_GIVEN ? 0 : LINEUP_SERIALIZERS_MAX);
+
+    if (list->source != SETTING_NOT_GIVEN) {
+        lineups_add_serializers(&l, list, out);
+    }
+    out->serializers = lineups_end(&l, out->name);
+}
+
+void settings_check_dead_letters(struct settings_work *work)
+{
+    const struct settings *out = work->out;
+
+    for (size_t i = 0; i < out->topic_count; i++) {
+        const struct settings_topic *dlq = &out->topics[i];
+        struct str name = topic_name_without_dlq(str_of(dlq->name));
+        const struct settings_topic *owner =
+            str_is_null(name) ? NULL : settings_find_topic(out, name);
+
+        if (owner != NULL && !owner->absent &&
+            settings_has_dead_letters(owner) &&
+            (dlq->absent ||
+             (dlq->partitions >= 0 && dlq->partitions < owner->partitions))) {
+            complaint_add(
+                &work->complaints, (struct value_place){dlq->file, dlq->line},
+                arena_printf(work->complaints.arena, "topics.%s", dlq->name)
+                    .ptr,
+                "holds the dead letters of \"%s\", so it must exist with as "
+                "many partitions: remove %s",
+                owner->name, dlq->absent ? "state" : "partitions");
+        }
+    }
+}
+
+static bool lineups_is_pattern(struct str pattern, struct arena *arena)
+{
+    return pattern.len > 0 && pattern.len <= LINEUPS_PATTERN_BYTES_MAX &&
+           memchr(pattern.ptr, '*', pattern.len - 1) == NULL &&
+           str_eq(pattern, value_escape(arena, pattern));
+}
+
+static void lineups_add_group(struct lineups_taken *l, struct str pattern,
+                              const struct value *value)
+{
+    struct complaints *complaints = &l->work->complaints;
+    struct arena *arena = complaints->arena;
+    struct setting_given table = {
+        value,
+        arena_printf(arena, "groups.%s", value_escape(arena, pattern).ptr).ptr,
+        SETTING_FROM_FILE};
+    struct setting_given given;
+    struct plugin_taken p = {
+        .work = l->work,
+        .given = &given,
+        .inline_name = arena_printf(arena, "groups/%.*s", STR_ARG(pattern)).ptr,
+        .out = &l->items[l->out->count]};
+
+    if (!lineups_is_pattern(pattern, arena)) {
+        complaint_add(complaints, value->place, table.path,
+                      "expected the name of a group, or its beginning and one "
+                      "* such as \"billing*\", in at most %d bytes",
+                      LINEUPS_PATTERN_BYTES_MAX);
+        return;
+    }
+    if (!take_is_map(l->work, value, table.path,
+                     "{ assignor = \"lag-aware\" }")) {
+        return;
+    }
+    given = lineups_only_field(l->work, &table, &settings_group_assignor);
+    if (given.source != SETTING_NOT_GIVEN) {
+        l->out->count++;
+        p.out->spec.stage = ATTACHMENT_ASSIGNOR;
+        p.out->spec.pattern = arena_str(&l->work->out->arena, pattern);
+        settings_take_plugin(&p);
+        l->is_wrong |= p.is_wrong;
+    }
+}
+
+void settings_check_groups(struct settings_work *work)
+{
+    const struct value *value = work->groups;
+    struct lineups_taken l;
+
+    if (value == NULL ||
+        !take_is_map(work, value, "groups",
+                     "{ billing = { assignor = \"lag-aware\" } }")) {
+        return;
+    }
+    if (value->table.count > LINEUP_ASSIGNORS_MAX) {
+        complaint_add(
+            &work->complaints, value->place, "groups",
+            "can have %d entries, not %zu: use patterns such as \"billing*\"",
+            LINEUP_ASSIGNORS_MAX, value->table.count);
+        return;
+    }
+    l = lineups_begin(work, value->place, value->table.count);
+    for (size_t i = 0; i < value->table.count; i++) {
+        lineups_add_group(&l, value->table.keys[i], &value->table.items[i]);
+    }
+    work->out->assignors = lineups_end(&l, "");
+}

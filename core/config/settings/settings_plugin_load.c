@@ -1,0 +1,406 @@
+/* settings_plugin_load.c - finds the files of a plugin and loads it, so that
+ * `config check` reports the errors that a broker would meet. */
+#include "config/settings/settings_private.h"
+
+#include "plugin/attach/runner.h"
+#include "plugin/host/review.h"
+#include "config/settings/settings_sent.h"
+
+/* A plugin whose files were read. */
+struct settings_source {
+    struct str key; /* as the config names it */
+    const struct settings_plugin *plugin;
+    struct settings_source *next;
+};
+
+static struct complaints *load_complaints(const struct plugin_taken *p)
+{
+    return p->work->input->skips_broken_plugins ? &p->work->of_plugins
+                                                : &p->work->complaints;
+}
+
+/* Its name in settings_sent.h. */
+static struct str load_key(const struct plugin_taken *p)
+{
+    return p->plugin->kind == VALUE_INLINE ? str_of(p->given->path)
+                                           : p->plugin->text;
+}
+
+/* A source that stands in the config. It gets as many empty lines before it as
+ * the config has, so that messages name the config's lines. */
+static enum err load_read_inline(struct plugin_taken *p,
+                                 struct plugin_files *files, struct why *why)
+{
+    struct settings *out = p->work->out;
+    const struct value_place *place = &p->plugin->place;
+    size_t lines = (size_t)MAX(place->line - 1, 0);
+    char *text = arena_raw(&out->arena, lines + p->plugin->text.len);
+    struct plugin_file file = {
+        .name = arena_str(&out->arena, str_of(place->file)),
+        .text = str_sub(text, lines + p->plugin->text.len)};
+
+    memset(text, '\n', lines);
+    memcpy(text + lines, p->plugin->text.ptr, p->plugin->text.len);
+    if (out->plugins.count == 0) {
+        return why_set(why, ERR_INVALID, "there is no folder for plugins");
+    }
+    return plugin_files_of_text(disk_real(), &out->plugins.items[0], file,
+                                &out->arena, files, why);
+}
+
+static void load_keep_files(struct plugin_taken *p,
+                            const struct plugin_files *files)
+{
+    struct plugin_source_file *sources = arena_array(
+        &p->work->out->arena, (size_t)files->count, sizeof(*sources));
+
+    for (int32_t i = 0; i < files->count; i++) {
+        sources[i].name = files->items[i].name;
+        sources[i].text = files->items[i].text;
+    }
+    p->out->files = files->items;
+    p->out->spec.files = sources;
+    p->out->spec.files_count = files->count;
+}
+
+static enum err load_find_files(struct plugin_taken *p,
+                                struct plugin_files *files, struct why *why)
+{
+    const struct settings_received *received = p->work->input->received;
+    struct settings *out = p->work->out;
+    struct str key = load_key(p);
+    const struct value *entry;
+
+    if (received != NULL) {
+        return settings_received_plugin(received, key, files, why);
+    }
+    if (p->plugin->kind == VALUE_INLINE) {
+        return load_read_inline(p, files, why);
+    }
+    entry = settings_find_source(p->work, key);
+    return entry != NULL ? settings_read_source(p->work, key, entry, files, why)
+                         : plugin_files_find(disk_real(), out->plugins.items,
+                                             out->plugins.count, key,
+                                             &out->arena, files, why);
+}
+
+/* The source, which topics with the same plugin share. */
+static enum err load_read(struct plugin_taken *p, struct why *why)
+{
+    struct settings *out = p->work->out;
+    struct plugin_files files = {NULL, 0};
+    enum err err;
+
+    if (p->plugin->kind == VALUE_INLINE) {
+        p->out->spec.plugin =
+            arena_printf(&out->arena, "inline:%s", p->inline_name);
+    } else {
+        struct str key = p->plugin->text;
+        const struct value *entry = settings_find_source(p->work, key);
+
+        p->out->spec.plugin = arena_str(
+            &out->arena, entry == NULL ? key : settings_source_name(key));
+        for (const struct settings_source *at = p->work->sources; at != NULL;
+             at = at->next) {
+            const struct settings_plugin *other = at->plugin;
+
+            if (str_eq(at->key, key)) {
+                p->out->files = other->files;
+                p->out->spec.files = other->spec.files;
+                p->out->spec.files_count = other->spec.files_count;
+                return ERR_NONE;
+            }
+        }
+    }
+    err = load_find_files(p, &files, why);
+    if (!err) {
+        load_keep_files(p, &files);
+    }
+    if (!err && p->work->input->sender != NULL) {
+        settings_send_plugin(p->work->input->sender, load_key(p), &files);
+    }
+    if (!err && p->plugin->kind != VALUE_INLINE) {
+        struct settings_source *source =
+            ARENA_NEW(p->work->complaints.arena, struct settings_source);
+
+        *source =
+            (struct settings_source){p->plugin->text, p->out, p->work->sources};
+        p->work->sources = source;
+    }
+    return err;
+}
+
+/* The partitions that the settings give a topic. */
+static int32_t load_partitions(const struct settings *settings,
+                               const struct settings_topic *topic)
+{
+    if (topic == NULL) {
+        return 0;
+    }
+    return topic->partitions >= 0 ? topic->partitions
+                                  : settings->defaults.partitions;
+}
+
+struct plugin_spec settings_plugin_spec(const struct settings *settings,
+                                        const struct settings_topic *topic,
+                                        const struct settings_plugin *plugin,
+                                        int32_t partitions)
+{
+    struct plugin_spec spec = {.files = plugin->files,
+                               .files_count = plugin->spec.files_count,
+                               .options = plugin->spec.options,
+                               .topic = topic == NULL ? STR_NULL
+                                                      : str_of(topic->name),
+                               .partitions = partitions,
+                               .node_id = settings->node.id,
+                               .generation = 1};
+
+    runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
+                   &spec);
+    return spec;
+}
+
+enum err settings_try_plugins(const struct settings *settings,
+                              const struct settings_topic *topic,
+                              const struct settings_plugin *plugins,
+                              int32_t count, int32_t partitions,
+                              struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (partitions == load_partitions(settings, topic)) {
+        return ERR_NONE; /* they were loaded when the settings were read */
+    }
+    for (int32_t i = 0; i < count && err == ERR_NONE; i++) {
+        struct plugin_spec spec =
+            settings_plugin_spec(settings, topic, &plugins[i], partitions);
+        struct plugin_program *program = NULL;
+
+        if (!str_is_null(plugins[i].spec.plugin)) {
+            err = plugin_program_new(&spec, &program, why);
+            plugin_program_unref(program);
+        }
+    }
+    return err;
+}
+
+/* Where the option at path, "regions.eu[2]", was written; or the nearest table
+ * around it. */
+static struct value_place load_place(const struct value *value,
+                                     const char *path)
+{
+    while (value_is_table(value) && path[0] != '\0') {
+        const struct value *next = NULL;
+        size_t bytes = 0;
+
+        path += strspn(path, ".[]\"");
+        for (size_t i = 0; i < value->table.count; i++) {
+            struct str key = value->table.keys[i];
+
+            if (key.len > bytes && strncmp(path, key.ptr, key.len) == 0 &&
+                strchr(".[]\"", path[key.len]) != NULL) {
+                next = &value->table.items[i];
+                bytes = key.len;
+            }
+        }
+        if (next == NULL) {
+            break;
+        }
+        value = next;
+        path += bytes;
+    }
+    return value->place;
+}
+
+/* An existing topic may have more partitions than the config tells. */
+static const char *load_advise_partitions(const struct plugin_taken *p,
+                                          const struct complaint *complaint)
+{
+    return p->topic != NULL && p->topic->partitions < 0 &&
+                   strstr(complaint->text, "does not exist (") != NULL
+               ? "; that number is defaults.partitions: declare the topic's "
+                 "partitions, also if it exists already"
+               : "";
+}
+
+/* What a plugin says of its options gets their place in the config; what is
+ * wrong in its source that of the plugin. */
+static void load_complain(struct plugin_taken *p,
+                          const struct complaint *complaint)
+{
+    struct arena *arena = p->work->complaints.arena;
+    const char *path = complaint->path == NULL ? "" : complaint->path;
+    struct value_place at = complaint->place;
+
+    if (at.file == NULL && path[0] != '\0') {
+        at = load_place(&p->options, path);
+        path = arena_printf(arena, "%s.%s", p->given->path, path).ptr;
+        if (complaint->missing) {
+            complaint_add_missing(load_complaints(p), at, path, "%s",
+                                  complaint->text);
+        } else {
+            complaint_add(load_complaints(p), at, path, "%s%s", complaint->text,
+                          load_advise_partitions(p, complaint));
+        }
+    } else {
+        complaint_add(
+            load_complaints(p), p->given->value->place, p->given->path,
+            "%s%s%s%s%s%s", at.file == NULL ? "" : at.file,
+            at.line > 0 ? arena_printf(arena, ":%d", at.line).ptr : "",
+            at.file == NULL ? "" : ": ", path, path[0] == '\0' ? "" : ": ",
+            complaint->text);
+    }
+}
+
+/* Remembers which options the plugin calls a secret, or a table of secrets. */
+static void load_keep_secrets(struct settings_plugin *plugin,
+                              struct arena *arena,
+                              const struct plugin_manifest *manifest)
+{
+    struct str *secrets =
+        arena_array(arena, manifest->options_count, sizeof(*secrets));
+
+    for (size_t i = 0; i < manifest->options_count; i++) {
+        const struct plugin_option *option = &manifest->options[i];
+
+        if (memmem(option->type.ptr, option->type.len, "secret", 6) != NULL) {
+            secrets[plugin->secrets_count++] = arena_str(arena, option->name);
+        }
+    }
+    plugin->secrets = secrets;
+}
+
+/* Remembers which options are tables, and so decode a JSON text. */
+static void load_keep_tables(struct settings_plugin *plugin,
+                             struct arena *arena,
+                             const struct plugin_manifest *manifest)
+{
+    struct str *tables =
+        arena_array(arena, manifest->options_count, sizeof(*tables));
+
+    for (size_t i = 0; i < manifest->options_count; i++) {
+        struct str type = manifest->options[i].type;
+
+        if (str_eq(type, STR_LIT("json")) || str_eq(type, STR_LIT("table")) ||
+            memchr(type.ptr, '<', type.len) != NULL ||
+            memchr(type.ptr, '[', type.len) != NULL) {
+            tables[plugin->tables_count++] =
+                arena_str(arena, manifest->options[i].name);
+        }
+    }
+    plugin->tables = tables;
+}
+
+static int32_t load_flags(const struct plugin_manifest *manifest)
+{
+    static const int32_t of_hook[PLUGIN_HOOKS] = {
+        [PLUGIN_ON_PRODUCE] = ATTACHMENT_HAS_ON_PRODUCE,
+        [PLUGIN_ON_FETCH] = ATTACHMENT_HAS_ON_FETCH,
+        [PLUGIN_ENCODE] = ATTACHMENT_HAS_CODEC};
+    int32_t flags = 0;
+
+    for (unsigned i = 0; i < PLUGIN_HOOKS; i++) {
+        flags |= (manifest->hooks & PLUGIN_BIT(i)) != 0 ? of_hook[i] : 0;
+    }
+    return flags;
+}
+
+void settings_describe_plugin(struct settings_plugin *plugin,
+                              const struct plugin_manifest *manifest,
+                              struct arena *arena)
+{
+    plugin->spec.version = arena_str(arena, manifest->version);
+    plugin->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
+    plugin->spec.flags |= load_flags(manifest);
+    load_keep_secrets(plugin, arena, manifest);
+    load_keep_tables(plugin, arena, manifest);
+}
+
+/* On a topic, each tm.drop() would be a failure, and cost readers the value. */
+static void load_check_place(struct plugin_taken *p,
+                             const struct plugin_manifest *manifest)
+{
+    if (manifest->is_for_views && p->topic != NULL && p->topic->view == NULL) {
+        settings_refuse_plugin(p,
+                               "this plugin hides records, which only a view "
+                               "can do: attach it to a view of the topic");
+    }
+}
+
+/* Loads it with the partitions that the topic will have. is_new: no other topic
+ * has had this source, so its lines are reviewed. */
+static void load_try(struct plugin_taken *p, bool is_new)
+{
+    struct settings *out = p->work->out;
+    struct plugin_spec spec = settings_plugin_spec(
+        out, p->topic, p->out, load_partitions(out, p->topic));
+    struct complaints complaints = {.arena = p->work->complaints.arena};
+    struct plugin_program *program = NULL;
+    const struct complaint *in_order[COMPLAINTS_MAX];
+    size_t count = 0;
+
+    spec.complaints = &complaints;
+    if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
+        settings_describe_plugin(p->out, plugin_program_manifest(program),
+                                 &out->arena);
+        load_check_place(p, plugin_program_manifest(program));
+        /* Only the broker can load a plugin with its real secrets. */
+        if (!p->is_wrong && p->work->input->sender != NULL &&
+            settings_allow_secrets(NULL, p->out->spec.options, NULL) ==
+                ERR_NONE) {
+            settings_send_description(p->work->input->sender, p->given->path,
+                                      p->out);
+        }
+        if (is_new) {
+            review_program(program, &p->work->doubts, &p->work->doubts);
+        }
+        plugin_program_unref(program);
+        return;
+    }
+    p->is_wrong = true;
+    for (const struct complaint *c = complaints.items; c != NULL; c = c->next) {
+        in_order[count++] = c; /* the newest is the first */
+    }
+    while (count > 0) {
+        load_complain(p, in_order[--count]);
+    }
+}
+
+/* `plugin new` writes to ./plugins, wherever the config is. */
+static const char *load_advise_copy(const struct plugin_taken *p)
+{
+    const struct settings_folders *folders = &p->work->out->plugins;
+    struct arena *arena = p->work->complaints.arena;
+    const char *file =
+        arena_printf(arena, "%s.lua", p->out->spec.plugin.ptr).ptr;
+    const char *here = arena_printf(arena, "./plugins/%s", file).ptr;
+    const char *there;
+
+    if (folders->count == 0 || !disk_exists(disk_real(), here)) {
+        return "";
+    }
+    there = arena_printf(arena, "%s/%s", folders->items[0].path, file).ptr;
+    return disk_exists(disk_real(), there)
+               ? ""
+               : arena_printf(arena, "; copy %s to %s", here, there).ptr;
+}
+
+void settings_load_plugin(struct plugin_taken *p)
+{
+    const struct settings_received *received = p->work->input->received;
+    const struct settings_source *known = p->work->sources;
+    struct why why = {""};
+    enum err err = load_read(p, &why);
+
+    if (err) {
+        complaint_add(load_complaints(p), p->given->value->place,
+                      p->given->path, "%s%s", why.text,
+                      err == ERR_NOT_FOUND ? load_advise_copy(p) : "");
+        p->is_wrong = true;
+    } else if (!p->is_wrong && !p->work->input->skips_plugin_checks &&
+               (received == NULL || !settings_received_description(
+                                        received, p->given->path, p->out))) {
+        load_try(p,
+                 p->plugin->kind == VALUE_INLINE || p->work->sources != known);
+    }
+}

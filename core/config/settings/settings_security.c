@@ -1,0 +1,115 @@
+/* settings_security.c - the parts of `security` that a broker keeps. */
+#include "config/settings/settings_take.h"
+
+#include <strings.h>
+
+bool settings_is_metadata(const struct setting *setting)
+{
+    return setting->offset == offsetof(struct settings, security.mode_word);
+}
+
+bool settings_has_login(const struct settings *settings)
+{
+    for (size_t i = 0; i < settings->listener_count; i++) {
+        if (!settings->listeners[i].is_http &&
+            settings_listener_has_login(&settings->listeners[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool security_starts(const char *text, const char *start)
+{
+    return strncasecmp(text, start, strlen(start)) == 0;
+}
+
+bool settings_is_final(const char *path, size_t depth)
+{
+    return strcmp(path, "security.acls") == 0 ||
+           strcmp(path, "security.quotas") == 0 ||
+           strcmp(path, "security.superusers") == 0 ||
+           (depth == 2 && security_starts(path, "views.")) ||
+           (depth == 3 && security_starts(path, "security.users."));
+}
+
+/* Without TLS, anybody on the way could send keys of their own. */
+static bool security_is_safe_url(const char *url)
+{
+    static const char *const local[] = {"http://127.0.0.1", "http://localhost",
+                                        "http://[::1]"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(local); i++) {
+        if (security_starts(url, local[i])) {
+            const char *rest = url + strlen(local[i]);
+
+            rest += *rest == ':' ? 1 + strspn(rest + 1, "0123456789") : 0;
+            return *rest == '/' || *rest == '\0';
+        }
+    }
+    return security_starts(url, "https://");
+}
+
+/* Makes *path one that the process can open. */
+static void security_resolve(struct settings_work *work, const char *setting,
+                             const char **path)
+{
+    const char *name = *path;
+
+    name += security_starts(name, "file://") ? strlen("file://")
+            : security_starts(name, "file:") ? strlen("file:")
+                                             : 0;
+    if (name[0] != '\0') {
+        name = settings_path_of(work, settings_given(work, setting), name);
+        *path = arena_str(&work->out->arena, str_of(name)).ptr;
+    }
+}
+
+static void security_check_jwks(struct settings_work *work)
+{
+    const struct setting_given *given =
+        settings_given(work, "security.oauth.jwks");
+    struct settings_oauth *oauth = &work->out->security.oauth;
+
+    oauth->jwks_is_url = strstr(oauth->jwks, "://") != NULL &&
+                         !security_starts(oauth->jwks, "file:");
+    if (!oauth->jwks_is_url) {
+        security_resolve(work, "security.oauth.jwks", &oauth->jwks);
+    } else if (!security_is_safe_url(oauth->jwks)) {
+        complaint_add(&work->complaints, given->value->place, given->path,
+                      "expected a URL that begins with https://, or a file; "
+                      "http:// works only for 127.0.0.1, [::1] and localhost");
+    }
+}
+
+static void security_check_oauth(struct settings_work *work)
+{
+    const struct setting_given *any = NULL;
+
+    for (size_t i = 0; i < settings_scalar_count; i++) {
+        if (security_starts(settings_scalars[i].path, "security.oauth.") &&
+            work->scalars[i].source != SETTING_NOT_GIVEN) {
+            any = &work->scalars[i];
+        }
+    }
+    for (size_t i = 0; any != NULL && i < settings_scalar_count; i++) {
+        const struct setting *setting = &settings_scalars[i];
+
+        if (setting->offset >= offsetof(struct settings, security.oauth) &&
+            setting->offset <= offsetof(struct settings, security.oauth.jwks) &&
+            work->scalars[i].source == SETTING_NOT_GIVEN) {
+            complaint_add_missing(
+                &work->complaints, any->value->place, setting->path,
+                "is missing: write %s = \"%s\"",
+                strrchr(setting->path, '.') + 1, setting->example);
+        }
+    }
+    security_check_jwks(work);
+    security_resolve(work, "security.oauth.ca", &work->out->security.oauth.ca);
+}
+
+void settings_check_security(struct settings_work *work)
+{
+    security_check_oauth(work);
+    settings_check_policy(work);
+}

@@ -1,0 +1,724 @@
+/* settings_table.c - the table of all settings.
+ *
+ * A setting is one entry here and one field in struct settings: its path in
+ * config.lua and for --set, its field, its default (as one would write it), its
+ * limits, Kafka's name where Kafka has one, an example and its meaning.
+ * `tidemark config list` and core/docs/reference/settings.md are made of this
+ * table. Topic configs have a table of their own: topic_config_core.c. */
+#include "config/settings/settings_private.h"
+
+#define ENTRY(PATH, TYPE, STRUCT, MEMBER, INITIAL, MIN, MAX, KAFKA, EXAMPLE,   \
+              ABOUT)                                                           \
+    {                                                                          \
+        .path = PATH, .type = SETTING_##TYPE, .initial = INITIAL, .min = MIN,  \
+        .max = MAX, .offset = offsetof(STRUCT, MEMBER),                        \
+        .bytes = sizeof(((STRUCT *)0)->MEMBER), .kafka = KAFKA,                \
+        .example = EXAMPLE, .about = ABOUT                                     \
+    }
+#define SETTING(PATH, TYPE, MEMBER, INITIAL, MIN, MAX, KAFKA, EXAMPLE, ABOUT)  \
+    ENTRY(PATH, TYPE, struct settings, MEMBER, INITIAL, MIN, MAX, KAFKA,       \
+          EXAMPLE, ABOUT)
+#define WORD(PATH, STRUCT, MEMBER, INITIAL, WORDS, KAFKA, EXAMPLE, ABOUT)      \
+    {                                                                          \
+        .path = PATH, .type = SETTING_WORD, .initial = INITIAL,                \
+        .offset = offsetof(STRUCT, MEMBER),                                    \
+        .bytes = sizeof(((STRUCT *)0)->MEMBER), .words = WORDS,                \
+        .kafka = KAFKA, .example = EXAMPLE, .about = ABOUT                     \
+    }
+#define TOPIC_CONFIG(PATH, NAME, EXAMPLE, ABOUT)                               \
+    {                                                                          \
+        .path = PATH, .type = SETTING_CONFIG, .initial = "", .config = NAME,   \
+        .example = EXAMPLE, .about = ABOUT                                     \
+    }
+
+enum {
+    KIB = 1 << 10,
+    MIB = 1 << 20,
+    SECOND = 1000,
+    MINUTE = 60 * SECOND,
+    HOUR = 60 * MINUTE,
+    DAY = 24 * HOUR,
+    MILLION = 1000000,
+};
+
+static const char *const settings_auto_create_words[] = {"loopback", "true",
+                                                         "false", NULL};
+static const char *const settings_log_level_words[] = {"info", "debug", NULL};
+static const char *const settings_security_mode_words[] = {"off", "audit",
+                                                           "enforce", NULL};
+static const char *const settings_console_words[] = {"false", "true",
+                                                     "read-only", NULL};
+static const char *const settings_tls_words[] = {"false", "auto", NULL};
+static const char *const settings_principal_words[] = {"cn", "dn", "uri", NULL};
+static const char *const settings_state_words[] = {"present", "absent", NULL};
+static const char *const settings_mode_words[] = {"live", "shadow", "guard",
+                                                  NULL};
+static const char *const settings_on_error_words[] = {
+    "keep", "murmur2", "reject", "dead_letter", NULL};
+static const char *const settings_apply_to_words[] = {"all", "keyed", "unkeyed",
+                                                      NULL};
+static const char *const settings_shadow_words[] = {"live", "shadow", NULL};
+static const char *const settings_on_produce_words[] = {
+    "reject", "dead_letter", "mark", "drop", "pass", NULL};
+static const char *const settings_on_fetch_words[] = {"null", "mark", "pass",
+                                                      NULL};
+
+const struct setting settings_scalars[] = {
+    SETTING("node.id", INT, node.id, "1", 0, INT32_MAX, "node.id", "2",
+            "Number of this node in its cluster. Do not change it once the "
+            "data folder holds data."),
+    SETTING("node.rack", TEXT, node.rack, "", 0, 255, "broker.rack", "eu-1a",
+            "Rack or availability zone of this node, as clients see it."),
+    SETTING("node.data_dir", TEXT, node.data_dir, "./data", 1, 4000, NULL,
+            "/srv/tidemark",
+            "Folder for all data. A relative path starts at the folder of the "
+            "config file, and with --set at the current folder."),
+
+    WORD("auto_create", struct settings, auto_create, "loopback",
+         settings_auto_create_words, "auto.create.topics.enable", "false",
+         "Whether the broker creates a topic when a client asks for one that "
+         "does not exist; \"loopback\": only for clients on this machine."),
+    WORD("log_level", struct settings, log_level, "info",
+         settings_log_level_words, NULL, "debug",
+         "With \"debug\", the broker's log also has the lines of tm.log.debug. "
+         "SIGHUP applies a change."),
+    SETTING("allow_insecure", FLAG, allow_insecure, "false", 0, 1, NULL, "true",
+            "Allows listeners without authentication on addresses that other "
+            "machines can reach."),
+
+    SETTING("strict", FLAG, strict, "false", 0, 1, NULL, "true",
+            "Says that the file describes the whole cluster. `tidemark apply` "
+            "then removes a config or a plugin whose line you removed, "
+            "`tidemark plan` counts unmanaged items as differences, and some "
+            "warnings become errors."),
+
+    SETTING("cluster.id", TEXT, cluster.id, "", 0, 64, NULL,
+            "q1Sh-9_ISia_zwGINzRvyQ",
+            "Ties the file to the cluster with this id, which the first line "
+            "of `tidemark plan` shows. With another cluster, plan, apply, a "
+            "start and SIGHUP refuse the file."),
+    {.path = "cluster.peers",
+     .type = SETTING_PEERS,
+     .initial = "",
+     .kafka = "controller.quorum.voters",
+     .example = "{ \"1@b1:9093\", \"2@b2:9093\", \"3@b3:9093\" }",
+     .about = "All nodes of the cluster, this one included, as ID@HOST:PORT; "
+              "with --set, with commas between them. The port is for brokers "
+              "only. Without peers the broker is a single node."},
+    {.path = "cluster.secret",
+     .type = SETTING_SECRET,
+     .initial = "",
+     .example = "secret(\"file:cluster.secret\")",
+     .about = "At least 16 bytes that all nodes share, from \"file:PATH\" or "
+              "\"env:NAME\". Nodes prove it to each other, and between "
+              "machines it is the key for TLS 1.3."},
+    {.path = "cluster.old_secret",
+     .type = SETTING_SECRET,
+     .initial = "",
+     .example = "secret(\"file:cluster.secret\")",
+     .about = "The previous secret, which this node accepts too while the "
+              "cluster changes to a new one. SIGHUP reads both secrets again."},
+    SETTING("cluster.bind", TEXT, cluster.mesh.bind, "", 0, 64, NULL,
+            "0.0.0.0:9093",
+            "IP address and port at which this node listens for its peers. By "
+            "default it is the node's entry in cluster.peers, where a name "
+            "other than localhost stands for all IPv4 addresses."),
+    SETTING("cluster.always_tls", FLAG, cluster.mesh.always_tls, "false", 0, 1,
+            NULL, "true",
+            "Uses TLS between nodes also on loopback addresses, for a proxy or "
+            "a port mapping between them."),
+    SETTING("cluster.replica_lag", DURATION, cluster.replica_lag_ms, "2500ms",
+            100, HOUR, "replica.lag.time.max.ms", "30s",
+            "A replica that has not caught up with its leader for this time is "
+            "no longer in sync."),
+    SETTING("cluster.max_feature_level", INT, cluster.max_feature_level, "0", 0,
+            255, NULL, "7",
+            "The feature level does not rise above this number while this "
+            "broker is a member, so that brokers can go back to the previous "
+            "version; 0: no limit. It never lowers the level."),
+
+    TOPIC_CONFIG("storage.segment", "segment.bytes", "256MiB",
+                 "Size at which a log file ends and the next one begins."),
+    TOPIC_CONFIG("storage.segment_age", "segment.ms", "1d",
+                 "Age at which a log file ends and the next one begins."),
+    TOPIC_CONFIG("storage.flush", "tidemark.flush", "async",
+                 "When the broker acknowledges records: \"commit\" when they "
+                 "are on disk, \"async\" before that."),
+    SETTING("storage.retention_check", DURATION, storage.retention_check_ms,
+            "5m", 10, DAY, "log.retention.check.interval.ms", "1m",
+            "How often the broker looks for log files that it may delete."),
+    SETTING("storage.scan_rate", SIZE, storage.scan_bytes_per_second, "8MiB", 0,
+            INT64_MAX, NULL, "50MiB",
+            "Bytes a second that the background scan reads to find damaged "
+            "files; 0 turns the scan off."),
+    SETTING("storage.scan_pause", DURATION, storage.scan_pause_ms, "6h", 10,
+            365 * (int64_t)DAY, NULL, "7d",
+            "Pause between two rounds of the background scan."),
+
+    SETTING("defaults.partitions", INT, defaults.partitions, "1", 1, 100000,
+            "num.partitions", "3",
+            "Number of partitions of a topic that is created without one."),
+    SETTING("defaults.replication_factor", INT, defaults.replication_factor,
+            "-1", -1, INT16_MAX, "default.replication.factor", "1",
+            "Number of replicas of a topic that is created without one; -1: "
+            "three, or one for each broker if there are fewer."),
+
+    SETTING("limits.memory", MEMORY, limits.memory_bytes, "25%", 16 * MIB,
+            INT64_MAX, NULL, "1GiB",
+            "Memory for requests and responses in progress. A part such as "
+            "\"25%\" is of the memory that the machine, the container or the "
+            "service allows."),
+    SETTING("limits.connections", INT, limits.connections, "10000", 1, MILLION,
+            "max.connections", "500",
+            "Largest number of connections at a time."),
+    SETTING("limits.connections_per_ip", INT, limits.connections_per_ip, "1000",
+            1, MILLION, "max.connections.per.ip", "100",
+            "Largest number of connections from one IP address at a time. "
+            "Connections from this machine do not count."),
+    SETTING("limits.frame", SIZE, limits.frame_bytes, "100MiB", 16 * KIB,
+            INT32_MAX, "socket.request.max.bytes", "20MiB",
+            "Largest request that the broker accepts."),
+    SETTING("limits.idle", DURATION, limits.idle_ms, "10m", SECOND,
+            365 * (int64_t)DAY, "connections.max.idle.ms", "1h",
+            "The broker closes a connection that sends no request for this "
+            "time."),
+    SETTING("limits.frame_wait", DURATION, limits.frame_ms, "30s", SECOND, DAY,
+            NULL, "10s",
+            "The broker closes a connection that pauses for this time in the "
+            "middle of a request, or that sends less than 1 KiB of it a "
+            "second."),
+    SETTING("limits.loops", INT, limits.loops, "0", 0, 16,
+            "num.network.threads", "4",
+            "Number of network threads; 0: chosen by the number of "
+            "processors."),
+    SETTING("limits.disk_threads", INT, limits.disk_threads, "4", 1, 64,
+            "num.io.threads", "8", "Number of threads that wait for disks."),
+    SETTING("limits.fetch_sessions", INT, limits.fetch_sessions, "1000", 0,
+            MILLION, "max.incremental.fetch.session.cache.slots", "5000",
+            "Largest number of consumers that may fetch incrementally "
+            "(KIP-227). Others send all their partitions with each request."),
+    SETTING("limits.partitions_per_topic", INT, limits.partitions_per_topic,
+            "10000", 1, 100000, NULL, "100",
+            "Largest number of partitions of a topic."),
+    SETTING("limits.partitions", INT, limits.partitions, "200000", 1, MILLION,
+            NULL, "5000",
+            "Largest number of partitions of all topics together."),
+    SETTING("limits.producers", INT, limits.producers, "10000", 1, MILLION,
+            NULL, "1000",
+            "Largest number of idempotent producers that a partition remembers "
+            "to detect duplicates. It forgets the one that was silent "
+            "longest."),
+    SETTING("limits.groups", INT, limits.groups, "50000", 1, MILLION, NULL,
+            "1000", "Largest number of consumer groups."),
+    SETTING("limits.transactional_ids", INT, limits.transactional_ids,
+            "1000000", 1, 100 * MILLION, NULL, "5000000",
+            "Largest number of transactional ids. A million take about 400 MB "
+            "on each broker. Long ids reach the limit sooner: on average, an "
+            "id may have 256 bytes."),
+    SETTING("limits.transactional_id_length", SIZE,
+            limits.transactional_id_bytes, "2KiB", 1, INT16_MAX, NULL, "8KiB",
+            "Longest transactional id."),
+    SETTING("limits.transaction_partitions", INT, limits.transaction_partitions,
+            "20000", 1, 200000, NULL, "100000",
+            "Largest number of partitions that one transaction writes to."),
+    SETTING("limits.transaction_offsets", INT, limits.transaction_offsets,
+            "20000", 1, 200000, NULL, "100000",
+            "Largest number of offsets that one transaction commits."),
+    SETTING("limits.transaction_requests", INT, limits.transaction_requests,
+            "256", 1, 4096, NULL, "1000",
+            "Largest number of requests that wait for one transactional id. "
+            "Further ones get an error that clients retry."),
+    SETTING("limits.slow_request", DURATION, limits.slow_request_ms, "0", 0,
+            DAY, NULL, "500ms",
+            "The broker logs each request that takes this time, with the time "
+            "of each step; 0: none."),
+    SETTING("limits.slow_transaction", DURATION, limits.slow_transaction_ms,
+            "30s", 1, DAY, NULL, "5m",
+            "`doctor` and `cluster status` name each transaction that is this "
+            "old and holds consumers back."),
+    SETTING("limits.plugin_threads", INT, limits.plugin_threads, "0", 0, 64,
+            NULL, "2",
+            "Number of threads that run plugins, and of those that scan for "
+            "views; 0: as many as network "
+            "threads."),
+    SETTING(
+        "limits.plugin_memory", SIZE, limits.plugin_memory_bytes, "4MiB",
+        256 * KIB, 1 << 30, NULL, "16MiB",
+        "Memory that a partitioner may use for a topic, on each thread that "
+        "runs plugins. A serializer or an assignor may use 8 times as much."),
+
+    {.path = "plugins.path",
+     .type = SETTING_FOLDERS,
+     .initial = "plugins",
+     .example = "my-plugins",
+     .about = "Folder for plugins, or a list of folders. A relative path "
+              "starts at the folder of the config file, and with --set at the "
+              "current folder. The plugins that come with Tidemark are "
+              "always found."},
+    {.path = "plugins.sources",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ one = \"return function(key, all) return all[1] end\" }",
+     .about = "Plugins whose source is in the config, as `tidemark export` "
+              "prints them. They take precedence over files of the same name."},
+
+    SETTING("coordinator.initial_rebalance_delay", DURATION,
+            coordinator.initial_rebalance_delay_ms, "3s", 0, HOUR,
+            "group.initial.rebalance.delay.ms", "0",
+            "How long a new consumer group waits for more members before it "
+            "assigns partitions."),
+    SETTING("coordinator.session_min", DURATION, coordinator.session_ms_min,
+            "6s", 1, INT32_MAX, "group.min.session.timeout.ms", "1s",
+            "Shortest session timeout that a group member may ask for."),
+    SETTING("coordinator.session_max", DURATION, coordinator.session_ms_max,
+            "30m", 1, INT32_MAX, "group.max.session.timeout.ms", "1h",
+            "Longest session timeout that a group member may ask for."),
+    SETTING("coordinator.consumer_session", DURATION,
+            coordinator.consumer_session_ms, "45s", 1, INT32_MAX,
+            "group.consumer.session.timeout.ms", "20s",
+            "A member with group.protocol=consumer is removed from its group "
+            "after this time without a heartbeat."),
+    SETTING(
+        "coordinator.consumer_heartbeat", DURATION,
+        coordinator.consumer_heartbeat_ms, "1s", 1, INT32_MAX,
+        "group.consumer.heartbeat.interval.ms", "3s",
+        "Time between the heartbeats of a member with "
+        "group.protocol=consumer. A partition takes about as long to move."),
+    SETTING("coordinator.group_members", INT, coordinator.group_members, "5000",
+            1, MILLION, "group.max.size", "100",
+            "Largest number of members of a consumer group. Together they may "
+            "have 8 MiB of subscriptions and assignments."),
+    SETTING("coordinator.offset_metadata", SIZE,
+            coordinator.offset_metadata_bytes, "4KiB", 0, MIB,
+            "offset.metadata.max.bytes", "16KiB",
+            "Largest text that a client may store with a committed offset."),
+    SETTING("coordinator.transaction_timeout_max", DURATION,
+            coordinator.transaction_timeout_ms_max, "15m", 1, INT32_MAX,
+            "transaction.max.timeout.ms", "1h",
+            "Longest transaction timeout that a producer may ask for."),
+    SETTING("coordinator.transactional_id_expiration", DURATION,
+            coordinator.transactional_id_expiry_ms, "7d", 1, INT32_MAX,
+            "transactional.id.expiration.ms", "1d",
+            "A transactional id is forgotten when it has had no transaction "
+            "for this time."),
+
+    WORD("security.mode", struct settings, security.mode_word, "off",
+         settings_security_mode_words, NULL, "audit",
+         "\"enforce\": a client may do only what an ACL allows; \"audit\": the "
+         "broker allows and records what it would deny. The default is "
+         "\"enforce\" if a listener has a login. Only a written mode lowers "
+         "the stored one."),
+    {.path = "security.superusers",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ \"User:boss\" }",
+     .about = "Principals that may do everything; with --set, with commas "
+              "between them."},
+    {.path = "security.users",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ shop = { password = secret(\"file:shop.pw\") } }",
+     .about = "Users by name, with the [keys below](#users)."},
+    {.path = "security.acls",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ { principal = \"User:shop\", topic = \"orders*\", allow = { "
+                "\"write\" } } }",
+     .about = "List of rights, with the [keys below](#acls)."},
+    {.path = "security.quotas",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ { user = \"*\", produce = \"10MiB\" } }",
+     .about = "List of limits for clients, with the [keys below](#quotas)."},
+    SETTING("security.reauth", DURATION, security.reauth_ms, "0", 0,
+            365 * (int64_t)DAY, "connections.max.reauth.ms", "1h",
+            "A client must log in again after this time (KIP-368); 0: never."),
+    SETTING("security.audit_retention", DURATION, security.audit_retention_ms,
+            "30d", SECOND, 36500 * (int64_t)DAY, NULL, "90d",
+            "How long a broker keeps its rows of the table audit."),
+    SETTING("security.oauth.issuer", TEXT, security.oauth.issuer, "", 1, 2000,
+            NULL, "https://id.example",
+            "The claim iss that a token must have. With it, listeners with TLS "
+            "and sasl = true also offer OAUTHBEARER."),
+    SETTING("security.oauth.audience", TEXT, security.oauth.audience, "", 1,
+            2000, NULL, "tidemark", "The claim aud that a token must have."),
+    SETTING("security.oauth.jwks", TEXT, security.oauth.jwks, "", 1, 4000, NULL,
+            "https://id.example/keys",
+            "URL or file of the keys that sign tokens."),
+    SETTING("security.oauth.user_claim", TEXT, security.oauth.user_claim, "sub",
+            1, 255, NULL, "email", "The claim that names the user."),
+    SETTING("security.oauth.roles_claim", TEXT, security.oauth.roles_claim, "",
+            1, 255, NULL, "groups", "The claim that lists the user's roles."),
+    SETTING("security.oauth.ca", TEXT, security.oauth.ca, "", 1, 4000, NULL,
+            "id-ca.crt",
+            "File with the CA of the server of the keys. By default the broker "
+            "trusts the CAs of the system."),
+};
+const size_t settings_scalar_count = ARRAY_COUNT(settings_scalars);
+static_assert(ARRAY_COUNT(settings_scalars) <= SETTINGS_SCALARS_MAX,
+              "every setting has a slot");
+
+const struct setting settings_of_listener[LISTENER_FIELDS] = {
+    [LISTENER_NAME] =
+        ENTRY("name", TEXT, struct listener_given, name, "PLAINTEXT", 1, 64,
+              NULL, "OFFICE",
+              "Name of the listener. With tls or sasl, the default is its "
+              "security protocol, such as SASL_SSL."),
+    [LISTENER_BIND] =
+        ENTRY("bind", TEXT, struct listener_given, bind, NULL, 1, 64, NULL,
+              "127.0.0.1:9092",
+              "IP address and port to listen on; port 0: any free one."),
+    [LISTENER_ADVERTISE] = ENTRY(
+        "advertise", TEXT, struct listener_given, advertise, "", 0, 300, NULL,
+        "broker1.example:9092",
+        "Address that clients are told to connect to. By default it is the one "
+        "that they have used."),
+    [LISTENER_ALLOW_INSECURE] = ENTRY(
+        "allow_insecure", FLAG, struct listener_given, allow_insecure, "false",
+        0, 1, NULL, "true",
+        "Allows this listener on an address that other machines can reach, "
+        "without TLS or without a login."),
+    [LISTENER_HTTP] = ENTRY(
+        "http", FLAG, struct listener_given, is_http, "false", 0, 1, NULL,
+        "true",
+        "Makes this a listener for monitoring: it answers GET /metrics and GET "
+        "/health by HTTP, and no Kafka clients. With advertise, it answers to "
+        "that name besides localhost and IP addresses."),
+    [LISTENER_CONSOLE] =
+        WORD("console", struct listener_given, console, "false",
+             settings_console_words, NULL, "true",
+             "With http = true, also serves the [web console](../console.md), "
+             "where users log in with their passwords. \"read-only\" refuses "
+             "all changes."),
+    [LISTENER_SASL] = {.path = "sasl",
+                       .type = SETTING_MECHANISMS,
+                       .initial = "false",
+                       .example = "true",
+                       .about =
+                           "Clients must log in. true offers SCRAM-SHA-256 and "
+                           "SCRAM-SHA-512, and with TLS also PLAIN and, given "
+                           "security.oauth, OAUTHBEARER. A list such as { "
+                           "\"SCRAM-SHA-512\" } offers only those."},
+    [LISTENER_TLS] = WORD("tls", struct listener_given, is_auto, "false",
+                          settings_tls_words, NULL, "auto",
+                          "\"auto\": TLS with a certificate from the cluster's "
+                          "own CA, which clients find in ca.crt of the data "
+                          "folder. Or a table of the keys below."),
+    [LISTENER_TLS_CERT] =
+        {.path = "tls.cert",
+         .type = SETTING_TEXT,
+         .initial = "",
+         .example = "broker.crt",
+         .about = "PEM file with the broker's certificate and its chain. The "
+                  "broker notices when it changes. Without it, the cluster's "
+                  "own CA issues the certificate."},
+    [LISTENER_TLS_KEY] = {.path = "tls.key",
+                          .type = SETTING_SECRET,
+                          .initial = "",
+                          .example = "secret(\"file:broker.key\")",
+                          .about = "The private key of that certificate, as "
+                                   "PEM without a passphrase."},
+    [LISTENER_TLS_CLIENT_CA] = {.path = "tls.client_ca",
+                                .type = SETTING_TEXT,
+                                .initial = "",
+                                .example = "clients-ca.crt",
+                                .about =
+                                    "PEM file of CAs. Each client needs a "
+                                    "certificate that one of them has signed."},
+    [LISTENER_TLS_PRINCIPAL] =
+        WORD("tls.principal", struct listener_given, principal, "cn",
+             settings_principal_words, NULL, "dn",
+             "The part of a client's certificate that names its user: the CN, "
+             "the whole subject as in Kafka, or the URI (SPIFFE)."),
+};
+
+const struct setting settings_of_topic[TOPIC_FIELDS] = {
+    [TOPIC_PARTITIONS] =
+        ENTRY("partitions", INT, struct settings_topic, partitions, "-1", 1,
+              100000, NULL, "6",
+              "Number of partitions. By default it is defaults.partitions."),
+    [TOPIC_REPLICATION_FACTOR] =
+        ENTRY("replication_factor", INT, struct settings_topic,
+              replication_factor, "-1", 1, INT16_MAX, NULL, "1",
+              "Number of replicas. By default it is "
+              "defaults.replication_factor."),
+    [TOPIC_STATE] = WORD("state", struct topic_given, state, "present",
+                         settings_state_words, NULL, "absent",
+                         "\"present\": the broker creates the topic; "
+                         "\"absent\": it does not, and `tidemark apply "
+                         "--allow-delete` deletes an existing one."),
+    [TOPIC_PARTITIONER] =
+        {.path = "partitioner",
+         .type = SETTING_PLUGIN,
+         .example = "by-country",
+         .about = "Plugin that decides to which partition each record goes: "
+                  "its name, or a table of its name, its options and the "
+                  "settings below. false: none; without this line the topic "
+                  "keeps the one that it has."},
+    [TOPIC_SHADOW_PARTITIONER] =
+        {.path = "shadow_partitioner",
+         .type = SETTING_PLUGIN,
+         .example = "murmur2",
+         .about = "A second partitioner, written like the first. It sees the "
+                  "same records and moves none; `tidemark plugin stats` shows "
+                  "how often it disagrees. Without this line, a topic that "
+                  "declares a partitioner has no shadow."},
+    [TOPIC_SERIALIZERS] =
+        {.path = "serializers",
+         .type = SETTING_PLUGINS,
+         .example = "{ \"msgpack\" }",
+         .about = "Up to 8 plugins that validate or change records, in this "
+                  "order. Each is a name, or a table of a name, options and "
+                  "the settings below. false or {}: none. Without this line "
+                  "the topic keeps those that it has, even if a client deletes "
+                  "it and creates it again."},
+    [TOPIC_DEAD_LETTER] =
+        {.path = "dead_letter",
+         .type = SETTING_TABLE,
+         .example = "{ retention = \"30d\" }",
+         .about = "Settings of the topic NAME.dlq; needs serializers. The "
+                  "broker creates and grows that topic if this is set, or if a "
+                  "serializer has on_error = \"dead_letter\" or calls "
+                  "tm.dead_letter. It never deletes it."},
+};
+
+/* Only for the list of settings: view/view_take.c checks them. */
+const struct setting settings_of_view[VIEW_FIELDS] = {
+    {.path = "from",
+     .type = SETTING_TEXT,
+     .example = "orders",
+     .about = "The source: a declared or existing topic, not a view."},
+    {.path = "where",
+     .type = SETTING_TABLE,
+     .example = "{ [\"value.country\"] = { \"DE\", \"FR\" } }",
+     .about = "Conditions on key, header.NAME or value.PATH, which must all "
+              "hold. Without it, all records match."},
+    {.path = "serializers",
+     .type = SETTING_PLUGINS,
+     .example = "{ \"large\" }",
+     .about = "Up to 8 plugins with on_fetch, which change or drop the "
+              "matching records. Each is a name, or a table of a name and "
+              "options."},
+    {.path = "select",
+     .type = SETTING_TEXTS,
+     .example = "{ \"id\", \"country\" }",
+     .about = "The JSON paths that readers get. Without it, they get the whole "
+              "value."},
+    {.path = "on_error",
+     .type = SETTING_WORD,
+     .initial = "skip",
+     .words = (const char *const[]){"skip", "stop", NULL},
+     .example = "stop",
+     .about = "What happens to a record for which a plugin or select fails. "
+              "\"skip\": it is left out and counted; \"stop\": readers get "
+              "nothing behind it."},
+    {.path = "tombstones",
+     .type = SETTING_FLAG,
+     .initial = "false",
+     .example = "true",
+     .about = "Shows records without a value if they meet the conditions on "
+              "key and headers."},
+    {.path = "state",
+     .type = SETTING_WORD,
+     .initial = "present",
+     .words = settings_state_words,
+     .example = "absent",
+     .about = "As for a topic. Deleting a view deletes no records."},
+};
+
+const struct setting settings_of_partitioner[PARTITIONER_FIELDS] = {
+    [PARTITIONER_MODE] =
+        WORD("mode", struct plugin_words, mode, "live", settings_mode_words,
+             NULL, "shadow",
+             "\"live\": records go where the plugin says; \"shadow\": it only "
+             "counts how many would move; \"guard\": it does not run, and the "
+             "broker warns of clients that hash keys differently from Java's."),
+    [PARTITIONER_ON_ERROR] =
+        WORD("on_error", struct plugin_words, on_error, "keep",
+             settings_on_error_words, NULL, "reject",
+             "What happens to a record for which the plugin fails. \"keep\": "
+             "it goes to the partition that its client chose; \"murmur2\": to "
+             "the one that Kafka's Java client would choose; \"reject\": the "
+             "client gets an error for its batch; \"dead_letter\": it goes to "
+             "the topic NAME.dlq."),
+    [PARTITIONER_APPLY_TO] =
+        WORD("apply_to", struct plugin_words, apply_to, "all",
+             settings_apply_to_words, NULL, "keyed",
+             "Which records the plugin is asked about: all, those with a key, "
+             "or those without."),
+};
+
+const struct setting settings_of_serializer[SERIALIZER_FIELDS] = {
+    [SERIALIZER_MODE] = WORD(
+        "mode", struct plugin_words, mode, "live", settings_shadow_words, NULL,
+        "shadow",
+        "\"shadow\": the plugin runs and is counted, but changes nothing."),
+    [SERIALIZER_ON_ERROR] = WORD(
+        "on_error", struct plugin_words, on_error, "reject",
+        settings_on_produce_words, NULL, "dead_letter",
+        "What happens to a produced record that the plugin refuses or fails "
+        "for. \"reject\": the client gets an error for its batch; "
+        "\"dead_letter\": it goes to NAME.dlq; \"mark\": it is stored with the "
+        "header tidemark.mark; \"drop\": it is discarded; \"pass\": it is "
+        "stored if the plugin failed, and rejected if the plugin refused it."),
+    [SERIALIZER_ON_FETCH_ERROR] =
+        WORD("on_fetch_error", struct plugin_words, on_fetch_error, "null",
+             settings_on_fetch_words, NULL, "mark",
+             "What a reader gets if on_fetch fails. \"null\": a null value; "
+             "\"mark\": the unmasked value and the header tidemark.mark; "
+             "\"pass\": the unmasked value."),
+    [SERIALIZER_ALLOW_KEY_CHANGE] =
+        ENTRY("allow_key_change", FLAG, struct plugin_words, allow_key_change,
+              "false", 0, 1, NULL, "true",
+              "Lets on_produce replace the key of a record."),
+};
+
+const struct setting settings_dead_letter_retention = ENTRY(
+    "retention", DURATION, struct settings_lineup, dead_letter_retention_ms,
+    NULL, SECOND, (int64_t)36500 * DAY, NULL, "30d",
+    "How long dead letters are kept; -1: for ever. By default, as long as the "
+    "records of any new topic.");
+
+const struct setting settings_group_assignor = {
+    .path = "assignor",
+    .type = SETTING_PLUGIN,
+    .example = "lag-aware",
+    .about =
+        "Plugin that decides which member reads which partitions: its name, or "
+        "a table of its name, its options and the setting below. false: these "
+        "groups have none, even if a shorter pattern matches."};
+
+const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
+    [ASSIGNOR_ALLOW_UNASSIGNED] =
+        ENTRY("allow_unassigned", FLAG, struct plugin_words, allow_unassigned,
+              "false", 0, 1, NULL, "true",
+              "Lets the plugin leave partitions without a reader. Otherwise "
+              "the broker assigns them."),
+};
+
+#define TEXTS(PATH, EXAMPLE, ABOUT)                                            \
+    {                                                                          \
+        .path = PATH, .type = SETTING_TEXTS, .example = EXAMPLE,               \
+        .about = ABOUT                                                         \
+    }
+
+const struct setting settings_of_user[USER_FIELDS] = {
+    [USER_PASSWORD] = {.path = "password",
+                       .type = SETTING_SECRET,
+                       .example = "secret(\"file:shop.pw\")",
+                       .about =
+                           "From \"file:PATH\" or \"env:NAME\"; blanks and "
+                           "line ends around it do not count. Without "
+                           "this key the user keeps its password."},
+    [USER_ROLES] = TEXTS("roles", "{ \"eu\" }",
+                         "The user also has the rights of Role:NAME."),
+    [USER_STATE] =
+        WORD("state", struct user_given, state, "present", settings_state_words,
+             NULL, "absent",
+             "\"absent\": `tidemark apply --allow-delete` deletes "
+             "the user. A user that you remove from the file stays."),
+};
+
+const struct setting settings_of_acl[ACL_FIELDS] = {
+    [ACL_FIELD_PRINCIPAL] =
+        TEXTS("principal", "\"User:shop\"",
+              "\"User:NAME\", \"Role:NAME\", or \"User:*\" for everybody."),
+    [ACL_FIELD_TOPIC] =
+        TEXTS("topic", "\"orders*\"",
+              "Name of a topic; a * at the end stands for any text."),
+    [ACL_FIELD_GROUP] =
+        TEXTS("group", "\"shop*\"", "The same for consumer groups."),
+    [ACL_FIELD_TRANSACTIONAL_ID] = TEXTS("transactional_id", "\"shop*\"",
+                                         "The same for transactional ids."),
+    [ACL_FIELD_CLUSTER] = {.path = "cluster",
+                           .type = SETTING_FLAG,
+                           .example = "true",
+                           .about = "The entry is about the cluster itself."},
+    [ACL_FIELD_ALLOW] = TEXTS(
+        "allow", "{ \"read\", \"write\" }",
+        "Operations: read, write, create, delete, alter, describe, "
+        "describe_configs, alter_configs, idempotent_write, cluster_action or "
+        "all."),
+    [ACL_FIELD_DENY] =
+        TEXTS("deny", "{ \"all\" }", "Operations that no other ACL can allow."),
+    [ACL_FIELD_HOST] = TEXTS("host", "\"10.0.0.0/8\"",
+                             "Only for clients from this IP address or "
+                             "network. By default for all."),
+};
+
+const struct setting settings_of_quota[QUOTA_FIELDS] = {
+    [QUOTA_USER] = ENTRY(
+        "user", TEXT, struct quota_given, user, NULL, 1, KIB, NULL, "shop",
+        "Name of a user; \"*\": each user without a quota of its own."),
+    [QUOTA_CLIENT_ID] =
+        ENTRY("client_id", TEXT, struct quota_given, client_id, NULL, 1, KIB,
+              NULL, "etl", "The same for client ids."),
+    [QUOTA_PRODUCE] =
+        ENTRY("produce", SIZE, struct quota_given, produce, NULL, 1, INT64_MAX,
+              "producer_byte_rate", "10MiB",
+              "Bytes a second that these clients may send to each broker."),
+    [QUOTA_CONSUME] =
+        ENTRY("consume", SIZE, struct quota_given, consume, NULL, 1, INT64_MAX,
+              "consumer_byte_rate", "50MiB",
+              "Bytes a second that they may read from each broker."),
+};
+
+const char *const settings_roots[] = {
+    "node",        "listeners", "storage",     "defaults",       "limits",
+    "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
+    "cluster",     "groups",    "strict",      "security",       "views",
+};
+const size_t settings_root_count = ARRAY_COUNT(settings_roots);
+
+/* What plugins, clusters and plan/apply will bring. A '*' is one
+ * name; what lies below a path is meant too. */
+static const char *const settings_later[] = {
+    "apply_on_start",
+    "cluster.inter_broker",
+    "cluster.name",
+    "config_mode",
+    "drift",
+    "groups.*.assignor.limits",
+    "groups.*.assignor.rebalance",
+    "plugins.on_bad_plugin",
+    "storage.sqlite",
+    "topics.*.config_mode",
+    "topics.*.drift",
+    "topics.*.partitioner.granularity",
+    "topics.*.partitioner.keep.header",
+    "topics.*.partitioner.keep.principals",
+    "topics.*.partitioner.limits",
+    "topics.*.partitioner.recompress",
+    "topics.*.partitioner.transactions",
+    "topics.*.routes",
+    "topics.*.serializers.*.limits",
+};
+
+static bool settings_is_below(const char *path, const char *pattern)
+{
+    while (*pattern != '\0') {
+        if (*pattern == '*') {
+            /* A topic's name may hold dots: the rest decides. */
+            for (const char *at = path; *at != '\0'; at++) {
+                if (*at == '.' && settings_is_below(at, pattern + 1)) {
+                    return true;
+                }
+            }
+            return false;
+        }
+        if (*path++ != *pattern++) {
+            return false;
+        }
+    }
+    return *path == '\0' || *path == '.';
+}
+
+bool settings_is_later(const char *path)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(settings_later); i++) {
+        if (settings_is_below(path, settings_later[i])) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,110 @@
+/* settings_views.c - the views that a config declares, beside its topics.
+ *
+ * plugin/view/view_take.h checks each view by itself. */
+#include "config/settings/settings_private.h"
+
+#include "plugin/view/view_take.h"
+#include "plugin/view/view_write.h"
+
+static void views_refuse(struct settings_work *work,
+                         const struct view_declared *view, struct str text)
+{
+    complaint_add(
+        &work->complaints, view->place,
+        arena_printf(work->complaints.arena, "views.%s", view->name.ptr).ptr,
+        "%s", text.ptr);
+}
+
+/* keys: the declared topics and the earlier views, by topic_name_key(). */
+static void views_check_name(struct settings_work *work, struct map *keys,
+                             const struct view_declared *view,
+                             struct settings_topic *out)
+{
+    struct arena *arena = work->complaints.arena;
+    char into[TOPIC_NAME_BYTES_MAX];
+    const struct settings_topic *other =
+        view->is_absent ? NULL
+                        : map_put(keys, topic_name_key(view->name, into), out);
+
+    if (settings_find_topic(work->out, view->name) != NULL) {
+        views_refuse(work, view,
+                     STR_LIT("a topic is declared with this name too: rename "
+                             "the view, or remove one of them"));
+    } else if (other != NULL) {
+        views_refuse(work, view,
+                     arena_printf(arena,
+                                  "collides with %s.%s: names must differ in "
+                                  "more than \".\" and \"_\"",
+                                  other->view == NULL ? "topics" : "views",
+                                  other->name));
+    } else if (!str_is_null(topic_name_without_dlq(view->name))) {
+        views_refuse(work, view,
+                     STR_LIT("names that end in .dlq are for dead letters: "
+                             "rename the view"));
+    }
+}
+
+static void views_check_one(struct settings_work *work,
+                            const struct view_declared *view,
+                            struct settings_topic *out)
+{
+    struct arena *arena = &work->out->arena;
+    const struct settings_topic *source;
+    struct setting_given serializers = {
+        view->serializers,
+        arena_printf(work->complaints.arena, "views.%s.serializers",
+                     view->name.ptr)
+            .ptr,
+        view->serializers == NULL ? SETTING_NOT_GIVEN : SETTING_FROM_FILE};
+
+    *out = (struct settings_topic){
+        .name = view->name.ptr,
+        .file = arena_str(arena, str_of(view->place.file)).ptr,
+        .line = view->place.line,
+        .partitions = -1,
+        .replication_factor = -1,
+        .absent = view->is_absent,
+        .view = &view->view};
+    if (view->is_absent) {
+        return;
+    }
+    source = settings_find_topic(work->out, view->view.from);
+    if (source != NULL && source->absent) {
+        views_refuse(work, view,
+                     arena_printf(work->complaints.arena,
+                                  "its source \"%s\" has state = \"absent\": "
+                                  "write that for the view too",
+                                  source->name));
+    }
+    out->partitions = source == NULL ? -1 : source->partitions;
+    out->definition = view_write(&view->view, arena);
+    settings_check_view_serializers(work, &serializers, out);
+}
+
+void settings_check_views(struct settings_work *work)
+{
+    struct settings *out = work->out;
+    char into[TOPIC_NAME_BYTES_MAX];
+    struct view_declared *views;
+    struct map keys = {0};
+
+    if (work->views == NULL) {
+        return;
+    }
+    out->view_count =
+        view_take_all(work->views, &work->complaints, &out->arena, &views);
+    out->views = arena_array(&out->arena, out->view_count, sizeof(*out->views));
+    for (size_t i = 0; i < out->topic_count; i++) {
+        struct str key = topic_name_key(str_of(out->topics[i].name), into);
+
+        if (!out->topics[i].absent && !str_is_null(key)) {
+            (void)map_put(&keys, key, &out->topics[i]);
+        }
+    }
+    for (size_t i = 0; i < out->view_count; i++) {
+        views_check_one(work, &views[i], &out->views[i]);
+        views_check_name(work, &keys, &views[i], &out->views[i]);
+    }
+    map_fini(&keys);
+    settings_sort_topics(out->views, out->view_count);
+}

@@ -1,0 +1,206 @@
+/* settings_warnings.c - settings that are valid, but probably not meant. */
+#include "config/settings/settings_warnings.h"
+
+#include "metadata/model/topic_config_core.h"
+#include "plugin/view/topic_view_core.h"
+
+static bool warnings_is_live(const struct settings_plugin *plugin)
+{
+    return !str_eq(plugin->spec.words.mode, STR_LIT("shadow"));
+}
+
+static bool warnings_masks_reads(const struct settings_plugin *plugin)
+{
+    return warnings_is_live(plugin) &&
+           (plugin->spec.flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+}
+
+/* Plugins do not declare that they mask. Copies of redact are recognized by the
+ * function that they call. */
+static bool warnings_masks(const struct settings_plugin *plugin)
+{
+    struct str call = STR_LIT("json.rewrite");
+    bool masks = str_eq(plugin->spec.plugin, STR_LIT("redact"));
+
+    for (int32_t i = 0; !masks && i < plugin->spec.files_count; i++) {
+        struct str text = plugin->files[i].text;
+
+        masks = memmem(text.ptr, text.len, call.ptr, call.len) != NULL;
+    }
+    return warnings_masks_reads(plugin) || (masks && warnings_is_live(plugin));
+}
+
+/* topic: may be NULL. NULL: it has no such serializer. */
+static const struct settings_plugin *
+warnings_find(const struct settings_topic *topic,
+              bool (*matches)(const struct settings_plugin *plugin))
+{
+    const struct settings_lineup *lineup =
+        topic == NULL || topic->absent ? NULL : topic->serializers;
+
+    for (int32_t i = 0; lineup != NULL && i < lineup->count; i++) {
+        if (matches(&lineup->items[i])) {
+            return &lineup->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void warnings_check_dead_letters(const struct settings *settings,
+                                        const struct settings_topic *topic,
+                                        FILE *out)
+{
+    const struct settings_plugin *mask = warnings_find(topic, warnings_masks);
+    char room[TOPIC_NAME_BYTES_MAX];
+    struct str dlq = topic_name_of_dead_letters(str_of(topic->name), room);
+
+    if (mask == NULL || !settings_has_dead_letters(topic) || str_is_null(dlq) ||
+        warnings_find(settings_find_topic(settings, dlq),
+                      warnings_masks_reads) != NULL) {
+        return;
+    }
+    if (topic->serializers->file != NULL && topic->serializers->line > 0) {
+        fprintf(out, "%s:%d: ", topic->serializers->file,
+                topic->serializers->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: dead letters are stored as they were sent, so "
+            "fields that %s masks are readable in %.*s. To hide them from "
+            "consumers, add topics[\"%.*s\"] = { serializers = { { \"redact\", "
+            "mask = { ... }, on = \"fetch\" } } }. To keep them off the disk, "
+            "use on_error = \"reject\" or \"drop\"\n",
+            topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq));
+}
+
+/* Each change of the serializers sets the retention of NAME.dlq again. */
+static void warnings_check_dlq_retention(const struct settings *settings,
+                                         const struct settings_topic *topic,
+                                         FILE *out)
+{
+    char room[TOPIC_NAME_BYTES_MAX];
+    struct str name = topic_name_of_dead_letters(str_of(topic->name), room);
+    const struct settings_topic *dlq;
+    const struct settings_config *config;
+    int64_t own_ms;
+
+    if (topic->serializers == NULL || str_is_null(name) ||
+        topic->serializers->dead_letter_retention_ms == 0) {
+        return;
+    }
+    dlq = settings_find_topic(settings, name);
+    config = dlq == NULL
+                 ? NULL
+                 : settings_find_config(&dlq->configs, STR_LIT("retention.ms"));
+    if (config == NULL || !str_to_i64(str_of(config->value), &own_ms) ||
+        own_ms == topic->serializers->dead_letter_retention_ms) {
+        return;
+    }
+    if (dlq->file != NULL && dlq->line > 0) {
+        fprintf(out, "%s:%d: ", dlq->file, dlq->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: retention.ms differs from "
+            "dead_letter.retention of %s, which replaces it at each change of "
+            "the serializers: remove one of them\n",
+            dlq->name, topic->name);
+}
+
+/* The replicas that the topic will have; without a state, at most. */
+static int32_t warnings_count_replicas(const struct settings *settings,
+                                       const struct state *state,
+                                       const struct settings_topic *wanted)
+{
+    enum { DEFAULT_REPLICAS_MAX = 3 };
+    const struct topic *topic =
+        state == NULL ? NULL
+                      : topics_find(&state->topics, str_of(wanted->name));
+    int32_t brokers = state == NULL ? DEFAULT_REPLICAS_MAX
+                                    : brokers_count_staying(state->brokers);
+
+    if (wanted->replication_factor > 0) {
+        return wanted->replication_factor;
+    }
+    if (topic != NULL && !topic_is_view(topic)) {
+        return topic_partition_target_count(&topic->partitions[0]);
+    }
+    return settings->defaults.replication_factor > 0
+               ? settings->defaults.replication_factor
+               : MIN(brokers, (int32_t)DEFAULT_REPLICAS_MAX);
+}
+
+static void warnings_check_min_insync(const struct settings *settings,
+                                      const struct state *state,
+                                      const struct settings_topic *topic,
+                                      FILE *out)
+{
+    struct str name = STR_LIT("min.insync.replicas");
+    const struct settings_config *config =
+        settings_find_config(&topic->configs, name);
+    int32_t replicas = warnings_count_replicas(settings, state, topic);
+    int64_t wanted;
+
+    if (config == NULL) {
+        config = settings_find_config(&settings->defaults.configs, name);
+    }
+    if (topic->absent || config == NULL ||
+        !str_to_i64(str_of(config->value), &wanted) || wanted <= replicas) {
+        return;
+    }
+    if (topic->file != NULL && topic->line > 0) {
+        fprintf(out, "%s:%d: ", topic->file, topic->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: min.insync.replicas is %s, but the topic has "
+            "only %d replica%s, so writes succeed with fewer replicas than you "
+            "ask for: lower it, or raise replication_factor\n",
+            topic->name, config->value, (int)replicas,
+            replicas == 1 ? "" : "s");
+}
+
+/* Without peers, the file is good for apply, but not for a start. */
+static void warnings_check_single(const struct settings *settings, FILE *out)
+{
+    int16_t most = settings->defaults.replication_factor;
+
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        most = MAX(most, settings->topics[i].replication_factor);
+    }
+    if (most > 1 && settings->cluster.mesh.peer_count == 0) {
+        fprintf(out,
+                "note: replication_factor = %d is checked by `tidemark plan`, "
+                "which asks the cluster. A broker starts with this file only "
+                "if it also has cluster.peers\n",
+                most);
+    }
+}
+
+/* Only the cluster knows whether the name is a typo. */
+static void warnings_check_sources(const struct settings *settings, FILE *out)
+{
+    for (size_t i = 0; i < settings->view_count; i++) {
+        const struct settings_topic *view = &settings->views[i];
+
+        if (!view->absent &&
+            !settings_provides_topic(settings, view->view->from)) {
+            fprintf(out,
+                    "%s:%d: note: views.%s: its source \"%s\" is not declared, "
+                    "so it must exist: `tidemark plan` checks that\n",
+                    view->file, view->line, view->name, view->view->from.ptr);
+        }
+    }
+}
+
+void settings_warn(const struct settings *settings, const struct state *state,
+                   FILE *out)
+{
+    fputs(settings->warnings, out);
+    if (state == NULL) {
+        warnings_check_single(settings, out);
+        warnings_check_sources(settings, out);
+    }
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        warnings_check_dead_letters(settings, &settings->topics[i], out);
+        warnings_check_dlq_retention(settings, &settings->topics[i], out);
+        warnings_check_min_insync(settings, state, &settings->topics[i], out);
+    }
+}

@@ -1,0 +1,33 @@
+/* correct.h - offsets of groups that somebody resets, restores or deletes.
+ *
+ * All groups of a correction change in one command, or none does. A group with
+ * members is refused: they hold offsets of their own, and would commit them. */
+#ifndef COORD_CORRECT_H
+#define COORD_CORRECT_H
+
+#include "coordinator/group/coordinator.h"
+
+struct correct {
+    struct coordinator_ask ask; /* its group_id is not looked at */
+    /* What is to change; epochs and the time are filled in here. */
+    struct command_correct_groups command;
+    struct why why; /* out, with an error */
+
+    struct controller_change change; /* private */
+};
+
+/* Any loop.
+ * Errors: ERR_NON_EMPTY_GROUP (why names members), ERR_INVALID_REQUEST (the
+ *         group has committed something since; or the command contradicts
+ *         itself), ERR_GROUP_ID_NOT_FOUND, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+ *         ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE,
+ *         ERR_UNKNOWN_SERVER_ERROR (larger than a command can be). */
+void correct_groups(struct correct *correct);
+
+/* Control loop. Whether the group could be corrected now.
+ * Errors: ERR_NON_EMPTY_GROUP, ERR_NOT_COORDINATOR,
+ *         ERR_COORDINATOR_NOT_AVAILABLE. */
+MUST_USE enum err correct_check_group(const struct coordinator *coordinator,
+                                      struct str group_id, struct why *why);
+
+#endif

@@ -1,0 +1,87 @@
+/* lag.h - how far groups are behind the partitions that they read, and how fast
+ * both move.
+ *
+ * A group reads the partitions in which it has committed an offset, and those
+ * that its last complete rebalance assigned. Every broker knows both. Only the
+ * partitions that this broker leads have numbers here, so the numbers of all
+ * brokers add up.
+ *
+ * The walk is left and taken up again in later turns of the control loop.
+ * Groups and partitions that come meanwhile may be missing. */
+#ifndef COORD_LAG_H
+#define COORD_LAG_H
+
+#include "cluster/controller/controller.h"
+#include "cluster/replica/replicas.h"
+
+struct lag_walk {
+    const struct controller *controller; /* the caller's, as the next */
+    const struct replicas *replicas;
+    struct str *group_ids; /* private from here on; in the caller's arena */
+    size_t count;
+    size_t at;                /* of the next group */
+    struct lag_place *places; /* of the group before that; owned */
+    size_t places_count;
+    size_t places_capacity;
+    size_t place; /* the next one */
+};
+
+/* A group and a topic. Lag: the records between the committed offsets and the
+ * high watermarks, without the markers and aborted records at the end. Without
+ * a commit, all stored records count. See lag_view_position() for views. */
+struct lag {
+    struct str group_id;
+    struct str topic;     /* borrowed for this turn */
+    int32_t partitions;   /* that the group reads; 0: it has left the topic */
+    int64_t records;      /* the lag of these together */
+    int64_t most_records; /* the largest of one partition */
+};
+
+/* A group and a partition. Both rates are records a second, and cover the same
+ * time where they can; -1: unknown. */
+struct lag_rates {
+    struct str group_id;
+    struct str topic; /* borrowed for this turn; null: the group has left it */
+    int32_t partition;
+    /* Borrowed for this turn. NULL: this broker does not lead the partition,
+     * and has none of the following numbers. */
+    struct replica *replica;
+    int64_t next; /* the first offset that the group has not read */
+    double produced;
+    double consumed;  /* by the committed offset */
+    int64_t position; /* lag_view_position() */
+};
+
+/* A group's partition of a view. */
+struct lag_view_place {
+    struct str group_id;
+    struct uuid view_id;
+    int32_t partition;
+};
+
+/* Control loop. Several clients commit only behind the last record that a view
+ * has shown them. Gives the offset up to which this broker has skipped records
+ * for the group since then; its lag counts from there. -1: there is none, or
+ * the topic is not a view. */
+int64_t lag_view_position(const struct controller *controller,
+                          const struct replicas *replicas,
+                          const struct lag_view_place *place);
+
+/* Control loop. The lag of a group that reads `next` next. */
+int64_t lag_records(struct replica *replica, int64_t next);
+
+/* Control loop. only: a group; null: all. arena: keeps the names of the groups.
+ */
+void lag_walk_begin(struct lag_walk *walk, struct str only,
+                    struct arena *arena);
+/* Any thread, before the first step: groups come sorted by name. */
+void lag_walk_sort(struct lag_walk *walk);
+/* Control loop. Looks at all partitions of the next pair; false: there are no
+ * more. */
+MUST_USE bool lag_walk_next(struct lag_walk *walk, struct lag *out);
+/* The same for the next partition. */
+MUST_USE bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out);
+/* Frees the walk's own memory; also before its end. */
+void lag_walk_end(struct lag_walk *walk);
+
+#endif

@@ -1,0 +1,91 @@
+/* loop_private.h - what loop.c, env.c, mail.c and work.c share. */
+#ifndef RUN_LOOP_PRIVATE_H
+#define RUN_LOOP_PRIVATE_H
+
+#include "io/loop/loop.h"
+#include <pthread.h>
+#include <stdatomic.h>
+#include <uv.h>
+
+enum { LOOPS_SIGNALS = 4 };
+
+struct work_pool;
+
+/* The time that a turn may spend on mail, or on tasks that may wait. Zero is a
+ * new one. */
+struct loop_slice {
+    unsigned count; /* of mails or tasks */
+    uint64_t end_ns;
+    bool is_over;
+};
+
+struct loop {
+    struct env env;
+    struct loops *loops;
+    unsigned index;
+    pthread_t thread; /* of loops other than loop 0 */
+    uv_loop_t uv;
+    uv_async_t wake;
+    uv_prepare_t prepare; /* before the loop sleeps */
+    uv_check_t check;     /* after sockets and mail were handled */
+    uv_idle_t idle;       /* runs while tasks are left for the next turn */
+    uv_timer_t timer;     /* for the first of timers */
+    struct heap timers;   /* of env_timer, by due time */
+    int64_t armed_ms;     /* what timer waits for; INT64_MAX: nothing */
+    bool is_firing;
+    struct list soon;          /* of env_task */
+    struct list postponed;     /* tasks that a long turn has left */
+    struct mail *fences;       /* that leave when this turn ends */
+    struct mail *held_fences;  /* that wait for postponed tasks */
+    struct env_task release;   /* is queued behind those tasks */
+    struct mail *undelivered;  /* left by a long turn; oldest first */
+    uint64_t jobs;             /* submitted here and not done yet */
+    _Atomic(struct mail *) in; /* newest first */
+};
+
+struct loops {
+    struct loop at[LOOPS_MAX];
+    unsigned count;
+    struct work_pool *pool;      /* of threads that wait for disks */
+    struct work_pool *computers; /* of threads that compute */
+    struct work_pool *logins;    /* see login_work.h */
+    struct work_pool *scanners;  /* see view_work.h */
+    atomic_bool is_stopping;
+    bool is_joined;
+    bool has_signals;
+    uv_signal_t signals[LOOPS_SIGNALS]; /* on loop 0 */
+    void (*signal_fire)(void *arg, int signal);
+    void *signal_arg;
+};
+
+extern const struct env_ops env_loop_ops;
+
+/* env.c: the parts of a turn. */
+void env_timers_fire(struct loop *loop);
+void env_soon_run(struct loop *loop);
+void env_fences_leave(struct loop *loop);
+
+/* Call it before each mail or task. False: that must wait for a later turn. */
+bool loop_slice_allows(struct loop_slice *slice);
+
+/* mail.c: delivers what has come until now, for at most one slice. */
+void mail_deliver(struct loop *loop);
+
+/* loop.c: lets the loop end, if it is to stop and nothing is in flight. */
+void loop_end_maybe(struct loop *loop);
+/* A thread that takes no signals. stack_bytes: 0 is the system's default. */
+MUST_USE int loop_thread_start(pthread_t *thread, size_t stack_bytes,
+                               void *(*run)(void *), void *arg);
+
+/* work.c: threads for jobs. name: of the threads; static. */
+struct work_pool *work_pool_open(const char *name, unsigned threads_max);
+/* Before the first job. */
+void work_pool_limit(struct work_pool *pool, unsigned threads_max);
+/* Likewise. Its threads get a lower priority than the process, as by nice(). */
+void work_pool_set_niceness(struct work_pool *pool, int niceness);
+/* Runs what is queued, then joins the threads. */
+void work_pool_close(struct work_pool *pool);
+struct work_load work_pool_load(struct work_pool *pool);
+void work_submit(struct work_pool *pool, struct work *work);
+
+#endif

@@ -1,0 +1,1092 @@
+/* db_load.c - the tables: how each is written, and read back at start.
+ *
+ * db_tables[] is the list of them, in the order in which they are read: one
+ * function for each, called for every row, all in one transaction.
+ * What cannot have been written by us (a topic without partitions, an offset
+ * of no topic) is damage: the file is refused rather than half believed. */
+#include "metadata/db/db_private.h"
+
+#include "base/array.h"
+#include "base/must.h"
+#include "metadata/model/topics_private.h"
+
+struct str db_text(sqlite3_stmt *row, int column)
+{
+    const char *text = (const char *)sqlite3_column_text(row, column);
+
+    return text == NULL
+               ? STR_NULL
+               : str_sub(text, (size_t)sqlite3_column_bytes(row, column));
+}
+
+struct str db_blob(sqlite3_stmt *row, int column)
+{
+    const void *bytes = sqlite3_column_blob(row, column);
+
+    return bytes == NULL
+               ? STR_LIT("")
+               : str_sub(bytes, (size_t)sqlite3_column_bytes(row, column));
+}
+
+static int32_t db_i32(sqlite3_stmt *row, int column)
+{
+    return sqlite3_column_int(row, column);
+}
+
+enum err db_damaged(struct db_loader *loader, const char *table, struct str key)
+{
+    return why_set(loader->why, ERR_DAMAGED,
+                   "\"%s\" is damaged: table %s has a row \"%.*s\" that "
+                   "cannot be",
+                   loader->db->path, table, STR_ARG(key));
+}
+
+bool db_numbers(struct arena *arena, struct str text, const int32_t **numbers,
+                int32_t *count)
+{
+    int32_t *out = arena_array(arena, text.len / 2 + 1, sizeof(*out));
+    size_t start = 1;
+
+    *numbers = out;
+    *count = 0;
+    if (str_eq(text, STR_LIT("[]"))) {
+        return true;
+    }
+    for (size_t i = 1; i < text.len; i++) {
+        bool last = i + 1 == text.len;
+        int64_t value;
+
+        if (text.ptr[i] != ',' && !(last && text.ptr[i] == ']')) {
+            continue;
+        }
+        if (!str_to_i64(str_sub(text.ptr + start, i - start), &value) ||
+            value < INT32_MIN || value > INT32_MAX) {
+            return false;
+        }
+        out[(*count)++] = (int32_t)value;
+        start = i + 1;
+    }
+    return *count > 0 && start == text.len && text.ptr[0] == '[';
+}
+
+/* Calls each for every row of a statement. */
+static enum err db_rows_of(struct db_loader *loader, sqlite3_stmt *statement,
+                           enum err (*each)(struct db_loader *loader,
+                                            sqlite3_stmt *row))
+{
+    enum err err = ERR_NONE;
+    int rc = SQLITE_DONE;
+
+    while (err == ERR_NONE && (rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        err = each(loader, statement);
+    }
+    if (err == ERR_NONE && rc != SQLITE_DONE) {
+        err = db_error(loader->db, rc, "could not read", loader->why);
+    }
+    return err;
+}
+
+static enum err db_each(struct db_loader *loader, const char *sql,
+                        enum err (*each)(struct db_loader *loader,
+                                         sqlite3_stmt *row))
+{
+    sqlite3_stmt *statement = NULL;
+    enum err err = db_prepare(loader->db, sql, false, &statement, loader->why);
+
+    if (err == ERR_NONE) {
+        err = db_rows_of(loader, statement, each);
+    }
+    sqlite3_finalize(statement);
+    return err;
+}
+
+static enum err db_load_applied(struct db_loader *loader, sqlite3_stmt *row)
+{
+    loader->state->index = (uint64_t)sqlite3_column_int64(row, 0);
+    loader->state->term = db_i32(row, 1);
+    return ERR_NONE;
+}
+
+static enum err db_load_cluster(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct str id = db_text(row, 0);
+
+    if (id.len != CLUSTER_ID_BYTES ||
+        !str_copy(id, loader->state->cluster_id,
+                  sizeof(loader->state->cluster_id))) {
+        return db_damaged(loader, "cluster", id);
+    }
+    loader->state->cluster_created_at_ms = sqlite3_column_int64(row, 1);
+    return ERR_NONE;
+}
+
+/* Gathers the listeners of one broker in the loader's arena. */
+struct db_listeners {
+    struct broker_listener *items;
+    int32_t count;
+};
+
+static enum err db_load_listeners(struct db_loader *loader, int32_t broker_id,
+                                  struct db_listeners *out)
+{
+    sqlite3_stmt *statement = loader->children;
+    int32_t capacity = 0;
+    int rc;
+
+    sqlite3_reset(statement);
+    sqlite3_bind_int(statement, 1, broker_id);
+    while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        *ARRAY_PUSH(&loader->arena, out->items, out->count, capacity) =
+            (struct broker_listener){
+                .name = arena_str(&loader->arena, db_text(statement, 0)),
+                .host = arena_str(&loader->arena, db_text(statement, 1)),
+                .port = db_i32(statement, 2),
+            };
+    }
+    return rc == SQLITE_DONE
+               ? ERR_NONE
+               : db_error(loader->db, rc, "could not read", loader->why);
+}
+
+static bool db_has_replication(const struct db_loader *loader)
+{
+    return loader->state->schema_version >= STATE_SCHEMA_OF_REPLICATION;
+}
+
+static bool db_read_broker_state(sqlite3_stmt *row, struct broker *broker)
+{
+    broker->is_leaving = db_i32(row, 6) != 0;
+    broker->disk_id = sqlite3_column_int64(row, 7);
+    broker->min_insync = db_i32(row, 8);
+    broker->is_async = db_i32(row, 9) != 0;
+    return broker_state_find(db_text(row, 5), &broker->state);
+}
+
+static enum err db_load_broker(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct db_listeners listeners = {0};
+    struct brokers *before = loader->state->brokers;
+    struct broker broker = {
+        .id = db_i32(row, 0),
+        .rack = db_text(row, 1),
+        .epoch = sqlite3_column_int64(row, 3),
+        .registered_at_ms = sqlite3_column_int64(row, 4),
+    };
+    enum err err;
+
+    if (!uuid_parse(db_text(row, 2), &broker.incarnation) ||
+        (db_has_replication(loader) && !db_read_broker_state(row, &broker))) {
+        return db_damaged(loader, "brokers", db_text(row, 0));
+    }
+    err = db_load_listeners(loader, broker.id, &listeners);
+    if (err == ERR_NONE) {
+        broker.listeners = listeners.items;
+        broker.listeners_count = listeners.count;
+        loader->state->brokers = brokers_with(before, &broker);
+        brokers_unref(before);
+    }
+    arena_reset(&loader->arena);
+    return err;
+}
+
+static enum err db_load_throttle(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct brokers *before = loader->state->brokers;
+    const struct broker *old = brokers_find(before, db_i32(row, 0));
+    enum throttle_rate rate = throttle_config_rate_find(db_text(row, 1));
+    struct broker broker;
+
+    if (old == NULL || rate == THROTTLE_RATES) {
+        return db_damaged(loader, "broker_configs", db_text(row, 0));
+    }
+    broker = *old;
+    broker.throttles[rate] = sqlite3_column_int64(row, 2);
+    loader->state->brokers = brokers_with(before, &broker);
+    brokers_unref(before);
+    return ERR_NONE;
+}
+
+/* topics, with their partitions and configs. */
+
+static bool db_read_conflict(struct arena *arena, sqlite3_stmt *row,
+                             struct topic_partition *p)
+{
+    p->conflict_from = sqlite3_column_int64(row, 14);
+    p->conflict_to = sqlite3_column_int64(row, 15);
+    p->forced_epoch = db_i32(row, 16);
+    return db_numbers(arena, db_text(row, 13), &p->conflicting,
+                      &p->conflicting_count);
+}
+
+static struct topic_awaited db_read_awaited(sqlite3_stmt *row)
+{
+    struct str kind = db_text(row, 17);
+
+    if (str_is_null(kind)) {
+        return (struct topic_awaited){0};
+    }
+    return (struct topic_awaited){.kind = str_eq(kind, STR_LIT("disk"))
+                                              ? TOPIC_AWAITS_DISK
+                                              : TOPIC_AWAITS_COPIES,
+                                  .broker_id = db_i32(row, 18),
+                                  .disk_id = sqlite3_column_int64(row, 19)};
+}
+
+static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
+                              struct topic_partition *p)
+{
+    struct arena *arena = &loader->arena;
+
+    p->leader = db_i32(row, 2);
+    p->leader_epoch = db_i32(row, 3);
+    p->partition_epoch = db_i32(row, 4);
+    p->min_insync = 1;
+    if (!db_numbers(arena, db_text(row, 5), &p->replicas, &p->replicas_count) ||
+        !db_numbers(arena, db_text(row, 6), &p->isr, &p->isr_count) ||
+        !topics_replicas_fit(p)) {
+        return false;
+    }
+    if (!db_has_replication(loader)) {
+        return true;
+    }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        (!db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count) ||
+         !db_read_conflict(arena, row, p))) {
+        return false;
+    }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        p->awaited = db_read_awaited(row);
+    }
+    p->min_insync = db_i32(row, 7);
+    p->move_bytes_per_second = sqlite3_column_int64(row, 11);
+    return db_numbers(arena, db_text(row, 8), &p->elr, &p->elr_count) &&
+           db_numbers(arena, db_text(row, 9), &p->adding, &p->adding_count) &&
+           db_numbers(arena, db_text(row, 10), &p->removing,
+                      &p->removing_count) &&
+           MAX(p->adding_count, p->removing_count) < p->replicas_count;
+}
+
+static enum err db_load_partitions(struct db_loader *loader, struct str name,
+                                   int32_t count,
+                                   struct topic_partition *partitions)
+{
+    sqlite3_stmt *statement = loader->children;
+    int32_t at = 0;
+    int rc;
+
+    sqlite3_reset(statement);
+    sqlite3_bind_text64(statement, 1, name.ptr, name.len, SQLITE_STATIC,
+                        SQLITE_UTF8);
+    while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        if (at == count || db_i32(statement, 1) != at ||
+            !db_read_partition(loader, statement, &partitions[at])) {
+            return db_damaged(loader, "partitions", name);
+        }
+        at++;
+    }
+    if (rc != SQLITE_DONE) {
+        return db_error(loader->db, rc, "could not read", loader->why);
+    }
+    return at == count ? ERR_NONE : db_damaged(loader, "partitions", name);
+}
+
+static enum err db_load_configs(struct db_loader *loader,
+                                struct topic_parts *parts)
+{
+    sqlite3_stmt *statement = loader->more_children;
+    struct topic_override *items;
+    int rc;
+
+    items = arena_array(&loader->arena, TOPIC_OVERRIDES_MAX, sizeof(*items));
+    sqlite3_reset(statement);
+    sqlite3_bind_text64(statement, 1, parts->name.ptr, parts->name.len,
+                        SQLITE_STATIC, SQLITE_UTF8);
+    while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        if (parts->overrides_count == TOPIC_OVERRIDES_MAX) {
+            return db_damaged(loader, "topic_configs", parts->name);
+        }
+        items[parts->overrides_count] = (struct topic_override){
+            .name = arena_str(&loader->arena, db_text(statement, 0)),
+            .value = arena_str(&loader->arena, db_text(statement, 1)),
+        };
+        if (topics_config_is_set(loader->state->schema_version,
+                                 &items[parts->overrides_count])) {
+            parts->overrides_count++;
+        }
+    }
+    parts->overrides = items;
+    return rc == SQLITE_DONE
+               ? ERR_NONE
+               : db_error(loader->db, rc, "could not read", loader->why);
+}
+
+static enum err db_load_incarnation(struct db_loader *loader, sqlite3_stmt *row)
+{
+    int64_t number = sqlite3_column_int64(row, 1);
+
+    if (number <= 0) {
+        return db_damaged(loader, "topic_incarnations", db_text(row, 0));
+    }
+    topics_put_incarnation(&loader->state->topics, db_text(row, 0), number);
+    return ERR_NONE;
+}
+
+static enum err db_load_topic(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct topic_partition *partitions;
+    struct topic_parts parts = {
+        .name = db_text(row, 0),
+        .partitions_count = db_i32(row, 2),
+        .created_at_ms = sqlite3_column_int64(row, 3),
+        .source = db_text(row, 4),
+        .defaults = &loader->state->topics.defaults,
+    };
+    enum err err;
+
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        !str_is_null(db_text(row, 11))) {
+        return ERR_NONE; /* views are loaded after their sources */
+    }
+    if (parts.partitions_count <= 0 || parts.partitions_count > 1000000 ||
+        !uuid_parse(db_text(row, 1), &parts.id)) {
+        return db_damaged(loader, "topics", parts.name);
+    }
+    partitions = arena_array(&loader->arena, (size_t)parts.partitions_count,
+                             sizeof(*partitions));
+    parts.partitions = partitions;
+    parts.incarnation =
+        topics_find_incarnation(&loader->state->topics, parts.name);
+    if (db_has_replication(loader)) {
+        parts.replication_factor = (int16_t)db_i32(row, 10);
+    }
+    err = db_load_partitions(loader, parts.name, parts.partitions_count,
+                             partitions);
+    if (err == ERR_NONE) {
+        err = db_load_configs(loader, &parts);
+    }
+    if (err == ERR_NONE) {
+        err = topics_load(&loader->state->topics, topic_new(&parts));
+        if (err != ERR_NONE) {
+            err = db_damaged(loader, "topics", parts.name);
+        }
+    }
+    arena_reset(&loader->arena);
+    return err;
+}
+
+static enum err db_load_view(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct topics *topics = &loader->state->topics;
+    struct topic_parts parts = {.name = db_text(row, 0),
+                                .created_at_ms = sqlite3_column_int64(row, 2),
+                                .source = db_text(row, 3),
+                                .view_of = db_text(row, 4),
+                                .view_definition = db_text(row, 5),
+                                .defaults = &topics->defaults};
+
+    if (!uuid_parse(db_text(row, 1), &parts.id) ||
+        parts.view_definition.len == 0 ||
+        topics_check_view(topics, parts.name, parts.view_of, NULL) !=
+            ERR_NONE ||
+        topics_load(topics, topic_new(&parts)) != ERR_NONE) {
+        return db_damaged(loader, "topics", parts.name);
+    }
+    return ERR_NONE;
+}
+
+static enum err db_load_producer_ids(struct db_loader *loader,
+                                     sqlite3_stmt *row)
+{
+    loader->state->producer_id_next = sqlite3_column_int64(row, 0);
+    return ERR_NONE;
+}
+
+static enum err db_load_coordinator(struct db_loader *loader, sqlite3_stmt *row)
+{
+    int32_t slot = db_i32(row, 0);
+
+    if (slot < 0 || slot >= COORDINATOR_SLOTS) {
+        return db_damaged(loader, "coordinators", db_text(row, 0));
+    }
+    loader->state->coordinators[slot] = (struct state_coordinator){
+        .broker_id = db_i32(row, 1), .epoch = db_i32(row, 2)};
+    return ERR_NONE;
+}
+
+/* Adds a row of group_members to the group that is being loaded. */
+static enum err db_load_member(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct stored_member member = {.member_id = db_text(row, 1),
+                                   .instance_id = db_text(row, 2),
+                                   .client_id = db_text(row, 3),
+                                   .client_host = db_text(row, 4),
+                                   .session_timeout_ms = db_i32(row, 5),
+                                   .rebalance_timeout_ms = db_i32(row, 6),
+                                   .subscription = db_blob(row, 7),
+                                   .assignment = db_blob(row, 8)};
+
+    if (loader->group->type == GROUP_TYPE_CONSUMER) {
+        member.epoch = db_i32(row, 10);
+        member.record = db_blob(row, 11);
+    }
+    stored_group_add(loader->group, &member);
+    return ERR_NONE;
+}
+
+static enum err db_load_group(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct stored_group head = {.group_id = db_text(row, 0),
+                                .generation = db_i32(row, 1),
+                                .protocol_type = db_text(row, 2),
+                                .protocol = db_text(row, 3),
+                                .leader = db_text(row, 4),
+                                .saved_at_ms = sqlite3_column_int64(row, 5)};
+    enum err err;
+
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        str_eq(db_text(row, 6), str_of(group_type_name(GROUP_TYPE_CONSUMER)))) {
+        head.type = GROUP_TYPE_CONSUMER;
+        head.topics_digest = sqlite3_column_int64(row, 7);
+        head.assignor_digest = sqlite3_column_int64(row, 8);
+    }
+    loader->group = stored_group_new(&head);
+    sqlite3_reset(loader->children);
+    sqlite3_bind_text64(loader->children, 1, head.group_id.ptr,
+                        head.group_id.len, SQLITE_STATIC, SQLITE_UTF8);
+    err = db_rows_of(loader, loader->children, db_load_member);
+    groups_put(&loader->state->groups, loader->group, NULL);
+    return err;
+}
+
+static enum err db_load_offset(struct db_loader *loader, sqlite3_stmt *row)
+{
+    const struct topic *topic =
+        topics_find(&loader->state->topics, db_text(row, 1));
+    struct offset_place place = {.group_id = db_text(row, 0),
+                                 .partition = db_i32(row, 2)};
+    struct offset value = {
+        .offset = sqlite3_column_int64(row, 3),
+        .leader_epoch = db_i32(row, 4),
+        .committed_at_ms = sqlite3_column_int64(row, 6),
+        .expire_at_ms = sqlite3_column_type(row, 7) == SQLITE_NULL
+                            ? -1
+                            : sqlite3_column_int64(row, 7),
+    };
+
+    if (topic == NULL) {
+        return db_damaged(loader, "offsets", place.group_id);
+    }
+    place.topic_id = topic->id;
+    offsets_put(&loader->state->offsets, &place, &value, db_text(row, 5), NULL);
+    return ERR_NONE;
+}
+
+static enum err db_load_history(struct db_loader *loader, sqlite3_stmt *row)
+{
+    loader->state->topics.history_next = sqlite3_column_int64(row, 0);
+    return ERR_NONE;
+}
+
+static enum err db_load_correction(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct correction_row out = {
+        .number = sqlite3_column_int64(row, 0),
+        .change = sqlite3_column_int64(row, 1),
+        .at_ms = sqlite3_column_int64(row, 3),
+        .group_id = db_text(row, 4),
+        .offset = {.partition = db_i32(row, 6),
+                   .before = sqlite3_column_type(row, 7) == SQLITE_NULL
+                                 ? -1
+                                 : sqlite3_column_int64(row, 7)}};
+
+    if (!correction_kind_find(db_text(row, 2), &out.kind) ||
+        !uuid_parse(db_text(row, 5), &out.offset.topic_id)) {
+        return db_damaged(loader, "offsets_history", db_text(row, 0));
+    }
+    corrections_load(&loader->state->corrections, &out);
+    return ERR_NONE;
+}
+
+/* plugins and plugin_attachments. */
+
+static enum err db_load_plugin(struct db_loader *loader, sqlite3_stmt *row)
+{
+    sqlite3_stmt *statement = loader->children;
+    struct plugin_source source = {
+        .name = db_text(row, 0),
+        .generation = db_i32(row, 1),
+        .kind = db_text(row, 2),
+        .version = db_text(row, 3),
+        .sha256 = db_text(row, 4),
+        .put_at_ms = sqlite3_column_int64(row, 5),
+    };
+    int32_t count = db_i32(row, 6);
+    struct plugin_source_file *files =
+        arena_array(&loader->arena, (size_t)count, sizeof(*files));
+    struct plugin_sources *before = loader->state->plugins;
+    int rc;
+
+    sqlite3_reset(statement);
+    sqlite3_bind_text64(statement, 1, source.name.ptr, source.name.len,
+                        SQLITE_STATIC, SQLITE_UTF8);
+    sqlite3_bind_int(statement, 2, source.generation);
+    while ((rc = sqlite3_step(statement)) == SQLITE_ROW &&
+           source.files_count < count) {
+        files[source.files_count++] = (struct plugin_source_file){
+            .name = arena_str(&loader->arena, db_text(statement, 0)),
+            .text = arena_str(&loader->arena, db_text(statement, 1))};
+    }
+    source.files = files;
+    if (rc != SQLITE_DONE) {
+        return db_error(loader->db, rc, "could not read", loader->why);
+    }
+    if (source.files_count == 0 || source.generation < 1) {
+        return db_damaged(loader, "plugins", source.name);
+    }
+    loader->state->plugins =
+        plugin_sources_with(before, plugin_source_new(&source));
+    plugin_sources_unref(before);
+    arena_reset(&loader->arena);
+    return ERR_NONE;
+}
+
+/* Below level 8 a single node stores no digest, so the row may be older. */
+static enum err db_check_digest(struct db_loader *loader, sqlite3_stmt *row)
+{
+    const struct state *state = loader->state;
+
+    if ((uint64_t)sqlite3_column_int64(row, 0) == state->index
+            ? sqlite3_column_int64(row, 1) != state_digest(state)
+            : state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        return why_set(loader->why, ERR_DAMAGED,
+                       "\"%s\" was edited or damaged: its tables do not match "
+                       "their checksum",
+                       loader->db->path);
+    }
+    return ERR_NONE;
+}
+
+/* A table of schema/meta/: how its rows are written and how it is read back. */
+struct db_table {
+    /* Kinds of rows, each a statement; NULL: no more. */
+    struct {
+        const char *sql;
+        enum row_kind kind;
+    } writes[7];
+    const char *read; /* NULL: read with another table, or never */
+    /* Read for each row of it, by its first column; NULL: nothing. */
+    const char *children;
+    const char *more_children;
+    enum err (*each)(struct db_loader *loader, sqlite3_stmt *row);
+    int32_t since;   /* the schema that it came with; 0: the first */
+    bool is_of_auth; /* state->auth needs no other tables */
+};
+
+/* Columns that came after a table's first schema have statements of their own:
+ * commands from before that schema are written to the table as it was.
+ * "select *" reads the columns that the schema at hand has.
+ * Read in this order: topics come before offsets, which ask for them. */
+static const struct db_table db_tables[] = {
+    /* applied: written by db.c with each transaction. */
+    {.read = "select log_index, term from applied", .each = db_load_applied},
+
+    /* migrations: for people; pragma user_version is what counts. */
+    {.writes = {{"insert into migrations values (?, ?)", ROW_MIGRATE}}},
+
+    /* cluster */
+    {.writes = {{"insert or replace into cluster values (1, ?, ?)",
+                 ROW_CLUSTER_PUT}},
+     .read = "select cluster_id, created_at from cluster",
+     .each = db_load_cluster},
+
+    /* brokers */
+    {.writes = {{"insert or replace into brokers "
+                 "(broker_id, rack, incarnation, epoch, registered_at) "
+                 "values (?, ?, ?, ?, ?)",
+                 ROW_BROKER_PUT},
+                {"update brokers set state = ?, leaving = ?, disk_id = ?, "
+                 "default_min_insync = ?, default_async = ? "
+                 "where broker_id = ?",
+                 ROW_BROKER_STATE},
+                {"delete from brokers where broker_id = ?", ROW_BROKER_DELETE}},
+     .read = "select * from brokers",
+     .children = "select name, host, port from broker_listeners "
+                 "where broker_id = ? order by place",
+     .each = db_load_broker},
+
+    /* broker_listeners */
+    {.writes = {{"insert or replace into broker_listeners "
+                 "values (?, ?, ?, ?, ?)",
+                 ROW_LISTENER_PUT},
+                {"delete from broker_listeners where broker_id = ?",
+                 ROW_LISTENERS_DELETE}}},
+
+    /* broker_configs: after brokers. */
+    {.writes = {{"insert or replace into broker_configs values (?, ?, ?)",
+                 ROW_THROTTLE_PUT},
+                {"delete from broker_configs where broker_id = ?",
+                 ROW_THROTTLES_DELETE}},
+     .read = "select broker_id, name, value from broker_configs",
+     .each = db_load_throttle,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* topic_incarnations: before topics. */
+    {.writes = {{"insert or replace into topic_incarnations values (?, ?)",
+                 ROW_INCARNATION_PUT},
+                {"delete from topic_incarnations where name = ?",
+                 ROW_INCARNATION_DELETE}},
+     .read = "select name, incarnation from topic_incarnations",
+     .each = db_load_incarnation,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* topics */
+    {.writes = {{"insert or replace into topics "
+                 "(name, topic_id, partitions, created_at, source) "
+                 "values (?, ?, ?, ?, ?)",
+                 ROW_TOPIC_PUT},
+                {"delete from topics where name = ?", ROW_TOPIC_DELETE},
+                {"update topics set by_principal = ?, by_client_id = ?, "
+                 "by_address = ?, "
+                 "by_file = ?, by_line = ? where name = ?",
+                 ROW_TOPIC_AUTHOR},
+                {"update topics set partitions = ? where name = ?",
+                 ROW_TOPIC_GROW},
+                {"update topics set replication_factor = ? where name = ?",
+                 ROW_TOPIC_FACTOR}},
+     .read = "select * from topics",
+     .children = "select * from partitions where topic = ? order by partition",
+     .more_children = "select name, value from topic_configs where topic = ?",
+     .each = db_load_topic},
+
+    /* the views among the topics */
+    {.writes = {{"update topics set view_of = ?, view_definition = ? "
+                 "where name = ?",
+                 ROW_TOPIC_VIEW}},
+     .read = "select name, topic_id, created_at, source, view_of, "
+             "view_definition from topics where view_of is not null",
+     .each = db_load_view,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* partitions */
+    {.writes = {{"insert or replace into partitions (topic, partition, "
+                 "leader, leader_epoch, partition_epoch, replicas, isr) "
+                 "values (?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PARTITION_PUT},
+                {"insert or replace into partitions (topic, partition, "
+                 "leader, leader_epoch, partition_epoch, replicas, isr, "
+                 "min_insync, elr, adding, removing, move_bytes_per_second) "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PARTITION_CHANGE},
+                {"update partitions set damaged = ? "
+                 "where topic = ? and partition = ?",
+                 ROW_PARTITION_DAMAGE},
+                {"update partitions set conflicting = ?, conflict_from = ?, "
+                 "conflict_to = ?, forced_epoch = ? "
+                 "where topic = ? and partition = ?",
+                 ROW_PARTITION_CONFLICT},
+                {"update partitions set awaits = ?, awaited_broker = ?, "
+                 "awaited_disk = ? where topic = ? and partition = ?",
+                 ROW_PARTITION_AWAIT},
+                {"delete from partitions where topic = ?",
+                 ROW_PARTITIONS_DELETE}}},
+
+    /* topic_configs */
+    {.writes = {{"insert or replace into topic_configs values (?, ?, ?)",
+                 ROW_CONFIG_PUT},
+                {"delete from topic_configs where topic = ? and name = ?",
+                 ROW_CONFIG_DELETE}}},
+
+    /* producer_ids */
+    {.writes = {{"insert or replace into producer_ids values (?, ?, ?, ?)",
+                 ROW_PRODUCER_IDS_PUT}},
+     .read = "select coalesce(max(first_id + id_count), 0) from producer_ids",
+     .each = db_load_producer_ids},
+
+    /* coordinators */
+    {.writes = {{"insert or replace into coordinators values (?, ?, ?)",
+                 ROW_COORDINATOR_PUT}},
+     .read = "select slot, broker_id, epoch from coordinators",
+     .each = db_load_coordinator},
+
+    /* groups */
+    {.writes = {{"insert or replace into groups (group_id, generation, "
+                 "protocol_type, protocol, leader, saved_at) "
+                 "values (?, ?, ?, ?, ?, ?)",
+                 ROW_GROUP_PUT},
+                {"insert or replace into groups "
+                 "values (?, ?, ?, ?, ?, ?, 'consumer', ?, ?)",
+                 ROW_GROUP_CHANGE},
+                {"delete from groups where group_id = ?", ROW_GROUP_DELETE}},
+     .read = "select * from groups",
+     .children =
+         "select * from group_members where group_id = ? order by place",
+     .each = db_load_group},
+
+    /* group_members */
+    {.writes = {{"insert or replace into group_members (group_id, "
+                 "member_id, instance_id, client_id, client_host, "
+                 "session_timeout_ms, rebalance_timeout_ms, subscription, "
+                 "assignment, place) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_MEMBER_PUT},
+                {"insert or replace into group_members values "
+                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_MEMBER_CHANGE},
+                {"delete from group_members where group_id = ? and place = ?",
+                 ROW_MEMBER_REMOVE},
+                {"delete from group_members where group_id = ?",
+                 ROW_MEMBERS_DELETE}}},
+
+    /* offsets */
+    {.writes = {{"insert or replace into offsets "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_OFFSET_PUT},
+                {"delete from offsets where group_id = ? and topic = ? "
+                 "and partition = ?",
+                 ROW_OFFSET_DELETE}},
+     .read = "select group_id, topic, partition, \"offset\", leader_epoch, "
+             "metadata, committed_at, expire_at from offsets",
+     .each = db_load_offset},
+
+    /* config_history: of it only the next number is wanted back. */
+    {.writes = {{"insert or replace into config_history "
+                 "(change, at, log_index, topic, name, old_value, new_value, "
+                 "source) values (?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_HISTORY_PUT},
+                {"delete from config_history where change = ?",
+                 ROW_HISTORY_DELETE},
+                {"update config_history set by_principal = ?, by_client_id = "
+                 "?, by_address = ?, "
+                 "by_file = ?, by_line = ? where change = ?",
+                 ROW_HISTORY_AUTHOR}},
+     .read = "select coalesce(max(change), 0) + 1 from config_history",
+     .each = db_load_history},
+
+    /* offsets_history */
+    {.writes =
+         {{"insert into offsets_history (number, change, log_index, at, "
+           "kind, source, group_id, topic, topic_id, partition, "
+           "old_offset, new_offset) "
+           "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+           ROW_CORRECTION_PUT},
+          {"delete from offsets_history where number <= ?",
+           ROW_CORRECTIONS_TRIM},
+          {"update offsets_history set by_principal = ?, by_client_id = "
+           "?, by_address = ?, by_file = ?, by_line = ? where number >= ?",
+           ROW_CORRECTION_AUTHOR}},
+     .read = "select number, change, kind, at, group_id, topic_id, partition, "
+             "old_offset from offsets_history order by number",
+     .each = db_load_correction,
+     .since = STATE_SCHEMA_OF_CORRECTIONS},
+
+    /* plugins */
+    {.writes = {{"insert or replace into plugins (name, generation, latest, "
+                 "kind, version, sha256, put_at, by_principal, by_client_id, "
+                 "by_address, by_file, by_line) "
+                 "values (?, ?, 1, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PLUGIN_PUT},
+                {"update plugins set latest = 0 where name = ?",
+                 ROW_PLUGIN_AGE},
+                {"delete from plugins where name = ? and generation = ?",
+                 ROW_PLUGIN_DELETE},
+                {"update plugins set running = exists (select 1 from "
+                 "plugin_attachments a where a.plugin = name and a.generation "
+                 "= plugins.generation and a.stage != 'codec') where name = ?",
+                 ROW_PLUGIN_RUNNING}},
+     .read = "select name, generation, kind, version, sha256, put_at, "
+             "(select count(*) from plugin_files f where f.plugin = p.name "
+             "and f.generation = p.generation) from plugins p",
+     .children = "select name, text from plugin_files "
+                 "where plugin = ? and generation = ? order by place",
+     .each = db_load_plugin,
+     .since = STATE_SCHEMA_OF_PLUGINS},
+
+    /* plugin_files */
+    {.writes = {{"insert or replace into plugin_files values (?, ?, ?, ?, ?)",
+                 ROW_PLUGIN_FILE_PUT},
+                {"delete from plugin_files where plugin = ? and generation = ?",
+                 ROW_PLUGIN_FILES_DELETE}}},
+
+    /* plugin_attachments: after topics and plugins. */
+    {.writes = {{"insert or replace into plugin_attachments (topic, stage, "
+                 "plugin, generation, mode, on_error, apply_to, options, keep, "
+                 "attached_at, log_index, by_principal, by_client_id, "
+                 "by_address, by_file, by_line) values "
+                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_ATTACHMENT_PUT},
+                {"delete from plugin_attachments where topic = ? and stage = "
+                 "'partitioner'",
+                 ROW_ATTACHMENTS_DELETE},
+                {"insert or replace into plugin_attachments values (?, ?, ?, "
+                 "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PLACE_PUT},
+                {"delete from plugin_attachments where topic = ? and stage = ?",
+                 ROW_PLACES_DELETE}},
+     .read = "select * from plugin_attachments where stage in "
+             "('partitioner', 'shadow_partitioner')",
+     .each = db_load_partitioner,
+     .since = STATE_SCHEMA_OF_PLUGINS},
+
+    /* plugin_history: for people, and for `plugin rollback`. */
+    {.writes =
+         {{"insert into plugin_history values (null, ?, ?, ?, ?, ?, ?, ?, ?, "
+           "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+           ROW_PLUGIN_CHANGE_PUT},
+          {"delete from plugin_history where change in (select change from "
+           "plugin_history where topic = ? and stage = ? and group_pattern is "
+           "? order by change desc limit -1 offset ?)",
+           ROW_PLUGIN_CHANGES_TRIM},
+          {"delete from plugin_history where topic = ?",
+           ROW_PLUGIN_CHANGES_DELETE}}},
+
+    /* plugin_lineups */
+    {.writes = {{"insert or replace into plugin_lineups values (?, ?, ?, ?)",
+                 ROW_LINEUP_PUT},
+                {"delete from plugin_lineups where topic = ?",
+                 ROW_LINEUP_DELETE}},
+     .read = "select topic, log_index, dead_letters, dead_letter_retention_ms, "
+             "(select count(*) from plugin_attachments a where a.topic = "
+             "l.topic) from plugin_lineups l",
+     .children =
+         "select * from plugin_attachments where topic = ? and stage "
+         "not in ('partitioner', 'shadow_partitioner') order by stage, place",
+     .each = db_load_lineup,
+     .since = STATE_SCHEMA_OF_LINEUPS},
+
+    /* plugin_errors, created_topics and the deleted_ tables: for people. */
+    {.writes = {{"insert into plugin_errors (at, topic, partition, record, "
+                 "plugin, generation, client_id, principal, file, line, "
+                 "message, count) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PLUGIN_ERROR_PUT},
+                {"update plugin_errors set key = ?, offset = ? where number = "
+                 "(select max(number) from plugin_errors)",
+                 ROW_PLUGIN_ERROR_RECORD},
+                {"delete from plugin_errors where number <= "
+                 "(select max(number) from plugin_errors) - ?",
+                 ROW_PLUGIN_ERRORS_TRIM}}},
+    {.writes = {{"insert into created_topics "
+                 "values (null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_CREATED_TOPIC_PUT},
+                {"delete from created_topics where number <= "
+                 "(select max(number) from created_topics) - ?",
+                 ROW_CREATED_TOPICS_TRIM}}},
+    {.writes = {{"insert or replace into deleted_topics "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_DELETED_TOPIC_PUT},
+                {"delete from deleted_topics where log_index <= "
+                 "(select log_index from deleted_topics "
+                 "order by log_index desc limit 1 offset ?)",
+                 ROW_DELETED_TOPICS_TRIM}}},
+    {.writes = {{"insert into deleted_groups (log_index, group_id, topic, "
+                 "partition, \"offset\", deleted_at) values (?, ?, ?, ?, ?, ?)",
+                 ROW_DELETED_GROUP_PUT},
+                {"delete from deleted_groups where number <= "
+                 "(select max(number) from deleted_groups) - ?",
+                 ROW_DELETED_GROUPS_TRIM},
+                {"update deleted_groups set by_principal = ?, by_client_id = "
+                 "?, by_address = ?, by_file = ?, by_line = ? where number > "
+                 "(select max(number) from deleted_groups) - ?",
+                 ROW_DELETED_GROUPS_AUTHOR}}},
+
+    /* security */
+    {.writes = {{"insert or replace into security "
+                 "values (1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_SECURITY_PUT}},
+     .read = "select * from security",
+     .each = db_load_security,
+     .is_of_auth = true,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* superusers */
+    {.writes = {{"insert into superusers values (?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_SUPERUSER_PUT},
+                {"delete from superusers where principal = ?",
+                 ROW_SUPERUSER_DELETE}},
+     .read = "select * from superusers",
+     .each = db_load_superuser,
+     .is_of_auth = true,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* users: a row is written after its roles and passwords. */
+    {.writes = {{"insert into users values (?1, (select json_group_array(role) "
+                 "from user_roles where name = ?1), (select "
+                 "json_group_array(mechanism) from user_passwords where name = "
+                 "?1), ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_USER_PUT},
+                {"delete from users where name = ?", ROW_USER_DELETE}},
+     .read = "select * from users",
+     .children = "select * from user_roles where name = ? order by role",
+     .more_children = "select * from user_passwords where name = ?",
+     .each = db_load_user,
+     .is_of_auth = true,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* user_roles and user_passwords */
+    {.writes = {{"insert into user_roles values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_ROLE_PUT},
+                {"delete from user_roles where name = ?", ROW_ROLES_DELETE},
+                {"insert into user_passwords values "
+                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PASSWORD_PUT},
+                {"delete from user_passwords where name = ?",
+                 ROW_PASSWORDS_DELETE}}},
+
+    /* acls */
+    {.writes = {{"insert into acls "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_ACL_PUT},
+                {"delete from acls where resource_type = ? and pattern_type = "
+                 "? and resource = ? and principal = ? and host = ? and "
+                 "operation = ? and permission = ?",
+                 ROW_ACL_DELETE}},
+     .read = "select * from acls",
+     .each = db_load_acl,
+     .is_of_auth = true,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* quotas */
+    {.writes = {{"insert into quotas values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_QUOTA_PUT},
+                {"delete from quotas where user is ? and client_id is ?",
+                 ROW_QUOTA_DELETE}},
+     .read = "select * from quotas",
+     .each = db_load_quota,
+     .is_of_auth = true,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* transactions: idle ids are forgotten in the order of their loading. */
+    {.writes = {{"insert or replace into transactions "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_TXN_PUT},
+                {"delete from transactions where transactional_id = ?",
+                 ROW_TXN_DELETE}},
+     .read = "select * from transactions order by updated_at",
+     .each = db_load_transaction,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* transaction_partitions */
+    {.writes = {{"insert into transaction_partitions values (?, ?, ?, ?)",
+                 ROW_TXN_PARTITION_PUT},
+                {"delete from transaction_partitions "
+                 "where transactional_id = ?",
+                 ROW_TXN_PARTITIONS_DELETE}},
+     .read = "select transactional_id, topic_id, partition "
+             "from transaction_partitions",
+     .each = db_load_txn_partition,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* transaction_offsets */
+    {.writes = {{"insert or replace into transaction_offsets "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_TXN_OFFSET_PUT},
+                {"delete from transaction_offsets where transactional_id = ?",
+                 ROW_TXN_OFFSETS_DELETE},
+                {"update transaction_offsets set superseded = 1 "
+                 "where group_id = ?",
+                 ROW_TXN_OFFSETS_SUPERSEDE}},
+     .read = "select transactional_id, topic_id, partition, group_id, "
+             "\"offset\", leader_epoch, metadata, stored_at, number, "
+             "superseded from transaction_offsets",
+     .each = db_load_txn_offset,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* digest: last, as it covers the tables above. */
+    {.writes = {{"insert or replace into digest values (1, ?, ?)",
+                 ROW_DIGEST_PUT}},
+     .read = "select log_index, digest from digest",
+     .each = db_check_digest,
+     .since = STATE_SCHEMA_OF_REPLICATION},
+};
+
+const char *db_statement(enum row_kind kind)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(db_tables); i++) {
+        const struct db_table *table = &db_tables[i];
+
+        for (size_t j = 0; j < ARRAY_COUNT(table->writes); j++) {
+            if (table->writes[j].sql != NULL && table->writes[j].kind == kind) {
+                return table->writes[j].sql;
+            }
+        }
+    }
+    unreachable(); /* each kind is of a table */
+}
+
+static enum err db_load_table(struct db_loader *loader,
+                              const struct db_table *table)
+{
+    enum err err = ERR_NONE;
+
+    if (table->children != NULL) {
+        err = db_prepare(loader->db, table->children, false, &loader->children,
+                         loader->why);
+    }
+    if (err == ERR_NONE && table->more_children != NULL) {
+        err = db_prepare(loader->db, table->more_children, false,
+                         &loader->more_children, loader->why);
+    }
+    if (err == ERR_NONE) {
+        err = db_each(loader, table->read, table->each);
+    }
+    sqlite3_finalize(loader->children);
+    sqlite3_finalize(loader->more_children);
+    loader->children = NULL;
+    loader->more_children = NULL;
+    arena_reset(&loader->arena);
+    return err;
+}
+
+static enum err db_load_version(struct db_loader *loader, sqlite3_stmt *row)
+{
+    loader->state->schema_version = db_i32(row, 0);
+    return ERR_NONE;
+}
+
+static enum err db_load_tables(struct db *db, bool only_auth,
+                               struct state *state, struct why *why)
+{
+    struct db_loader loader = {.db = db, .state = state, .why = why};
+    enum err err = db_exec(db, "begin", why);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    must(state->index == 0 && db->queue.index == 0);
+    err = db_each(&loader, "pragma user_version", db_load_version);
+    for (size_t i = 0; i < ARRAY_COUNT(db_tables) && err == ERR_NONE &&
+                       state->schema_version > 0;
+         i++) {
+        if (db_tables[i].read != NULL &&
+            (db_tables[i].is_of_auth || !only_auth) &&
+            state->schema_version >= db_tables[i].since) {
+            err = db_load_table(&loader, &db_tables[i]);
+        }
+    }
+    sqlite3_exec(db->sql, "commit", NULL, NULL, NULL);
+    db->committed = state->index;
+    return err;
+}
+
+enum err db_load(struct db *db, struct state *state, struct why *why)
+{
+    return db_load_tables(db, false, state, why);
+}
+
+enum err db_read_auth(const char *path, const struct auth **out,
+                      struct why *why)
+{
+    struct topic_settings defaults;
+    struct state state;
+    struct db *db = NULL;
+    enum err err = db_open_reader(path, &db, why);
+
+    if (err) {
+        return err;
+    }
+    topic_settings_init(&defaults);
+    state_init(&state, &defaults);
+    err = db_load_tables(db, true, &state, why);
+    *out = err ? NULL : auth_ref(state.auth);
+    db_abandon(db);
+    state_fini(&state);
+    return err;
+}

@@ -1,0 +1,163 @@
+/* state_core.h - the metadata in memory, and how a command changes it.
+ *
+ * The same commands in the same order make the same state and the same rows on
+ * every node: nothing here reads a clock, draws a number or knows a setting.
+ * What a command may not do is refused as its result, at the moment it is
+ * applied, alike everywhere; bounds that nodes may set differently (limits.*)
+ * are for whoever proposes, who has the counts for it here.
+ *
+ * Reading needs no command: the parts (topics, offsets, groups) have their own
+ * headers; everything they give is borrowed until the next state_apply().
+ * Pure; belongs to the control loop. Other loops read an image (image.h). */
+#ifndef META_STATE_CORE_H
+#define META_STATE_CORE_H
+
+#include "metadata/model/auth_core.h"
+#include "metadata/model/brokers_core.h"
+#include "metadata/model/corrections_core.h"
+#include "metadata/model/groups_core.h"
+#include "metadata/model/offsets_core.h"
+#include "metadata/model/plugin_sources_core.h"
+#include "metadata/model/topics_core.h"
+#include "metadata/model/witness_core.h"
+#include "metadata/model/transactions_core.h"
+
+enum {
+    STATE_SCHEMA_VERSION = 8,    /* the newest that this program knows */
+    STATE_SCHEMA_OF_PLUGINS = 3, /* from here on, and authors have columns */
+    STATE_SCHEMA_OF_DELETED_GROUPS = 4,
+    STATE_SCHEMA_OF_CORRECTIONS = 5,
+    STATE_SCHEMA_OF_REPLICATION = 6,
+    STATE_SCHEMA_OF_LINEUPS = 7,
+    STATE_SCHEMA_OF_FEATURES = 8,
+    STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
+    COORDINATOR_SLOTS = 64,
+    CLUSTER_ID_BYTES = 22,
+};
+
+struct state_coordinator {
+    int32_t broker_id; /* -1: nobody yet */
+    int32_t epoch;
+};
+
+struct state {
+    uint64_t index; /* of the last command that was applied; 0: none */
+    int32_t term;
+    int32_t schema_version;                /* 0: before the first migrate */
+    char cluster_id[CLUSTER_ID_BYTES + 1]; /* "" : before init_cluster */
+    int64_t cluster_created_at_ms;
+    struct brokers *brokers; /* NULL: none yet */
+    struct topics topics;
+    struct offsets offsets;
+    struct groups groups;
+    struct corrections corrections;
+    struct transactions transactions;
+    struct plugin_sources *plugins; /* NULL: none yet */
+    const struct auth *auth;        /* never NULL */
+    int64_t producer_id_next;
+    struct state_coordinator coordinators[COORDINATOR_SLOTS];
+    struct witness witness; /* of this node alone: not stored, not digested */
+    struct arena arena;     /* private: of the command that is being applied */
+};
+
+/* An offset of commit_offsets, or a partition of alter_isr, elect_leaders or
+ * reassign, or a step of change_transactions, or a group of change_groups, that
+ * was refused; or a change of change_security without effect.
+ * entry counts all of them in the order of the command, from 0; refusals are
+ * sorted by it. */
+struct state_refusal {
+    uint32_t entry;
+    enum err err;
+};
+
+/* A topic, or a topic of lanes, that a command changed. */
+struct state_change {
+    struct topic *before; /* NULL: created */
+    struct topic *after;  /* NULL: deleted */
+};
+
+/* What became of a command. Zero is a valid empty one. */
+struct state_result {
+    uint64_t index;
+    enum command_type type; /* never COMMAND_ENVELOPE: the command inside */
+    struct uuid origin;     /* of its envelope; zero: it had none */
+    uint64_t origin_index;  /* that the origin had applied by then */
+    int64_t ticket;         /* of its envelope */
+    enum err err;           /* refused: why, and nothing has changed */
+    struct why why;
+    int64_t first_producer_id; /* allocate_producer_ids */
+    int32_t producer_id_count;
+    const struct state_refusal *refusals; /* all other entries were accepted */
+    uint32_t refusals_count;
+    /* Every topic that changed, by any command; lanes precede their topic. */
+    struct state_change *changes;
+    uint32_t changes_count;
+    /* Every accepted step of change_transactions, in order. */
+    struct txn_change *txn_changes;
+    uint32_t txn_changes_count;
+    /* Of a command about a single topic; borrowed until the result ends. */
+    struct topic *topic_before; /* deleted (or changed) */
+    struct topic *topic_after;  /* created (or changed) */
+    struct topic *lanes_before; /* deleted or grown with it; NULL: none */
+    struct topic *lanes_after;  /* have grown with topic_after; NULL: none */
+    struct str seal_key;        /* of create_seal_key; in the arena */
+    bool auth_changed;
+    bool plugins_changed;
+    bool brokers_changed;
+    bool coordinators_changed;
+    struct arena arena; /* private */
+};
+
+/* defaults: of topics; copied. */
+void state_init(struct state *state, const struct topic_settings *defaults);
+void state_fini(struct state *state);
+
+/* A command and its place in the order of all. */
+struct state_entry {
+    uint64_t index;
+    int32_t term;
+    struct str command; /* borrowed */
+};
+
+/* Applies a command; indexes only grow. The result is emptied first; what it
+ * holds afterwards is the caller's, with state_result_fini().
+ *
+ * rows: what the tables will have to say is added here.
+ * Errors: ERR_UNSUPPORTED (a type, version or schema that this program does
+ *         not know), ERR_MALFORMED, ERR_DAMAGED (most brokers have another
+ *         state). Nothing has changed, and the node must stop: it cannot follow
+ *         any more. A refusal is not an error: it is result->err. */
+MUST_USE enum err state_apply(struct state *state,
+                              const struct state_entry *entry,
+                              struct rows *rows, struct state_result *result,
+                              struct why *why);
+void state_result_fini(struct state_result *result);
+
+/* Equal on all nodes at the same state->index, whether they applied commands or
+ * loaded tables. Its cost does not grow with topics, groups or offsets. */
+int64_t state_digest(const struct state *state);
+/* Adds the row that lets the next start see whether the tables were changed.
+ * Below level 8, a single node stores no digest. */
+void state_store_digest(const struct state *state, struct rows *rows);
+
+/* The assignors of all groups; NULL: they were never set. */
+static inline struct lineup *state_assignors(const struct state *state)
+{
+    return topics_find_lineup(&state->topics, STR_LIT(""));
+}
+
+/* Of groups: which of the COORDINATOR_SLOTS. Never to be changed. */
+int32_t coordinator_slot(struct str group_id);
+const struct state_coordinator *
+state_find_coordinator(const struct state *state, struct str group_id);
+
+/* A step of change_transactions, as txnmeta/ takes it. */
+struct txn_step
+state_txn_step(const struct command_change_transactions_step *step);
+
+/* A group's offset in a topic that lives under this name; NULL: none. */
+const struct offset *state_find_offset(const struct state *state,
+                                       struct str group_id, struct str topic,
+                                       int32_t partition);
+
+#endif

@@ -1,0 +1,354 @@
+/* state_lineups_core.c - serializers, their codecs, and assignors. A part of
+ * state_core.c. */
+#include "metadata/state/draft_core.h"
+
+/* codec: NULL for an item. */
+static void state_place_row(struct rows *rows, struct str topic, int32_t place,
+                            const struct attachment *a,
+                            const struct lineup_codec *codec,
+                            const struct author *by)
+{
+    rows_add(rows, ROW_PLACE_PUT);
+    state_attachment_cells(topic, a, by, rows);
+    rows_i64(rows, place);
+    rows_text(rows, a->pattern);
+    rows_text(rows, attachment_words_of(a).on_fetch_error);
+    rows_i64(rows, a->flags);
+    if (codec == NULL) {
+        rows_null(rows);
+    } else {
+        rows_numbers(rows, codec->first_epochs, codec->first_epochs_count);
+    }
+}
+
+void state_delete_places(struct rows *rows, struct str topic,
+                         enum attachment_stage stage)
+{
+    rows_add(rows, ROW_PLACES_DELETE);
+    rows_text(rows, topic);
+    rows_text(rows, str_of(attachment_stage_name(stage)));
+}
+
+static enum err state_read_item(struct state_step *step,
+                                const struct command_set_lineup *c,
+                                const struct command_set_lineup_item *in,
+                                struct attachment *out)
+{
+    bool is_assignor = c->topic.len == 0;
+    struct attachment_words words = {.mode = in->mode,
+                                     .on_error = in->on_error,
+                                     .on_fetch_error = in->on_fetch_error};
+    enum err err;
+
+    *out = (struct attachment){.stage = lineup_stage(c->topic),
+                               .pattern = in->pattern,
+                               .index = step->result->index,
+                               .attached_at_ms = c->at_ms};
+    if (is_assignor == str_is_null(in->pattern)) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "assignors need a pattern, and serializers have none");
+    }
+    if (is_assignor && str_is_null(in->plugin)) {
+        return ERR_NONE;
+    }
+    out->plugin = in->plugin;
+    out->generation = in->generation;
+    out->options = in->options;
+    out->flags = in->flags;
+    err = state_check_source(step, out);
+    return err != ERR_NONE
+               ? err
+               : attachment_read_words(&words, out, &step->result->why);
+}
+
+/* An unchanged item keeps its index, so its plugin is not loaded again. */
+static enum err state_read_items(struct state_step *step,
+                                 const struct command_set_lineup *c,
+                                 const struct lineup *before,
+                                 struct lineup *out)
+{
+    int most =
+        c->topic.len == 0 ? LINEUP_ASSIGNORS_MAX : LINEUP_SERIALIZERS_MAX;
+    struct attachment *items;
+    int codecs = 0;
+
+    if (c->items_count > most) {
+        return why_set(&step->result->why, ERR_INVALID_CONFIG,
+                       "%d plugins are too many; the limit is %d",
+                       (int)c->items_count, most);
+    }
+    items = arena_array(&step->state->arena, (size_t)c->items_count,
+                        sizeof(*items));
+    out->items = items;
+    out->count = c->items_count;
+    for (int32_t i = 0; i < c->items_count; i++) {
+        enum err err = state_read_item(step, c, &c->items[i], &items[i]);
+
+        if (err != ERR_NONE) {
+            return err;
+        }
+        codecs += (items[i].flags & ATTACHMENT_HAS_CODEC) != 0;
+        for (int32_t j = 0; j < lineup_count(before); j++) {
+            if (attachment_is_same(&items[i], &before->items[j])) {
+                items[i] = before->items[j];
+            }
+        }
+    }
+    return codecs <= 1 ? ERR_NONE
+                       : why_set(&step->result->why, ERR_INVALID_CONFIG,
+                                 "a topic can have only one codec");
+}
+
+/* The codec of new batches, without settings that do not affect its bytes. */
+static struct attachment state_codec_of(const struct lineup *lineup)
+{
+    struct attachment codec = {.stage = ATTACHMENT_CODEC};
+
+    for (int32_t i = 0; i < lineup_count(lineup); i++) {
+        const struct attachment *item = &lineup->items[i];
+
+        if ((item->flags & ATTACHMENT_HAS_CODEC) != 0) {
+            codec.plugin = item->plugin;
+            codec.generation = item->generation;
+            codec.options = item->options;
+            codec.on_error = ATTACHMENT_MARK;
+            codec.flags = ATTACHMENT_HAS_CODEC;
+        }
+    }
+    return codec;
+}
+
+/* Starts a new leader epoch in every partition, and notes them in the codec. */
+static void state_renew_epochs(struct state_step *step,
+                               const struct topic *topic,
+                               struct lineup_codec *codec)
+{
+    struct arena *arena = &step->state->arena;
+    struct draft *draft = draft_new(step, topic, arena);
+    int32_t *epochs =
+        arena_array(arena, (size_t)topic->partitions_count, sizeof(*epochs));
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct election e = draft_election(draft, i);
+
+        election_renew(&e);
+        epochs[i] = e.partition->leader_epoch;
+    }
+    codec->first_epochs = epochs;
+    codec->first_epochs_count = topic->partitions_count;
+    draft_commit(draft);
+}
+
+/* Appends the codec of next's items to its history. topic: NULL if it does not
+ * exist; then no batch needs an earlier codec. */
+static void state_add_codec(struct state_step *step, const struct topic *topic,
+                            struct lineup *next, int64_t at_ms)
+{
+    int32_t place = topic == NULL ? 0 : next->codecs_count;
+    struct lineup_codec *codecs =
+        arena_array(&step->state->arena, (size_t)place + 1, sizeof(*codecs));
+    struct lineup_codec *last = &codecs[place];
+
+    for (int32_t i = 0; i < place; i++) {
+        codecs[i] = next->codecs[i];
+    }
+    last->attachment = state_codec_of(next);
+    last->attachment.index = step->result->index;
+    last->attachment.attached_at_ms = at_ms;
+    next->codecs = codecs;
+    next->codecs_count = place;
+    if (topic == NULL) {
+        state_delete_places(step->rows, next->topic, ATTACHMENT_CODEC);
+    } else {
+        state_renew_epochs(step, topic, last);
+    }
+    if (place > 0 || !str_is_null(last->attachment.plugin)) {
+        next->codecs_count++;
+        state_place_row(step->rows, next->topic, place, &last->attachment, last,
+                        &(struct author){0});
+    }
+}
+
+/* Puts next into the state, and drops the sources that nothing needs now. An
+ * empty lineup stays only if its topic exists, or its view is being created. */
+static void state_store_lineup(struct state_step *step,
+                               const struct lineup *next)
+{
+    struct topics *topics = &step->state->topics;
+    bool is_void = next->count == 0 && next->topic.len > 0 &&
+                   step->result->type != COMMAND_SET_VIEW &&
+                   topics_find(topics, next->topic) == NULL;
+    struct lineup *before = topics_put_lineup(
+        topics, next->topic, is_void ? NULL : lineup_new(next));
+    const struct attachment *a;
+
+    rows_add(step->rows, is_void ? ROW_LINEUP_DELETE : ROW_LINEUP_PUT);
+    rows_text(step->rows, next->topic);
+    if (!is_void) {
+        rows_i64(step->rows, (int64_t)next->index);
+        rows_i64(step->rows, next->has_dead_letters);
+        rows_i64(step->rows, next->dead_letter_retention_ms);
+    } else {
+        state_forget_plugin_history(step, next->topic, NULL);
+    }
+    for (int32_t i = 0; (a = lineup_at(before, i)) != NULL; i++) {
+        state_prune_plugin(step, a->plugin);
+    }
+    lineup_unref(before);
+}
+
+static void state_item_rows(struct state_step *step, const struct lineup *next,
+                            const struct command_set_lineup *c)
+{
+    struct rows *rows = step->rows;
+    struct author by;
+
+    AUTHOR_COPY(&by, &c->by);
+    state_delete_places(rows, c->topic, lineup_stage(c->topic));
+    for (int32_t i = 0; i < next->count; i++) {
+        state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
+    }
+    state_keep_lineup_changes(step, next, c->at_ms, &by);
+}
+
+static void state_replace_lineup(struct state_step *step,
+                                 const struct command_set_lineup *c,
+                                 struct lineup *next, bool has_new_codec)
+{
+    struct state_result *result = step->result;
+    struct topics *topics = &step->state->topics;
+    struct topic *topic = topics_find(topics, c->topic);
+
+    if (topic != NULL) {
+        result->topic_before = topic_ref(topic);
+        result->topic_after = topic_ref(topic);
+    }
+    if (has_new_codec) {
+        state_add_codec(step, topic, next, c->at_ms);
+    }
+    state_item_rows(step, next, c);
+    state_store_lineup(step, next);
+    if (topic != NULL) {
+        topic_unref(topics_link(topics, result->topic_after));
+        topic_unref(result->topic_after);
+        result->topic_after = topic_ref(topics_find(topics, c->topic));
+    }
+}
+
+static bool state_lineup_is_same(const struct lineup *before,
+                                 const struct lineup *next)
+{
+    bool is_same = lineup_count(before) == next->count;
+
+    for (int32_t i = 0; is_same && i < next->count; i++) {
+        is_same = attachment_is_same(&before->items[i], &next->items[i]);
+    }
+    return is_same;
+}
+
+static enum err state_put_lineup(struct state_step *step,
+                                 const struct command_set_lineup *c,
+                                 bool is_of_view)
+{
+    const struct lineup *before =
+        topics_find_lineup(&step->state->topics, c->topic);
+    struct lineup next = {.topic = c->topic,
+                          .index = step->result->index,
+                          .has_dead_letters = c->has_dead_letters,
+                          .dead_letter_retention_ms =
+                              c->dead_letter_retention_ms,
+                          .codecs = before == NULL ? NULL : before->codecs,
+                          .codecs_count = lineup_codecs_count(before)};
+    struct attachment old = state_codec_of(before);
+    struct attachment codec;
+    enum err err = state_read_items(step, c, before, &next);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    codec = state_codec_of(&next);
+    if (is_of_view && (c->has_dead_letters || !str_is_null(codec.plugin))) {
+        return why_set(&step->result->why, ERR_INVALID_CONFIG,
+                       "view \"%.*s\" stores nothing, so it cannot have dead "
+                       "letters or a plugin with encode(): attach these to its "
+                       "source",
+                       STR_ARG(c->topic));
+    }
+    if (!is_of_view && (topic_name_is_lanes(c->topic) ||
+                        c->topic.len > TOPIC_LANES_OF_BYTES_MAX)) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "a topic with this name cannot have serializers");
+    }
+    if (next.codecs_count >= LINEUP_CODECS_MAX && !str_is_null(codec.plugin) &&
+        !attachment_is_same(&old, &codec)) {
+        return why_set(&step->result->why, ERR_INVALID_CONFIG,
+                       "the codec has changed %d times, which is the limit: "
+                       "keep it, detach it, or use a new topic",
+                       LINEUP_CODECS_MAX);
+    }
+    if (!is_of_view || !state_lineup_is_same(before, &next)) {
+        state_audit_lineup(step, before, &next, c);
+    }
+    state_replace_lineup(step, c, &next, !attachment_is_same(&old, &codec));
+    return ERR_NONE;
+}
+
+enum err state_set_lineup(struct state_step *step,
+                          const struct command_set_lineup *c)
+{
+    const struct topic *topic = topics_find(&step->state->topics, c->topic);
+
+    return state_put_lineup(step, c, topic != NULL && topic_is_view(topic));
+}
+
+enum err state_set_view_lineup(struct state_step *step,
+                               const struct command_set_lineup *c)
+{
+    return state_put_lineup(step, c, true);
+}
+
+void state_detach_view(struct state_step *step, const struct topic *view,
+                       const struct command_delete_topic *c)
+{
+    struct command_set_lineup none = {.topic = view->name, .at_ms = c->at_ms};
+
+    AUTHOR_COPY(&none.by, &c->by);
+    state_replace_lineup(step, &none, &(struct lineup){.topic = view->name},
+                         false);
+}
+
+void state_forget_codecs(struct state_step *step, const struct topic *topic,
+                         int64_t at_ms)
+{
+    const struct lineup *before = topic->serializers;
+
+    if (before != NULL) {
+        struct lineup next = {.topic = before->topic,
+                              .index = before->index,
+                              .items = before->items,
+                              .count = before->count,
+                              .has_dead_letters = before->has_dead_letters,
+                              .dead_letter_retention_ms =
+                                  before->dead_letter_retention_ms};
+
+        state_add_codec(step, NULL, &next, at_ms);
+        state_store_lineup(step, &next);
+    }
+}
+
+void state_link_lanes(struct state_step *step)
+{
+    struct topics *topics = &step->state->topics;
+    const struct topic *lanes = step->result->topic_after;
+    const struct topic *owner = lanes != NULL && lanes->is_lanes
+                                    ? topics_find_owner(topics, lanes)
+                                    : NULL;
+
+    if (owner != NULL && owner->serializers != NULL) {
+        struct topic *before = topics_link(topics, owner);
+
+        state_note_change(step->result, before,
+                          topics_find_id(topics, before->id));
+        topic_unref(before);
+    }
+}

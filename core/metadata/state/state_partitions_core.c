@@ -1,0 +1,234 @@
+/* state_partitions_core.c - applies the commands that list partitions:
+ * alter_isr, mark_damage, elect_leaders and reassign. election_core.c has their
+ * rules. */
+#include "metadata/state/draft_core.h"
+
+/* One such command while it is applied. */
+struct batch {
+    struct state_step *step;
+    struct map drafts; /* by the name of the topic */
+    struct draft *newest;
+    struct state_refusal *outcomes; /* one for each entry */
+    int32_t count;
+};
+
+static struct batch batch_begin(struct state_step *step, int32_t count)
+{
+    return (struct batch){.step = step,
+                          .outcomes =
+                              arena_array(&step->result->arena, (size_t)count,
+                                          sizeof(struct state_refusal)),
+                          .count = count};
+}
+
+static bool batch_is_lanes(const struct batch *batch, struct uuid topic_id)
+{
+    const struct topic *topic =
+        topics_find_id(&batch->step->state->topics, topic_id);
+
+    return topic != NULL && topic->is_lanes;
+}
+
+/* The draft that holds this partition; lanes share that of their topic. NULL:
+ * there is no such partition. */
+static struct draft *batch_find(struct batch *batch, struct uuid topic_id,
+                                int32_t index)
+{
+    struct state *state = batch->step->state;
+    const struct topic *topic = topics_find_id(&state->topics, topic_id);
+    struct draft *draft;
+
+    if (topic == NULL || index < 0 || index >= topic->partitions_count) {
+        return NULL;
+    }
+    topic = topics_find_owner(&state->topics, topic);
+    draft = map_find(&batch->drafts, topic->name);
+    if (draft == NULL) {
+        draft = draft_new(batch->step, topic, &state->arena);
+        draft->next = batch->newest;
+        batch->newest = draft;
+        (void)map_put(&batch->drafts, topic->name, draft);
+    }
+    return draft;
+}
+
+static void batch_end(struct batch *batch)
+{
+    struct state_result *result = batch->step->result;
+
+    map_fini(&batch->drafts);
+    for (struct draft *d = batch->newest; d != NULL; d = d->next) {
+        draft_commit(d);
+    }
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (batch->outcomes[i].err != ERR_NONE) {
+            batch->outcomes[result->refusals_count++] = (struct state_refusal){
+                .entry = (uint32_t)i, .err = batch->outcomes[i].err};
+        }
+    }
+    result->refusals = batch->outcomes;
+}
+
+/* Applies either the entries for lanes or the other entries. */
+static void state_alter_isr_of(struct batch *batch,
+                               const struct command_alter_isr *c, bool lanes)
+{
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_alter_isr_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(batch, p->topic_id, p->index);
+
+        if (draft == NULL) {
+            batch->outcomes[i].err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else if (batch_is_lanes(batch, p->topic_id) == lanes) {
+            struct election e = draft_election(draft, p->index);
+
+            batch->outcomes[i].err = election_alter_isr(
+                &e, lanes ? e.journal : e.partition, c->broker_id, p);
+        }
+    }
+}
+
+enum err state_alter_isr(struct state_step *step,
+                         const struct command_alter_isr *c)
+{
+    enum err err = state_check_broker(step, c->broker_id, c->broker_epoch);
+    struct batch batch;
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    batch = batch_begin(step, c->partitions_count);
+    state_alter_isr_of(&batch, c, true);
+    state_alter_isr_of(&batch, c, false);
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
+enum err state_mark_damage(struct state_step *step,
+                           const struct command_mark_damage *c)
+{
+    enum err err = state_check_broker(step, c->broker_id, c->broker_epoch);
+    struct batch batch;
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    batch = batch_begin(step, c->partitions_count);
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_mark_damage_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+
+        if (draft == NULL) {
+            batch.outcomes[i].err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else {
+            struct election e = draft_election(draft, p->index);
+
+            election_mark_damage(
+                &e,
+                batch_is_lanes(&batch, p->topic_id) ? e.journal : e.partition,
+                c->broker_id, p->is_damaged);
+        }
+    }
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
+enum err state_elect_leaders(struct state_step *step,
+                             const struct command_elect_leaders *c)
+{
+    struct batch batch = batch_begin(step, c->partitions_count);
+
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_elect_leaders_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+
+        if (draft == NULL || batch_is_lanes(&batch, p->topic_id)) {
+            batch.outcomes[i].err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else {
+            struct election e = draft_election(draft, p->index);
+
+            batch.outcomes[i].err =
+                p->is_forced ? election_force(&e, p->broker_id)
+                             : election_elect(&e, p->broker_id, p->is_unclean);
+        }
+    }
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
+static enum err state_reassign_one(struct draft *draft,
+                                   const struct command_reassign *c,
+                                   const struct command_reassign_partition *p)
+{
+    struct election e = draft_election(draft, p->index);
+    int32_t copies = topic_partition_target_count(e.partition);
+    enum err err;
+
+    if (p->expected_count > 0 &&
+        !broker_ids_eq(p->expected, p->expected_count, e.partition->replicas,
+                       e.partition->replicas_count)) {
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    if (c->keeps_factor && p->replicas_count > 0 &&
+        p->replicas_count != copies) {
+        return ERR_INVALID_REPLICATION_FACTOR;
+    }
+    err = election_reassign(&e, p->replicas, p->replicas_count,
+                            c->is_automatic ? e.partition->move_bytes_per_second
+                                            : c->bytes_per_second);
+    if (!c->is_automatic &&
+        topic_partition_target_count(e.partition) != copies) {
+        draft->replication_factor = TOPIC_FACTOR_BY_HAND;
+    }
+    return err;
+}
+
+enum err state_reassign(struct state_step *step,
+                        const struct command_reassign *c)
+{
+    struct batch batch = batch_begin(step, c->partitions_count);
+
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_reassign_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+
+        batch.outcomes[i].err =
+            draft == NULL || batch_is_lanes(&batch, p->topic_id)
+                ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                : state_reassign_one(draft, c, p);
+    }
+    for (struct draft *d = batch.newest; d != NULL; d = d->next) {
+        state_audit_replicas(step, d->topic, d->partitions, c);
+    }
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
+void state_settle_topic(struct state_step *step, int16_t replication_factor)
+{
+    struct state *state = step->state;
+    const struct topic *topic = step->result->topic_after;
+    struct draft *draft;
+
+    if (state->schema_version < STATE_SCHEMA_OF_REPLICATION) {
+        return;
+    }
+    draft = draft_new(step, topics_find_owner(&state->topics, topic),
+                      &state->arena);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct election e = draft_election(draft, i);
+
+        if (topic->is_lanes) {
+            /* It is new and empty, so it starts out like its partition. */
+            draft->journals[i] = draft->partitions[i];
+            draft->journals[i].partition_epoch = 1;
+            draft->journals[i].damaged_count = 0;
+        } else {
+            election_settle(&e);
+        }
+    }
+    if (!topic->is_lanes) {
+        draft->replication_factor = replication_factor;
+    }
+    draft_commit(draft);
+}

@@ -1,0 +1,312 @@
+/* state_plugins_core.c - plugins: their source, the topics that they work for,
+ * and what went wrong in them. A part of state_core.c. */
+#include "base/text.h"
+#include "metadata/state/state_private.h"
+
+/* a: may be NULL. */
+static bool state_uses_source(const struct attachment *a,
+                              const struct plugin_source *source)
+{
+    return a != NULL && a->generation == source->generation &&
+           str_eq(a->plugin, source->name);
+}
+
+static bool state_plugin_is_attached(const struct topics *topics,
+                                     const struct plugin_source *source)
+{
+    const struct lineup *lineup;
+    struct topic *topic;
+    size_t at = 0;
+
+    while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
+        if (lineup_uses(lineup, source->name, source->generation)) {
+            return true;
+        }
+    }
+    at = 0;
+    while (topics_next(topics, &at, &topic)) {
+        if (state_uses_source(topic->partitioner, source) ||
+            state_uses_source(topic->shadow, source)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void state_drop_plugin(struct state_step *step,
+                              const struct plugin_source *source)
+{
+    struct plugin_sources *before = step->state->plugins;
+
+    rows_add(step->rows, ROW_PLUGIN_FILES_DELETE);
+    rows_text(step->rows, source->name);
+    rows_i64(step->rows, source->generation);
+    rows_add(step->rows, ROW_PLUGIN_DELETE);
+    rows_text(step->rows, source->name);
+    rows_i64(step->rows, source->generation);
+    step->state->plugins = plugin_sources_without(before, source);
+    step->result->plugins_changed = true;
+    plugin_sources_unref(before);
+}
+
+void state_prune_plugin(struct state_step *step, struct str name)
+{
+    const struct plugin_source *newest =
+        plugin_sources_find(step->state->plugins, name, 0);
+    int32_t at = 0;
+
+    while (newest != NULL && at < step->state->plugins->count) {
+        const struct plugin_source *source = step->state->plugins->items[at];
+
+        if (str_eq(source->name, newest->name) &&
+            source->generation <=
+                newest->generation - PLUGIN_GENERATIONS_KEPT &&
+            !state_plugin_is_attached(&step->state->topics, source)) {
+            state_drop_plugin(step, source);
+        } else {
+            at++;
+        }
+    }
+}
+
+static void state_plugin_rows(const struct plugin_source *source,
+                              const struct author *by, struct rows *rows)
+{
+    rows_add(rows, ROW_PLUGIN_AGE);
+    rows_text(rows, source->name);
+    rows_add(rows, ROW_PLUGIN_PUT);
+    rows_text(rows, source->name);
+    rows_i64(rows, source->generation);
+    rows_text(rows, source->kind);
+    rows_text(rows, source->version);
+    rows_text(rows, source->sha256);
+    rows_i64(rows, source->put_at_ms);
+    author_cells(by, rows);
+    for (int32_t i = 0; i < source->files_count; i++) {
+        rows_add(rows, ROW_PLUGIN_FILE_PUT);
+        rows_text(rows, source->name);
+        rows_i64(rows, source->generation);
+        rows_i64(rows, i);
+        rows_text(rows, source->files[i].name);
+        rows_text(rows, source->files[i].text);
+    }
+}
+
+enum err state_put_plugin(struct state_step *step,
+                          const struct command_put_plugin *c)
+{
+    struct plugin_sources *before = step->state->plugins;
+    const struct plugin_source *newest =
+        plugin_sources_find(before, c->name, 0);
+    struct plugin_source_file *files = arena_array(
+        &step->state->arena, (size_t)c->files_count, sizeof(*files));
+    struct plugin_source *source;
+    struct author by;
+
+    if (c->name.len == 0 || c->files_count < 1) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "a plugin has a name and at least one file");
+    }
+    if (c->generation != (newest == NULL ? 1 : newest->generation + 1)) {
+        return why_set(&step->result->why, ERR_EXISTS,
+                       "generation %d of plugin \"%.*s\" does not follow the "
+                       "last one, %d",
+                       (int)c->generation, STR_ARG(c->name),
+                       newest == NULL ? 0 : (int)newest->generation);
+    }
+    for (int32_t i = 0; i < c->files_count; i++) {
+        files[i].name = c->files[i].name;
+        files[i].text = c->files[i].text;
+    }
+    source = plugin_source_new(
+        &(struct plugin_source){.generation = c->generation,
+                                .name = c->name,
+                                .kind = c->kind,
+                                .version = c->plugin_version,
+                                .sha256 = c->sha256,
+                                .put_at_ms = c->at_ms,
+                                .files = files,
+                                .files_count = c->files_count});
+    AUTHOR_COPY(&by, &c->by);
+    state_plugin_rows(source, &by, step->rows);
+    step->state->plugins = plugin_sources_with(before, source);
+    step->result->plugins_changed = true;
+    plugin_sources_unref(before);
+    state_prune_plugin(step, c->name);
+    return ERR_NONE;
+}
+
+void state_attachment_cells(struct str topic, const struct attachment *a,
+                            const struct author *by, struct rows *rows)
+{
+    struct attachment_words words = attachment_words_of(a);
+
+    rows_text(rows, topic);
+    rows_text(rows, str_of(attachment_stage_name(a->stage)));
+    rows_text(rows, a->plugin);
+    if (str_is_null(a->plugin)) {
+        rows_null(rows);
+    } else {
+        rows_i64(rows, a->generation);
+    }
+    rows_text(rows, words.mode);
+    rows_text(rows, words.on_error);
+    rows_text(rows, words.apply_to);
+    rows_text(rows, a->options);
+    rows_text(rows, a->keep);
+    rows_i64(rows, a->attached_at_ms);
+    rows_i64(rows, (int64_t)a->index);
+    author_cells(by, rows);
+}
+
+enum err state_check_source(struct state_step *step, const struct attachment *a)
+{
+    if (a->generation < 1 ||
+        plugin_sources_find(step->state->plugins, a->plugin, a->generation) ==
+            NULL) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "there is no generation %d of plugin \"%.*s\"",
+                       (int)a->generation, STR_ARG(a->plugin));
+    }
+    return ERR_NONE;
+}
+
+/* What the command says, for the topic; refuses what cannot be. */
+static enum err state_read_attachment(struct state_step *step,
+                                      const struct command_attach_plugin *c,
+                                      struct attachment *out)
+{
+    struct why *why = &step->result->why;
+    struct attachment_words words = {
+        .mode = c->mode, .on_error = c->on_error, .apply_to = c->apply_to};
+    enum err err;
+
+    *out = (struct attachment){.index = step->result->index,
+                               .attached_at_ms = c->at_ms};
+    if (!attachment_stage_find(c->stage, &out->stage) ||
+        !attachment_is_partitioner(out->stage) ||
+        (out->stage == ATTACHMENT_SHADOW_PARTITIONER &&
+         step->state->schema_version < STATE_SCHEMA_OF_FEATURES)) {
+        return why_set(why, ERR_INVALID_REQUEST, "there is no stage \"%.*s\"",
+                       STR_ARG(c->stage));
+    }
+    if (str_is_null(c->plugin)) {
+        return ERR_NONE;
+    }
+    out->plugin = c->plugin;
+    out->generation = c->generation;
+    out->options = c->options;
+    out->keep = c->keep;
+    err = state_check_source(step, out);
+    return err != ERR_NONE ? err : attachment_read_words(&words, out, why);
+}
+
+enum err state_attach_plugin(struct state_step *step,
+                             const struct command_attach_plugin *c)
+{
+    struct topic *topic = topics_find_id(&step->state->topics, c->topic_id);
+    const struct attachment *before;
+    struct attachment attachment;
+    struct topic *after;
+    struct author by;
+    enum err err = state_read_attachment(step, c, &attachment);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    if (topic == NULL || topic->is_lanes) {
+        return why_set(&step->result->why, ERR_UNKNOWN_TOPIC_ID,
+                       "no topic has this id");
+    }
+    topic = topics_attach(&step->state->topics, topic, &attachment, &after);
+    if (topic == NULL) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "the topic has no lanes yet");
+    }
+    step->result->topic_before = topic;
+    step->result->topic_after = topic_ref(after);
+    AUTHOR_COPY(&by, &c->by);
+    rows_add(step->rows, ROW_ATTACHMENT_PUT);
+    state_attachment_cells(after->name, &attachment, &by, step->rows);
+    before = topic_partitioner_at(topic, attachment.stage);
+    state_audit_partitioner(step, after->name, before, &attachment, &by);
+    state_keep_plugin_change(step, after->name, before, &attachment, &by);
+    if (before != NULL) {
+        state_prune_plugin(step, before->plugin);
+    }
+    return ERR_NONE;
+}
+
+void state_detach_deleted(struct state_step *step, const struct topic *topic)
+{
+    if (topic->partitioner != NULL) {
+        rows_add(step->rows, ROW_ATTACHMENTS_DELETE);
+        rows_text(step->rows, topic->name);
+        state_prune_plugin(step, topic->partitioner->plugin);
+    }
+    if (topic->shadow != NULL) {
+        state_delete_places(step->rows, topic->name, topic->shadow->stage);
+        state_prune_plugin(step, topic->shadow->plugin);
+    }
+    if (topic_has_lanes(topic)) {
+        state_forget_plugin_history(step, topic->name, topic);
+    }
+}
+
+/* The key is text if it can be, so that it equals a string in SQL. */
+static void
+state_note_failed_record(struct rows *rows,
+                         const struct command_note_plugin_errors_error *e)
+{
+    rows_add(rows, ROW_PLUGIN_ERROR_RECORD);
+    if (str_is_null(e->key) || text_is_utf8(e->key)) {
+        rows_text(rows, e->key);
+    } else {
+        rows_blob(rows, e->key);
+    }
+    if (e->offset < 0) {
+        rows_null(rows);
+    } else {
+        rows_i64(rows, e->offset);
+    }
+}
+
+enum err state_note_plugin_errors(struct state_step *step,
+                                  const struct command_note_plugin_errors *c)
+{
+    struct rows *rows = step->rows;
+
+    for (int32_t i = MAX(0, c->errors_count - STATE_PLUGIN_ERRORS_MAX);
+         i < c->errors_count; i++) {
+        const struct command_note_plugin_errors_error *e = &c->errors[i];
+
+        rows_add(rows, ROW_PLUGIN_ERROR_PUT);
+        rows_i64(rows, e->at_ms);
+        rows_text(rows, e->topic);
+        rows_i64(rows, e->partition);
+        if (e->record < 0) {
+            rows_null(rows);
+        } else {
+            rows_i64(rows, e->record);
+        }
+        rows_text(rows, e->plugin);
+        rows_i64(rows, e->generation);
+        rows_text(rows, e->client_id);
+        rows_text(rows, e->principal);
+        rows_text(rows, e->file);
+        if (e->line <= 0) {
+            rows_null(rows);
+        } else {
+            rows_i64(rows, e->line);
+        }
+        rows_text(rows, e->message);
+        rows_i64(rows, e->count);
+        if (step->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+            (!str_is_null(e->key) || e->offset >= 0)) {
+            state_note_failed_record(rows, e);
+        }
+    }
+    rows_add(rows, ROW_PLUGIN_ERRORS_TRIM);
+    rows_i64(rows, STATE_PLUGIN_ERRORS_MAX);
+    return ERR_NONE;
+}

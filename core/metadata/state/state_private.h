@@ -1,0 +1,199 @@
+/* state_private.h - what the files that apply commands share. */
+#ifndef META_STATE_PRIVATE_H
+#define META_STATE_PRIVATE_H
+
+#include "metadata/model/author_core.h"
+#include "metadata/state/state_core.h"
+
+enum {
+    STATE_DELETED_GROUPS_MAX = 10000, /* so does deleted_groups */
+    STATE_PLUGIN_ERRORS_MAX = 100,    /* so does plugin_errors */
+};
+
+/* What the functions of one command pass around. */
+struct state_step {
+    struct state *state;
+    struct rows *rows;
+    struct state_result *result;
+};
+
+/* Adds a topic to result->changes, with references of its own. */
+void state_note_change(struct state_result *result, struct topic *before,
+                       struct topic *after);
+
+/* Adds an entry to result->refusals. */
+void state_refuse(struct state_result *result, uint32_t entry, enum err err);
+/* Sets the ids from state->producer_id_next on aside. False: too few are left.
+ */
+bool state_take_producer_ids(struct state_step *step,
+                             const struct command_allocate_producer_ids *c);
+
+/* One function for each command; as all of them, they refuse by result->why and
+ * have changed nothing then. */
+
+/* state_brokers_core.c */
+enum err state_register_broker(struct state_step *step,
+                               const struct command_register_broker *c);
+enum err state_set_throttles(struct state_step *step,
+                             const struct command_set_throttles *c);
+enum err state_change_broker(struct state_step *step,
+                             const struct command_change_broker *c);
+/* Refuses unless the broker is registered with this epoch; -1: with any. */
+enum err state_check_broker(struct state_step *step, int32_t id, int64_t epoch);
+
+/* state_partitions_core.c */
+enum err state_alter_isr(struct state_step *step,
+                         const struct command_alter_isr *c);
+enum err state_elect_leaders(struct state_step *step,
+                             const struct command_elect_leaders *c);
+enum err state_mark_damage(struct state_step *step,
+                           const struct command_mark_damage *c);
+enum err state_reassign(struct state_step *step,
+                        const struct command_reassign *c);
+/* Fits result->topic_after to the brokers as they are now, which its proposer
+ * could not know, and stores its replication factor. */
+void state_settle_topic(struct state_step *step, int16_t replication_factor);
+
+/* state_groups_core.c */
+enum err state_commit_offsets(struct state_step *step,
+                              const struct command_commit_offsets *c);
+enum err state_save_group(struct state_step *step,
+                          const struct command_save_group *c);
+enum err state_change_groups(struct state_step *step,
+                             const struct command_change_groups *c);
+/* epoch -1: whoever asks need not be the coordinator. */
+bool state_is_coordinator(const struct state *state, struct str group_id,
+                          int32_t epoch);
+/* The refusal where it is another one. */
+enum err state_fenced(struct state_step *step, struct str group_id);
+
+/* The pace of an offset once a reader has committed `next` there. */
+struct pace state_pace(const struct state *state,
+                       const struct offset_place *place,
+                       const struct offset *next);
+
+/* state_transactions_core.c */
+enum err state_change_transactions(struct state_step *step,
+                                   const struct command_change_transactions *c);
+/* An offset was committed, reset or deleted. That wins over the offsets that
+ * open transactions have stored for this place. */
+void state_supersede(struct state_step *step, const struct offset_place *place);
+/* The same for a deleted group. False: it has no pending offsets. */
+bool state_supersede_group(struct state_step *step, struct str group_id);
+
+/* state_deletions_core.c */
+enum err state_delete_offsets(struct state_step *step,
+                              const struct command_delete_offsets *c);
+enum err state_delete_group(struct state_step *step,
+                            const struct command_delete_group *c);
+
+/* Deletions by one command, for deleted_groups and offsets_history. */
+struct deletion {
+    struct state_step *step;
+    struct author by;
+    struct str source; /* "client", "cli" */
+    int64_t at_ms;
+
+    bool noted;                   /* private: somebody asked */
+    int64_t count;                /* rows of deleted_groups */
+    struct correcting correcting; /* the group */
+};
+void deletion_begin(struct deletion *d);
+/* Deletes the group and its offsets; false when there is nothing of it. */
+bool deletion_remove_group(struct deletion *d, struct str group_id);
+void deletion_end(const struct deletion *d);
+
+/* state_corrections_core.c */
+enum err state_correct_groups(struct state_step *step,
+                              const struct command_correct_groups *c);
+/* Completes what the caller knows of a correction. Before the table is there,
+ * nothing is noted. */
+struct correcting state_correcting(const struct state_step *step,
+                                   const struct correcting *known);
+/* The offset that the group has committed there; -1: none. */
+int64_t state_committed(const struct state *state,
+                        const struct offset_place *place);
+
+/* state_plugins_core.c */
+enum err state_put_plugin(struct state_step *step,
+                          const struct command_put_plugin *c);
+enum err state_attach_plugin(struct state_step *step,
+                             const struct command_attach_plugin *c);
+enum err state_note_plugin_errors(struct state_step *step,
+                                  const struct command_note_plugin_errors *c);
+/* The topic is deleted: it loses its partitioner. */
+void state_detach_deleted(struct state_step *step, const struct topic *topic);
+/* Drops the old generations of a plugin that nothing needs. name: may be null.
+ */
+void state_prune_plugin(struct state_step *step, struct str name);
+/* Refuses unless the state has the source of the attachment. */
+enum err state_check_source(struct state_step *step,
+                            const struct attachment *a);
+/* Adds the cells that an attachment has in every schema to the current row. */
+void state_attachment_cells(struct str topic, const struct attachment *a,
+                            const struct author *by, struct rows *rows);
+
+/* state_views_core.c */
+enum err state_set_view(struct state_step *step,
+                        const struct command_set_view *c);
+/* The topic has grown: notes its views as changed, and updates their rows. */
+void state_grow_views(struct state_step *step, const struct topic *source);
+
+/* state_security_core.c */
+enum err state_change_security(struct state_step *step,
+                               const struct command_change_security *c);
+enum err state_create_seal_key(struct state_step *step,
+                               const struct command_create_seal_key *c);
+
+/* state_history_core.c */
+/* Add a row to created_topics, or to deleted_topics. */
+void state_note_created(struct state_step *step, const struct topic *topic,
+                        const struct author *by);
+void state_note_deleted(struct state_step *step, const struct topic *topic,
+                        const struct command_delete_topic *c);
+/* Add rows to config_history, from feature level 8 on. before: may be NULL. */
+void state_audit_replicas(struct state_step *step, const struct topic *before,
+                          const struct topic_partition *after,
+                          const struct command_reassign *c);
+void state_audit_partitioner(struct state_step *step, struct str topic,
+                             const struct attachment *before,
+                             const struct attachment *after,
+                             const struct author *by);
+void state_audit_lineup(struct state_step *step, const struct lineup *before,
+                        const struct lineup *after,
+                        const struct command_set_lineup *c);
+
+/* state_lineups_core.c */
+enum err state_set_lineup(struct state_step *step,
+                          const struct command_set_lineup *c);
+/* The same for a view, which need not exist yet. It always has a lineup, whose
+ * index is that of the view's last change. */
+enum err state_set_view_lineup(struct state_step *step,
+                               const struct command_set_lineup *c);
+/* The view is deleted. Unlike a topic, it leaves no serializers to its name. */
+void state_detach_view(struct state_step *step, const struct topic *view,
+                       const struct command_delete_topic *c);
+/* The topic is deleted: its name keeps the serializers, without their past. */
+void state_forget_codecs(struct state_step *step, const struct topic *topic,
+                         int64_t at_ms);
+/* state_plugin_history_core.c. Call these behind the rows of
+ * plugin_attachments. before: may be NULL. */
+void state_keep_plugin_change(struct state_step *step, struct str topic,
+                              const struct attachment *before,
+                              const struct attachment *after,
+                              const struct author *by);
+/* The state still has the lineup that `after` replaces. */
+void state_keep_lineup_changes(struct state_step *step,
+                               const struct lineup *after, int64_t at_ms,
+                               const struct author *by);
+/* For a name that has no plugins any more. topic: the deleted one, or NULL. */
+void state_forget_plugin_history(struct state_step *step, struct str name,
+                                 const struct topic *topic);
+
+/* Deletes the rows of plugin_attachments that the topic has at this stage. */
+void state_delete_places(struct rows *rows, struct str topic,
+                         enum attachment_stage stage);
+/* If the command has created lanes that a topic waits for, hands them over. */
+void state_link_lanes(struct state_step *step);
+
+#endif

@@ -1,0 +1,376 @@
+/* internal_topics.c - the commands that create and grow them, then the task
+ * that proposes those commands. */
+#include "plugin/attach/internal_topics.h"
+
+#include "base/trace.h"
+
+#include <inttypes.h>
+
+enum {
+    /* A start or an apply creates the internal topics of its own topics. */
+    SCAN_PATIENCE_MS = 2000,
+    SCAN_RETRY_MS = 5000,
+};
+
+/* Only the lanes know what of their journals is still needed, and a receipt
+ * counts when it is on disk. */
+static struct command_create_topic_config internal_topics_lanes_configs[] = {
+    {.name = {"retention.bytes", 15}, .value = {"-1", 2}},
+    {.name = {"retention.ms", 12}, .value = {"-1", 2}},
+    {.name = {"segment.bytes", 13}, .value = {"1048576", 7}},
+    {.name = {"tidemark.flush", 14}, .value = {"commit", 6}},
+};
+
+/* Dead letters are as durable and as large as the records of their topic. */
+static const char *const internal_topics_inherited[] = {
+    "max.message.bytes", "min.insync.replicas", "tidemark.flush"};
+
+struct internal_topics internal_topics_of(const struct topic *topic)
+{
+    const struct lineup *lineup = topic->serializers;
+
+    return (struct internal_topics){
+        .topic = topic,
+        .has_lanes = lineup_count(lineup) > 0 && !topic_is_view(topic),
+        .has_dead_letters = topic_has_dead_letters(topic),
+        .retention_ms = lineup == NULL ? 0 : lineup->dead_letter_retention_ms};
+}
+
+static const struct topic *
+internal_topics_find_dlq(const struct internal_topics *wanted,
+                         const struct state *state)
+{
+    char name[TOPIC_NAME_BYTES_MAX];
+
+    return topics_find(&state->topics,
+                       topic_name_of_dead_letters(wanted->topic->name, name));
+}
+
+static bool internal_topics_lack_lanes(const struct internal_topics *wanted,
+                                       const struct state *state)
+{
+    return wanted->has_lanes &&
+           topics_find_lanes(&state->topics, wanted->topic) == NULL;
+}
+
+static bool internal_topics_lack_dlq(const struct internal_topics *wanted,
+                                     const struct state *state)
+{
+    const struct topic *dlq;
+
+    if (!wanted->has_dead_letters) {
+        return false;
+    }
+    dlq = internal_topics_find_dlq(wanted, state);
+    return dlq == NULL ||
+           dlq->partitions_count < wanted->topic->partitions_count;
+}
+
+static bool internal_topics_are_complete(const struct internal_topics *wanted,
+                                         const struct state *state)
+{
+    return !internal_topics_lack_lanes(wanted, state) &&
+           !internal_topics_lack_dlq(wanted, state);
+}
+
+/* A new partition is empty, so all its replicas are in sync. */
+static struct command_create_topic_partition
+internal_topics_place(const struct topic_partition *p)
+{
+    int32_t *target = (int32_t *)(uintptr_t)p->replicas;
+    int32_t count = topic_partition_target_count(p);
+
+    return (struct command_create_topic_partition){
+        .leader =
+            broker_ids_have(target, count, p->leader) ? p->leader : target[0],
+        .replicas = target,
+        .replicas_count = count,
+        .isr = target,
+        .isr_count = count};
+}
+
+/* Completes a command that has its name and configs. */
+static enum err internal_topics_create(const struct internal_topics *wanted,
+                                       struct controller_change *change,
+                                       const struct state *state,
+                                       struct why *why)
+{
+    struct command_create_topic *command = &change->command.create_topic;
+    int32_t count = wanted->topic->partitions_count;
+    enum err err;
+
+    change->command.type = COMMAND_CREATE_TOPIC;
+    command->topic_id = wanted->new_id;
+    command->partitions = arena_array(&change->arena, (size_t)count,
+                                      sizeof(*command->partitions));
+    command->partitions_count = count;
+    for (int32_t i = 0; i < count; i++) {
+        command->partitions[i] =
+            internal_topics_place(&wanted->topic->partitions[i]);
+    }
+    command->source = STR_LIT("plugin");
+    command->at_ms = wanted->at_ms;
+    AUTHOR_COPY(&command->by, &wanted->by);
+    err = topics_check(&state->topics, command, why);
+    return err != ERR_NONE ? err
+                           : controller_promise(change, state, count, why);
+}
+
+static struct str
+internal_topics_retention(const struct internal_topics *wanted,
+                          struct arena *arena)
+{
+    return wanted->retention_ms == 0
+               ? STR_NULL
+               : arena_printf(arena, "%" PRId64, wanted->retention_ms);
+}
+
+static void internal_topics_add_config(struct command_create_topic *command,
+                                       const char *name, struct str value)
+{
+    if (!str_is_null(value)) {
+        command->configs[command->configs_count++] =
+            (struct command_create_topic_config){.name = str_of(name),
+                                                 .value = value};
+    }
+}
+
+static void internal_topics_describe_dlq(const struct internal_topics *wanted,
+                                         struct command_create_topic *command,
+                                         struct arena *arena)
+{
+    const struct topic *topic = wanted->topic;
+
+    *command = (struct command_create_topic){
+        .name = topic_name_of_dead_letters(
+            topic->name, arena_alloc(arena, TOPIC_NAME_BYTES_MAX)),
+        .replication_factor = topic->replication_factor,
+        .configs =
+            arena_array(arena, ARRAY_COUNT(internal_topics_inherited) + 2,
+                        sizeof(*command->configs))};
+    /* A default of "compact" would lose letters with equal keys. */
+    internal_topics_add_config(command, "cleanup.policy", STR_LIT("delete"));
+    internal_topics_add_config(command, "retention.ms",
+                               internal_topics_retention(wanted, arena));
+    for (size_t i = 0; i < ARRAY_COUNT(internal_topics_inherited); i++) {
+        const char *name = internal_topics_inherited[i];
+
+        internal_topics_add_config(command, name,
+                                   topic_find_override(topic, str_of(name)));
+    }
+}
+
+static enum err internal_topics_grow(const struct internal_topics *wanted,
+                                     const struct topic *dlq,
+                                     struct controller_change *change,
+                                     const struct state *state, struct why *why)
+{
+    struct command_add_partitions *command = &change->command.add_partitions;
+    int32_t count = wanted->topic->partitions_count - dlq->partitions_count;
+
+    change->command.type = COMMAND_ADD_PARTITIONS;
+    *command = (struct command_add_partitions){
+        .topic_id = dlq->id,
+        .first = dlq->partitions_count,
+        .partitions = arena_array(&change->arena, (size_t)count,
+                                  sizeof(*command->partitions)),
+        .partitions_count = count,
+        .at_ms = wanted->at_ms,
+        .source = STR_LIT("plugin")};
+    AUTHOR_COPY(&command->by, &wanted->by);
+    for (int32_t i = 0; i < count; i++) {
+        struct command_create_topic_partition p = internal_topics_place(
+            &wanted->topic->partitions[command->first + i]);
+
+        command->partitions[i] = (struct command_add_partitions_partition){
+            .leader = p.leader,
+            .replicas = p.replicas,
+            .replicas_count = p.replicas_count,
+            .isr = p.isr,
+            .isr_count = p.isr_count};
+    }
+    return controller_promise(change, state, count, why);
+}
+
+static void internal_topics_alter(const struct internal_topics *wanted,
+                                  const struct topic *dlq,
+                                  struct controller_change *change)
+{
+    struct command_alter_topic *command = &change->command.alter_topic;
+    struct command_alter_topic_config *config =
+        ARENA_NEW(&change->arena, struct command_alter_topic_config);
+
+    config->name = STR_LIT("retention.ms");
+    config->value = internal_topics_retention(wanted, &change->arena);
+    change->check_only =
+        str_eq(config->value, topic_find_override(dlq, config->name));
+    change->command.type = COMMAND_ALTER_TOPIC;
+    *command = (struct command_alter_topic){.topic_id = dlq->id,
+                                            .configs = config,
+                                            .configs_count = 1,
+                                            .at_ms = wanted->at_ms,
+                                            .source = STR_LIT("plugin")};
+    AUTHOR_COPY(&command->by, &wanted->by);
+}
+
+/* Lanes come last, because they make a new topic writable. */
+enum err internal_topics_prepare(const struct internal_topics *wanted,
+                                 struct controller_change *change,
+                                 const struct state *state, struct why *why)
+{
+    struct command_create_topic *create = &change->command.create_topic;
+    const struct topic *dlq = wanted->has_dead_letters
+                                  ? internal_topics_find_dlq(wanted, state)
+                                  : NULL;
+
+    if (wanted->has_dead_letters && dlq == NULL) {
+        internal_topics_describe_dlq(wanted, create, &change->arena);
+        return internal_topics_create(wanted, change, state, why);
+    }
+    if (dlq != NULL && internal_topics_lack_dlq(wanted, state)) {
+        return internal_topics_grow(wanted, dlq, change, state, why);
+    }
+    if (internal_topics_lack_lanes(wanted, state)) {
+        *create = (struct command_create_topic){
+            .name = topic_name_of_lanes(
+                wanted->topic->name,
+                arena_alloc(&change->arena, TOPIC_NAME_BYTES_MAX)),
+            .configs = internal_topics_lanes_configs,
+            .configs_count = ARRAY_COUNT(internal_topics_lanes_configs)};
+        return internal_topics_create(wanted, change, state, why);
+    }
+    change->check_only = true;
+    if (dlq != NULL && wanted->alters_retention) {
+        internal_topics_alter(wanted, dlq, change);
+    }
+    return ERR_NONE;
+}
+
+/* The task scans all topics. After a failed change the scan goes on at once,
+ * so that one topic does not hold up the others; a later scan retries. */
+struct topic_scan {
+    struct controller_task task;
+    int64_t next_ms;     /* of the next scan; INT64_MAX: none is due */
+    size_t at;           /* in the topics; 0: no scan is under way */
+    struct topic *topic; /* of the change */
+    struct trace_gate gate;
+};
+
+static void topic_scan_within(struct topic_scan *scan, int64_t delay_ms)
+{
+    scan->next_ms = MIN(scan->next_ms, env_now_ms(scan->task.env) + delay_ms);
+    controller_task_schedule(&scan->task, delay_ms);
+}
+
+/* topic: may be NULL. */
+static bool topic_scan_is_needed(const struct state *state,
+                                 const struct topic *topic)
+{
+    struct internal_topics wanted;
+
+    if (topic == NULL) {
+        return false;
+    }
+    wanted = internal_topics_of(topic);
+    return !internal_topics_are_complete(&wanted, state);
+}
+
+static enum err topic_scan_prepare(struct controller_change *change,
+                                   const struct state *state, struct why *why)
+{
+    struct topic_scan *scan =
+        container_of(change, struct topic_scan, task.change);
+    struct internal_topics wanted = internal_topics_of(scan->topic);
+
+    wanted.new_id = env_uuid(scan->task.env);
+    wanted.at_ms = env_wall_ms(scan->task.env);
+    return internal_topics_prepare(&wanted, change, state, why);
+}
+
+static void topic_scan_changed(struct controller_task *task)
+{
+    struct topic_scan *scan = container_of(task, struct topic_scan, task);
+    enum err err = task->change.err;
+    bool was_overtaken =
+        err == ERR_TOPIC_ALREADY_EXISTS || err == ERR_INVALID_PARTITIONS;
+    bool failed = err != ERR_NONE && !was_overtaken;
+
+    if (failed && !task->is_closed) {
+        trace_gated(&scan->gate, env_now_ms(task->env), 1,
+                    "topic \"%s\" waits for its lanes or its dead-letter "
+                    "topic, will retry: %s",
+                    scan->topic->name.ptr, task->change.why.text);
+    }
+    topic_scan_within(scan, failed ? SCAN_RETRY_MS : 0);
+    topic_unref(scan->topic);
+}
+
+/* Begins a scan, or goes on with it. */
+static bool topic_scan_run(struct controller_task *task)
+{
+    struct topic_scan *scan = container_of(task, struct topic_scan, task);
+    const struct state *state = controller_state(task->controller);
+    struct topic *topic;
+
+    if (scan->at == 0) {
+        scan->next_ms = INT64_MAX;
+    }
+    while (task->change.term != 0 &&
+           topics_next(&state->topics, &scan->at, &topic)) {
+        if (topic_scan_is_needed(state, topic)) {
+            scan->topic = topic_ref(topic);
+            task->change.prepare = topic_scan_prepare;
+            return true;
+        }
+    }
+    scan->at = 0;
+    if (scan->next_ms != INT64_MAX) {
+        controller_task_schedule(
+            task, MAX(scan->next_ms - env_now_ms(task->env), (int64_t)0));
+    }
+    return false;
+}
+
+static void topic_scan_on_applied(struct controller_watch *watch,
+                                  const struct state_result *result)
+{
+    struct topic_scan *scan =
+        container_of(watch, struct topic_scan, task.watch);
+    const struct state *state = controller_state(scan->task.controller);
+    const struct topic *topic = result->topic_after;
+
+    if (topic == NULL && result->topic_before != NULL) {
+        struct str owner = topic_name_without_dlq(result->topic_before->name);
+
+        topic = str_is_null(owner) ? NULL : topics_find(&state->topics, owner);
+    }
+    if (topic_scan_is_needed(state, topic)) {
+        bool is_declared = result->type == COMMAND_CREATE_TOPIC &&
+                           str_eq(topic->source, STR_LIT("config.lua"));
+
+        topic_scan_within(scan, is_declared ? SCAN_PATIENCE_MS : 0);
+    }
+}
+
+static void topic_scan_on_role(struct controller_watch *watch)
+{
+    struct topic_scan *scan =
+        container_of(watch, struct topic_scan, task.watch);
+
+    if (controller_state(scan->task.controller)->plugins != NULL) {
+        topic_scan_within(scan, SCAN_PATIENCE_MS);
+    }
+}
+
+struct controller_task *internal_topics_open(struct controller *controller)
+{
+    static const struct controller_task_type type = {
+        .bytes = sizeof(struct topic_scan),
+        .watch = {.role = topic_scan_on_role, .applied = topic_scan_on_applied},
+        .run = topic_scan_run,
+        .changed = topic_scan_changed};
+    struct controller_task *task = controller_task_open(controller, &type);
+
+    container_of(task, struct topic_scan, task)->next_ms = INT64_MAX;
+    return task;
+}

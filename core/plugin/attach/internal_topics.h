@@ -1,0 +1,34 @@
+/* internal_topics.h - the topics that a topic with plugins needs beside it:
+ * __lanes.NAME and NAME.dlq. Both get its partitions, on the same brokers.
+ * Control loop. */
+#ifndef ATTACH_INTERNAL_TOPICS_H
+#define ATTACH_INTERNAL_TOPICS_H
+
+#include "cluster/controller/controller_task.h"
+
+struct internal_topics {
+    const struct topic *topic;
+    bool has_lanes;
+    bool has_dead_letters;
+    int64_t retention_ms;  /* of the dead letters; 0: not set */
+    bool alters_retention; /* also if their topic exists */
+    struct uuid new_id;    /* for a topic that is created */
+    int64_t at_ms;
+    struct author by;
+};
+
+/* The internal topics that the topic's current plugins need. */
+struct internal_topics internal_topics_of(const struct topic *topic);
+/* For prepare() of a change: makes the next command that is needed, or sets
+ * check_only. Errors: those of topics_check() and controller_promise(). */
+MUST_USE enum err internal_topics_prepare(const struct internal_topics *wanted,
+                                          struct controller_change *change,
+                                          const struct state *state,
+                                          struct why *why);
+
+/* Opens the task that completes internal topics on the controller: after a
+ * client has created or grown a topic or deleted its dead letters, and after a
+ * crash between two commands. controller_task_close() ends it. */
+struct controller_task *internal_topics_open(struct controller *controller);
+
+#endif

@@ -1,0 +1,439 @@
+/* plugin_attach.c - the steps of an attachment, each a change of its own.
+ *
+ * plugin_attach_steps[] has them in order. Each looks at the state anew, on the
+ * control loop: it makes its command, refuses, or finds that there is nothing
+ * to write, which plugin_attach_skip() says. Two calls may meet: where one
+ * finds that the other has just made what it wanted to make, it takes that. */
+#include "plugin/attach/plugin_attach.h"
+
+#include "plugin/attach/internal_topics.h"
+#include "plugin/host/plugin_files.h"
+#include "plugin/lua/data_file.h"
+#include "plugin/view/view_read.h"
+
+/* How often others may be faster with the next generation of a plugin. */
+enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
+
+static struct plugin_attach *plugin_attach_of(struct controller_change *change)
+{
+    return container_of(change, struct plugin_attach, change);
+}
+
+/* What this step would write is there. */
+static enum err plugin_attach_skip(struct controller_change *change)
+{
+    change->check_only = true;
+    return ERR_NONE;
+}
+
+static int32_t plugin_attach_count(const struct plugin_attach *attach)
+{
+    return attach->spec != NULL ? 1 : attach->lineup->count;
+}
+
+static struct str plugin_attach_name(const struct plugin_attach *attach)
+{
+    return attach->spec != NULL ? attach->spec->topic : attach->lineup->topic;
+}
+
+static bool plugin_attach_keeps(const struct plugin_attach *attach,
+                                const struct state *state)
+{
+    if (!attach->keeps_lineup) {
+        return false;
+    }
+    return attach->lineup->view != NULL
+               ? topics_find(&state->topics, attach->lineup->topic) != NULL
+               : topics_find_lineup(&state->topics, attach->lineup->topic) !=
+                     NULL;
+}
+
+/* Refuses a plugin that a broker at feature level 7 could not run. That broker
+ * would apply on_error to every record, and so place records differently. */
+static enum err plugin_attach_check_level(const struct attachment_spec *spec,
+                                          const struct state *state,
+                                          struct why *why)
+{
+    const char *reason = NULL;
+
+    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        return ERR_NONE;
+    }
+    if (spec->stage == ATTACHMENT_SHADOW_PARTITIONER) {
+        reason = "its use as a shadow_partitioner";
+    }
+    for (int32_t i = 0; i < spec->files_count && reason == NULL; i++) {
+        if (plugin_files_names_formats(spec->files[i].text)) {
+            reason = "Protobuf, Avro or MessagePack's extensions";
+        }
+    }
+    if (data_file_has_binary(spec->options)) {
+        reason = "a binary file as an option";
+    }
+    if (reason == NULL) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_INVALID_CONFIG,
+                   "%.*s needs feature level %d for %s: finish the upgrade of "
+                   "all brokers first",
+                   STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES, reason);
+}
+
+/* The state stores the definition without reading it. */
+static enum err plugin_attach_check_view(const struct state *state,
+                                         struct str name,
+                                         const struct view_wanted *wanted,
+                                         struct why *why)
+{
+    struct arena arena = {0};
+    struct topic_view view;
+    enum err err;
+
+    err = view_read(wanted->definition, &arena, &view, why);
+    if (err == ERR_NONE && !str_eq(view.from, wanted->from)) {
+        err = why_set(why, ERR_INVALID, "the definition names another source");
+    }
+    arena_reset(&arena);
+    if (err != ERR_NONE) {
+        return why_wrap(why, ERR_INVALID_CONFIG, "view \"%.*s\"",
+                        STR_ARG(name));
+    }
+    return view_set_check(state, name, wanted, why);
+}
+
+/* Whether the topic may have the plugins. Only a partitioner needs it to exist.
+ */
+static enum err plugin_attach_check(const struct plugin_attach *attach,
+                                    const struct state *state, struct why *why)
+{
+    const struct attachment_spec *spec =
+        attach->spec == NULL ? NULL : &attach->spec->wanted;
+    struct str name = plugin_attach_name(attach);
+    const struct topic *topic = topics_find(&state->topics, name);
+    enum err err = ERR_NONE;
+
+    if (spec == NULL) {
+        if (attach->lineup->view != NULL) {
+            err = plugin_attach_check_view(state, name, attach->lineup->view,
+                                           why);
+        }
+        for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
+            err = plugin_attach_allows_item(
+                name, attach->lineup->items[i].flags, why);
+        }
+        return err;
+    }
+    if (topic == NULL) {
+        return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                       "there is no topic \"%.*s\"", STR_ARG(name));
+    }
+    if (topic_is_view(topic)) {
+        return topic_check_writable(topic, why);
+    }
+    return str_is_null(spec->plugin)
+               ? ERR_NONE
+               : plugin_attach_allows(name, &topic->settings, spec->is_by_key,
+                                      why);
+}
+
+static bool plugin_attach_has_files(const struct plugin_source *source,
+                                    const struct attachment_spec *spec)
+{
+    bool has = source->files_count == spec->files_count;
+
+    for (int32_t i = 0; has && i < spec->files_count; i++) {
+        has = str_eq(source->files[i].name, spec->files[i].name) &&
+              str_eq(source->files[i].text, spec->files[i].text);
+    }
+    return has;
+}
+
+/* The attachment that the spec asks for; generation 0: it is not stored yet. */
+static enum err plugin_attach_read(const struct attachment_spec *spec,
+                                   const struct state *state,
+                                   struct attachment *out, struct why *why)
+{
+    const struct plugin_sources *all = state->plugins;
+
+    *out = (struct attachment){.stage = spec->stage, .pattern = spec->pattern};
+    if (str_is_null(spec->plugin)) {
+        return ERR_NONE;
+    }
+    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+        if (str_eq(all->items[i]->name, spec->plugin) &&
+            plugin_attach_has_files(all->items[i], spec)) {
+            out->generation = all->items[i]->generation;
+        }
+    }
+    out->plugin = spec->plugin;
+    out->options = spec->options;
+    out->keep = spec->keep;
+    out->flags = spec->flags;
+    return attachment_read_words(&spec->words, out, why);
+}
+
+static void plugin_attach_fill_source(struct plugin_attach *attach,
+                                      const struct attachment_spec *spec,
+                                      const struct state *state)
+{
+    struct controller_change *change = &attach->change;
+    struct command_put_plugin *command = &change->command.put_plugin;
+    const struct plugin_source *newest =
+        plugin_sources_find(state->plugins, spec->plugin, 0);
+    char *sha256 = arena_alloc(&change->arena, PLUGIN_ATTACH_DIGEST_BYTES);
+
+    plugin_attach_digest(spec->files, spec->files_count, sha256);
+    change->command.type = COMMAND_PUT_PLUGIN;
+    command->name = spec->plugin;
+    command->kind = str_of(attachment_kind_name(spec->stage));
+    command->plugin_version = spec->version;
+    command->generation = newest == NULL ? 1 : newest->generation + 1;
+    command->files = arena_array(&change->arena, (size_t)spec->files_count,
+                                 sizeof(*command->files));
+    command->files_count = spec->files_count;
+    for (int32_t i = 0; i < spec->files_count; i++) {
+        command->files[i].name = spec->files[i].name;
+        command->files[i].text = spec->files[i].text;
+    }
+    command->sha256 = str_of(sha256);
+    command->at_ms = attach->at_ms;
+    AUTHOR_COPY(&command->by, &spec->by);
+}
+
+static enum err plugin_attach_put(struct plugin_attach *attach,
+                                  const struct state *state, struct why *why)
+{
+    int32_t count =
+        plugin_attach_keeps(attach, state) ? 0 : plugin_attach_count(attach);
+
+    for (; attach->item < count; attach->item++) {
+        const struct attachment_spec *spec =
+            attach->spec != NULL ? &attach->spec->wanted
+                                 : &attach->lineup->items[attach->item];
+        struct attachment wanted;
+        enum err err = plugin_attach_read(spec, state, &wanted, why);
+
+        if (err != ERR_NONE) {
+            return err;
+        }
+        if (!str_is_null(spec->plugin) && wanted.generation == 0) {
+            plugin_attach_fill_source(attach, spec, state);
+            return ERR_NONE;
+        }
+    }
+    return plugin_attach_skip(&attach->change);
+}
+
+static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
+                                              const struct state *state,
+                                              struct why *why)
+{
+    const struct topic *topic =
+        topics_find(&state->topics, plugin_attach_name(attach));
+    const struct plugin_attach_lineup *lineup = attach->lineup;
+    struct internal_topics wanted;
+
+    if (topic == NULL || topic_is_view(topic)) {
+        return plugin_attach_skip(&attach->change);
+    }
+    wanted = internal_topics_of(topic);
+    if (attach->spec != NULL) {
+        wanted.has_lanes = !str_is_null(attach->spec->wanted.plugin);
+        wanted.has_dead_letters =
+            attach->spec->wanted.stage == ATTACHMENT_PARTITIONER &&
+            str_eq(attach->spec->wanted.words.on_error, STR_LIT("dead_letter"));
+        wanted.by = attach->spec->wanted.by;
+    } else if (!plugin_attach_keeps(attach, state)) {
+        wanted.has_lanes = lineup->count > 0;
+        wanted.has_dead_letters = lineup->has_dead_letters;
+        wanted.alters_retention =
+            wanted.retention_ms != lineup->dead_letter_retention_ms;
+        wanted.retention_ms = lineup->dead_letter_retention_ms;
+        wanted.by = lineup->by;
+    }
+    wanted.alters_retention |= attach->spec == NULL && wanted.retention_ms != 0;
+    wanted.new_id = attach->topic_id;
+    wanted.at_ms = attach->at_ms;
+    return internal_topics_prepare(&wanted, &attach->change, state, why);
+}
+
+static enum err plugin_attach_partitioner(struct plugin_attach *attach,
+                                          const struct state *state,
+                                          struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    const struct attachment_spec *spec = &attach->spec->wanted;
+    const struct topic *topic =
+        topics_find(&state->topics, attach->spec->topic);
+    const struct attachment *now = topic_partitioner_at(topic, spec->stage);
+    const struct attachment none = {.stage = spec->stage};
+    struct attachment wanted;
+    enum err err = plugin_attach_read(spec, state, &wanted, why);
+
+    change->check_only = attachment_is_same(&wanted, now == NULL ? &none : now);
+    change->command.type = COMMAND_ATTACH_PLUGIN;
+    change->command.attach_plugin = (struct command_attach_plugin){
+        .topic_id = topic->id,
+        .stage = str_of(attachment_stage_name(spec->stage)),
+        .plugin = spec->plugin,
+        .generation = wanted.generation,
+        .options = spec->options,
+        .mode = spec->words.mode,
+        .on_error = spec->words.on_error,
+        .apply_to = spec->words.apply_to,
+        .keep = spec->keep,
+        .at_ms = attach->at_ms};
+    AUTHOR_COPY(&change->command.attach_plugin.by, &spec->by);
+    return err;
+}
+
+static enum err plugin_attach_items(struct plugin_attach *attach,
+                                    const struct state *state, struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    struct command_set_lineup *command = &change->command.set_lineup;
+    const struct plugin_attach_lineup *lineup = attach->lineup;
+    const struct lineup *now =
+        topics_find_lineup(&state->topics, lineup->topic);
+    bool is_same =
+        lineup_count(now) == lineup->count &&
+        (now == NULL ||
+         (now->has_dead_letters == lineup->has_dead_letters &&
+          now->dead_letter_retention_ms == lineup->dead_letter_retention_ms));
+    enum err err = ERR_NONE;
+
+    change->command.type = COMMAND_SET_LINEUP;
+    *command = (struct command_set_lineup){
+        .topic = lineup->topic,
+        .items = arena_array(&change->arena, (size_t)lineup->count,
+                             sizeof(*command->items)),
+        .items_count = lineup->count,
+        .has_dead_letters = lineup->has_dead_letters,
+        .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
+        .at_ms = attach->at_ms};
+    AUTHOR_COPY(&command->by, &lineup->by);
+    for (int32_t i = 0; i < lineup->count && err == ERR_NONE; i++) {
+        const struct attachment_spec *spec = &lineup->items[i];
+        struct attachment a;
+
+        err = plugin_attach_read(spec, state, &a, why);
+        is_same = is_same && attachment_is_same(&a, lineup_at(now, i));
+        command->items[i] = (struct command_set_lineup_item){
+            .pattern = a.pattern,
+            .plugin = a.plugin,
+            .generation = a.generation,
+            .options = a.options,
+            .mode = spec->words.mode,
+            .on_error = spec->words.on_error,
+            .on_fetch_error = spec->words.on_fetch_error,
+            .flags = a.flags};
+    }
+    change->check_only = is_same || plugin_attach_keeps(attach, state);
+    return err;
+}
+
+static enum err plugin_attach_view(struct plugin_attach *attach,
+                                   const struct state *state, struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    const struct view_wanted *wanted = attach->lineup->view;
+    const struct topic *now =
+        topics_find(&state->topics, attach->lineup->topic);
+    enum err err = plugin_attach_items(attach, state, why);
+
+    if (!plugin_attach_keeps(attach, state) &&
+        (now == NULL || !str_eq(now->view_definition, wanted->definition))) {
+        change->check_only = false;
+    }
+    return err != ERR_NONE ? err
+                           : view_set_wrap(state, wanted, attach->topic_id,
+                                           &change->arena, &change->command);
+}
+
+static enum err plugin_attach_attach(struct plugin_attach *attach,
+                                     const struct state *state, struct why *why)
+{
+    if (attach->spec != NULL) {
+        return plugin_attach_partitioner(attach, state, why);
+    }
+    return attach->lineup->view != NULL
+               ? plugin_attach_view(attach, state, why)
+               : plugin_attach_items(attach, state, why);
+}
+
+static enum err (*const plugin_attach_steps[])(struct plugin_attach *attach,
+                                               const struct state *state,
+                                               struct why *why) = {
+    plugin_attach_put,
+    plugin_attach_internal_topics,
+    plugin_attach_attach,
+};
+
+/* Makes the command of the first step that has something to write. */
+static enum err plugin_attach_prepare(struct controller_change *change,
+                                      const struct state *state,
+                                      struct why *why)
+{
+    struct plugin_attach *attach = plugin_attach_of(change);
+    enum err err = plugin_attach_check(attach, state, why);
+
+    for (int32_t i = 0; i < plugin_attach_count(attach) && !err; i++) {
+        err = plugin_attach_check_level(attach->spec != NULL
+                                            ? &attach->spec->wanted
+                                            : &attach->lineup->items[i],
+                                        state, why);
+    }
+    change->check_only = true;
+    for (size_t i = 0; i < ARRAY_COUNT(plugin_attach_steps) &&
+                       err == ERR_NONE && change->check_only;
+         i++) {
+        change->check_only = false;
+        attach->is_last = i + 1 == ARRAY_COUNT(plugin_attach_steps);
+        err = plugin_attach_steps[i](attach, state, why);
+    }
+    return err;
+}
+
+static void plugin_attach_next(struct plugin_attach *attach);
+
+static void plugin_attach_stepped(struct controller_change *change)
+{
+    struct plugin_attach *attach = plugin_attach_of(change);
+    enum err err = change->err;
+    bool is_view = attach->lineup != NULL && attach->lineup->view != NULL;
+    bool was_overtaken = err == ERR_EXISTS || err == ERR_INVALID_PARTITIONS ||
+                         (err == ERR_TOPIC_ALREADY_EXISTS && !is_view);
+
+    controller_change_end(change);
+    if (err == ERR_NONE
+            ? !attach->is_last
+            : was_overtaken && ++attach->tries < PLUGIN_ATTACH_TRIES_MAX) {
+        plugin_attach_next(attach);
+        return;
+    }
+    attach->err = err;
+    attach->why = change->why;
+    attach->changed = err == ERR_NONE && !change->check_only;
+    attach->done(attach);
+}
+
+static void plugin_attach_next(struct plugin_attach *attach)
+{
+    attach->topic_id = env_uuid(attach->env);
+    attach->change =
+        (struct controller_change){.controller = attach->controller,
+                                   .expect = attach->expect,
+                                   .expect_arg = attach->expect_arg,
+                                   .prepare = plugin_attach_prepare,
+                                   .done = plugin_attach_stepped};
+    controller_change(&attach->change);
+}
+
+void plugin_attach_start(struct plugin_attach *attach, struct env *env)
+{
+    attach->env = env;
+    attach->at_ms = env_wall_ms(env);
+    attach->item = 0;
+    attach->tries = 0;
+    plugin_attach_next(attach);
+}

@@ -1,0 +1,53 @@
+/* plugin_preflight.c - see plugin_preflight.h. */
+#include "plugin/attach/plugin_preflight.h"
+
+static void preflight_load(struct work *work)
+{
+    struct plugin_preflight *preflight =
+        container_of(work, struct plugin_preflight, work);
+    const struct attachment_spec *wanted = &preflight->spec;
+    struct plugin_program *program = NULL;
+    struct plugin_spec spec = {
+        .options = wanted->options,
+        .topic = preflight->topic.len == 0 ? STR_NULL : preflight->topic,
+        .partitions = preflight->partitions,
+        .node_id = preflight->node_id,
+        .generation = 1};
+
+    runner_specify(wanted->stage, preflight->memory_bytes, &spec);
+    preflight->err = runner_load_program(wanted->files, wanted->files_count,
+                                         spec, &program, &preflight->why);
+    plugin_program_unref(program);
+    /* The command line has loaded it with the limit of its own file. */
+    if (preflight->err == ERR_TOO_LARGE) {
+        struct why reason = preflight->why;
+
+        (void)why_set(&preflight->why, preflight->err,
+                      "%s (a higher limits.plugin_memory needs a restart of "
+                      "the broker)",
+                      reason.text);
+    }
+}
+
+static void preflight_loaded(struct work *work)
+{
+    struct plugin_preflight *preflight =
+        container_of(work, struct plugin_preflight, work);
+
+    preflight->done(preflight);
+}
+
+void plugin_preflight_start(struct plugin_preflight *preflight,
+                            const struct plugin_manager *manager)
+{
+    const struct plugin_manager_options *options =
+        plugin_manager_options(manager);
+
+    preflight->node_id = controller_node_id(options->controller);
+    preflight->memory_bytes = options->memory_bytes;
+    preflight->work = (struct work){.run = preflight_load,
+                                    .done = preflight_loaded,
+                                    .key = (uint64_t)(uintptr_t)preflight};
+    env_compute(loop_env(controller_loop(options->controller)),
+                &preflight->work);
+}

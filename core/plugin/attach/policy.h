@@ -1,0 +1,13 @@
+/* policy.h - a serializer's settings, as its chain takes them. Any thread. */
+#ifndef ATTACH_POLICY_H
+#define ATTACH_POLICY_H
+
+#include "metadata/model/attachment_core.h"
+#include "plugin/host/chain.h"
+
+/* A member with the attachment's settings for a produce or a fetch. The caller
+ * sets its plugin and its hooks. */
+struct chain_member policy_member(const struct attachment *attachment,
+                                  bool is_fetch);
+
+#endif

@@ -1,0 +1,416 @@
+/* runner.c - see runner.h.
+ *
+ * Each thread opens its own state of the program when it first needs it. The
+ * last reference closes them on a plugin thread, as close() is Lua too. */
+#include "plugin/attach/runner.h"
+
+#include "base/jsonscan.h"
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/trace.h"
+#include "io/loop/view_work.h"
+#include "plugin/lua/watchdog.h"
+
+#include <pthread.h>
+#include <time.h>
+
+struct runner {
+    _Atomic uint32_t refs;
+    struct plugin_program *program;
+    struct plugin_errors *errors;
+    struct arena arena; /* of the texts below */
+    struct attachment attachment;
+    struct str subject;
+    const char *problem;
+    struct str *keep_clients; /* "mirror*" */
+    uint32_t keep_clients_count;
+    struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
+    _Atomic uint64_t counters[RUNNER_COUNTERS];
+    struct work work;     /* the end */
+    pthread_mutex_t lock; /* guards all below */
+    struct breaker breaker;
+    struct splits splits;
+    struct why last_failure;
+    bool is_failing; /* for all records of its last call */
+    struct trace_gate gate;
+    struct trace_gate note_gate; /* of the table plugin_errors */
+    int32_t unnoted;             /* failures since the last note */
+};
+
+/* The time of all shadows on this plugin thread, so that many slow shadows
+ * cannot fill it. With two shares, one slow shadow starves no other. */
+enum { RUNNER_SHARES_OF_THREAD = 2 };
+static _Thread_local struct breaker runner_thread_shadows;
+
+void runner_specify(enum attachment_stage stage, size_t memory_bytes,
+                    struct plugin_spec *spec)
+{
+    static const enum plugin_kind kinds[] = {
+        [ATTACHMENT_PARTITIONER] = PLUGIN_PARTITIONER,
+        [ATTACHMENT_SERIALIZER] = PLUGIN_SERIALIZER,
+        [ATTACHMENT_ASSIGNOR] = PLUGIN_ASSIGNOR,
+        [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER,
+        [ATTACHMENT_SHADOW_PARTITIONER] = PLUGIN_PARTITIONER};
+    size_t unit = plugin_kind_limits(PLUGIN_PARTITIONER).memory_bytes;
+
+    spec->kind = kinds[stage];
+    spec->limits = plugin_kind_limits(spec->kind);
+    spec->limits.memory_bytes = spec->limits.memory_bytes / unit * memory_bytes;
+}
+
+enum err runner_load_program(const struct plugin_source_file *files,
+                             int32_t count, struct plugin_spec spec,
+                             struct plugin_program **out, struct why *why)
+{
+    struct plugin_file *own = mem_alloc((size_t)count * sizeof(own[0]));
+    enum err err;
+
+    for (int32_t i = 0; i < count; i++) {
+        own[i] = (struct plugin_file){files[i].name, files[i].text};
+    }
+    spec.files = own;
+    spec.files_count = count;
+    err = plugin_program_new(&spec, out, why);
+    mem_free(own);
+    return err;
+}
+
+/* The texts of the list keep.client_ids. */
+static void runner_read_keep(struct runner *runner, struct str keep)
+{
+    struct jsonscan_value list;
+    struct jsonscan_value item;
+    struct jsonscan scan;
+    bool failed = false;
+
+    if (str_is_null(keep) ||
+        !jsonscan_find(keep, STR_LIT("client_ids"), &list, &failed)) {
+        return;
+    }
+    runner->keep_clients =
+        arena_array(&runner->arena, RUNNER_KEEP_MAX, sizeof(struct str));
+    scan = (struct jsonscan){.at = list.text.ptr,
+                             .end = list.text.ptr + list.text.len};
+    while (runner->keep_clients_count < RUNNER_KEEP_MAX &&
+           jsonscan_next(&scan, NULL, &item)) {
+        char *text = arena_raw(&runner->arena, item.text.len + 1);
+
+        runner->keep_clients[runner->keep_clients_count++] =
+            str_sub(text, jsonscan_unescape(item.text, text));
+    }
+}
+
+struct runner *runner_new(const struct runner_spec *spec)
+{
+    struct runner *runner = MEM_NEW(struct runner);
+
+    atomic_init(&runner->refs, 1);
+    runner->program = spec->program;
+    runner->errors = spec->errors;
+    runner->attachment = attachment_copy(spec->attachment, &runner->arena);
+    runner->subject = arena_str(&runner->arena, spec->subject);
+    if (spec->program == NULL) {
+        runner->problem = arena_str(&runner->arena, str_of(spec->problem)).ptr;
+    }
+    runner_read_keep(runner, spec->attachment->keep);
+    must(pthread_mutex_init(&runner->lock, NULL) == 0);
+    return runner;
+}
+
+struct runner *runner_ref(struct runner *runner)
+{
+    atomic_fetch_add(&runner->refs, 1);
+    return runner;
+}
+
+/* On a plugin thread. */
+static void runner_close_states(struct work *work)
+{
+    struct runner *runner = container_of(work, struct runner, work);
+
+    for (size_t i = 0; i < ARRAY_COUNT(runner->states); i++) {
+        plugin_close(runner->states[i]);
+    }
+    plugin_program_unref(runner->program);
+}
+
+static void runner_free(struct work *work)
+{
+    struct runner *runner = container_of(work, struct runner, work);
+
+    must(pthread_mutex_destroy(&runner->lock) == 0);
+    arena_reset(&runner->arena);
+    mem_free(runner);
+}
+
+void runner_unref(struct runner *runner)
+{
+    if (runner == NULL || atomic_fetch_sub(&runner->refs, 1) != 1) {
+        return;
+    }
+    runner->work = (struct work){.run = runner_close_states,
+                                 .done = runner_free,
+                                 .key = (uint64_t)(uintptr_t)runner};
+    env_compute(loop_env(loop_current()), &runner->work);
+}
+
+const struct attachment *runner_attachment(const struct runner *runner)
+{
+    return &runner->attachment;
+}
+
+struct str runner_subject(const struct runner *runner)
+{
+    return runner->subject;
+}
+
+struct plugin_program *runner_program(const struct runner *runner)
+{
+    return runner->program;
+}
+
+const char *runner_problem(const struct runner *runner)
+{
+    return runner->problem;
+}
+
+bool runner_keeps(const struct runner *runner, struct str client_id)
+{
+    for (uint32_t i = 0; i < runner->keep_clients_count; i++) {
+        if (attachment_matches(runner->keep_clients[i], client_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct breaker_time runner_read_clocks(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (struct breaker_time){.cpu_ns = watchdog_cpu_ns(),
+                                 .wall_ns = (int64_t)now.tv_sec * 1000000000 +
+                                            now.tv_nsec};
+}
+
+struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
+                            struct why *why)
+{
+    struct plugin **state = &runner->states[call->thread];
+
+    if (runner->attachment.mode == ATTACHMENT_SHADOW) {
+        call->begun = runner_read_clocks();
+    }
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    call->is_admitted = breaker_lets_through(&runner->breaker, call->now_ms);
+    if (!call->is_admitted) {
+        (void)why_set(why, ERR_INVALID,
+                      "it is disabled after too many failures; the last: %s",
+                      runner->last_failure.text);
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    if (runner->program == NULL) {
+        (void)why_set(why, ERR_INVALID, "it could not be loaded: %s",
+                      runner->problem);
+        return NULL;
+    }
+    if (!call->is_admitted) {
+        return NULL;
+    }
+    /* A cache full of one client's huge keys must not fail all later calls. */
+    if (*state != NULL && plugin_is_clogged(*state)) {
+        plugin_close(*state);
+        *state = NULL;
+    }
+    if (*state == NULL) {
+        call->is_load_over_limit =
+            plugin_open(runner->program, state, why) == ERR_LIMIT;
+    }
+    return *state;
+}
+
+/* Under the lock. One row a second counts the failures since the last row. */
+static void runner_note(struct runner *runner, const struct runner_call *call)
+{
+    const struct plugin_context *context = call->context;
+    uint32_t held;
+
+    runner->unnoted += MIN(call->failures, INT32_MAX - runner->unnoted);
+    if (runner->errors == NULL ||
+        !trace_gate_pass(&runner->note_gate, call->now_ms, 1, &held)) {
+        return;
+    }
+    plugin_errors_note(
+        runner->errors,
+        &(struct plugin_error){
+            .topic =
+                str_is_null(call->group_id) ? runner->subject : call->group_id,
+            .partition = call->partition,
+            .record = call->failed_record,
+            .key = call->failed_key,
+            .offset = call->is_stored ? call->failed_offset : -1,
+            .plugin = runner->attachment.plugin,
+            .generation = runner->attachment.generation,
+            .client_id = context == NULL ? STR_NULL : context->client_id,
+            .principal = context == NULL ? STR_NULL : context->principal,
+            .message = str_of(call->message),
+            .count = runner->unnoted});
+    runner->unnoted = 0;
+}
+
+/* Under the lock. Logs at most one line a second. */
+static void runner_tell(struct runner *runner, const struct runner_call *call)
+{
+    const struct attachment *a = &runner->attachment;
+
+    if (str_is_null(call->group_id)) {
+        trace_gated(&runner->gate, call->now_ms, 1,
+                    "%s: %s %s failed for %d of %d records: %s",
+                    runner->subject.ptr, attachment_stage_name(a->stage),
+                    a->plugin.ptr, (int)call->failures, (int)call->records,
+                    call->message);
+    } else {
+        trace_gated(&runner->gate, call->now_ms, 1,
+                    "group \"%.*s\": assignor %s failed: %s",
+                    STR_ARG(call->group_id), a->plugin.ptr, call->message);
+    }
+}
+
+/* Under the lock. */
+static void runner_remember(struct runner *runner,
+                            const struct runner_call *call)
+{
+    runner->is_failing = call->failures > 0 && call->failures >= call->records;
+    if (call->failures > 0) {
+        (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
+        runner_tell(runner, call);
+        runner_note(runner, call);
+    }
+}
+
+/* Under the lock. Takes a call's time from the shares of its shadow. */
+static void runner_charge(struct runner *runner, const struct runner_call *call)
+{
+    struct breaker_time now = runner_read_clocks();
+    struct breaker_time whole = {.cpu_ns = now.cpu_ns - call->begun.cpu_ns,
+                                 .wall_ns = now.wall_ns - call->begun.wall_ns};
+    int64_t spent_ns = breaker_delay_ns(
+        runner->attachment.stage == ATTACHMENT_SERIALIZER ? call->cpu_ns
+                                                          : whole.cpu_ns,
+        whole);
+
+    breaker_spend_time(&runner->breaker, call->now_ms, spent_ns);
+    breaker_spend_time(&runner_thread_shadows, call->now_ms,
+                       spent_ns / RUNNER_SHARES_OF_THREAD);
+}
+
+void runner_leave(struct runner *runner, const struct runner_call *call)
+{
+    if (!call->is_admitted) {
+        return;
+    }
+    runner_add(runner, RUNNER_FAILED, call->failures);
+    runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    runner_remember(runner, call);
+    if (runner->attachment.mode == ATTACHMENT_SHADOW) {
+        runner_charge(runner, call);
+    }
+    if (breaker_saw(&runner->breaker, call->now_ms,
+                    call->ran_away || call->is_load_over_limit)) {
+        runner_add(runner, RUNNER_TRIPS, 1);
+        trace(TRACE_WARN,
+              "%s: %s %s is disabled for %d s: it keeps running out of time or "
+              "memory",
+              runner->subject.ptr,
+              attachment_stage_name(runner->attachment.stage),
+              runner->attachment.plugin.ptr, BREAKER_PAUSE_MS / 1000);
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+void runner_report(struct runner *runner, const struct runner_call *call)
+{
+    runner_add(runner, RUNNER_FAILED, call->failures);
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    runner_remember(runner, call);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+bool runner_skips(struct runner *runner, int64_t now_ms, int32_t records)
+{
+    bool has_time;
+
+    if (runner->attachment.mode != ATTACHMENT_SHADOW) {
+        return false;
+    }
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    has_time = breaker_has_time(&runner->breaker, now_ms) &&
+               breaker_has_time(&runner_thread_shadows, now_ms);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    runner_add(runner, RUNNER_SKIPPED, has_time ? 0 : records);
+    return !has_time;
+}
+
+bool runner_is_failing(struct runner *runner, struct why *why)
+{
+    bool is_failing;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    is_failing = runner->is_failing;
+    *why = runner->last_failure;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return is_failing;
+}
+
+void runner_note_split(struct runner *runner, const struct splits_batch *batch)
+{
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    splits_note(&runner->splits, batch);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+struct splits runner_splits(struct runner *runner)
+{
+    struct splits splits;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    splits = runner->splits;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return splits;
+}
+
+bool runner_may_log(struct runner *runner, int64_t now_ms)
+{
+    uint32_t held;
+    bool may;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    may = trace_gate_pass(&runner->gate, now_ms, 1, &held);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return may;
+}
+
+int64_t runner_tries_at_ms(struct runner *runner)
+{
+    int64_t tripped_ms;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    tripped_ms = runner->breaker.tripped_ms;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return tripped_ms == 0 ? 0 : tripped_ms + BREAKER_PAUSE_MS;
+}
+
+void runner_add(struct runner *runner, enum runner_counter counter,
+                int64_t amount)
+{
+    if (amount > 0) {
+        atomic_fetch_add(&runner->counters[counter], (uint64_t)amount);
+    }
+}
+
+uint64_t runner_count(const struct runner *runner, enum runner_counter counter)
+{
+    return atomic_load(&runner->counters[counter]);
+}

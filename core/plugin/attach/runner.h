@@ -1,0 +1,127 @@
+/* runner.h - an attached plugin of any kind, loaded on this node.
+ *
+ * A runner has the program, a Lua state for each plugin thread, the circuit
+ * breaker and the counters. It logs failures and notes them in plugin_errors.
+ * Another source or another option makes another runner. */
+#ifndef ATTACH_RUNNER_H
+#define ATTACH_RUNNER_H
+
+#include "plugin/attach/breaker_core.h"
+#include "plugin/attach/plugin_errors.h"
+#include "plugin/attach/splits_core.h"
+#include "plugin/host/plugin.h"
+
+enum { RUNNER_KEEP_MAX = 100 }; /* patterns in keep.client_ids */
+
+struct runner;
+
+/* Sets the kind and the limits. memory_bytes: of a partitioner; the other kinds
+ * get more, in the proportion of their defaults. */
+void runner_specify(enum attachment_stage stage, size_t memory_bytes,
+                    struct plugin_spec *spec);
+
+/* plugin_program_new() for stored files. spec: complete but for its files. */
+MUST_USE enum err runner_load_program(const struct plugin_source_file *files,
+                                      int32_t count, struct plugin_spec spec,
+                                      struct plugin_program **out,
+                                      struct why *why);
+
+struct runner_spec {
+    const struct attachment *attachment; /* copied */
+    struct str subject;                  /* the topic or the pattern; copied */
+    /* A reference, which is taken. NULL: it could not be loaded. */
+    struct plugin_program *program;
+    const char *problem;          /* why it could not; copied */
+    struct plugin_errors *errors; /* NULL: failures are only logged */
+};
+
+/* Any thread. Gives a reference. */
+struct runner *runner_new(const struct runner_spec *spec);
+struct runner *runner_ref(struct runner *runner);
+/* Any loop. runner: NULL is accepted. */
+void runner_unref(struct runner *runner);
+
+/* Any thread; the results live as long as the runner. */
+const struct attachment *runner_attachment(const struct runner *runner);
+struct str runner_subject(const struct runner *runner);
+/* NULL: it could not be loaded, and runner_problem() says why. */
+struct plugin_program *runner_program(const struct runner *runner);
+const char *runner_problem(const struct runner *runner);
+/* Whether keep.client_ids names the client. */
+bool runner_keeps(const struct runner *runner, struct str client_id);
+
+/* One use of a runner on a plugin thread: a batch, or a rebalance. */
+struct runner_call {
+    int64_t now_ms;  /* monotonic, above 0 */
+    unsigned thread; /* env_compute_thread() or view_work_thread() */
+    /* For runner_leave(). */
+    struct str group_id;                  /* assignors only */
+    int32_t partition;                    /* -1: none */
+    const struct plugin_context *context; /* may be NULL */
+    int32_t records;                      /* 1 for a rebalance */
+    int64_t cpu_ns;        /* serializers only: its part of its chain's time */
+    int32_t failures;      /* errors; a verdict is not one */
+    int32_t failed_record; /* the first; -1: not a single one */
+    struct str failed_key; /* of that record; may be null */
+    bool is_stored;        /* that record has an offset ... */
+    int64_t failed_offset; /* ... which is this */
+    bool timed_out;        /* or ran out of memory */
+    bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
+    const char *message; /* of the first failure */
+
+    bool is_admitted; /* private from here on */
+    bool is_load_over_limit;
+    struct breaker_time begun; /* shadows only */
+};
+
+/* Gives this thread's state of the plugin. NULL: the plugin is tripped or could
+ * not be loaded, and why says so. runner_leave() must follow in both cases. */
+struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
+                            struct why *why);
+/* Counts RUNNER_FAILED, RUNNER_TIMEOUTS and RUNNER_TRIPS, and reports. */
+void runner_leave(struct runner *runner, const struct runner_call *call);
+/* Any thread. Counts and reports a failure outside of the script. It does not
+ * count for the breaker. */
+void runner_report(struct runner *runner, const struct runner_call *call);
+/* Any thread. Whether a line may be logged about it now: one a second. */
+bool runner_may_log(struct runner *runner, int64_t now_ms);
+/* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
+int64_t runner_tries_at_ms(struct runner *runner);
+/* A plugin thread. Whether the plugin is a shadow that must skip this batch,
+ * because it has used up its share of time (see breaker_core.h), or the shadows
+ * of this thread together have used two shares. Counts the skipped records. */
+bool runner_skips(struct runner *runner, int64_t now_ms, int32_t records);
+/* Any thread. Whether its last call failed for all records. why: gets the
+ * reason of its last failure, or an empty text. */
+bool runner_is_failing(struct runner *runner, struct why *why);
+/* Any thread. Notes a batch that the partitioner has split badly. */
+void runner_note_split(struct runner *runner, const struct splits_batch *batch);
+/* Any thread. The recent ones of these batches. */
+struct splits runner_splits(struct runner *runner);
+
+enum runner_counter {
+    RUNNER_BATCHES, /* assignors: rebalances */
+    RUNNER_RECORDS, /* assignors: partitions */
+    RUNNER_MOVED,   /* records; assignors: partitions with a new owner */
+    RUNNER_FAILED,  /* records; assignors: the leader's assignment stood */
+    RUNNER_TIMEOUTS,
+    RUNNER_TRIPS,
+    RUNNER_CHANGED, /* records; assignors: plans that were repaired */
+    RUNNER_MARKED,
+    RUNNER_DROPPED,
+    RUNNER_REJECTED,
+    RUNNER_DEAD_LETTERS,
+    RUNNER_SPLIT_BATCHES, /* whose records went to several partitions */
+    RUNNER_SPLIT_RECORDS, /* of these batches */
+    RUNNER_PARTS,         /* of these batches */
+    RUNNER_DISAGREED,     /* records that a shadow would treat differently */
+    RUNNER_SKIPPED,       /* records that a shadow had no time for */
+    RUNNER_COUNTERS,
+};
+
+/* Any thread. */
+void runner_add(struct runner *runner, enum runner_counter counter,
+                int64_t amount);
+uint64_t runner_count(const struct runner *runner, enum runner_counter counter);
+
+#endif

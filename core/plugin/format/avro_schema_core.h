@@ -1,0 +1,55 @@
+/* avro_schema_core.h - reads an Avro schema, which is the JSON of an .avsc
+ * file. Source: the Avro 1.12 specification, "Schema Declaration". */
+#ifndef FORMAT_AVRO_SCHEMA_CORE_H
+#define FORMAT_AVRO_SCHEMA_CORE_H
+
+#include "base/jsontree.h"
+#include "plugin/format/format_core.h"
+
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_RECORD,
+    AVRO_ENUM,
+    AVRO_FIXED,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+};
+
+/* The logical types whose stored bytes are of no use to a script. */
+enum avro_logical { AVRO_PLAIN, AVRO_DECIMAL, AVRO_UUID };
+
+enum { AVRO_SCALE_MAX = 300, AVRO_DECIMAL_BYTES_MAX = 128 };
+
+/* A field of a record, a symbol of an enum, or a branch of a union. */
+struct avro_member {
+    struct str name;
+    const struct avro_type *type;
+};
+
+struct avro_type {
+    enum avro_kind kind;
+    enum avro_logical logical;
+    int scale;       /* of a decimal */
+    struct str name; /* of a record, enum or fixed, with its namespace */
+    size_t count;    /* of the members, or the bytes of a fixed */
+    struct avro_member *members;
+    const struct avro_type *item; /* of an array or map */
+    struct avro_type *next;       /* private */
+};
+
+/* The result borrows nothing from the JSON.
+ * Errors: ERR_INVALID; why names the field and the remedy. */
+MUST_USE enum err avro_schema_load(const struct jsontree *json,
+                                   const struct format_memory *memory,
+                                   const struct avro_type **out,
+                                   struct why *why);
+
+#endif

@@ -1,0 +1,79 @@
+/* protobuf_schema_core.h - reads a descriptor set, which is the output of
+ * `protoc --descriptor_set_out`. Source: google/protobuf/descriptor.proto. */
+#ifndef FORMAT_PROTOBUF_SCHEMA_CORE_H
+#define FORMAT_PROTOBUF_SCHEMA_CORE_H
+
+#include "plugin/format/format_core.h"
+
+/* The numbers are those of FieldDescriptorProto.Type. */
+enum protobuf_kind {
+    PROTOBUF_DOUBLE = 1,
+    PROTOBUF_FLOAT,
+    PROTOBUF_INT64,
+    PROTOBUF_UINT64,
+    PROTOBUF_INT32,
+    PROTOBUF_FIXED64,
+    PROTOBUF_FIXED32,
+    PROTOBUF_BOOL,
+    PROTOBUF_STRING,
+    PROTOBUF_GROUP, /* a loaded schema has PROTOBUF_MESSAGE instead */
+    PROTOBUF_MESSAGE,
+    PROTOBUF_BYTES,
+    PROTOBUF_UINT32,
+    PROTOBUF_ENUM,
+    PROTOBUF_SFIXED32,
+    PROTOBUF_SFIXED64,
+    PROTOBUF_SINT32,
+    PROTOBUF_SINT64,
+};
+
+/* A field of a message, or a value of an enum, which has only name and number.
+ */
+struct protobuf_field {
+    struct str name;
+    uint32_t number;
+    uint32_t position; /* in its declaration */
+    enum protobuf_kind kind;
+    bool is_repeated;
+    bool has_presence;    /* if it is not set, it is missing rather than zero */
+    struct str oneof;     /* the name of its oneof, or null */
+    struct str initial;   /* its declared default as text, or null */
+    struct str type_name; /* of a message or enum */
+    const struct protobuf_type *type; /* NULL: the set does not have it */
+};
+
+/* A message or an enum. */
+struct protobuf_type {
+    struct str name;               /* with its package */
+    struct protobuf_field *fields; /* sorted by number */
+    size_t count;
+    bool is_enum;
+    bool is_map_entry; /* then its fields are the key and the value */
+    /* A message's place, which a registry's prefix has as message indexes. */
+    const struct protobuf_type *parent; /* NULL: at the top of its file */
+    uint32_t index;
+    uint32_t file;
+    struct protobuf_type *next; /* private */
+};
+
+/* Loads the set and finds a message in it. The result borrows the set's bytes.
+ *
+ * name: with or without the package. If it is null, the set's last file must
+ *       have exactly one message.
+ * Errors: ERR_INVALID; why has the remedy. */
+MUST_USE enum err protobuf_schema_load(struct str set, struct str name,
+                                       const struct format_memory *memory,
+                                       const struct protobuf_type **out,
+                                       struct why *why);
+
+/* Returns the first field or enum value with this number, or NULL. */
+const struct protobuf_field *
+protobuf_schema_field(const struct protobuf_type *type, uint32_t number);
+
+static inline bool protobuf_is_map(const struct protobuf_field *field)
+{
+    return field->is_repeated && field->type != NULL &&
+           field->type->is_map_entry;
+}
+
+#endif

@@ -1,0 +1,282 @@
+/* chain_verdict.c - applies a hook's answer or failure to one record. */
+#include "plugin/host/chain_private.h"
+
+#include "plugin/host/plugin_private.h"
+
+enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
+{
+    enum chain_on_error given = pass->member->on_error;
+    bool removes =
+        given == CHAIN_ON_ERROR_DEAD_LETTER || given == CHAIN_ON_ERROR_DROP;
+    bool keeps = given == CHAIN_ON_ERROR_MARK || given == CHAIN_ON_ERROR_PASS;
+
+    if (pass->run->input->view != NULL) {
+        return CHAIN_ON_ERROR_DROP;
+    }
+    if (pass->hook == PLUGIN_DECODE) {
+        return given == CHAIN_ON_ERROR_NULL ? given : CHAIN_ON_ERROR_MARK;
+    }
+    if (pass->hook == PLUGIN_ON_FETCH) {
+        return keeps ? given : CHAIN_ON_ERROR_NULL;
+    }
+    return removes || (keeps && pass->hook == PLUGIN_ON_PRODUCE)
+               ? given
+               : CHAIN_ON_ERROR_REJECT;
+}
+
+static enum chain_fate chain_verdict_fate_of(enum chain_on_error policy)
+{
+    static const enum chain_fate fates[] = {
+        [CHAIN_ON_ERROR_REJECT] = CHAIN_REJECT,
+        [CHAIN_ON_ERROR_DEAD_LETTER] = CHAIN_DEAD_LETTER,
+        [CHAIN_ON_ERROR_DROP] = CHAIN_DROP,
+        [CHAIN_ON_ERROR_MARK] = CHAIN_MARKED,
+        [CHAIN_ON_ERROR_PASS] = CHAIN_KEEP,
+        [CHAIN_ON_ERROR_NULL] = CHAIN_MARKED};
+
+    return fates[policy];
+}
+
+/* Saves pass->record as the new form of the current record. */
+static void chain_verdict_save(struct chain_pass *pass)
+{
+    struct chain_run *run = pass->run;
+
+    if (run->changes == NULL) {
+        run->changes = (struct record **)arena_array(
+            run->arena, (size_t)run->input->header->record_count,
+            sizeof(struct record *));
+    }
+    if (run->changes[pass->at] == NULL) {
+        run->changes[pass->at] = ARENA_NEW(run->arena, struct record);
+    }
+    *run->changes[pass->at] = pass->record;
+    pass->bytes += plugin_record_size(&pass->record);
+}
+
+static void chain_verdict_mark(struct chain_pass *pass, struct str text)
+{
+    struct record *record = &pass->record;
+    struct record_header mark = {STR_LIT(CHAIN_MARK), text};
+    struct writer out;
+
+    if (pass->bytes > pass->run->input->bytes_max) {
+        mark.value.len = 0;
+    }
+    /* The two lengths take at most 3 bytes. */
+    writer_init(&out, pass->run->arena,
+                record->headers.len + mark.key.len + mark.value.len + 3);
+    writer_raw(&out, record->headers.ptr, record->headers.len);
+    chain_write_header(&out, &mark);
+    record->headers = writer_output(&out);
+    record->headers_count++;
+    chain_verdict_save(pass);
+}
+
+/* The text of a mark. Readers do not get an error's text, because it may quote
+ * the value that the plugin was meant to hide. */
+static struct str chain_verdict_mark_text(const struct chain_pass *pass,
+                                          struct str reason, bool is_failure)
+{
+    if (!is_failure || !pass->run->is_fetch) {
+        return reason;
+    }
+    return pass->hook == PLUGIN_DECODE
+               ? STR_LIT("decode failed: see `tidemark plugin errors`")
+               : STR_LIT("on_fetch failed: see `tidemark plugin errors`");
+}
+
+static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
+                              struct str reason, bool is_failure)
+{
+    struct chain_run *run = pass->run;
+    struct chain_verdict *verdict = &run->verdicts[pass->at];
+
+    pass->member->tally.fates[fate]++;
+    if (fate == CHAIN_KEEP || pass->member->is_shadow) {
+        return;
+    }
+    reason = message_keep(&run->reasons, reason);
+    if (fate > verdict->fate) { /* of several marks, the first is reported */
+        *verdict = (struct chain_verdict){
+            .fate = (uint8_t)fate,
+            .hook = (uint8_t)pass->hook,
+            .is_failure = is_failure,
+            .is_too_large = pass->is_too_large,
+            .member = (int32_t)(pass->member - run->input->members),
+            .reason = reason};
+    }
+    if (fate == CHAIN_DROP && run->input->view != NULL) {
+        run->input->view->is_hidden[pass->at] = true;
+    }
+    if (fate == CHAIN_MARKED) {
+        chain_verdict_mark(pass,
+                           chain_verdict_mark_text(pass, reason, is_failure));
+    } else if (run->changes != NULL) {
+        run->changes[pass->at] = NULL;
+    }
+}
+
+/* The view that the pass decides for. NULL: none, or the member is a shadow. */
+static struct chain_view *chain_verdict_view(const struct chain_pass *pass)
+{
+    return pass->member->is_shadow ? NULL : pass->run->input->view;
+}
+
+static void chain_verdict_halt(struct chain_pass *pass, enum chain_halt halt)
+{
+    pass->run->input->view->end = pass->at;
+    pass->run->input->view->halt = halt;
+    pass->is_pending = false;
+}
+
+static int64_t chain_verdict_offset(const struct chain_pass *pass)
+{
+    return pass->run->input->header->base_offset + pass->record.offset_delta;
+}
+
+void chain_verdict_fail(struct chain_pass *pass, struct str reason)
+{
+    struct chain_tally *tally = &pass->member->tally;
+    enum chain_on_error policy = chain_verdict_policy(pass);
+    const struct chain_view *view = chain_verdict_view(pass);
+
+    /* A record that is not pending failed in another member. */
+    if (pass->is_pending && tally->failures++ == 0) {
+        tally->failed_record = pass->at;
+        tally->failed_key = arena_str(pass->run->arena, pass->record.key);
+        if (pass->run->is_fetch) {
+            tally->failed_offset = chain_verdict_offset(pass);
+        }
+        tally->failure = message_keep(&pass->run->reasons, reason);
+    }
+    pass->is_pending = false;
+    if (policy == CHAIN_ON_ERROR_NULL) {
+        pass->record.value = STR_NULL;
+        pass->record.headers.len = 0; /* the plugin may have to mask them */
+        pass->record.headers_count = 0;
+    }
+    chain_verdict_set(pass, chain_verdict_fate_of(policy), reason, true);
+    if (view != NULL && view->stops_on_error) {
+        chain_verdict_halt(pass, CHAIN_HALT_FAILED);
+    }
+}
+
+void chain_verdict_overrun(struct chain_pass *pass, struct str reason)
+{
+    const struct chain_view *view = chain_verdict_view(pass);
+
+    if (view != NULL && chain_verdict_offset(pass) > view->last_try_offset) {
+        chain_verdict_halt(pass, CHAIN_HALT_OVERRUN);
+    } else {
+        chain_verdict_fail(pass, reason);
+    }
+}
+
+static bool chain_verdict_is_same(struct str a, struct str b)
+{
+    return a.len == b.len &&
+           (a.ptr == b.ptr ||
+            (!str_is_null(a) && !str_is_null(b) && str_eq(a, b)));
+}
+
+/* Raises if the record grew beyond a limit. MAY_LJMP. */
+static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
+{
+    const struct chain_input *input = pass->run->input;
+    struct plugin *plugin = pass->member->plugin;
+
+    if (bytes <= plugin_record_size(&pass->record)) {
+        return;
+    }
+    if (bytes > input->record_bytes_max) {
+        pass->is_too_large = true;
+        plugin_refuse(
+            plugin, pass->hook,
+            lua_pushfstring(
+                plugin->vm.lua, "made a record of %I bytes; the limit is %I",
+                (lua_Integer)bytes, (lua_Integer)input->record_bytes_max));
+    }
+    if (pass->run->is_fetch && pass->bytes + bytes > input->bytes_max) {
+        pass->is_crowded = true;
+        plugin_refuse(plugin, pass->hook,
+                      lua_pushfstring(plugin->vm.lua,
+                                      "grew the batch to more than %I bytes",
+                                      (lua_Integer)input->bytes_max));
+    }
+}
+
+static void chain_verdict_replace(struct chain_pass *pass,
+                                  const struct record *next)
+{
+    struct record *record = &pass->record;
+    struct arena *arena = pass->run->arena;
+    bool same_key = chain_verdict_is_same(record->key, next->key);
+    bool same_value = chain_verdict_is_same(record->value, next->value);
+    bool same_headers = chain_verdict_is_same(record->headers, next->headers);
+
+    if (same_key && same_value && same_headers &&
+        record->timestamp_delta == next->timestamp_delta) {
+        return;
+    }
+    if (!same_key && !pass->member->allows_key_change) {
+        plugin_refuse(
+            pass->member->plugin, pass->hook,
+            "changed the key: attach the plugin with allow_key_change = true");
+    }
+    chain_verdict_check_size(pass, plugin_record_size(next));
+    pass->member->tally.changed++;
+    if (pass->member->is_shadow) {
+        return;
+    }
+    record->key = same_key ? record->key : arena_str(arena, next->key);
+    record->value = same_value ? record->value : arena_str(arena, next->value);
+    record->headers =
+        same_headers ? record->headers : arena_str(arena, next->headers);
+    record->headers_count = next->headers_count;
+    record->timestamp_delta = next->timestamp_delta;
+    chain_verdict_save(pass);
+}
+
+/* A plugin such as redact reports a failure with a null value and a mark. To
+ * the reader of a view that would look like a tombstone. Raises the mark's text
+ * as the plugin's error. MAY_LJMP. */
+static void chain_verdict_check_withheld(const struct chain_pass *pass,
+                                         const struct record *next)
+{
+    struct plugin *plugin = pass->member->plugin;
+    struct record_header header = {0};
+    struct reader headers;
+
+    if (!str_is_null(next->value) || str_is_null(pass->record.value) ||
+        chain_verdict_is_same(pass->record.headers, next->headers) ||
+        next->headers_count == 0) {
+        return;
+    }
+    reader_init(&headers, next->headers.ptr, next->headers.len);
+    for (int32_t i = 0; i < next->headers_count; i++) {
+        if (record_header_next(&headers, &header) &&
+            str_eq(header.key, STR_LIT(CHAIN_MARK))) {
+            plugin_refuse(plugin, pass->hook,
+                          lua_pushlstring(plugin->vm.lua, header.value.ptr,
+                                          header.value.len));
+        }
+    }
+}
+
+void chain_verdict_apply(struct chain_pass *pass,
+                         const struct chain_answer *answer)
+{
+    enum chain_fate fate = answer->fate;
+
+    if (fate == CHAIN_KEEP && pass->run->input->view != NULL) {
+        chain_verdict_check_withheld(pass, &answer->record);
+    }
+    if (fate == CHAIN_KEEP) {
+        chain_verdict_replace(pass, &answer->record);
+    } else if (fate == CHAIN_REJECT &&
+               pass->member->on_error != CHAIN_ON_ERROR_PASS) {
+        fate = chain_verdict_fate_of(chain_verdict_policy(pass));
+    }
+    chain_verdict_set(pass, fate, answer->reason, false);
+}

@@ -1,0 +1,86 @@
+/* plugin_private.h - the inside of a plugin, for the files of plugin/host/ that
+ * call its hooks. */
+#ifndef PLUGIN_PLUGIN_PRIVATE_H
+#define PLUGIN_PLUGIN_PRIVATE_H
+
+#include "plugin/host/plugin.h"
+#include "plugin/host/plugin_record.h"
+#include "plugin/lua/vm.h"
+
+struct plugin {
+    struct vm vm;
+    struct tm_host host;
+    struct plugin_program *program;
+    struct plugin_record *record; /* in the state */
+    int hook_refs[PLUGIN_HOOKS];  /* functions, in the registry */
+    enum plugin_hook hook;        /* that was pushed last */
+    int close_ref;
+    int record_ref;
+    int all_ref;            /* the list of partitions */
+    size_t loaded_bytes;    /* of the state after init() */
+    bool ran_out_of_memory; /* since plugin_is_clogged() */
+};
+
+/* The processor time for a call with so many records and bytes. An assignor's
+ * time depends on neither. */
+struct allowance plugin_allowance(const struct plugin *plugin, int32_t records,
+                                  size_t bytes);
+
+/* Runs body(lua) under the watchdog, with arg as light userdata at index 1.
+ * Errors: ERR_LIMIT (time or memory), ERR_INVALID (the script raised). */
+MUST_USE enum err plugin_call(struct plugin *plugin, lua_CFunction body,
+                              void *arg, struct allowance allowance,
+                              struct why *why);
+/* After ERR_LIMIT: whether it was a runaway (struct plugin_overruns). */
+bool plugin_ran_away(const struct plugin *plugin);
+
+/* One hook on its way over the records of a batch. */
+struct plugin_loop {
+    /* Calls the hook for the remaining records, until the script raises an
+     * error. Its arguments are `arg` and ctx. */
+    lua_CFunction run;
+    /* Fails the current record. Returns false if there is none. */
+    bool (*fail)(void *arg, struct str reason, bool is_overrun);
+    void *arg;
+    const struct plugin_context *context;
+    const struct batch_header *header;
+    struct allowance allowance;
+    struct plugin_overruns *overruns; /* is added to */
+    struct why why;                   /* out: of the last overrun */
+};
+
+/* Runs the loop, and resumes it after each error, so all records share one
+ * deadline and one ctx. After an overrun, the remaining records get the time
+ * once more. Returns false if a second overrun ended the loop. */
+bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop);
+
+/* Lua's message handler for the call of a hook: see traceback.h. */
+int plugin_explain(lua_State *lua);
+
+/* Pushes the hook's function, or nil. */
+void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook);
+
+/* Raises an error about a hook's result, with the line where the hook begins:
+ * the line of its return is no longer known. MAY_LJMP. */
+void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
+                   const char *text);
+
+/* Logs a mistake in the running hook's result that is not an error, once and
+ * with the line where the hook begins. */
+void plugin_warn(struct plugin *plugin, const char *text);
+/* Warns if the hook made a verdict that it did not return. Call it after each
+ * answer. */
+void plugin_check_verdict(struct plugin *plugin, bool is_returned);
+
+/* The end of messages for scripts that try one of these. */
+#define PLUGIN_NO_ROUTING   "sending a record to another topic is not supported"
+#define PLUGIN_NO_SPLITTING "splitting a record into several is not supported"
+
+/* Sets a field of the table at the top, unless text is null. MAY_LJMP. */
+void plugin_set_text(lua_State *lua, const char *name, struct str text);
+
+/* Pushes the argument ctx for a batch. MAY_LJMP. */
+void plugin_push_context(lua_State *lua, const struct plugin_context *context,
+                         const struct batch_header *header);
+
+#endif

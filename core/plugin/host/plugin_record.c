@@ -1,0 +1,446 @@
+/* plugin_record.c - a record as a script sees it: fields and methods.
+ *
+ * Both are found in one table, the upvalue of __index: a number is a field that
+ * is read from the record, anything else is a method and is returned as it is.
+ */
+#include "plugin/host/plugin_record.h"
+
+#include "base/bytes.h"
+#include "base/registry.h"
+#include "base/text.h"
+#include "plugin/host/plugin_private.h"
+#include "plugin/lua/complaint.h"
+#include "plugin/tm/luajson.h"
+#include "plugin/tm/show.h"
+#include "plugin/tm/tm_format.h"
+#include "plugin/tm/tm_json.h"
+#include <lauxlib.h>
+
+/* In the order of plugin_record_fields; 0 is no field. */
+enum plugin_field {
+    FIELD_KEY = 1,
+    FIELD_VALUE,
+    FIELD_TIMESTAMP,
+    FIELD_HEADERS,
+    FIELD_SIZE,
+    FIELD_OFFSET,
+    FIELD_PARTITION,
+    FIELD_KEY_SIZE,
+    FIELD_VALUE_SIZE,
+    FIELD_VALUE_IS_UTF8,
+    FIELD_UNKNOWN, /* a name that the script was warned of */
+};
+
+enum { RECORD_NAMES_MAX = 64 }; /* fields and methods */
+
+const struct plugin_record_field plugin_record_fields[] = {
+    [FIELD_KEY - 1] = {"key", "string?", "Bytes; nil where there is none."},
+    [FIELD_VALUE - 1] = {"value", "string?",
+                         "Bytes, copied when they are read; nil where there is "
+                         "none."},
+    [FIELD_TIMESTAMP - 1] = {"timestamp", "integer",
+                             "Milliseconds since 1970."},
+    [FIELD_HEADERS - 1] = {"headers", "table<string, string>",
+                           "The last value of each name."},
+    [FIELD_SIZE - 1] = {"size", "integer", "Bytes of key, value and headers."},
+    [FIELD_OFFSET -
+        1] = {"offset", "integer?",
+              "Known in on_fetch; nil before the record is stored."},
+    [FIELD_PARTITION - 1] = {"partition", "integer",
+                             "The partition that the client chose."},
+    [FIELD_KEY_SIZE - 1] = {"key_size", "integer", "-1 where there is no key."},
+    [FIELD_VALUE_SIZE - 1] = {"value_size", "integer",
+                              "-1 where there is no value."},
+    [FIELD_VALUE_IS_UTF8 - 1] = {"value_is_utf8", "boolean",
+                                 "Whether there is a value, and it is UTF-8. A "
+                                 "registry's prefix before JSON is ignored."},
+    {NULL, NULL, NULL},
+};
+
+static const char plugin_record_name[] = "record";
+
+/* Raises unless the record's call is still running. MAY_LJMP. */
+static struct plugin_record *plugin_record_present(lua_State *lua,
+                                                   struct plugin_record *it)
+{
+    if (!it->is_there) {
+        luaL_error(lua, "the record is gone: it can be read only during the "
+                        "call that it was given to");
+    }
+    return it;
+}
+
+/* The record that a method was called for. MAY_LJMP. */
+static struct plugin_record *plugin_record_check(lua_State *lua)
+{
+    struct plugin_record *it =
+        container_of(vm_of(lua), struct plugin, vm)->record;
+
+    /* A state has one record. Its address is much cheaper to check than its
+     * metatable. */
+    luaL_argexpected(lua, lua_touserdata(lua, 1) == it, 1, plugin_record_name);
+    return plugin_record_present(lua, it);
+}
+
+static void plugin_push_str(lua_State *lua, struct str s)
+{
+    if (str_is_null(s)) {
+        lua_pushnil(lua);
+    } else {
+        lua_pushlstring(lua, s.ptr, s.len);
+    }
+}
+
+void plugin_push_headers(lua_State *lua, const struct record *record)
+{
+    struct reader reader;
+    struct record_header header;
+
+    reader_init(&reader, record->headers.ptr, record->headers.len);
+    lua_createtable(lua, 0, record->headers_count);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        if (!record_header_next(&reader, &header)) {
+            break;
+        }
+        lua_pushlstring(lua, header.key.ptr, header.key.len);
+        plugin_push_str(lua, header.value);
+        lua_rawset(lua, -3);
+    }
+}
+
+static lua_Integer plugin_size(struct str s)
+{
+    return str_is_null(s) ? -1 : (lua_Integer)s.len;
+}
+
+static bool plugin_is_utf8(struct str value)
+{
+    struct str json = registry_payload(value);
+
+    return !str_is_null(value) && text_is_utf8(json) &&
+           (text_is_utf8(str_sub(value.ptr, value.len - json.len)) ||
+            tm_json_is_valid(json));
+}
+
+static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
+                              enum plugin_field field)
+{
+    const struct record *record = &it->record;
+    size_t bytes;
+
+    switch (field) {
+    case FIELD_KEY:
+        plugin_push_str(lua, record->key);
+        return;
+    case FIELD_VALUE:
+        plugin_push_str(lua, record->value);
+        return;
+    case FIELD_TIMESTAMP:
+        lua_pushinteger(lua, it->timestamp);
+        return;
+    case FIELD_HEADERS:
+        plugin_push_headers(lua, record);
+        return;
+    case FIELD_SIZE:
+        bytes = record->key.len + record->value.len + record->headers.len;
+        lua_pushinteger(lua, (lua_Integer)bytes);
+        return;
+    case FIELD_OFFSET:
+        if (it->stored_in == NULL) {
+            lua_pushnil(lua);
+        } else {
+            lua_pushinteger(lua,
+                            it->stored_in->base_offset + record->offset_delta);
+        }
+        return;
+    case FIELD_PARTITION:
+        lua_pushinteger(lua, it->partition);
+        return;
+    case FIELD_KEY_SIZE:
+        lua_pushinteger(lua, plugin_size(record->key));
+        return;
+    case FIELD_VALUE_SIZE:
+        lua_pushinteger(lua, plugin_size(record->value));
+        return;
+    case FIELD_VALUE_IS_UTF8:
+        lua_pushboolean(lua, plugin_is_utf8(record->value));
+        return;
+    case FIELD_UNKNOWN:
+        lua_pushnil(lua);
+        return;
+    }
+}
+
+bool plugin_record_lacks(const char *name, struct why *why)
+{
+    static const char *const of_context[] = {"topic", "client_id", "principal",
+                                             "roles", "host",      "listener"};
+    const char *names[RECORD_NAMES_MAX];
+    const char *nearest;
+    size_t count = 0;
+
+    for (size_t i = 0; plugin_record_fields[i].name != NULL; i++) {
+        names[count++] = plugin_record_fields[i].name;
+    }
+    for (size_t i = 0; plugin_record_methods[i].name != NULL; i++) {
+        names[count++] = plugin_record_methods[i].name;
+    }
+    nearest = complaint_nearest(str_of(name), names, count);
+    if (nearest != NULL && strcmp(nearest, name) == 0) {
+        return false;
+    }
+    if (nearest != NULL) {
+        why_set(why, ERR_INVALID, "did you mean \"%s\"?", nearest);
+    } else {
+        why_set(why, ERR_INVALID,
+                "record:json(\"%.60s\") reads a field of the value", name);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(of_context); i++) {
+        if (strcmp(name, of_context[i]) == 0) {
+            why_set(why, ERR_INVALID, "use ctx.%s", name);
+        }
+    }
+    why_wrap(why, ERR_INVALID, "record.%.60s is always nil", name);
+    return true;
+}
+
+/* Logs that the script read the unknown name at 2. The name becomes a field
+ * that is nil, so the next records do not pay for the message. MAY_LJMP. */
+static void plugin_record_warn(lua_State *lua)
+{
+    struct why why;
+
+    if (lua_type(lua, 2) != LUA_TSTRING ||
+        tm_host_of(lua)->warned_count == TM_WARNINGS_MAX ||
+        !plugin_record_lacks(lua_tostring(lua, 2), &why)) {
+        return;
+    }
+    luaL_where(lua, 1);
+    tm_log_pitfall(lua, "%s%s", lua_tostring(lua, -1), why.text);
+    lua_pushvalue(lua, 2);
+    lua_pushinteger(lua, FIELD_UNKNOWN);
+    lua_rawset(lua, lua_upvalueindex(1));
+}
+
+/* Scripts cannot reach this function, so its argument is always the record. */
+static int plugin_record_index(lua_State *lua)
+{
+    struct plugin_record *it =
+        plugin_record_present(lua, lua_touserdata(lua, 1));
+
+    lua_pushvalue(lua, 2);
+    if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL) {
+        plugin_record_warn(lua);
+        lua_pushnil(lua);
+    } else if (lua_isinteger(lua, -1)) {
+        plugin_push_field(lua, it, (enum plugin_field)lua_tointeger(lua, -1));
+    }
+    return 1;
+}
+
+static int plugin_record_assign(lua_State *lua)
+{
+    return luaL_error(lua, PLUGIN_RECORD_READ_ONLY);
+}
+
+/* __tostring: key, headers and value. */
+static int plugin_record_show(lua_State *lua)
+{
+    const struct plugin_record *it = lua_touserdata(lua, 1);
+
+    lua_createtable(lua, 0, 3);
+    if (it->is_there) {
+        plugin_set_text(lua, "key", it->record.key);
+        plugin_set_text(lua, "value", it->record.value);
+        plugin_push_headers(lua, &it->record);
+        lua_setfield(lua, -2, "headers");
+    }
+    show_push(lua, lua_gettop(lua));
+    return 1;
+}
+
+/* record:json() and record:key_json(): returns a value, or nil and a reason if
+ * the text is not JSON. */
+static int plugin_record_json_of(lua_State *lua, struct str text)
+{
+    size_t bytes;
+    const char *path = luaL_optlstring(lua, 2, "", &bytes);
+    /* In record:json(path:gsub(...)), a count is in the place of options. */
+    bool is_big_text = lua_istable(lua, 3) && tm_json_wants_big_text(lua, 3);
+
+    if (bytes == 0 && !str_is_null(text)) {
+        return luajson_decode(lua, text, is_big_text); /* checks its end, too */
+    }
+    return luajson_push_at(lua, text, str_sub(path, bytes), is_big_text);
+}
+
+/* Returns the value as it was before a codec's encode(). MAY_LJMP. */
+static struct str plugin_record_plain_value(lua_State *lua)
+{
+    const struct plugin_record *it = plugin_record_check(lua);
+
+    return it->plain_value != NULL ? *it->plain_value : it->record.value;
+}
+
+static int plugin_record_json(lua_State *lua)
+{
+    return plugin_record_json_of(
+        lua, tm_json_payload(lua, plugin_record_plain_value(lua)));
+}
+
+static int plugin_record_key_json(lua_State *lua)
+{
+    return plugin_record_json_of(
+        lua, registry_payload(plugin_record_check(lua)->record.key));
+}
+
+static int plugin_record_protobuf(lua_State *lua)
+{
+    return tm_protobuf_read(lua, 2, plugin_record_plain_value(lua));
+}
+
+static int plugin_record_avro(lua_State *lua)
+{
+    return tm_avro_read(lua, 2, plugin_record_plain_value(lua));
+}
+
+/* record:header_list(): all headers in their order, each {name, value}. */
+static int plugin_record_header_list(lua_State *lua)
+{
+    const struct record *record = &plugin_record_check(lua)->record;
+    struct reader reader;
+    struct record_header header;
+
+    reader_init(&reader, record->headers.ptr, record->headers.len);
+    lua_createtable(lua, record->headers_count, 0);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        if (!record_header_next(&reader, &header)) {
+            break;
+        }
+        lua_createtable(lua, 2, 0);
+        lua_pushlstring(lua, header.key.ptr, header.key.len);
+        lua_rawseti(lua, -2, 1);
+        plugin_push_str(lua, header.value);
+        lua_rawseti(lua, -2, 2);
+        lua_rawseti(lua, -2, i + 1);
+    }
+    return 1;
+}
+
+/* The bytes of the value at a position that counts from 1, as Lua's do; NULL:
+ * the value is too short. MAY_LJMP. */
+static const uint8_t *plugin_record_bytes(lua_State *lua, size_t count)
+{
+    const struct record *record = &plugin_record_check(lua)->record;
+    lua_Integer at = luaL_checkinteger(lua, 2);
+
+    luaL_argcheck(lua, at >= 1, 2, "positions count from 1");
+    if (record->value.len < count ||
+        (lua_Unsigned)(at - 1) > record->value.len - count) {
+        return NULL;
+    }
+    return (const uint8_t *)record->value.ptr + (at - 1);
+}
+
+static int plugin_record_u8(lua_State *lua)
+{
+    const uint8_t *at = plugin_record_bytes(lua, 1);
+
+    return at == NULL ? 0 : (lua_pushinteger(lua, *at), 1);
+}
+
+static int plugin_record_u16(lua_State *lua)
+{
+    const uint8_t *at = plugin_record_bytes(lua, 2);
+
+    return at == NULL ? 0 : (lua_pushinteger(lua, at[0] << 8 | at[1]), 1);
+}
+
+static int plugin_record_u32(lua_State *lua)
+{
+    const uint8_t *at = plugin_record_bytes(lua, 4);
+
+    return at == NULL ? 0 : (lua_pushinteger(lua, bytes_get_u32(at)), 1);
+}
+
+static int plugin_record_i64(lua_State *lua)
+{
+    const uint8_t *at = plugin_record_bytes(lua, 8);
+
+    return at == NULL ? 0 : (lua_pushinteger(lua, bytes_get_i64(at)), 1);
+}
+
+static int plugin_record_f64(lua_State *lua)
+{
+    const uint8_t *at = plugin_record_bytes(lua, 8);
+    int64_t bits;
+    double number;
+
+    if (at == NULL) {
+        return 0;
+    }
+    bits = bytes_get_i64(at);
+    memcpy(&number, &bits, sizeof(number));
+    lua_pushnumber(lua, number);
+    return 1;
+}
+
+#define SELF "(self: tidemark.Record"
+#define JSON_SIGNATURE                                                         \
+    SELF ", path?: string, options?: { big: \"string\" }): any, string?"
+
+const struct tm_function plugin_record_methods[] = {
+    {"json", plugin_record_json, JSON_SIGNATURE,
+     "The value at a path such as \"address.country\" or \"items.0\"; without "
+     "one all of it. nil and a reason where the value is not JSON."},
+    {"key_json", plugin_record_key_json, JSON_SIGNATURE,
+     "The same for the key."},
+    {"protobuf", plugin_record_protobuf,
+     SELF ", schema: tidemark.ProtobufSchema, path?: string): any, string?",
+     "A field of the Protobuf value; nil and a reason for bad data."},
+    {"avro", plugin_record_avro,
+     SELF ", schema: tidemark.AvroSchema, path?: string): any, string?",
+     "A field of the Avro value; nil and a reason for bad data."},
+    {"header_list", plugin_record_header_list, SELF "): string[][]",
+     "All headers in their order, each { name, value }."},
+    {"u8", plugin_record_u8, SELF ", position: integer): integer?",
+     "A byte of the value, from 1 on; nil behind its end."},
+    {"u16", plugin_record_u16, SELF ", position: integer): integer?",
+     "Two bytes of the value, big-endian, without a sign."},
+    {"u32", plugin_record_u32, SELF ", position: integer): integer?",
+     "Four bytes: the id of a schema is at 2."},
+    {"i64", plugin_record_i64, SELF ", position: integer): integer?",
+     "Eight bytes, with a sign."},
+    {"f64", plugin_record_f64, SELF ", position: integer): number?",
+     "Eight bytes, a floating point number."},
+    {NULL, NULL, NULL, NULL},
+};
+
+struct plugin_record *plugin_record_new(lua_State *lua)
+{
+    struct plugin_record *it = lua_newuserdatauv(lua, sizeof(*it), 0);
+
+    *it = (struct plugin_record){0};
+    if (luaL_newmetatable(lua, plugin_record_name)) {
+        lua_newtable(lua);
+        for (const struct tm_function *m = plugin_record_methods;
+             m->name != NULL; m++) {
+            lua_pushcfunction(lua, m->call);
+            lua_setfield(lua, -2, m->name);
+        }
+        for (int i = 0; plugin_record_fields[i].name != NULL; i++) {
+            lua_pushinteger(lua, i + 1);
+            lua_setfield(lua, -2, plugin_record_fields[i].name);
+        }
+        lua_pushcclosure(lua, plugin_record_index, 1);
+        lua_setfield(lua, -2, "__index");
+        lua_pushcfunction(lua, plugin_record_assign);
+        lua_setfield(lua, -2, "__newindex");
+        lua_pushcfunction(lua, plugin_record_show);
+        lua_setfield(lua, -2, "__tostring");
+        lua_pushboolean(lua, 0);
+        lua_setfield(lua, -2, "__metatable");
+    }
+    lua_setmetatable(lua, -2);
+    return it;
+}

@@ -1,0 +1,43 @@
+/* traceback.c - names the plugin's line in the errors of its libraries. */
+#include "plugin/host/traceback.h"
+
+#include "plugin/lua/vm.h"
+
+/* Lua finds each level by walking from the top of the stack. */
+enum { TRACEBACK_LEVELS_MAX = 100 };
+
+static bool traceback_is_in(const lua_Debug *at, const char *file)
+{
+    return at->source != NULL && at->source[0] == '@' &&
+           strcmp(at->source + 1, file) == 0;
+}
+
+void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry)
+{
+    bool is_in_library = false;
+    lua_Debug at;
+
+    /* The host recognizes a lack of time or memory by its text. */
+    if (lua_type(lua, -1) != LUA_TSTRING || vm_is_over_limit(vm_of(lua))) {
+        return;
+    }
+    for (int level = 1;
+         level < TRACEBACK_LEVELS_MAX && lua_getstack(lua, level, &at);
+         level++) {
+        lua_getinfo(lua, "Sl", &at);
+        if (!traceback_is_in(&at, file)) {
+            is_in_library |= at.currentline > 0;
+            continue;
+        }
+        if (is_in_library) {
+            lua_pushfstring(lua, " (called from %s:%d)", file, at.currentline);
+            lua_concat(lua, 2);
+        }
+        return;
+    }
+    if (is_in_library && entry != NULL && traceback_is_in(entry, file)) {
+        lua_pushfstring(lua, " (called from the function at %s:%d)", file,
+                        entry->linedefined);
+        lua_concat(lua, 2);
+    }
+}

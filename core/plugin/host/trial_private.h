@@ -1,0 +1,20 @@
+/* trial_private.h - what the methods of a test's plugin share. Only for files
+ * of plugin/host/. MAY_LJMP, all of them. */
+#ifndef PLUGIN_TRIAL_PRIVATE_H
+#define PLUGIN_TRIAL_PRIVATE_H
+
+#include "plugin/host/trial.h"
+#include <lua.h>
+
+/* The plugin at index 1. Raises if it is of another kind. */
+struct plugin *trial_check_plugin(lua_State *lua, enum plugin_kind kind);
+/* Makes a batch of the record at index 2; ctx is the index of the optional
+ * context. Returns the batch's arena, which lives until the next call. */
+struct arena *trial_read_record(lua_State *lua, int ctx,
+                                struct plugin_batch *batch);
+
+/* plugin:produce(record [, ctx]) and plugin:fetch(record [, ctx]) */
+int trial_produce(lua_State *lua);
+int trial_fetch(lua_State *lua);
+
+#endif

@@ -1,0 +1,100 @@
+/* evaluate_fields.c - notices a setting whose value is a misspelled field.
+ *
+ * In `id = stage.idd`, Lua gives nil and drops the key, so the result shows no
+ * trace of it. lines.c finds these places. The file then runs with a call
+ * around each, which passes the value on and notes whether it was nil. Lines
+ * keep their numbers.
+ *
+ * A place that gave a value at least once, in a loop or a function, reads an
+ * optional field and is not reported.
+ *
+ * MAY_LJMP: all but the report runs under vm_run(). */
+#include "plugin/lua/evaluate_private.h"
+
+#include "base/memtext.h"
+#include <lauxlib.h>
+
+#define FIELDS_CALL "tidemark_note_field"
+
+/* (number, value) gives value. Upvalues: the file's places, and their count. */
+static int fields_note(lua_State *lua)
+{
+    struct lines_access **places =
+        (struct lines_access **)lua_touserdata(lua, lua_upvalueindex(1));
+    lua_Integer number = lua_tointeger(lua, 1);
+
+    lua_settop(lua, 2);
+    if (number >= 0 && number < lua_tointeger(lua, lua_upvalueindex(2))) {
+        places[number]->gave_nil |= lua_isnil(lua, 2);
+        places[number]->gave_value |= !lua_isnil(lua, 2);
+    }
+    return 1;
+}
+
+/* A chunk that takes fields_note() and returns the file as a function. */
+static struct str fields_rewrite(struct arena *arena, struct str source,
+                                 struct lines_access *const *places,
+                                 size_t count)
+{
+    const char *at = source.ptr;
+    struct memtext text;
+    FILE *out = memtext_open(&text);
+    struct str rewritten;
+
+    fputs("local " FIELDS_CALL " = ... return function(...) ", out);
+    for (size_t i = 0; i < count; i++) {
+        struct str access = places[i]->source;
+
+        fwrite(at, 1, (size_t)(access.ptr - at), out);
+        fprintf(out, FIELDS_CALL "(%zu, ", i);
+        fwrite(access.ptr, 1, access.len, out);
+        fputc(')', out);
+        at = access.ptr + access.len;
+    }
+    fwrite(at, 1, (size_t)(source.ptr + source.len - at), out);
+    fputs("\nend", out);
+    rewritten = arena_str(arena, memtext_get(&text));
+    memtext_free(&text);
+    return rewritten;
+}
+
+void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
+                           size_t count)
+{
+    struct evaluate *e = evaluate_of(lua);
+    struct arena *arena = e->complaints->arena;
+    struct lines_access *at = e->lines.accesses;
+    struct lines_access **places;
+    struct str rewritten;
+
+    if (count == 0 || e->input->doubts == NULL) {
+        return;
+    }
+    places = (struct lines_access **)arena_array(arena, count, sizeof(*places));
+    for (size_t i = count; i > 0; i--, at = at->next) {
+        places[i - 1] = at;
+    }
+    rewritten = fields_rewrite(arena, source, places, count);
+    if (luaL_loadbufferx(lua, rewritten.ptr, rewritten.len, chunk, "t") !=
+        LUA_OK) {
+        lua_pop(lua, 1); /* The file is at a limit of Lua: it runs as it is. */
+        return;
+    }
+    lua_remove(lua, -2);
+    lua_pushlightuserdata(lua, (void *)places);
+    lua_pushinteger(lua, (lua_Integer)count);
+    lua_pushcclosure(lua, fields_note, 2);
+    lua_call(lua, 1, 1);
+}
+
+void evaluate_fields_report(const struct evaluate *e)
+{
+    for (const struct lines_access *at = e->lines.accesses; at; at = at->next) {
+        if (at->gave_nil && !at->gave_value) {
+            complaint_add(e->input->doubts, at->place, at->key,
+                          "%.*s is nil, so this value is not set: correct the "
+                          "name, or write `%.*s or nil` if it is optional",
+                          STR_ARG(at->source), STR_ARG(at->source));
+        }
+    }
+}

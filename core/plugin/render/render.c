@@ -1,0 +1,129 @@
+/* render.c - turns stored batches into the batches that a consumer gets. */
+#include "plugin/render/render.h"
+
+#include "storage/producer/aborted_set_core.h"
+#include "plugin/render/render_batch.h"
+#include "plugin/render/render_chain.h"
+#include "plugin/lua/watchdog.h"
+
+enum {
+    RENDER_READ_BYTES = 1 << 20,
+    RENDER_CPU_NS = 20000000, /* then producers get the thread */
+};
+
+static enum err render_one(struct render *render, struct str stored,
+                           const struct batch_header *header,
+                           struct arena *arena, struct str *out)
+{
+    struct render_chain chain = {.plugins = render->plugins,
+                                 .context = &render->context,
+                                 .partition = render->partition,
+                                 .now_ms = render->now_ms,
+                                 .thread = env_compute_thread(),
+                                 .runs_shadows = true};
+    struct chain_input input = {.members = chain.members,
+                                .header = header,
+                                .context = &render->context,
+                                .partition = render->partition};
+    enum err err;
+
+    if ((header->attributes & BATCH_CONTROL) != 0 ||
+        header->record_count == 0) {
+        *out = stored;
+        return ERR_NONE;
+    }
+    if (aborted_set_find(&render->aborted, header->producer_id,
+                         header->base_offset) != NULL) {
+        return render_batch_placeholder(header, arena, out);
+    }
+    render_chain_enter(&chain, header);
+    if (!str_is_null(chain.absent)) {
+        render->absent = chain.absent;
+    }
+    input.members_count = chain.count;
+    err = render_batch(stored, &input, arena, out);
+    render_chain_leave(&chain);
+    return err;
+}
+
+/* Reads the start of the range: at least its first batch. */
+static enum err render_read(struct log_range range, struct arena *arena,
+                            struct str *out)
+{
+    uint8_t prefix[BATCH_PREFIX_BYTES];
+    uint32_t all = range.bytes;
+    uint8_t *bytes;
+
+    if (all > RENDER_READ_BYTES) {
+        range.bytes = sizeof(prefix);
+        if (log_range_read(&range, prefix, NULL)) {
+            return ERR_DISK;
+        }
+        range.bytes = MAX(batch_bytes(prefix), (uint32_t)RENDER_READ_BYTES);
+        range.bytes = MIN(range.bytes, all);
+    }
+    bytes = arena_raw(arena, range.bytes);
+    *out = str_sub(bytes, range.bytes);
+    return log_range_read(&range, bytes, NULL) ? ERR_DISK : ERR_NONE;
+}
+
+/* Moves the first batch of `rest` to the output. False: it is cut off, damaged,
+ * or does not fit. */
+static bool render_next(struct render *render, struct str *rest,
+                        struct writer *out)
+{
+    /* This arena has no budget, which could refuse one batch for ever. The
+     * number of plugin threads bounds its memory. */
+    struct arena arena = {0};
+    size_t written = writer_total(out);
+    struct batch_header header;
+    struct str batch;
+    bool fits = false;
+
+    if (batch_header_parse(rest->ptr, rest->len, &header) ||
+        render_one(render, str_sub(rest->ptr, (size_t)header.bytes), &header,
+                   &arena, &batch)) {
+        render->err = written == 0 ? ERR_DAMAGED : ERR_NONE;
+    } else if (written + batch.len <= render->max_bytes ||
+               (written == 0 && render->whole_first)) {
+        fits = true;
+        writer_raw(out, batch.ptr, batch.len);
+        render->end_offset = batch_last_offset(&header) + 1;
+        *rest =
+            str_sub(rest->ptr + header.bytes, rest->len - (size_t)header.bytes);
+    }
+    arena_reset(&arena);
+    return fits;
+}
+
+bool render_has_memory(struct budget *budget)
+{
+    if (!budget_take_large(budget, 1)) {
+        return false;
+    }
+    budget_give(budget, 1);
+    return true;
+}
+
+void render_run(struct render *render)
+{
+    struct arena arena = {.budget = render->arena->budget};
+    int64_t until_ns = watchdog_cpu_ns() + RENDER_CPU_NS;
+    struct str rest = STR_NULL;
+    struct writer out;
+    bool goes_on;
+
+    if (!render_has_memory(arena.budget)) {
+        return;
+    }
+    render->err = render_read(*render->range, &arena, &rest);
+    writer_init(&out, &arena, rest.len);
+    goes_on = !render->err;
+    while (goes_on) {
+        goes_on = render_next(render, &rest, &out) &&
+                  render_has_memory(arena.budget) &&
+                  watchdog_cpu_ns() < until_ns;
+    }
+    render->batches = arena_str(render->arena, writer_output(&out));
+    arena_reset(&arena);
+}

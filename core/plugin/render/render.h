@@ -1,0 +1,41 @@
+/* render.h - turns stored batches into the batches that a consumer gets:
+ * decode() of the codec of each batch's leader epoch, then on_fetch(). Markers
+ * pass unchanged.
+ *
+ * It renders whole batches from the start of a range, and stops early at a
+ * limit of bytes, memory or time. The consumer's next fetch continues there. */
+#ifndef ROUTE_RENDER_H
+#define ROUTE_RENDER_H
+
+#include "storage/producer/aborted_core.h"
+#include "plugin/attach/plugin_set.h"
+#include "storage/log/log.h"
+
+struct render {
+    struct plugin_set *plugins; /* fits the topic; borrowed */
+    struct plugin_context context;
+    int32_t partition;
+    const struct log_range *range; /* pinned, not empty */
+    /* Borrowed and sorted: transactions whose records the reader will skip.
+     * Plugins do not see these, and the reader gets placeholders. */
+    struct aborted_list aborted;
+    uint32_t max_bytes;
+    bool whole_first;    /* the first batch may exceed max_bytes */
+    int64_t now_ms;      /* monotonic */
+    struct arena *arena; /* for the result; it has a budget */
+    /* Out. */
+    enum err err;       /* the first batch cannot be read */
+    struct str batches; /* may be empty */
+    int64_t end_offset; /* behind the last of them */
+    /* A plugin that was disabled or not loaded; null: none. From the set. */
+    struct str absent;
+};
+
+/* Any thread. False once only the last quarter of the budget is free: consumers
+ * that are slow to take their answers must leave room for other requests. */
+bool render_has_memory(struct budget *budget);
+/* On a plugin thread. Renders nothing unless render_has_memory().
+ * Errors (in render->err): ERR_DAMAGED, ERR_DISK. */
+void render_run(struct render *render);
+
+#endif

@@ -1,0 +1,234 @@
+/* render_filter.c - see render_filter.h.
+ *
+ * Each stage hides more records, or halts at an earlier one. Records keep their
+ * index until the last stage builds the batch. */
+#include "plugin/render/render_filter.h"
+
+#include "plugin/render/render_batch.h"
+
+struct filter_run {
+    const struct render_filter *filter;
+    struct arena *arena;
+    struct chain_view state;
+    /* The batch as the stages so far have left it. */
+    struct batch_header header;
+    struct str payload;
+    bool is_changed;
+    int32_t early_count; /* records below the first offset */
+    int32_t match_count; /* records that pass `where` */
+    struct render_filtered *out;
+};
+
+static void filter_hide_early(struct filter_run *run)
+{
+    int64_t first = run->filter->first_offset - run->header.base_offset;
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, &run->header, run->payload);
+    while (first > 0 && record_iter_next(&iter, &record) &&
+           record.offset_delta < first) {
+        run->state.is_hidden[run->early_count++] = true;
+    }
+}
+
+/* limits: the input that render_batch_unpack() has filled. */
+static enum err filter_run_chain(struct filter_run *run,
+                                 const struct chain_input *chain,
+                                 const struct chain_input *limits)
+{
+    struct chain_input input;
+    struct chain_result result;
+    enum err err;
+
+    if (chain->members_count == 0) {
+        return ERR_NONE;
+    }
+    input = *chain;
+    input.header = &run->header;
+    input.payload = run->payload;
+    input.bytes_max = limits->bytes_max;
+    input.record_bytes_max = limits->record_bytes_max;
+    input.view = &run->state;
+    err = chain_fetch(&input, run->arena, &result, NULL);
+    if (!err && !str_is_null(result.batch)) {
+        run->header = result.header;
+        run->payload = result.payload;
+        run->is_changed = true;
+    }
+    return err;
+}
+
+/* Also checks the records, on which the later stages rely. */
+static enum err filter_match(struct filter_run *run)
+{
+    const struct render_filter *filter = run->filter;
+    bool *is_hidden = run->state.is_hidden;
+    struct record_iter iter;
+    struct record record;
+    int32_t last = -1;
+
+    record_iter_init(&iter, &run->header, run->payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        if (record.offset_delta <= last) {
+            return ERR_CORRUPT;
+        }
+        last = record.offset_delta;
+        if (i < run->state.end && !is_hidden[i]) {
+            is_hidden[i] =
+                !topic_view_shows(filter->view, &record, &filter->reader);
+            run->match_count += !is_hidden[i];
+        }
+    }
+    return last > run->header.last_offset_delta ? ERR_CORRUPT
+                                                : record_iter_finish(&iter);
+}
+
+/* Replaces the record's value. False: `select` has failed for it. */
+static bool filter_select(struct filter_run *run, int32_t index,
+                          struct record *record)
+{
+    const struct topic_view *view = run->filter->view;
+    struct render_filtered *out = run->out;
+    struct why why;
+
+    if (!select_apply(&view->select, record->value, run->arena, &record->value,
+                      &why)) {
+        return true;
+    }
+    if (out->failures++ == 0) {
+        out->failed_record = index;
+        out->failed_offset = run->header.base_offset + record->offset_delta;
+        out->failed_key = record->key;
+        out->failure = arena_str(run->arena, str_of(why.text));
+    }
+    if (view->stops_on_error) {
+        run->state.end = index;
+        run->state.halt = CHAIN_HALT_FAILED;
+    }
+    return false;
+}
+
+/* Adds the shown records to the builder, which it begins at the first one. */
+static void filter_add_records(struct filter_run *run,
+                               struct batch_builder *builder)
+{
+    struct render_filtered *out = run->out;
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, &run->header, run->payload);
+    for (int32_t i = 0; i < run->state.end && record_iter_next(&iter, &record);
+         i++) {
+        if (run->state.is_hidden[i] || !filter_select(run, i, &record)) {
+            continue;
+        }
+        if (out->shown_count++ == 0) {
+            chain_begin_batch(&run->header, run->payload.len, run->arena,
+                              builder);
+        }
+        chain_add_record(builder, &run->header, &record, record.offset_delta);
+        out->shown_end = run->header.base_offset + record.offset_delta + 1;
+    }
+}
+
+/* The offset of the record with this index. */
+static int64_t filter_offset_at(const struct filter_run *run, int32_t index)
+{
+    struct record record = {0};
+    struct record_iter iter;
+
+    record_iter_init(&iter, &run->header, run->payload);
+    while (index >= 0 && record_iter_next(&iter, &record)) {
+        index--;
+    }
+    return run->header.base_offset + record.offset_delta;
+}
+
+static enum err filter_build(struct filter_run *run, int codec)
+{
+    struct render_filtered *out = run->out;
+    struct batch_builder builder;
+    struct str plain;
+    enum err err;
+
+    if (run->match_count > 0) {
+        filter_add_records(run, &builder);
+    }
+    if (run->state.halt != CHAIN_HALT_NONE) {
+        out->halt = run->state.halt;
+        out->end_offset = filter_offset_at(run, run->state.end);
+    }
+    if (out->shown_count == 0) {
+        return ERR_NONE;
+    }
+    builder.last_offset_delta =
+        (int32_t)(out->end_offset - 1 - run->header.base_offset);
+    err = batch_builder_finish(&builder, &plain);
+    return err ? err : render_batch_pack(plain, codec, run->arena, &out->batch);
+}
+
+/* Whether the reader gets all records as they are stored. */
+static bool filter_keeps_all(const struct filter_run *run)
+{
+    size_t count = (size_t)run->header.record_count;
+
+    return run->match_count == run->header.record_count && !run->is_changed &&
+           run->state.halt == CHAIN_HALT_NONE &&
+           run->filter->view->select.count == 0 &&
+           memchr(run->state.is_hidden, 1, count) == NULL;
+}
+
+static enum err filter_decide(struct filter_run *run, struct str stored)
+{
+    struct chain_input limits = {.header = &run->header};
+    size_t count = (size_t)run->header.record_count;
+    enum err err = render_batch_unpack(stored, &limits, run->arena);
+
+    if (err || count > limits.payload.len) {
+        return err ? err : ERR_CORRUPT;
+    }
+    run->payload = limits.payload;
+    run->state.is_hidden = arena_array(run->arena, count, sizeof(bool));
+    filter_hide_early(run);
+    err = filter_run_chain(run, &run->filter->source, &limits);
+    err = err ? err : filter_match(run);
+    return err || run->match_count == 0
+               ? err
+               : filter_run_chain(run, &run->filter->own, &limits);
+}
+
+enum err render_filter(const struct render_filter *filter, struct str stored,
+                       const struct batch_header *header, struct arena *arena,
+                       struct render_filtered *out)
+{
+    struct filter_run run = {
+        .filter = filter,
+        .arena = arena,
+        .state = {.end = header->record_count,
+                  .last_try_offset = filter->last_try_offset,
+                  .stops_on_error = filter->view->stops_on_error},
+        .header = *header,
+        .out = out};
+    int codec = header->attributes & BATCH_CODEC_MASK;
+    bool keeps_codec = codec != CODEC_ZSTD || filter->takes_zstd;
+    enum err err;
+
+    *out =
+        (struct render_filtered){.end_offset = batch_last_offset(header) + 1};
+    err = filter_decide(&run, stored);
+    if (err) {
+        return err;
+    }
+    if (keeps_codec && filter_keeps_all(&run)) {
+        out->batch = stored;
+        out->shown_count = header->record_count;
+        out->shown_end = header->last_offset_delta + 1 == header->record_count
+                             ? out->end_offset
+                             : filter_offset_at(&run, out->shown_count - 1) + 1;
+    } else {
+        err = filter_build(&run, keeps_codec ? codec : CODEC_NONE);
+    }
+    out->scanned_count = run.state.end - run.early_count;
+    return err;
+}

@@ -1,0 +1,78 @@
+/* letter_core.h - builds the part of a batch that goes to TOPIC.dlq.
+ *
+ * A dead letter is the record as its client sent it, followed by notes: the
+ * headers tidemark.dlq.{topic,partition,stage,plugin,version,reason,client_id,
+ * principal,at,timestamp}, all as text. "topic" is always the first note. The
+ * letter's own timestamp is "at", so retention counts from then.
+ *
+ * A replay must not overwrite later records of a compacted topic, so letters of
+ * such a topic also note:
+ *   topic_id        all records of a re-created topic are later
+ *   topic_offset    the partition's records below it are earlier
+ *   key_may_change  serializers may store the record under another key
+ *
+ * Pure; any thread. */
+#ifndef ROUTE_LETTER_CORE_H
+#define ROUTE_LETTER_CORE_H
+
+#include "base/uuid.h"
+#include "plugin/route/cut_core.h"
+#include "wire/validate.h"
+
+/* Of the dead letters of one batch, before compression. */
+enum { LETTER_BYTES_MAX = 64 << 20 };
+
+/* Why a record is a dead letter. */
+struct letter_cause {
+    struct str stage; /* "on_produce", "encode" or "partition" */
+    struct str plugin;
+    struct str version;
+    struct str reason;
+};
+
+/* The facts at the moment when the lane admitted a batch. */
+struct letter_moment {
+    int64_t high_watermark; /* of the lane's partition */
+    /* The client's timestamp moves into a note. Below feature level 8 it stays
+     * in the record, where older programs look for it. */
+    bool moves_timestamp;
+};
+
+struct letter_batch {
+    const struct cut_source *sent; /* all records, unchanged */
+    /* Of the lane's topic. A timestamp that they refuse becomes now_ms, because
+     * they would refuse its replay too. */
+    const struct validate_rules *rules;
+    const int32_t *homes;              /* at least one is CUT_DEAD_LETTER */
+    const struct letter_cause *causes; /* by index, like homes */
+    struct letter_moment moment;
+    bool is_retry; /* later records may be below the high watermark by now */
+    bool keys_may_change;
+    struct str topic;
+    struct uuid topic_id;
+    int32_t partition;
+    struct str client_id;
+    struct str principal;
+    size_t plain_bytes_max; /* a larger batch is always compressed */
+    size_t bytes_max;
+};
+
+/* out: a batch without a producer, in the arena.
+ * Errors: ERR_TOO_LARGE (over bytes_max or LETTER_BYTES_MAX). */
+MUST_USE enum err letter_build(const struct letter_batch *letters,
+                               struct arena *arena, struct str *out);
+
+/* The producer id of dead letters, from a client's id in a lane of this topic.
+ *
+ * TOPIC.dlq outlives its topic. A new topic of that name numbers its parts from
+ * 0 again, and under the same id they would count as duplicates. Only one lane
+ * of a topic writes to each partition of TOPIC.dlq, so a number of the topic
+ * can take the place of the lane's number. These ranges do not overlap:
+ *
+ *   below 2^17        the lanes that TOPIC.dlq may have itself
+ *   2^17 to 2^20 - 2  topics by their incarnation (struct topic)
+ *   above             topics without an incarnation, by a hash of their id */
+int64_t letter_producer_id(struct uuid topic_id, int64_t incarnation,
+                           int64_t lane_id);
+
+#endif

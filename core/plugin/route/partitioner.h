@@ -1,0 +1,44 @@
+/* partitioner.h - the plugin that decides where the records of a topic go.
+ *
+ * Its attachment says what happens where it fails, whose records it leaves
+ * alone, and whether it acts, is only counted (shadow), or looks for clients
+ * that hash in another way than Java's (guard). */
+#ifndef ROUTE_PARTITIONER_H
+#define ROUTE_PARTITIONER_H
+
+#include "plugin/attach/runner.h"
+
+/* One batch to decide about. */
+struct partitioner_ask {
+    const struct batch_header *header; /* of the payload */
+    struct str payload;
+    const struct str *plain_values; /* as in struct plugin_batch */
+    const struct plugin_context *context;
+    struct str software; /* the client's library; may be null */
+    int32_t lane;
+    int32_t partitions;
+    const bool *available; /* as in struct plugin_batch */
+    int64_t now_ms;        /* monotonic, above 0 */
+    unsigned thread;       /* env_compute_thread() */
+    bool is_compacted;
+    struct arena *arena; /* of the reasons */
+    /* Out: for each record a partition, PLUGIN_DEAD_LETTER or PLUGIN_REJECTED,
+     * and the reasons of the last two. */
+    int32_t *homes;
+    const struct str *reasons;
+    int32_t failed_record; /* out: the first failure ... */
+    struct why reason;     /* ... and its reason */
+};
+
+enum partitioner_verdict {
+    PARTITIONER_STAYS,   /* all records; homes need not be looked at */
+    PARTITIONER_MOVES,   /* at least one */
+    PARTITIONER_REJECTS, /* at least one home is PLUGIN_REJECTED */
+    PARTITIONER_FAILS,   /* a failure refuses the batch */
+};
+
+/* On a plugin thread. */
+enum partitioner_verdict partitioner_decide(struct runner *runner,
+                                            struct partitioner_ask *ask);
+
+#endif

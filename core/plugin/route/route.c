@@ -1,0 +1,133 @@
+/* route.c - records that a topic's plugin sends to their partitions.
+ *
+ * route_append() goes to the loop that owns the partition, where its lane takes
+ * the batch (lane_host.c). A transactional batch passes its gate first. */
+#include "plugin/route/route.h"
+
+#include "base/mem.h"
+#include "plugin/route/delivery.h"
+#include "plugin/route/lane_host.h"
+
+struct route {
+    struct route_options options;
+    struct delivery_loop *loops[LOOPS_MAX];
+};
+
+struct route *route_open(const struct route_options *options)
+{
+    struct route *route = MEM_NEW(struct route);
+
+    route->options = *options;
+    for (size_t i = 0; i < LOOPS_MAX; i++) {
+        route->loops[i] = delivery_loop_new(route);
+    }
+    delivery_listen(route);
+    return route;
+}
+
+void route_close(struct route *route)
+{
+    for (size_t i = 0; route != NULL && i < LOOPS_MAX; i++) {
+        mem_free(route->loops[i]);
+    }
+    mem_free(route);
+}
+
+int32_t route_node_id(const struct route *route)
+{
+    return controller_node_id(route->options.controller);
+}
+
+struct mesh *route_mesh(const struct route *route)
+{
+    return controller_mesh(route->options.controller);
+}
+
+const struct image *route_image(const struct route *route)
+{
+    return controller_image(route->options.controller);
+}
+
+struct plugin_manager *route_plugins(const struct route *route)
+{
+    return route->options.plugins;
+}
+
+struct replicas *route_replicas(const struct route *route)
+{
+    return route->options.replicas;
+}
+
+struct budget *route_budget(const struct route *route)
+{
+    return route->options.budget;
+}
+
+struct delivery_loop *route_deliveries(const struct route *route)
+{
+    return route->loops[loop_index(loop_current())];
+}
+
+static void route_admitted(struct gate_admission *admission)
+{
+    struct route_append *append =
+        container_of(admission, struct route_append, admission);
+
+    if (admission->err == ERR_NONE) {
+        lane_host_take(lane_host_get(append), append);
+        return;
+    }
+    if (admission->err == ERR_NOT_ENOUGH_REPLICAS &&
+        replica_leads(append->replica)) {
+        lane_host_note_refusal(lane_host_get(append));
+    }
+    append->err = admission->err;
+    call_return(&append->call);
+}
+
+static void route_admit(struct route_append *append)
+{
+    append->admission = (struct gate_admission){
+        .replica = append->replica,
+        .request = append->gate_request,
+        .producer_id = append->source.header.producer_id,
+        .epoch = append->source.header.producer_epoch,
+        .timeout_ms = append->timeout_ms,
+        .done = route_admitted};
+    gate_admit(&append->admission);
+}
+
+static void route_run(struct call *call)
+{
+    struct route_append *append = container_of(call, struct route_append, call);
+
+    if (!replica_leads(append->replica)) {
+        append->err = ERR_NOT_LEADER_OR_FOLLOWER;
+        call_return(call);
+    } else if (append->gate_request != NULL) {
+        route_admit(append);
+    } else {
+        lane_host_take(lane_host_get(append), append);
+    }
+}
+
+static void route_returned(struct call *call)
+{
+    struct route_append *append = container_of(call, struct route_append, call);
+
+    append->done(append);
+}
+
+void route_append(struct route_append *append)
+{
+    append->err = ERR_NONE;
+    append->refusal = (struct refusal){0};
+    append->moved = false;
+    append->is_duplicate = false;
+    append->is_identical = false;
+    append->admission.serial = 0;
+    append->call.run = route_run;
+    append->call.done = route_returned;
+    list_init(&append->node);
+    call_start(&append->call, replica_loop(append->replica));
+}

@@ -1,0 +1,88 @@
+/* route.h - records that a topic's plugin sends to their partitions.
+ *
+ * The door to core/plugin/route: for a topic that has, or once had, a plugin, a
+ * produced batch goes through route_append() in place of replica_append(). What
+ * happens then is told in lane_core.h.
+ *
+ * Threads: any loop may call; the lane of a partition lives on the loop that
+ * owns its replica, plugins run on threads of their own. */
+#ifndef ROUTE_ROUTE_H
+#define ROUTE_ROUTE_H
+
+#include "cluster/controller/controller.h"
+#include "metadata/model/topic_core.h"
+#include "plugin/host/plugin.h"
+#include "cluster/replica/gate.h"
+#include "plugin/route/cut_core.h"
+#include "plugin/route/refusal.h"
+
+struct route;
+struct delivery_loop;
+struct plugin_manager;
+
+struct route_options {
+    struct controller *controller;
+    struct replicas *replicas;
+    struct plugin_manager *plugins; /* borrowed while it runs */
+    struct budget *budget;          /* pays for parts between brokers */
+};
+
+/* Control loop. Other brokers can send parts from now on. */
+struct route *route_open(const struct route_options *options);
+/* After the loops have ended, because a part can end after its replica has
+ * closed. NULL is accepted. */
+void route_close(struct route *route);
+
+/* For files of plugin/route/. */
+int32_t route_node_id(const struct route *route);
+struct mesh *route_mesh(const struct route *route);
+const struct image *route_image(const struct route *route);
+struct plugin_manager *route_plugins(const struct route *route);
+struct replicas *route_replicas(const struct route *route);
+struct budget *route_budget(const struct route *route);
+/* The state of the calling loop. */
+struct delivery_loop *route_deliveries(const struct route *route);
+
+/* One batch of a client for a topic with lanes. Caller's memory, in use until
+ * done. */
+struct route_append {
+    struct route *route;
+    struct replica *replica; /* of the partition that the client addressed */
+    struct topic *topic;     /* a reference of the caller's, until done */
+    int32_t partition;
+    struct cut_source source; /* the checked batch and its records */
+    /* Of the topic. The refusal is allocated in rules.keep. */
+    struct validate_rules rules;
+    bool needs_check;    /* some keys or timestamps break the rules as sent */
+    bool may_retry_late; /* as in struct replica_append */
+    /* For gate_admit(); borrowed. NULL: the batch is not transactional. */
+    struct gate_request *gate_request;
+    struct plugin_context context;
+    struct str software;    /* the client's library; may be null */
+    struct budget *budget;  /* pays for parts; NULL: none */
+    int64_t append_time_ms; /* -1: the client's times hold */
+    int32_t timeout_ms;
+    void (*done)(struct route_append *append); /* on the loop that asked */
+    /* Out. */
+    enum err err;
+    struct refusal refusal; /* may be empty */
+    bool moved;             /* records went elsewhere: there is no offset */
+    bool is_duplicate;      /* as in struct replica_append */
+    bool is_identical;      /* as in struct lane_request */
+    int64_t base_offset;    /* of the batch, unless it moved */
+    int64_t log_start_offset;
+
+    struct call call;                /* private from here on */
+    struct gate_admission admission; /* its serial is 0 without a gate */
+    int64_t arrived_ms;
+    int64_t deadline_ms;
+    struct list node;
+};
+
+/* Any loop. Answers by mail.
+ * Errors (in append->err): those of replica_append(), gate_admit(),
+ * lane_arrive(), what the plugin's on_error says; ERR_REQUEST_TIMED_OUT: the
+ * batch goes on, and a retry will hear what became of it. */
+void route_append(struct route_append *append);
+
+#endif

@@ -1,0 +1,186 @@
+/* sift_serializers.c - runs a topic's serializers over a produced batch, counts
+ * their verdicts, and turns them into homes or into a refusal. */
+#include "plugin/route/sift.h"
+
+#include "plugin/attach/policy.h"
+#include "base/trace.h"
+#include "plugin/host/chain.h"
+
+/* The serializers that take part, in their order. */
+struct sift_chain {
+    struct runner *runners[LINEUP_SERIALIZERS_MAX];
+    struct runner_call calls[LINEUP_SERIALIZERS_MAX];
+    struct chain_member members[LINEUP_SERIALIZERS_MAX];
+    int32_t count;
+    struct chain_result result;
+};
+
+/* Adds the serializer to the chain if it has a hook that `flags` name. */
+static void sift_enter(struct sift *sift, struct sift_chain *chain,
+                       struct runner *runner, int32_t flags)
+{
+    const struct attachment *attachment = runner_attachment(runner);
+    struct chain_member *member = &chain->members[chain->count];
+    struct runner_call *call = &chain->calls[chain->count];
+    struct why why;
+
+    flags &= attachment->flags;
+    if (flags == 0 ||
+        (sift->is_retry && attachment->mode == ATTACHMENT_SHADOW) ||
+        runner_skips(runner, sift->job->now_ms,
+                     sift->records.payload_header.record_count)) {
+        return;
+    }
+    chain->runners[chain->count++] = runner;
+    *call = (struct runner_call){.now_ms = sift->job->now_ms,
+                                 .thread = env_compute_thread(),
+                                 .partition = sift->asker->partition,
+                                 .context = &sift->asker->context};
+    *member = policy_member(attachment, false);
+    member->plugin = runner_enter(runner, call, &why);
+    if ((flags & ATTACHMENT_HAS_ON_PRODUCE) != 0) {
+        member->hooks |= PLUGIN_BIT(PLUGIN_ON_PRODUCE);
+    }
+    if ((flags & ATTACHMENT_HAS_CODEC) != 0) {
+        member->hooks |= PLUGIN_BIT(PLUGIN_ENCODE);
+    }
+    if (member->plugin == NULL) {
+        member->absence =
+            arena_printf(&sift->arena, "serializer %s is not running: %s",
+                         attachment->plugin.ptr, why.text);
+    }
+}
+
+static void sift_count(struct runner *runner, const struct chain_tally *tally)
+{
+    runner_add(runner, RUNNER_BATCHES, 1);
+    runner_add(runner, RUNNER_RECORDS, tally->records);
+    runner_add(runner, RUNNER_CHANGED, tally->changed);
+    runner_add(runner, RUNNER_MARKED, tally->fates[CHAIN_MARKED]);
+    runner_add(runner, RUNNER_DROPPED, tally->fates[CHAIN_DROP]);
+    runner_add(runner, RUNNER_REJECTED, tally->fates[CHAIN_REJECT]);
+    runner_add(runner, RUNNER_DEAD_LETTERS, tally->fates[CHAIN_DEAD_LETTER]);
+}
+
+static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
+{
+    const struct chain_member *member = &chain->members[at];
+    const struct chain_tally *tally = &member->tally;
+    struct runner_call *call = &chain->calls[at];
+
+    call->records = tally->records;
+    call->cpu_ns = tally->cpu_ns;
+    call->failures = tally->failures;
+    call->failed_record = tally->failed_record;
+    call->failed_key = tally->failed_key;
+    call->timed_out = tally->overruns.count > 0;
+    /* The records of a retry have passed once, so their size is no excuse. */
+    call->ran_away =
+        sift->is_retry ? call->timed_out : tally->overruns.runaways > 0;
+    call->message = tally->failure.ptr;
+    runner_leave(chain->runners[at], call);
+    if (!sift->is_retry) {
+        sift_count(chain->runners[at], tally);
+    }
+    if (!member->is_shadow) {
+        sift->timed_out |= call->timed_out;
+        sift->memo.is_changed |=
+            (member->hooks & PLUGIN_BIT(PLUGIN_ON_PRODUCE)) != 0 &&
+            (tally->changed > 0 || tally->fates[CHAIN_MARKED] > 0);
+    }
+}
+
+enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
+                     const struct chain_verdict *verdict)
+{
+    struct why text;
+
+    why_set(&text, ERR_NONE, "%s %s %.64s: %s",
+            verdict->is_failure ? "error in" : "rejected by",
+            verdict->hook == PLUGIN_PARTITION ? "partitioner" : "serializer",
+            runner_attachment(runner)->plugin.ptr, verdict->reason.ptr);
+    refusal_blame(&sift->job->refusal, &sift->job->arena, index, text.text);
+    /* Many clients do not show the text. The runner has logged failures. */
+    if (sift->job->refusal.errors_count == 1 && !verdict->is_failure &&
+        runner_may_log(runner, sift->job->now_ms)) {
+        trace(TRACE_WARN, "%s: a batch of client \"%.*s\" was %s",
+              sift->job->topic->name.ptr,
+              STR_ARG(sift->asker->context.client_id), text.text);
+    }
+    if (verdict->is_too_large) {
+        return ERR_MESSAGE_TOO_LARGE;
+    }
+    return sift->asker->rules.produce_version < REFUSAL_PRODUCE_VERSION
+               ? ERR_POLICY_VIOLATION
+               : ERR_INVALID_RECORD;
+}
+
+static enum err sift_take_verdicts(struct sift *sift,
+                                   const struct sift_chain *chain)
+{
+    const struct chain_result *result = &chain->result;
+    enum err first = ERR_NONE;
+
+    for (int32_t i = 0; i < result->header.record_count; i++) {
+        const struct chain_verdict *verdict = &result->verdicts[i];
+        int32_t index = cut_index(&sift->records, i);
+
+        if (verdict->fate == CHAIN_KEEP || verdict->fate == CHAIN_MARKED) {
+            continue;
+        }
+        if (verdict->fate == CHAIN_REJECT || sift->is_retry) {
+            enum err err = sift_reject(
+                sift, index, chain->runners[verdict->member], verdict);
+
+            first = first ? first : err;
+        } else if (verdict->fate == CHAIN_DROP) {
+            sift->plan.homes[index] = CUT_DROPPED;
+        } else {
+            sift_divert(sift, index, chain->runners[verdict->member],
+                        (enum plugin_hook)verdict->hook, verdict->reason);
+        }
+    }
+    if (!str_is_null(result->batch)) {
+        sift->records.batch = NULL;
+        sift->records.payload = result->payload;
+        sift->records.payload_header = result->header;
+    }
+    return first;
+}
+
+enum err sift_run_serializers(struct sift *sift, int32_t flags)
+{
+    const struct route_append *asker = sift->asker;
+    const struct plugin_set *plugins = sift->job->plugins;
+    struct sift_chain chain = {0};
+    enum err err;
+
+    for (int32_t i = 0; plugins != NULL && i < lineup_count(plugins->lineup);
+         i++) {
+        sift_enter(sift, &chain, plugins->items[i], flags);
+    }
+    if (chain.count == 0) {
+        return ERR_NONE;
+    }
+    err = chain_produce(
+        &(struct chain_input){
+            .members = chain.members,
+            .members_count = chain.count,
+            .header = &sift->records.payload_header,
+            .payload = sift->records.payload,
+            .context = &asker->context,
+            .partition = asker->partition,
+            .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
+            .bytes_max = asker->rules.payload_bytes_max,
+            .wants_plain_values = sift_has_partitioners(sift->job)},
+        &sift->arena, &chain.result, &sift->job->refusal.why);
+    for (int32_t i = 0; i < chain.count; i++) {
+        sift_leave(sift, &chain, i);
+    }
+    if (err) {
+        return err == ERR_TOO_LARGE ? ERR_MESSAGE_TOO_LARGE
+                                    : ERR_POLICY_VIOLATION;
+    }
+    sift->plain_values = chain.result.plain_values;
+    return sift_take_verdicts(sift, &chain);
+}

@@ -1,0 +1,75 @@
+/* tm.c - functions that the modules of the Lua library "tm" share. */
+#include "plugin/tm/tm.h"
+
+#include "base/mem.h"
+#include "plugin/lua/vm.h"
+#include <lauxlib.h>
+
+enum { TM_KEPT_BYTES = 64 << 10 };
+
+struct tm_host *tm_host_of(lua_State *lua)
+{
+    return vm_of(lua)->host;
+}
+
+void tm_host_trim(struct tm_host *host)
+{
+    spelling_end_call(&host->spellings);
+    if (host->out.capacity > TM_KEPT_BYTES) {
+        mem_free(host->out.ptr);
+        host->out = (struct tm_out){0};
+    }
+    if (arena_used_bytes(&host->scratch) > TM_KEPT_BYTES) {
+        arena_reset(&host->scratch);
+    }
+}
+
+void tm_host_fini(struct tm_host *host)
+{
+    mem_free(host->out.ptr);
+    arena_reset(&host->scratch);
+    spelling_fini(&host->spellings);
+    *host = (struct tm_host){0};
+}
+
+struct str tm_check_str(lua_State *lua, int index)
+{
+    size_t bytes;
+    const char *text = luaL_checklstring(lua, index, &bytes);
+
+    return str_sub(text, bytes);
+}
+
+void tm_out_begin(lua_State *lua)
+{
+    tm_host_of(lua)->out.bytes = 0;
+}
+
+char *tm_out_room(lua_State *lua, size_t bytes)
+{
+    struct tm_out *out = &tm_host_of(lua)->out;
+
+    if (bytes > TM_BYTES_MAX - out->bytes) {
+        luaL_error(lua, "the result has more than %d bytes", TM_BYTES_MAX);
+    }
+    if (out->bytes + bytes > out->capacity) {
+        out->capacity = MAX(out->bytes + bytes, out->capacity * 2);
+        out->ptr = mem_realloc(out->ptr, out->capacity);
+    }
+    out->bytes += bytes;
+    return out->ptr + (out->bytes - bytes);
+}
+
+void tm_out_add(lua_State *lua, struct str text)
+{
+    if (text.len > 0) {
+        memcpy(tm_out_room(lua, text.len), text.ptr, text.len);
+    }
+}
+
+void tm_out_push(lua_State *lua)
+{
+    struct tm_out *out = &tm_host_of(lua)->out;
+
+    lua_pushlstring(lua, out->ptr == NULL ? "" : out->ptr, out->bytes);
+}

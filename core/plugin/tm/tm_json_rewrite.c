@@ -1,0 +1,173 @@
+/* tm_json_rewrite.c - tm.json.rewrite: replaces or removes every occurrence of
+ * some fields, including repeated names, escaped names and items of arrays.
+ *
+ * The rules are at index 2 of the stack. The top holds the path of the current
+ * value: empty, or ending in a dot. */
+#include "plugin/tm/tm_json.h"
+
+#include "base/registry.h"
+#include "base/text.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/json_path.h"
+#include "plugin/tm/luajson.h"
+#include <lauxlib.h>
+
+struct rewrite {
+    bool is_changed;
+    bool has_nested_text; /* a string on a path may itself be JSON */
+};
+
+static void rewrite_value(lua_State *lua, struct rewrite *state,
+                          const struct jsonscan_value *value);
+
+/* Returns the rule at the top, whose path is below it. Raises unless it is
+ * JSON. */
+static struct str rewrite_replacement(lua_State *lua)
+{
+    struct str text = tm_check_str(lua, -1);
+
+    if (!tm_json_is_valid(text) || !text_is_utf8(text)) {
+        luaL_error(lua,
+                   "field \"%s\": the rule is not JSON text; make it with "
+                   "tm.json.encode",
+                   lua_tostring(lua, -2));
+    }
+    return text;
+}
+
+/* Writes a member of an object, unless it is removed. Returns whether it did.
+ */
+static bool rewrite_member(lua_State *lua, struct rewrite *state,
+                           const struct jsonscan_value *name,
+                           const struct jsonscan_value *value, struct str comma)
+{
+    int rule;
+
+    lua_pushvalue(lua, -1);
+    luajson_push_text(lua, name);
+    lua_concat(lua, 2);
+    lua_pushvalue(lua, -1);
+    rule = lua_rawget(lua, 2);
+    if (rule == LUA_TBOOLEAN && !lua_toboolean(lua, -1)) {
+        state->is_changed = true;
+        return false;
+    }
+    tm_out_add(lua, comma);
+    tm_out_add(lua, tm_json_whole(name));
+    tm_out_add(lua, STR_LIT(":"));
+    if (rule == LUA_TNIL) {
+        tm_out_add(lua, tm_json_whole(value));
+    } else if (rule == LUA_TBOOLEAN) {
+        lua_pop(lua, 1);
+        lua_pushliteral(lua, ".");
+        lua_concat(lua, 2);
+        rewrite_value(lua, state, value);
+    } else {
+        state->is_changed = true;
+        tm_out_add(lua, rewrite_replacement(lua));
+    }
+    return true;
+}
+
+static void rewrite_container(lua_State *lua, struct rewrite *state,
+                              const struct jsonscan_value *value)
+{
+    struct jsonscan scan = {.at = value->text.ptr,
+                            .end = value->text.ptr + value->text.len};
+    bool is_object = value->kind == JSONSCAN_OBJECT;
+    struct str comma = STR_LIT("");
+    struct jsonscan_value name;
+    struct jsonscan_value inner;
+    int path = lua_gettop(lua);
+
+    luaL_checkstack(lua, 8, "JSON");
+    tm_out_add(lua, str_sub(scan.at, 1));
+    while (jsonscan_next(&scan, is_object ? &name : NULL, &inner)) {
+        vm_check_deadline(lua);
+        if (!is_object) {
+            tm_out_add(lua, comma);
+            rewrite_value(lua, state, &inner);
+            comma = STR_LIT(",");
+        } else if (rewrite_member(lua, state, &name, &inner, comma)) {
+            comma = STR_LIT(",");
+        }
+        lua_settop(lua, path);
+    }
+    tm_out_add(lua, str_sub(scan.end - 1, 1));
+}
+
+static void rewrite_value(lua_State *lua, struct rewrite *state,
+                          const struct jsonscan_value *value)
+{
+    if (value->kind == JSONSCAN_OBJECT || value->kind == JSONSCAN_ARRAY) {
+        rewrite_container(lua, state, value);
+        return;
+    }
+    if (value->kind == JSONSCAN_TEXT) {
+        struct str text;
+
+        luajson_push_text(lua, value);
+        text = tm_check_str(lua, -1);
+        state->has_nested_text |= memchr(text.ptr, '{', text.len) != NULL;
+        lua_pop(lua, 1);
+    }
+    tm_out_add(lua, tm_json_whole(value));
+}
+
+static int rewrite_fail(lua_State *lua, const char *reason)
+{
+    lua_pushnil(lua);
+    lua_pushstring(lua, reason);
+    return 2;
+}
+
+/* Warns of a rule such as "$.email": it hides nothing. It looks only at the
+ * first rules, because it runs for each record. MAY_LJMP. */
+static void rewrite_check_rules(lua_State *lua, struct str json)
+{
+    enum { RULES_MAX = 8 };
+    int top = lua_gettop(lua);
+
+    lua_pushnil(lua);
+    for (int i = 0; i < RULES_MAX && lua_next(lua, 2) != 0; i++) {
+        if (lua_type(lua, -2) == LUA_TSTRING && lua_rawlen(lua, -2) > 1 &&
+            json_path_has_root(json, tm_check_str(lua, -2))) {
+            luaL_where(lua, 1);
+            tm_log_pitfall(lua,
+                           "%sthe rule \"%s\" of tm.json.rewrite changes "
+                           "nothing: write its path without \"$.\"",
+                           lua_tostring(lua, -1), lua_tostring(lua, -3));
+            break;
+        }
+        lua_pop(lua, 1);
+    }
+    lua_settop(lua, top);
+}
+
+int tm_json_rewrite(lua_State *lua)
+{
+    struct str text = tm_json_check(lua);
+    struct str json = registry_payload(text);
+    struct jsonscan scan = {.at = json.ptr, .end = json.ptr + json.len};
+    struct rewrite state = {0};
+    struct jsonscan_value value;
+
+    luaL_checktype(lua, 2, LUA_TTABLE);
+    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
+        return rewrite_fail(lua, "not JSON");
+    }
+    lua_pushliteral(lua, "");
+    tm_out_begin(lua);
+    tm_out_add(lua, str_sub(text.ptr, text.len - json.len));
+    rewrite_value(lua, &state, &value);
+    if (state.has_nested_text) {
+        return rewrite_fail(lua, "an object is encoded as a string");
+    }
+    if (state.is_changed) {
+        tm_out_push(lua);
+    } else {
+        rewrite_check_rules(lua, json);
+        lua_pushvalue(lua, 1);
+    }
+    return 1;
+}

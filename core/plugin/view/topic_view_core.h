@@ -1,0 +1,25 @@
+/* topic_view_core.h - a view: the records that it shows, and their shape.
+ *
+ * view_take.h makes one from a config, and view_read.h from its stored form.
+ * Pure; all threads may share a view. */
+#ifndef VIEW_TOPIC_VIEW_CORE_H
+#define VIEW_TOPIC_VIEW_CORE_H
+
+#include "plugin/view/select_core.h"
+#include "plugin/view/where_core.h"
+
+/* Its serializers are not here: they are a lineup, as those of a topic are. */
+struct topic_view {
+    struct str from;
+    struct where where;
+    struct select select;
+    bool stops_on_error; /* on_error = "stop" */
+    bool has_tombstones;
+};
+
+/* Whether the record passes `where` and `tombstones`. */
+bool topic_view_shows(const struct topic_view *view,
+                      const struct record *record,
+                      const struct condition_reader *reader);
+
+#endif

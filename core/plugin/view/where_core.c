@@ -1,0 +1,171 @@
+/* where_core.c - see where_core.h.
+ *
+ * One pass over the value tests all JSON fields. It stops at the first test
+ * that fails; a match needs the whole text to be JSON. */
+#include "plugin/view/where_core.h"
+
+#include "base/must.h"
+
+/* The conditions of one JSON field; the `end` of its node. */
+struct where_link {
+    const struct condition *condition;
+    const struct where_link *next;
+};
+
+struct where_walk {
+    struct jsonscan scan;
+    const struct condition_reader *reader;
+    size_t passed_count;
+};
+
+struct where where_compile(const struct condition *conditions, size_t count,
+                           struct arena *arena)
+{
+    struct where where = {.conditions = conditions, .count = count};
+
+    must(count <= WHERE_CONDITIONS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        const struct condition *c = &conditions[i];
+
+        where.needs_reader |= c->must_be_user || c->must_be_role;
+        if (c->place == CONDITION_JSON) {
+            struct path_node *node = path_add(&where.paths, c->name, arena);
+            struct where_link *link = ARENA_NEW(arena, struct where_link);
+
+            *link = (struct where_link){c, node->end};
+            node->end = link;
+            where.required_count += !c->must_be_missing;
+        }
+    }
+    return where;
+}
+
+/* Every header of that name must pass: some readers take the first one, and
+ * others take the last. */
+static bool where_header_passes(const struct condition *c,
+                                const struct record *record,
+                                const struct condition_reader *reader)
+{
+    struct record_header header;
+    struct reader headers;
+    bool is_found = false;
+
+    if (record->headers_count == 0) {
+        return c->must_be_missing;
+    }
+    reader_init(&headers, record->headers.ptr, record->headers.len);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        if (!record_header_next(&headers, &header)) {
+            return false;
+        }
+        if (str_eq(header.key, c->name)) {
+            if (!condition_passes_bytes(c, header.value, reader)) {
+                return false;
+            }
+            is_found = true;
+        }
+    }
+    return is_found || c->must_be_missing;
+}
+
+static bool where_key_passes(const struct condition *c, struct str key,
+                             const struct condition_reader *reader)
+{
+    return str_is_null(key) ? c->must_be_missing
+                            : condition_passes_bytes(c, key, reader);
+}
+
+bool where_matches_key_and_headers(const struct where *where,
+                                   const struct record *record,
+                                   const struct condition_reader *reader)
+{
+    for (size_t i = 0; i < where->count; i++) {
+        const struct condition *c = &where->conditions[i];
+
+        if ((c->place == CONDITION_KEY &&
+             !where_key_passes(c, record->key, reader)) ||
+            (c->place == CONDITION_HEADER &&
+             !where_header_passes(c, record, reader))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool where_field_passes(struct where_walk *walk,
+                               const struct path_node *node,
+                               const struct jsonscan_value *value)
+{
+    for (const struct where_link *at = node->end; at != NULL; at = at->next) {
+        if (!condition_passes_json(at->condition, value, walk->reader)) {
+            return false;
+        }
+        walk->passed_count++;
+    }
+    return true;
+}
+
+/* Tests the next value and the paths into it. A path that does not fit the
+ * value fails, even with `exists = false`: an array or a text may hold that
+ * name. */
+// NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
+static bool where_visit(struct where_walk *walk, const struct path_node *node)
+{
+    struct jsonscan *scan = &walk->scan;
+    struct path_level level = {0};
+    const struct path_node *child;
+    struct jsonscan_value value;
+    const char *bracket;
+
+    if (node->children == NULL || !jsonscan_enter(scan, &level.json)) {
+        if (!jsonscan_read(scan, &value)) {
+            return false;
+        }
+        return value.kind == JSONSCAN_NULL
+                   ? scan->depth > 0
+                   : node->children == NULL &&
+                         where_field_passes(walk, node, &value);
+    }
+    if (!level.json.is_object && node->has_names) {
+        return false;
+    }
+    bracket = scan->at - 1;
+    while ((child = path_next(scan, node, &level)) != NULL) {
+        if (!where_visit(walk, child)) {
+            return false;
+        }
+    }
+    value = (struct jsonscan_value){
+        .kind = level.json.is_object ? JSONSCAN_OBJECT : JSONSCAN_ARRAY,
+        .text = str_sub(bracket, (size_t)(scan->at - bracket))};
+    return !scan->failed && where_field_passes(walk, node, &value);
+}
+
+static bool where_json_passes(const struct where *where, struct str value,
+                              const struct condition_reader *reader)
+{
+    struct where_walk walk = {.scan = path_scan(value), .reader = reader};
+
+    return where_visit(&walk, &where->paths) && jsonscan_ends(&walk.scan) &&
+           walk.passed_count == where->required_count;
+}
+
+bool where_matches(const struct where *where, const struct record *record,
+                   const struct condition_reader *reader)
+{
+    struct str value = record->value;
+
+    if (!where_matches_key_and_headers(where, record, reader)) {
+        return false;
+    }
+    for (size_t i = 0; i < where->count; i++) {
+        const struct condition *c = &where->conditions[i];
+
+        if (c->place == CONDITION_VALUE &&
+            (str_is_null(value) || !condition_passes_bytes(c, value, reader))) {
+            return false;
+        }
+    }
+    return where->paths.children == NULL ||
+           (!str_is_null(value) && where_json_passes(where, value, reader));
+}

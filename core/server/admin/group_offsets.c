@@ -1,0 +1,121 @@
+/* group_offsets.c - the verb group.offsets: what a group has committed, beside
+ * where its partitions begin and end, to choose other offsets by.
+ *
+ *   group_listing_fill: the partitions, and their numbers as of this turn
+ *   listing_search, only with "time": finds records on a disk thread
+ *   listing_head, listing_row: the answer
+ *
+ * The answer begins with a row for the group. */
+#include "server/admin/groups.h"
+
+#include "coordinator/group/correct.h"
+
+/* The group itself. refusal: why it cannot be changed now. */
+static void listing_head(const struct group_listing *o)
+{
+    struct admin_call *call = o->call;
+    const struct state *state = controller_state(call->options->controller);
+    const struct correction *last =
+        corrections_find(&state->corrections, o->group_id);
+    struct why why = {{0}};
+    bool refused = correct_check_group(call->options->coordinator, o->group_id,
+                                       &why) != ERR_NONE;
+    bool exists = groups_find(&state->groups, o->group_id) != NULL ||
+                  offsets_find_group(&state->offsets, o->group_id) != NULL;
+
+    ADMIN_ROW(
+        call, JSON_TEXT("group", o->group_id), JSON_BOOL("exists", exists),
+        JSON_WORD("refusal", refused ? why.text : NULL),
+        JSON_WORD("last_change",
+                  last == NULL ? NULL : correction_kind_name(last->kind)),
+        JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
+        JSON_NUMBER("lost", o->lost));
+}
+
+/* admin_rows()'s row */
+static bool listing_row(struct admin_call *call)
+{
+    struct group_listing *o = call->own;
+    const struct group_listed *item;
+
+    if (o->written == o->count) {
+        return false;
+    }
+    item = &o->items[o->written++];
+    ADMIN_ROW(
+        call, JSON_TEXT("topic", item->topic),
+        JSON_NUMBER("partition", item->partition),
+        JSON_NUMBER_OR_NULL("committed", item->committed),
+        JSON_NUMBER_OR_NULL("first", item->first),
+        JSON_NUMBER_OR_NULL("end", item->end),
+        JSON_IF(item->stable < item->end,
+                JSON_NUMBER_OR_NULL("stable", item->stable)),
+        JSON_IF(o->time != NULL, JSON_NUMBER_OR_NULL("found", item->found)),
+        JSON_IF(o->undo, JSON_NUMBER_OR_NULL("before", item->before)));
+    return true;
+}
+
+/* On a disk thread. */
+static void listing_search(struct work *work)
+{
+    struct group_listing *o = container_of(work, struct group_listing, work);
+
+    for (size_t i = 0; i < o->count; i++) {
+        struct group_listed *item = &o->items[i];
+        struct log_found found;
+
+        if (item->log != NULL) {
+            item->err = log_find_time(item->log, o->time->whole, &found, NULL);
+            item->found = item->err == ERR_NONE ? found.offset : -1;
+        }
+    }
+}
+
+static void listing_searched(struct work *work)
+{
+    struct group_listing *o = container_of(work, struct group_listing, work);
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < o->count; i++) {
+        group_listed_unpin(&o->items[i]);
+        err = err == ERR_NONE ? o->items[i].err : err;
+    }
+    if (err != ERR_NONE) {
+        admin_fail(o->call, "could not search for the time: %s", err_text(err));
+        return;
+    }
+    listing_head(o);
+    admin_rows(o->call, listing_row, admin_done);
+}
+
+void admin_group_offsets(struct admin_call *call)
+{
+    struct group_listing *o = ARENA_NEW(&call->arena, struct group_listing);
+    const struct jsontree *undo = admin_member(call, "undo");
+
+    o->call = call;
+    o->group_id = admin_text(call, "group");
+    o->time = admin_member(call, "time");
+    o->undo = undo != NULL && undo->whole != 0;
+    call->own = o;
+    if (o->group_id.len == 0 ||
+        (o->time != NULL && o->time->kind != JSONTREE_WHOLE)) {
+        admin_fail(call, "\"group\" must be a text, and \"time\" a number of "
+                         "milliseconds since 1970");
+        return;
+    }
+    if (!admin_require(call,
+                       (struct access){ACL_DESCRIBE, ACL_GROUP, o->group_id}) ||
+        !group_listing_fill(o)) {
+        return;
+    }
+    o->work = (struct work){.run = listing_search,
+                            .done = listing_searched,
+                            .key = (uint64_t)(uintptr_t)o};
+    if (o->time != NULL) {
+        env_work(loop_env(controller_loop(call->options->controller)),
+                 &o->work);
+    } else {
+        listing_searched(&o->work);
+    }
+}

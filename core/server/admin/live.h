@@ -1,0 +1,59 @@
+/* live.h - what the files of live.* verbs share. */
+#ifndef ADMIN_LIVE_H
+#define ADMIN_LIVE_H
+
+#include "server/admin/admin.h"
+
+/* The topics that a request asks about, sorted by name, as they were when it
+ * came: one that is deleted meanwhile stays in memory. Valid as long as the
+ * call. */
+struct live_topics {
+    const struct topic **items;
+    size_t count;
+    const struct image *image; /* that has them */
+    bool has_views;
+};
+
+/* Finds the topics that the member "topic" names, a text or an array of texts,
+ * or all topics where it is not there; unknown ones are left out, and so are
+ * views unless has_views. Calls next in a later turn, or fails the call. */
+void live_find_topics(struct admin_call *call, bool has_views,
+                      void (*next)(struct admin_call *call,
+                                   const struct live_topics *topics));
+/* The same on any thread. names: the member "topic"; NULL: all topics. The
+ * topics are the image's, the list is in the arena. */
+struct live_topics live_sort_topics(const struct image *image,
+                                    const struct jsontree *names,
+                                    bool has_views, struct arena *arena);
+
+struct tls_server_state;
+
+/* False: the listener with this index has no TLS. */
+bool live_certificate(const struct admin_options *options, size_t listener,
+                      struct tls_server_state *out);
+
+/* The verbs, each in the file of its name. */
+void live_partitions(struct admin_call *call);
+void live_members(struct admin_call *call);
+void live_rebalances(struct admin_call *call);
+void live_rates(struct admin_call *call); /* live_members.c */
+void live_connections(struct admin_call *call);
+void live_audit(struct admin_call *call);
+void live_producers(struct admin_call *call);
+void live_problems(struct admin_call *call); /* problems.c */
+void log_aborted(struct admin_call *call);
+void log_files(struct admin_call *call);
+void log_render(struct admin_call *call);
+void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
+
+/* The member "broker", unless admin_end_row() adds it. */
+struct json_member live_name_broker(const struct admin_call *call);
+
+struct problems;
+
+/* problems_gather() for the broker of these options. */
+void live_gather_problems(struct problems *problems,
+                          const struct admin_options *options,
+                          struct arena *arena);
+
+#endif

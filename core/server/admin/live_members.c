@@ -1,0 +1,126 @@
+/* live_members.c - the verbs live.members, live.rebalances and live.rates. */
+#include "server/admin/live.h"
+
+#include "coordinator/group/assigned.h"
+#include "coordinator/group/lag.h"
+#include "coordinator/group/member_walk.h"
+
+#include <math.h>
+
+static void live_members_assignment(struct admin_call *call, struct json *row,
+                                    const struct member_view *member)
+{
+    const struct consumer_member *consumer = member->consumer;
+    const struct topics *topics =
+        &controller_state(call->options->controller)->topics;
+
+    if (consumer != NULL) {
+        assigned_write_set(row, "assignment", &consumer->record.owned, topics);
+        JSON_ADD(row, JSON_NUMBER_OR_NULL("epoch", consumer->record.epoch));
+        assigned_write_set(row, "target", &consumer->target, topics);
+    } else if (!str_is_null(member->assignment)) {
+        assigned_write_json(row, "assignment", member->assignment);
+    } else {
+        JSON_ADD(row, JSON_NULL("assignment"));
+    }
+}
+
+static bool live_members_row(struct admin_call *call)
+{
+    struct member_view member;
+    struct json row;
+
+    if (!member_walk_next(call->own, &member)) {
+        return false;
+    }
+    row = JSON_BEGIN(call->out, JSON_TEXT("group_id", member.group_id),
+                     JSON_TEXT("member_id", member.id),
+                     JSON_TEXT("instance_id", member.instance_id),
+                     JSON_TEXT("client_id", member.client_id),
+                     JSON_TEXT("client_host", member.client_host),
+                     JSON_WORD("state", member.group_state),
+                     JSON_NUMBER_OR_NULL("joined_at", member.joined_at_ms));
+    live_members_assignment(call, &row, &member);
+    admin_end_row(call, &row);
+    return true;
+}
+
+static void live_members_end(struct admin_call *call)
+{
+    member_walk_end(call->own);
+    admin_done(call);
+}
+
+void live_members(struct admin_call *call)
+{
+    struct member_walk *walk = ARENA_NEW(&call->arena, struct member_walk);
+
+    walk->coordinator = call->options->coordinator;
+    call->own = walk;
+    admin_rows(call, live_members_row, live_members_end);
+}
+
+static bool live_rebalances_row(struct admin_call *call)
+{
+    uint64_t *at = call->own;
+    const struct rebalance *rebalance =
+        rebalances_next(coordinator_rebalances(call->options->coordinator), at);
+
+    if (rebalance == NULL) {
+        return false;
+    }
+    ADMIN_ROW(call, JSON_NUMBER_OR_NULL("at", rebalance->at_ms),
+              JSON_TEXT("group_id", rebalance->group_id),
+              JSON_NUMBER_OR_NULL("generation", rebalance->generation),
+              JSON_WORD("reason", rebalance->reason),
+              JSON_NUMBER("members", rebalance->members),
+              JSON_NUMBER_OR_NULL("duration_ms", rebalance->duration_ms));
+    return true;
+}
+
+void live_rebalances(struct admin_call *call)
+{
+    call->own = ARENA_NEW(&call->arena, uint64_t);
+    admin_rows(call, live_rebalances_row, admin_done);
+}
+
+/* Records in 1,000 seconds, because jsontree keeps no fractions. */
+static int64_t live_rate(double per_second)
+{
+    return per_second < 0 ? -1 : (int64_t)round(per_second * 1000);
+}
+
+static bool live_rates_row(struct admin_call *call)
+{
+    struct lag_rates rates;
+
+    if (!lag_walk_next_rates(call->own, &rates)) {
+        return false;
+    }
+    if (rates.replica != NULL) {
+        ADMIN_ROW(call, JSON_TEXT("group_id", rates.group_id),
+                  JSON_TEXT("topic", rates.topic),
+                  JSON_NUMBER("partition", rates.partition),
+                  JSON_NUMBER_OR_NULL("produced", live_rate(rates.produced)),
+                  JSON_NUMBER_OR_NULL("consumed", live_rate(rates.consumed)),
+                  JSON_NUMBER_OR_NULL("position", rates.position));
+    }
+    return true;
+}
+
+static void live_rates_end(struct admin_call *call)
+{
+    lag_walk_end(call->own);
+    admin_done(call);
+}
+
+void live_rates(struct admin_call *call)
+{
+    struct lag_walk *walk = ARENA_NEW(&call->arena, struct lag_walk);
+
+    walk->controller = call->options->controller;
+    walk->replicas = call->options->replicas;
+    lag_walk_begin(walk, admin_text(call, "group"), &call->arena);
+    call->own = walk;
+    admin_rows(call, live_rates_row, live_rates_end);
+}

@@ -1,0 +1,100 @@
+/* live_partitions.c - the verb live.partitions.
+ *
+ * All numbers are published by the partitions' loops, so nobody is asked. */
+#include "server/admin/live.h"
+
+#include <stdlib.h>
+
+struct live_partitions {
+    const struct live_topics *topics;
+    size_t at;
+    int32_t partition;
+};
+
+static void live_partitions_write(struct admin_call *call,
+                                  const struct topic *topic, int32_t partition,
+                                  struct replica *replica)
+{
+    struct replica_stats stats = {.log_start = -1,
+                                  .high_watermark = -1,
+                                  .last_stable_offset = -1,
+                                  .bytes = -1,
+                                  .newest_at_ms = -1,
+                                  .last_read_at_ms = -1,
+                                  .opened_end = -1,
+                                  .lowest_read = -1};
+    const char *role = "none";
+    int64_t records_end = -1;
+
+    if (replica != NULL) {
+        role = replica_leads(replica) ? "leader" : "follower";
+        stats = replica_stats(replica);
+        records_end = replica_records_end(replica, stats.high_watermark);
+    } else if (call->is_relayed) {
+        return; /* the asking broker lists every partition */
+    }
+    if (topic_is_view(topic)) {
+        stats.bytes = -1;
+    }
+    ADMIN_ROW(
+        call, JSON_TEXT("topic", topic->name),
+        JSON_IF(topic_is_view(topic), JSON_TEXT("view_of", topic->view_of)),
+        JSON_NUMBER("partition", partition),
+        JSON_NUMBER_OR_NULL("log_start", stats.log_start),
+        JSON_NUMBER_OR_NULL("high_watermark", stats.high_watermark),
+        JSON_NUMBER_OR_NULL("bytes", stats.bytes),
+        JSON_NUMBER_OR_NULL("newest_at", stats.newest_at_ms),
+        JSON_NUMBER_OR_NULL("last_read_at", stats.last_read_at_ms),
+        JSON_NUMBER_OR_NULL("opened_end", stats.opened_end),
+        JSON_NUMBER_OR_NULL("lowest_read", stats.lowest_read),
+        JSON_NUMBER_OR_NULL("last_stable_offset", stats.last_stable_offset),
+        JSON_NUMBER_OR_NULL("records_end", records_end),
+        JSON_IF(call->names_broker, JSON_WORD("role", role),
+                JSON_BOOL("local", !call->is_relayed)));
+}
+
+/* admin_rows()'s row. A partition that could not be opened has nulls; those of
+ * a topic that was deleted meanwhile are left out. */
+static bool live_partitions_row(struct admin_call *call)
+{
+    struct live_partitions *p = call->own;
+    const struct replicas *replicas = call->options->replicas;
+    const struct topic *topic;
+    const struct topic *source;
+
+    if (p->at == p->topics->count) {
+        return false;
+    }
+    topic = p->topics->items[p->at];
+    source = image_resolve(p->topics->image, topic);
+    if (image_find_topic_id(controller_image(call->options->controller),
+                            topic->id) != NULL) {
+        live_partitions_write(
+            call, topic, p->partition,
+            replicas_find(replicas, source->id, p->partition));
+        p->partition++;
+    } else {
+        p->partition = source->partitions_count;
+    }
+    if (p->partition == source->partitions_count) {
+        p->partition = 0;
+        p->at++;
+    }
+    return true;
+}
+
+static void live_partitions_begin(struct admin_call *call,
+                                  const struct live_topics *topics)
+{
+    struct live_partitions *p = ARENA_NEW(&call->arena, struct live_partitions);
+
+    p->topics = topics;
+    call->own = p;
+    admin_rows(call, live_partitions_row, admin_done);
+}
+
+void live_partitions(struct admin_call *call)
+{
+    live_find_topics(call, jsontree_member(call->request, "views")->whole != 0,
+                     live_partitions_begin);
+}

@@ -1,0 +1,71 @@
+/* log_aborted.c - the verb log.aborted: the aborted transactions that overlap a
+ * range of offsets.
+ *
+ * `tidemark sql` reads records from files, but cannot trust .txnindex: only the
+ * open log knows whether that file is complete. The first row has the log's
+ * start. The second one has the entries attached, as in .txnindex. */
+#include "server/admin/live.h"
+
+#include "base/members.h"
+#include "storage/log/log_txn.h"
+
+/* Keeps the search short, and the answer near 1 MiB. */
+enum { LOG_ABORTED_OFFSETS_MAX = 1 << 16 };
+
+static void log_aborted_write(struct admin_call *call, int64_t log_start,
+                              const struct aborted_list *aborted)
+{
+    ADMIN_ROW(call, JSON_NUMBER_OR_NULL("log_start", log_start));
+    if (aborted->count == 0) {
+        return;
+    }
+    ADMIN_ROW(call,
+              JSON_NUMBER("attached", (int64_t)aborted->count * ABORTED_BYTES));
+    for (size_t i = 0; i < aborted->count; i++) {
+        uint8_t bytes[ABORTED_BYTES];
+
+        aborted_encode(bytes, &aborted->items[i]);
+        fwrite(bytes, 1, sizeof(bytes), call->out);
+    }
+    (void)admin_send_rows(call);
+}
+
+void log_aborted(struct admin_call *call)
+{
+    const struct topic *topic = image_find_topic(
+        controller_image(call->options->controller), admin_text(call, "topic"));
+    struct why why;
+    struct members members = admin_members(call, &why);
+    int64_t index = members_number(&members, "partition", 0, INT32_MAX);
+    int64_t from = members_number(&members, "offset", 0,
+                                  INT64_MAX - LOG_ABORTED_OFFSETS_MAX);
+    int64_t count =
+        members_number(&members, "count", 1, LOG_ABORTED_OFFSETS_MAX);
+    struct replica *replica =
+        topic == NULL
+            ? NULL
+            : replicas_find(call->options->replicas, topic->id, (int32_t)index);
+    struct aborted_list aborted = {0};
+    enum err err;
+
+    if (members.err != ERR_NONE || replica == NULL) {
+        admin_fail(call, "%s",
+                   members.err ? why.text
+                               : "the partition was moved or deleted");
+        return;
+    }
+    err = log_find_aborted(replica_log(replica), from, from + count, &aborted);
+    if (err) {
+        admin_fail(call,
+                   "%s: run the query again, or see `tidemark doctor` if this "
+                   "lasts",
+                   err == ERR_DAMAGED ? "its index of aborts is being rebuilt"
+                                      : err_text(err));
+    } else {
+        /* Read after the search, in case retention has just deleted entries. */
+        log_aborted_write(call, log_start_offset(replica_log(replica)),
+                          &aborted);
+        admin_done(call);
+    }
+    aborted_list_fini(&aborted);
+}

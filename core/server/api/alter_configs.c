@@ -1,0 +1,93 @@
+/* alter_configs.c - the AlterConfigs request (api key 33).
+ *
+ * Replaces all configs of a topic: those that the request does not name go back
+ * to their defaults. Newer clients send IncrementalAlterConfigs instead.
+ *
+ * Source: KIP-133.
+ */
+#include "server/api/alter_resources.h"
+#include "server/api/dispatch.h"
+#include "wire/alter_configs.h"
+
+struct alter_configs {
+    struct alter_resources all;
+    struct alter_configs_request body;
+};
+
+static enum flow_verdict alter_configs_change(struct flow *flow);
+static enum flow_verdict alter_configs_respond(struct flow *flow);
+
+static const struct flow_step alter_configs_steps[] = {
+    {"change", alter_configs_change, NULL},   /* waits for quorum and logs */
+    {"respond", alter_configs_respond, NULL}, /* always runs, exactly once */
+};
+
+void handle_alter_configs(struct api_request *r)
+{
+    struct alter_configs *a = ARENA_NEW(r->arena, struct alter_configs);
+
+    a->all.r = r;
+    if (!API_DECODE(r, alter_configs, &a->body)) {
+        return;
+    }
+    r->own = a;
+    flow_start(&r->flow, alter_configs_steps, ARRAY_COUNT(alter_configs_steps));
+}
+
+static void alter_configs_fill(struct arena *arena,
+                               const struct alter_configs_request_resource *in,
+                               struct alter_resource *out)
+{
+    struct topic_alter_config *configs =
+        arena_array(arena, (size_t)MAX(in->configs_count, 0), sizeof(*configs));
+
+    for (int32_t i = 0; i < in->configs_count; i++) {
+        configs[i] = (struct topic_alter_config){.name = in->configs[i].name,
+                                                 .value = in->configs[i].value,
+                                                 .operation = TOPIC_ALTER_SET};
+    }
+    out->type = in->resource_type;
+    out->spec =
+        (struct topic_alter_spec){.topic = in->resource_name,
+                                  .configs = configs,
+                                  .configs_count = MAX(in->configs_count, 0),
+                                  .replaces = true};
+}
+
+static enum flow_verdict alter_configs_change(struct flow *flow)
+{
+    struct alter_configs *a = api_own(flow);
+    struct arena *arena = a->all.r->arena;
+
+    a->all.count = MAX(a->body.resources_count, 0);
+    a->all.validate_only = a->body.validate_only;
+    a->all.items =
+        arena_array(arena, (size_t)a->all.count, sizeof(*a->all.items));
+    for (int32_t i = 0; i < a->all.count; i++) {
+        alter_configs_fill(arena, &a->body.resources[i], &a->all.items[i]);
+    }
+    return alter_resources_start(&a->all);
+}
+
+static enum flow_verdict alter_configs_respond(struct flow *flow)
+{
+    struct alter_configs *a = api_own(flow);
+    struct api_request *r = a->all.r;
+    struct alter_configs_response response;
+
+    alter_configs_response_init(&response);
+    response.responses_count = a->all.count;
+    response.responses = arena_array(r->arena, (size_t)a->all.count,
+                                     sizeof(*response.responses));
+    for (int32_t i = 0; i < a->all.count; i++) {
+        const struct alter_resource *item = &a->all.items[i];
+
+        response.responses[i] = (struct alter_configs_response_resource){
+            .error_code = err_wire(item->err),
+            .error_message = item->text,
+            .resource_type = item->type,
+            .resource_name = item->spec.topic};
+    }
+    API_ANSWER(r, alter_configs, &response, 256);
+    return FLOW_NEXT;
+}

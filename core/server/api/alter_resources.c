@@ -1,0 +1,197 @@
+/* alter_resources.c - changes configs of topics and throttles of brokers, and
+ * refuses all else. */
+#include "server/api/alter_resources.h"
+
+#include "server/api/alter_throttles.h"
+#include "server/api/configs.h"
+#include "server/api/lookup.h"
+#include "plugin/attach/plugin_manager.h"
+#include "plugin/route/route.h"
+
+enum { RESOURCES_MAX = 10000 }; /* of one request */
+
+/* A change under way. */
+struct alter_resources_change {
+    struct alter_resources *all;
+    struct alter_resource *item;
+    struct topic_alter alter;
+};
+
+static void alter_resources_refuse(struct alter_resource *item, enum err err,
+                                   struct str text)
+{
+    item->err = err;
+    item->text = text;
+}
+
+static void alter_resources_changed(struct controller_change *change)
+{
+    struct alter_resources_change *c =
+        container_of(change, struct alter_resources_change, alter.change);
+    struct alter_resources *all = c->all;
+
+    if (change->err != ERR_NONE) {
+        alter_resources_refuse(
+            c->item, api_change_err(change->err),
+            arena_str(all->r->arena, str_of(change->why.text)));
+    }
+    controller_change_end(change);
+    if (--all->pending == 0) {
+        flow_resume(&all->r->flow, ERR_NONE);
+    }
+}
+
+/* Tells the client how to change the setting in config.lua. */
+static void
+alter_resources_refuse_broker(struct api_request *r,
+                              struct alter_resource *item,
+                              const struct topic_alter_config *config)
+{
+    const struct api_setting *setting =
+        configs_find_setting(r->api, config->name);
+
+    if (setting != NULL && setting->path == NULL) {
+        alter_resources_refuse(item, ERR_INVALID_REQUEST,
+                               arena_printf(r->arena,
+                                            "%s cannot be changed. %s",
+                                            setting->name, setting->about));
+        return;
+    }
+    alter_resources_refuse(
+        item, ERR_INVALID_REQUEST,
+        setting != NULL
+            ? arena_printf(r->arena,
+                           "%s cannot be changed while the broker runs: set %s "
+                           "in config.lua and restart tidemark",
+                           setting->name, setting->path)
+            : arena_printf(r->arena,
+                           "the broker has no setting \"%.*s\"; `tidemark "
+                           "config list` shows the settings of config.lua",
+                           STR_ARG(config->name)));
+}
+
+/* A change for the item, which the caller must start. */
+static struct topic_alter *alter_resources_add(struct alter_resources *all,
+                                               struct alter_resource *item)
+{
+    struct alter_resources_change *c =
+        ARENA_NEW(all->r->arena, struct alter_resources_change);
+
+    c->all = all;
+    c->item = item;
+    c->alter.spec = &item->spec;
+    c->alter.change.controller = all->r->api->options.controller;
+    c->alter.change.check_only = all->validate_only;
+    c->alter.change.by = api_author(all->r);
+    c->alter.change.done = alter_resources_changed;
+    all->pending++;
+    return &c->alter;
+}
+
+static void alter_resources_broker(struct alter_resources *all,
+                                   struct alter_resource *item)
+{
+    const struct topic_alter_config *other =
+        alter_throttles_find_other(&item->spec);
+
+    if (other != NULL) {
+        alter_resources_refuse_broker(all->r, item, other);
+    } else {
+        alter_throttles_start(alter_resources_add(all, item));
+    }
+}
+
+/* Whether the topic has a plugin that keeps the records of a key together. */
+static bool alter_resources_is_by_key(const struct api_request *r,
+                                      struct str name)
+{
+    const struct topic *topic =
+        lookup_topic(r, &(struct lookup_topic){.name = name});
+
+    return topic != NULL && r->api->options.route != NULL &&
+           plugin_manager_partitions_by_key(
+               route_plugins(r->api->options.route), topic->id);
+}
+
+static void alter_resources_one(struct alter_resources *all,
+                                struct alter_resource *item)
+{
+    struct api_request *r = all->r;
+
+    item->err = configs_authorize(r, item->type, item->spec.topic, &item->text);
+    if (item->err != ERR_NONE) {
+        return;
+    }
+    if (item->type == CONFIGS_OF_BROKER) {
+        alter_resources_broker(all, item);
+        return;
+    }
+    if (item->type == CONFIGS_OF_GROUP) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            STR_LIT("a group has no configs of its own: set "
+                    "coordinator.consumer_session or "
+                    "coordinator.consumer_heartbeat in config.lua"));
+        return;
+    }
+    if (item->type != CONFIGS_OF_TOPIC) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            arena_printf(r->arena,
+                         "resource type %d is not supported: use 2 (topic)",
+                         item->type));
+        return;
+    }
+    if (item->spec.topic.len == 0) {
+        alter_resources_refuse(item, ERR_INVALID_REQUEST,
+                               STR_LIT("the name of the topic is empty; "
+                                       "defaults for all topics are set in "
+                                       "config.lua: defaults.config"));
+        return;
+    }
+    item->spec.source = "client";
+    item->spec.is_by_key = alter_resources_is_by_key(r, item->spec.topic);
+    item->spec.by = api_author(r);
+    topic_alter_start(alter_resources_add(all, item),
+                      loop_env(conn_loop(r->request->conn)));
+}
+
+/* Refuses resources that the request names more than once: the changes may
+ * contradict each other. */
+static void alter_resources_find_doubles(struct alter_resources *all)
+{
+    struct map seen = {0};
+
+    for (int32_t i = 0; i < all->count; i++) {
+        struct alter_resource *item = &all->items[i];
+        struct str key =
+            lookup_key(all->r->arena, item->spec.topic, item->type);
+        struct alter_resource *other = map_put(&seen, key, item);
+
+        if (other != NULL) {
+            struct str text =
+                STR_LIT("the request names this resource more than once");
+
+            alter_resources_refuse(other, ERR_INVALID_REQUEST, text);
+            alter_resources_refuse(item, ERR_INVALID_REQUEST, text);
+        }
+    }
+    map_fini(&seen);
+}
+
+enum flow_verdict alter_resources_start(struct alter_resources *all)
+{
+    alter_resources_find_doubles(all);
+    all->pending = 1; /* this step's own */
+    for (int32_t i = 0; i < all->count; i++) {
+        struct alter_resource *item = &all->items[i];
+
+        if (all->count > RESOURCES_MAX) {
+            alter_resources_refuse(item, ERR_POLICY_VIOLATION,
+                                   STR_LIT("a request may name 10000 topics"));
+        } else if (item->err == ERR_NONE) {
+            alter_resources_one(all, item);
+        }
+    }
+    return --all->pending == 0 ? FLOW_NEXT : FLOW_WAIT;
+}

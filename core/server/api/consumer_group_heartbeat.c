@@ -1,0 +1,127 @@
+/* consumer_group_heartbeat.c - the ConsumerGroupHeartbeat request (api key 68).
+ *
+ * A member joins, reports its partitions, learns its assignment, or leaves. An
+ * answer with a new epoch or assignment leaves when that is stored. The rules
+ * are in coordinator/consumer/consumer_heartbeat_core.h.
+ *
+ * Source: KIP-848, KIP-1082. */
+#include "server/api/ask.h"
+#include "server/api/authorize.h"
+#include "server/api/dispatch.h"
+#include "server/api/session.h"
+#include "base/fingerprint.h"
+#include "coordinator/consumer/consumer_heartbeat_core.h"
+#include "base/regex.h"
+
+struct consumer_group_heartbeat {
+    struct api_request *r;
+    struct coordinator_consumer_heartbeat beat;
+};
+
+/* @platformatic/kafka joins again only after FENCED_MEMBER_EPOCH. After
+ * UNKNOWN_MEMBER_ID it repeats the heartbeat forever, and reads partitions that
+ * it has lost. Other clients never repeat it, so the repetition is fenced. */
+static enum err
+consumer_group_heartbeat_fence_repeat(const struct consumer_group_heartbeat *h)
+{
+    const struct consumer_group_heartbeat_request *body = &h->beat.request;
+    uint64_t *last = session_unknown_member(h->r);
+    uint64_t member = 0;
+
+    if (h->beat.ask.err != ERR_UNKNOWN_MEMBER_ID || body->member_epoch <= 0 ||
+        body->topic_partitions_count < 0) {
+        return h->beat.ask.err;
+    }
+    fingerprint_text(&member, body->group_id);
+    fingerprint_text(&member, body->member_id);
+    fingerprint_int(&member, body->member_epoch);
+    if (*last == member) {
+        return ERR_FENCED_MEMBER_EPOCH;
+    }
+    *last = member;
+    return ERR_UNKNOWN_MEMBER_ID;
+}
+
+static void consumer_group_heartbeat_done(struct coordinator_ask *ask)
+{
+    struct consumer_group_heartbeat *h =
+        container_of(ask, struct consumer_group_heartbeat, beat.ask);
+    struct consumer_group_heartbeat_response *response = &h->beat.response;
+    const char *message = h->beat.why.text;
+
+    if (ask->err != ERR_NONE) {
+        consumer_group_heartbeat_response_init(response);
+        response->error_code =
+            err_wire(consumer_group_heartbeat_fence_repeat(h));
+        response->error_message =
+            message[0] == '\0' ? STR_NULL : str_of(message);
+    }
+    API_ANSWER(h->r, consumer_group_heartbeat, response, 128);
+}
+
+/* A static member of franz-go leaves without its instance id. Kafka refuses
+ * that, and so also refuses the restarted member until the session expires. */
+static enum err consumer_group_heartbeat_check_fields(
+    const struct api_request *r, struct consumer_group_heartbeat_request body,
+    struct why *why)
+{
+    if (body.member_epoch == CONSUMER_EPOCH_AWAY &&
+        conn_mark(r->request->conn) == API_CLIENT_KEEPS_NO_OFFSET) {
+        body.member_epoch = CONSUMER_EPOCH_LEAVE;
+    }
+    return consumer_heartbeat_check(&body, r->version, why);
+}
+
+/* The checks that need no group, in Kafka's order. */
+static enum err consumer_group_heartbeat_check(
+    struct api_request *r, const struct consumer_group_heartbeat_request *body,
+    struct why *why)
+{
+    struct str denial;
+    struct regex *regex;
+    enum err err = authorize(r, ACL_GROUP, body->group_id, &denial);
+
+    for (int32_t i = 0; !err && i < body->subscribed_topic_names_count; i++) {
+        err = authorize(r, ACL_TOPIC, body->subscribed_topic_names[i], &denial);
+    }
+    if (err) {
+        return why_set(why, err, "%.*s", STR_ARG(denial));
+    }
+    err = consumer_group_heartbeat_check_fields(r, *body, why);
+    if (!err && body->subscribed_topic_regex.len > 0) {
+        err =
+            regex_compile(body->subscribed_topic_regex, r->arena, &regex, why);
+    }
+    return err;
+}
+
+void handle_consumer_group_heartbeat(struct api_request *r)
+{
+    struct consumer_group_heartbeat *h =
+        ARENA_NEW(r->arena, struct consumer_group_heartbeat);
+    struct coordinator_consumer_heartbeat *beat = &h->beat;
+
+    if (!API_DECODE(r, consumer_group_heartbeat, &beat->request)) {
+        return;
+    }
+    /* The member may have sent a newer heartbeat on another connection. The old
+     * report could then free a partition that the member has got since. */
+    if (beat->request.member_epoch >= 0 && conn_has_hung_up(r->request->conn)) {
+        api_close(r);
+        return;
+    }
+    h->r = r;
+    beat->ask =
+        ask_make(r, beat->request.group_id, consumer_group_heartbeat_done);
+    beat->ask.err =
+        consumer_group_heartbeat_check(r, &beat->request, &beat->why);
+    if (beat->ask.err != ERR_NONE) {
+        consumer_group_heartbeat_done(&beat->ask);
+        return;
+    }
+    beat->client_id = r->client_id;
+    beat->client_host = ask_client_host(r);
+    beat->principal = api_principal(r);
+    ask_may_park(r, &beat->ask);
+    coordinator_consumer_heartbeat(beat);
+}

@@ -1,0 +1,139 @@
+/* fetch_private.h - a Fetch request, as the files fetch*.c share it. */
+#ifndef API_FETCH_PRIVATE_H
+#define API_FETCH_PRIVATE_H
+
+#include "storage/producer/aborted_core.h"
+#include "server/api/fetch_sessions.h"
+#include "server/api/lookup.h"
+#include "cluster/replica/replica.h"
+#include "security/acl/quota_core.h"
+#include "wire/fetch.h"
+
+/* One answer renders or scans no more and no longer, except for its first
+ * batch. */
+enum { FETCH_RENDER_BYTES_MAX = 8 << 20, FETCH_RENDER_MS = 250 };
+
+struct fetch;
+struct fetch_render;
+struct fetch_scan;
+struct fetch_views;
+
+/* One partition of the request. */
+struct fetch_item {
+    struct fetch *fetch;
+    struct fetch_session_partition *wish; /* the session's, or in the arena */
+    struct replica_waiter waiter;
+    struct replica *replica; /* of this turn */
+    struct uuid topic_id;    /* of the topic or view that the request names */
+    enum err denied;         /* by fetch_authorize() */
+    enum err err;
+    bool is_unsettled; /* err is only given if the wait ends first */
+    bool is_view;
+    bool has_halted; /* a scan of the view could not get past a record */
+    struct fetch_scan *scan; /* of a view; NULL: it has had nothing to scan */
+    int64_t high_watermark;
+    int64_t stable_offset;
+    int64_t log_start;
+    int32_t diverging_epoch; /* -1: the client's log is a prefix of ours */
+    int64_t diverging_end;
+    struct log_range range;
+    const char *rendered; /* not NULL: range.bytes are here, not in a file */
+    struct aborted_list aborted; /* in the range; sorted; while it is read */
+    struct fetch_response_aborted_transaction *listed; /* in the arena */
+    int32_t listed_count;
+};
+
+struct fetch {
+    struct api_request *r;
+    struct fetch_request body;
+    struct fetch_sessions *sessions;
+    struct fetch_session *session; /* NULL: without one */
+    bool incremental;
+    bool must_rejoin; /* see handover_take_rejoin() */
+    enum err err;     /* of the whole answer */
+    struct fetch_item *items;
+    uint32_t item_count;
+    int64_t auth_version; /* that fetch_authorize() saw last */
+    struct quota_limit quota;
+    int32_t throttle_ms;
+    int64_t deadline_ms;
+    bool registered;
+    struct env_timer timer;
+    bool is_gone;    /* the client hung up while a thread worked for it */
+    bool has_waited; /* in the step "read"; earlier looks are out of date */
+    bool is_parked;  /* that step waits for the logs to grow */
+    bool reads_only_scans; /* in this round of it */
+    uint32_t next_item;    /* to read */
+    uint32_t read_bytes;
+    struct fetch_render *render; /* NULL: no partition needed a plugin */
+    struct fetch_views *views;   /* NULL: no item has a scan */
+    struct arena rendered;       /* freed once the answer is encoded */
+};
+
+/* Of the connection's loop. */
+static inline struct env *fetch_env(const struct fetch *f)
+{
+    return loop_env(conn_loop(f->r->request->conn));
+}
+
+/* Whether the request names topics by id. */
+static inline bool fetch_is_by_id(const struct fetch *f)
+{
+    return f->r->version >= 13;
+}
+
+/* Whether the client reads only up to the last stable offset. */
+static inline bool fetch_is_committed(const struct fetch *f)
+{
+    return f->body.isolation_level == 1;
+}
+
+/* The topic as the request names it. */
+static inline struct lookup_topic fetch_topic(const struct fetch_item *item)
+{
+    return (struct lookup_topic){.name = item->wish->topic,
+                                 .id = item->wish->topic_id,
+                                 .by_id = fetch_is_by_id(item->fetch),
+                                 .takes_views = true};
+}
+
+/* Checks the right on each topic, unless ACLs and roles are as they were at the
+ * last call. Call it after every wait, before fetch_look(). */
+void fetch_authorize(struct fetch *f);
+/* Finds the partition's replica, offsets and error. Gives how many bytes could
+ * be read now, at most limit. */
+uint64_t fetch_look(struct fetch_item *item, uint64_t limit);
+/* `bytes`, but at most the size limit of the answer. */
+uint32_t fetch_limit(const struct fetch *f, int32_t bytes);
+/* Takes the last stable offset and the high watermark from the replica. */
+void fetch_note_ends(struct fetch_item *item);
+/* Sorts `aborted`, and fills `listed` for the item's range.
+ * Errors: ERR_DAMAGED, ERR_DISK. */
+MUST_USE enum err fetch_aborted_order(struct fetch_item *item);
+
+/* fetch_read.c */
+/* Reads the partitions from next_item on. After FLOW_AGAIN, call it again. */
+enum flow_verdict fetch_read(struct fetch *f);
+/* Makes err the item's answer. */
+void fetch_read_fail(struct fetch_item *item, enum err err);
+/* Releases the item's range. */
+void fetch_read_drop(struct fetch_item *item);
+
+/* fetch_view.c */
+enum fetch_view_step {
+    FETCH_VIEW_SCAN, /* another round over the items with a scan */
+    FETCH_VIEW_WAIT, /* until a log grows, then a round over all items */
+    FETCH_VIEW_ANSWER,
+};
+
+/* Where the item's scan continues. INT64_MAX: not in this request. */
+int64_t fetch_view_next_offset(const struct fetch_item *item);
+/* Scans the next range of a view's partition, after a look without an error.
+ * FLOW_AGAIN: a thread does it, and then resumes the flow. */
+enum flow_verdict fetch_view_read(struct fetch_item *item);
+/* The next step after a round. These two need f->views. */
+enum fetch_view_step fetch_view_decide(struct fetch *f);
+/* Gives each item with a scan its batches and its marker, or its error. */
+void fetch_view_finish(struct fetch *f);
+
+#endif

@@ -1,0 +1,239 @@
+/* fetch_read.c - the step of a Fetch that reads its partitions, in order.
+ *
+ * A partition usually gives a range of a file. If its topic has a codec or an
+ * on_fetch(), a plugin thread renders that range, and the step continues with
+ * the next partition afterwards. So the limits apply to the bytes that the
+ * client gets. A partition of a view goes to fetch_view.c. */
+#include "server/api/fetch_private.h"
+
+#include "plugin/attach/plugin_manager.h"
+#include "storage/log/log_txn.h"
+#include "plugin/render/render.h"
+#include "plugin/route/route.h"
+
+enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
+
+struct fetch_render {
+    struct fetch *fetch;
+    struct render render;
+    struct work work;
+    struct env_timer timer;
+    int64_t until_ms;
+    size_t bytes; /* rendered so far */
+};
+
+void fetch_read_fail(struct fetch_item *item, enum err err)
+{
+    item->err = err;
+    item->high_watermark = -1;
+    item->stable_offset = -1;
+    item->log_start = -1;
+}
+
+void fetch_read_drop(struct fetch_item *item)
+{
+    log_range_unpin(&item->range);
+    aborted_list_fini(&item->aborted);
+    item->range.bytes = 0;
+}
+
+/* How many bytes the partition may add to the answer. */
+static uint32_t fetch_read_room(const struct fetch *f,
+                                const struct fetch_item *item)
+{
+    uint32_t most = fetch_limit(f, f->body.max_bytes);
+
+    return MIN(most - MIN(most, f->read_bytes),
+               (uint32_t)MAX(item->wish->max_bytes, 0));
+}
+
+static void fetch_read_render_run(struct work *work)
+{
+    render_run(&container_of(work, struct fetch_render, work)->render);
+}
+
+static void fetch_read_render_done(struct work *work)
+{
+    struct fetch *f = container_of(work, struct fetch_render, work)->fetch;
+    const struct render *render = &f->render->render;
+    struct fetch_item *item = &f->items[f->next_item++];
+    struct lookup_topic named = fetch_topic(item);
+    struct lookup_partition found;
+
+    plugin_set_unref(render->plugins);
+    log_range_unpin(&item->range);
+    aborted_list_fini(&item->aborted);
+    item->rendered = render->batches.ptr;
+    item->range.bytes = (uint32_t)render->batches.len;
+    item->range.end_offset = render->end_offset;
+    f->read_bytes += item->range.bytes;
+    f->render->bytes += item->range.bytes;
+    if (render->err) {
+        fetch_read_fail(item, render->err);
+    } else if (item->range.bytes > 0 &&
+               !lookup_replica(f->r, &named, render->partition, &found)) {
+        replica_note_fetch(found.replica, item->wish->fetch_offset,
+                           &item->range);
+    }
+    flow_resume(&f->r->flow, ERR_NONE);
+}
+
+static void fetch_read_look_again(struct env_timer *timer)
+{
+    struct fetch *f = container_of(timer, struct fetch_render, timer)->fetch;
+
+    flow_resume(&f->r->flow, ERR_NONE);
+}
+
+static struct fetch_render *fetch_read_new_render(struct fetch *f)
+{
+    struct fetch_render *state = ARENA_NEW(f->r->arena, struct fetch_render);
+
+    state->fetch = f;
+    state->timer.fire = fetch_read_look_again;
+    state->until_ms = env_now_ms(fetch_env(f)) + FETCH_RENDER_MS;
+    f->rendered.budget = f->r->arena->budget;
+    f->has_waited = true;
+    return state;
+}
+
+/* plugins: a reference, which is taken. */
+static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
+                                    struct plugin_set *plugins)
+{
+    struct fetch_render *state = f->render;
+
+    state->render = (struct render){
+        .plugins = plugins,
+        .context = api_plugin_context(f->r, plugins->lineup->topic),
+        .partition = item->wish->partition,
+        .range = &item->range,
+        .aborted = item->aborted,
+        .max_bytes = MIN(fetch_read_room(f, item),
+                         (uint32_t)(FETCH_RENDER_BYTES_MAX - state->bytes)),
+        .whole_first = f->read_bytes == 0,
+        .now_ms = env_now_ms(fetch_env(f)),
+        .arena = &f->rendered};
+    state->work = (struct work){.run = fetch_read_render_run,
+                                .done = fetch_read_render_done,
+                                .key = (uint64_t)(uintptr_t)state};
+    env_compute(fetch_env(f), &state->work);
+}
+
+/* Has the range rendered, or drops it: stored bytes never reach the client. */
+static enum flow_verdict fetch_read_render(struct fetch *f,
+                                           struct fetch_item *item,
+                                           const struct topic *topic)
+{
+    struct plugin_set *plugins;
+
+    if (f->render == NULL) {
+        f->render = fetch_read_new_render(f);
+    } else if (f->render->bytes >= FETCH_RENDER_BYTES_MAX ||
+               env_now_ms(fetch_env(f)) >= f->render->until_ms) {
+        fetch_read_drop(item);
+        return FLOW_NEXT;
+    }
+    plugins =
+        plugin_manager_find(route_plugins(f->r->api->options.route), topic->id);
+    if (plugins != NULL && plugin_set_fits(plugins, topic) &&
+        render_has_memory(f->rendered.budget)) {
+        fetch_read_start_render(f, item, plugins);
+        return FLOW_AGAIN;
+    }
+    plugin_set_unref(plugins);
+    fetch_read_drop(item);
+    if (f->read_bytes > 0 || budget_is_over(f->rendered.budget)) {
+        return FLOW_NEXT;
+    }
+    env_timer_set(fetch_env(f), &f->render->timer, FETCH_PAUSE_MS);
+    return FLOW_AGAIN;
+}
+
+static enum err fetch_read_log(struct fetch_item *item, bool is_first)
+{
+    struct log *log = replica_log(item->replica);
+    int64_t offset = item->wish->fetch_offset;
+    uint32_t room = fetch_read_room(item->fetch, item);
+    enum err err;
+
+    if (!fetch_is_committed(item->fetch)) {
+        return log_read(log, offset, room, is_first, &item->range);
+    }
+    err = log_read_stable(log, offset, room, is_first, &item->range,
+                          &item->aborted);
+    if (!err) {
+        err = fetch_aborted_order(item);
+    }
+    if (err) {
+        fetch_read_drop(item);
+    }
+    return err;
+}
+
+/* Pins the partition's next batches. False: there are none to send. */
+static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
+{
+    enum err err = fetch_read_log(item, f->read_bytes == 0);
+
+    if (err) {
+        fetch_read_fail(item, err);
+        return false;
+    }
+    /* They may have moved since the look: no record lies above them. */
+    fetch_note_ends(item);
+    return item->range.bytes > 0;
+}
+
+static enum flow_verdict fetch_read_item(struct fetch *f,
+                                         struct fetch_item *item)
+{
+    const struct topic *topic;
+
+    if (item->scan == NULL &&
+        (f->reads_only_scans ||
+         (f->read_bytes > 0 &&
+          f->read_bytes >= fetch_limit(f, f->body.max_bytes)))) {
+        return FLOW_NEXT;
+    }
+    if (f->has_waited) {
+        fetch_look(item, 1); /* its replica is of an earlier turn */
+    }
+    if (item->err != ERR_NONE || item->diverging_epoch != -1) {
+        return FLOW_NEXT;
+    }
+    item->rendered = NULL; /* a request with views may read an item again */
+    if (item->is_view || item->scan != NULL) {
+        return fetch_view_read(item);
+    }
+    if (!fetch_read_range(f, item)) {
+        return FLOW_NEXT;
+    }
+    /* The image is read after the log, so it has the codec of every batch. */
+    topic = lookup_topic(
+        f->r, &(struct lookup_topic){.id = item->topic_id, .by_id = true});
+    if (topic == NULL) {
+        fetch_read_drop(item);
+    } else if (lineup_changes_reads(topic->serializers)) {
+        return fetch_read_render(f, item, topic);
+    } else {
+        replica_note_fetch(item->replica, item->wish->fetch_offset,
+                           &item->range);
+        f->read_bytes += item->range.bytes;
+        aborted_list_fini(&item->aborted);
+    }
+    return FLOW_NEXT;
+}
+
+enum flow_verdict fetch_read(struct fetch *f)
+{
+    if (f->has_waited) {
+        fetch_authorize(f);
+    }
+    for (; f->next_item < f->item_count; f->next_item++) {
+        if (fetch_read_item(f, &f->items[f->next_item]) == FLOW_AGAIN) {
+            return FLOW_AGAIN;
+        }
+    }
+    return FLOW_NEXT;
+}

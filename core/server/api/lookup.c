@@ -1,0 +1,103 @@
+/* lookup.c - names and ids to topics, partitions to replicas. */
+#include "server/api/lookup.h"
+
+#include "base/bytes.h"
+#include "base/must.h"
+#include "cluster/replica/replicas.h"
+
+const struct topic *lookup_topic(const struct api_request *r,
+                                 const struct lookup_topic *named)
+{
+    const struct image *image = controller_image(r->api->options.controller);
+
+    return named->by_id ? image_find_topic_id(image, named->id)
+                        : image_find_topic(image, named->name);
+}
+
+const struct topic *lookup_resolve(const struct api_request *r,
+                                   const struct topic *topic)
+{
+    const struct topic *source =
+        image_resolve(controller_image(r->api->options.controller), topic);
+
+    return source != NULL ? source : topic;
+}
+
+enum err lookup_unknown(const struct lookup_topic *named)
+{
+    return named->by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+struct str lookup_refuse_view(struct arena *arena, const struct topic *view)
+{
+    struct why why = {{0}};
+
+    must(topic_check_writable(view, &why) != ERR_NONE);
+    return arena_str(arena, str_of(why.text));
+}
+
+struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)
+{
+    uint8_t *key = arena_raw(arena, 4 + topic.len);
+
+    bytes_put_i32(key, partition);
+    if (topic.len > 0) {
+        memcpy(key + 4, topic.ptr, topic.len);
+    }
+    return str_sub(key, 4 + topic.len);
+}
+
+enum err lookup_replica(const struct api_request *r,
+                        const struct lookup_topic *named, int32_t index,
+                        struct lookup_partition *out)
+{
+    out->view = NULL;
+    out->topic = lookup_topic(r, named);
+    if (out->topic == NULL) {
+        return lookup_unknown(named);
+    }
+    if (topic_is_view(out->topic)) {
+        out->view = out->topic;
+        if (!named->takes_views) {
+            return ERR_POLICY_VIOLATION;
+        }
+        out->topic = lookup_resolve(r, out->view);
+    }
+    if (index < 0 || index >= out->topic->partitions_count) {
+        return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    out->partition = &out->topic->partitions[index];
+    out->replica =
+        replicas_find(r->api->options.replicas, out->topic->id, index);
+    /* One whose log could not be opened yet is missing, too: all clients retry
+     * this error, some not KAFKA_STORAGE_ERROR. */
+    if (out->replica == NULL || !replica_is_open(out->replica)) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return ERR_NONE;
+}
+
+enum err lookup_partition(const struct api_request *r,
+                          const struct lookup_topic *named, int32_t index,
+                          struct lookup_partition *out)
+{
+    enum err err = lookup_replica(r, named, index, out);
+
+    /* The replica learns of a change a little later than the image does. */
+    if (err == ERR_NONE && (out->partition->leader != r->api->options.node_id ||
+                            !replica_leads(out->replica))) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return err;
+}
+
+enum err lookup_check_epoch(const struct replica *replica, int32_t leader_epoch)
+{
+    int32_t current = replica_leader_epoch(replica);
+
+    if (leader_epoch == -1 || leader_epoch == current) {
+        return ERR_NONE;
+    }
+    return leader_epoch < current ? ERR_FENCED_LEADER_EPOCH
+                                  : ERR_UNKNOWN_LEADER_EPOCH;
+}

@@ -1,0 +1,620 @@
+/* broker.c - the order in which the server comes up and goes down.
+ *
+ * Up:   data folder -> loops -> ports bound -> metadata (quorum, SQLite), logs
+ *       -> groups -> topics and plugins of config.lua -> clients are accepted,
+ *       ready.
+ * Down: see broker_stop.c.
+ *
+ * Invariants: (1) nothing of the data folder is read or written before its lock
+ * is held; (2) no client is served before the metadata and all logs are
+ * there: net_start() has one caller; (3) the mark of a clean stop is written
+ * when all else is closed and synced, and names this run; (4) each step down
+ * begins when the one before has ended, in the reverse order of the way up. */
+#include "server/broker/broker.h"
+
+#include "server/api/report.h"
+#include "plugin/attach/internal_topics.h"
+#include "security/audit/audit.h"
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/trace.h"
+#include "server/broker/broker_private.h"
+#include "server/broker/shown.h"
+#include "storage/offline/redo.h"
+#include "cluster/controller/auto_balance.h"
+#include "security/audit/change_audit.h"
+#include "cluster/controller/digest_check.h"
+#include "server/metrics/history.h"
+#include "security/sasl/issuer.h"
+#include "config/settings/settings_create.h"
+#include "plugin/view/view_skips.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+enum {
+    STOP_TWICE_MS = 1000,  /* a second signal means it only after so long */
+    START_QUEUE_MS = 2000, /* in a cluster, clients wait so long for a start */
+    PRODUCER_ID_BLOCK = 1000,
+};
+
+void broker_failed(void *arg, const struct why *why)
+{
+    const struct server *server = arg;
+
+    fprintf(stderr, "tidemark: %s\n", why->text);
+    if (server->controller != NULL &&
+        controller_remedy(server->controller) != NULL) {
+        fprintf(stderr, "%s\n", controller_remedy(server->controller));
+    }
+    fflush(NULL);
+    _exit(1);
+}
+
+/* Tells people and the service manager that clients are served. */
+static void broker_tell_ready(const struct server *server)
+{
+    const struct controller_report *report = &server->report;
+    bool is_dated = trace_is_dated(STDOUT_FILENO);
+    struct arena arena = {0};
+    struct str addresses = broker_listen_addresses(server, false, &arena);
+    struct str pages = broker_listen_addresses(server, true, &arena);
+    char time[TRACE_TIME_BYTES];
+    struct timespec now;
+    double ms;
+
+    if (pages.len > 0) {
+        addresses =
+            arena_printf(&arena, "%s, HTTP at %s", addresses.ptr, pages.ptr);
+    }
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    ms = (double)(now.tv_sec - server->begun.tv_sec) * 1e3 +
+         (double)(now.tv_nsec - server->begun.tv_nsec) / 1e6;
+    printf("tidemark " BROKER_VERSION
+           " serves at %s, data in %s (%d topic%s, %d partition%s; started in "
+           "%.0f ms%s%s)\n",
+           addresses.ptr, server->settings->node.data_dir, report->topics,
+           report->topics == 1 ? "" : "s", report->partitions,
+           report->partitions == 1 ? "" : "s", ms, is_dated ? " at " : "",
+           is_dated ? trace_time(time) : "");
+    broker_tls_tell_next_step(server);
+    broker_console_tell(server);
+    fflush(stdout);
+    notify_ready(server->notify,
+                 arena_printf(&arena, "Serving at %s", addresses.ptr).ptr);
+    arena_reset(&arena);
+}
+
+/* Includes the topics that any broker has created during this start. */
+static void broker_count_topics(struct server *server)
+{
+    const struct state *state = controller_state(server->controller);
+    struct topic *topic;
+    size_t at = 0;
+
+    server->report.topics = 0;
+    server->report.partitions = 0;
+    while (topics_next(&state->topics, &at, &topic)) {
+        if (!topic->is_lanes) {
+            server->report.topics++;
+            server->report.partitions += topic->partitions_count;
+        }
+    }
+}
+
+/* Everything is there: clients may come. */
+static void broker_serve_clients(struct server *server)
+{
+    server->ready = true;
+    net_start(server->net);
+    admin_http_serve(server->http, &server->admin_options);
+    console_serve(server->console, server->admin, &server->admin_options,
+                  &server->counts[0]);
+    broker_count_topics(server);
+    broker_tell_ready(server);
+    if (server->has_handed_over) { /* a stop began while it started */
+        broker_stop_clients(server);
+    }
+}
+
+/* A broker of a cluster starts all the same: the others need its vote. */
+static void broker_not_declared(void *arg, const struct why *why)
+{
+    struct server *server = arg;
+
+    if (!controller_is_clustered(server->controller)) {
+        broker_failed(server, why);
+    }
+    trace(TRACE_ERROR, "%s; `tidemark apply` tries again", why->text);
+}
+
+static void broker_plugins_ready(void *arg)
+{
+    broker_tls_start(arg, broker_serve_clients);
+}
+
+/* During a stop, the coordinator closes before the plugins. */
+static void broker_plugins_published(void *arg)
+{
+    const struct server *server = arg;
+
+    if (!server->stopping) {
+        struct plugin_set *set =
+            plugin_manager_find(server->plugins, PLUGIN_SET_OF_GROUPS);
+
+        coordinator_set_assignors(server->coordinator, set);
+        plugin_set_unref(set);
+    }
+}
+
+static void broker_apply_config(struct server *server)
+{
+    struct why why;
+
+    if (settings_allow_cluster(server->settings,
+                               controller_state(server->controller)->cluster_id,
+                               &why)) {
+        broker_failed(server, &why);
+    }
+    server->reload = reload_open(
+        &(struct reload_options){.settings = server->settings,
+                                 .input = server->input,
+                                 .controller = server->controller,
+                                 .plugins = server->plugins,
+                                 .notify = server->notify,
+                                 .is_stopping = &server->stopping,
+                                 .failed = broker_not_declared,
+                                 .arg = server,
+                                 .env = loop_env(loops_at(server->loops, 0))});
+    reload_apply(server->reload, broker_plugins_ready, server);
+}
+
+/* Lists the settings of this broker for admin.sock. */
+static void broker_show_settings(struct server *server)
+{
+    struct settings_input nothing = {.machine_bytes =
+                                         server->input->machine_bytes};
+    char *report;
+
+    must(settings_load(&nothing, &server->initial, &report) == ERR_NONE);
+    mem_free(report);
+    server->shown_count = shown_settings(server->settings, server->initial,
+                                         &server->shown, &server->shown_items);
+}
+
+static bool broker_prepare_auto_create(void *arg, struct str topic)
+{
+    return reload_prepare_auto_create(((struct server *)arg)->reload, topic);
+}
+
+static void broker_await_auto_create(void *arg, struct str topic,
+                                     struct call *call)
+{
+    reload_await_auto_create(((struct server *)arg)->reload, topic, call);
+}
+
+static bool broker_serve_verb(void *arg, int fd,
+                              const struct principal *principal,
+                              struct str peer, size_t line_bytes)
+{
+    return admin_serve_remote(((struct server *)arg)->admin, fd, principal,
+                              peer, line_bytes, false);
+}
+
+static void broker_open_api(struct server *server)
+{
+    const struct settings *settings = server->settings;
+    struct shown_running running = {.log_folder =
+                                        folder_log_path(server->folder),
+                                    .ports = server->ports,
+                                    .loops = loops_count(server->loops)};
+    struct api_setting *shown;
+    size_t shown_count = shown_for_clients(settings, server->initial, &running,
+                                           &server->shown, &shown);
+    const struct settings_oauth *oauth = &settings->security.oauth;
+    struct issuer_options issuer = {
+        .rules = {.issuer = oauth->issuer,
+                  .audience = oauth->audience,
+                  .user_claim = oauth->user_claim,
+                  .roles_claim = oauth->roles_claim},
+        .jwks = oauth->jwks,
+        .jwks_is_url = oauth->jwks_is_url,
+        .ca = oauth->ca};
+    struct api_options options = {
+        .loops = server->loops,
+        .controller = server->controller,
+        .replicas = server->replicas,
+        .coordinator = server->coordinator,
+        .txn = server->txn,
+        .route = server->route,
+        .node_id = settings->node.id,
+        .log_folder = running.log_folder,
+        .listeners = server->api_listeners,
+        .auto_create = settings->auto_create == AUTO_CREATE_ON,
+        .auto_create_local = settings->auto_create == AUTO_CREATE_LOOPBACK,
+        .fetch_sessions = settings->limits.fetch_sessions,
+        .topic_defaults = settings_create_defaults(settings),
+        .specify = settings_create_specify,
+        .prepare_auto_create = broker_prepare_auto_create,
+        .await_auto_create = broker_await_auto_create,
+        .serve_verb = broker_serve_verb,
+        .arg = server,
+        .settings = settings,
+        .broker_settings = shown,
+        .broker_settings_count = shown_count,
+        .producer_id_block = PRODUCER_ID_BLOCK,
+        .counts = server->counts,
+        .oauth = oauth->issuer[0] == '\0' ? NULL : &issuer,
+        .reauth_ms = settings->security.reauth_ms,
+        .slow_request_ms = settings->limits.slow_request_ms};
+
+    server->api = api_open(&options);
+}
+
+static void broker_note_config(void *arg, void (*done)(void *done_arg),
+                               void *done_arg)
+{
+    reload_note(((struct server *)arg)->reload, done, done_arg);
+}
+
+static const struct settings *broker_applied_settings(void *arg)
+{
+    const struct server *server = arg;
+
+    return server->reload == NULL ? server->settings
+                                  : reload_applied(server->reload);
+}
+
+/* A broker without this socket serves its clients as well. */
+static void broker_reload(void *arg)
+{
+    struct server *server = arg;
+
+    if (!server->stopping && server->reload != NULL) {
+        reload_start(server->reload);
+    }
+}
+
+static void broker_open_admin(struct server *server)
+{
+    struct why why = {""};
+
+    server->admin_options = (struct admin_options){
+        .verbs = broker_verbs,
+        .data_folder = server->settings->node.data_dir,
+        .settings = server->settings,
+        .net = server->net,
+        .tls = server->tls,
+        .controller = server->controller,
+        .shown = shown_for_admin(server->settings, server->shown_items,
+                                 server->shown_count, &server->shown),
+        .shown_count = server->shown_count,
+        .replicas = server->replicas,
+        .repair = server->repair,
+        .txn = server->txn,
+        .console = server->console,
+        .replica_manager = server->replica_manager,
+        .coordinator = server->coordinator,
+        .plugins = server->plugins,
+        .plugin_errors = server->plugin_errors,
+        .scrub = server->scrub,
+        .history = server->history,
+        .topic_defaults = settings_create_defaults(server->settings),
+        .reserve_bytes = folder_reserve_bytes(server->folder),
+        .counts = server->counts,
+        .loops_count = loops_count(server->loops),
+        .applied_settings = broker_applied_settings,
+        .note_config = broker_note_config,
+        .reload = broker_reload,
+        .serve_kafka = broker_listen_adopt,
+        .arg = server};
+    if (admin_open(&server->admin_options, &server->admin, &why) != ERR_NONE) {
+        trace(TRACE_WARN,
+              "\"tidemark plugin list\" and the like will not work: %s",
+              why.text);
+    }
+}
+
+static void broker_open_txn(struct server *server)
+{
+    const struct settings *settings = server->settings;
+
+    server->txn = txn_open(&(struct txn_options){
+        .controller = server->controller,
+        .coordinator = server->coordinator,
+        .link = server->txn_link,
+        .limits = {
+            .ids = settings->limits.transactional_ids,
+            .timeout_ms_max = settings->coordinator.transaction_timeout_ms_max,
+            .id_expiry_ms = settings->coordinator.transactional_id_expiry_ms,
+            .id_bytes = settings->limits.transactional_id_bytes,
+            .partitions = settings->limits.transaction_partitions,
+            .offsets = settings->limits.transaction_offsets,
+            .requests = settings->limits.transaction_requests}});
+}
+
+static void broker_make_room(void *arg)
+{
+    reserve_give(((struct server *)arg)->reserve);
+}
+
+/* The metadata is there, the logs are open. */
+static void broker_metadata_ready(void *arg,
+                                  const struct controller_report *report)
+{
+    struct server *server = arg;
+    const struct settings *settings = server->settings;
+    struct coordinator_options options = {
+        .controller = server->controller,
+        .replicas = server->replicas,
+        .initial_delay_ms = settings->coordinator.initial_rebalance_delay_ms,
+        .session_ms_min = settings->coordinator.session_ms_min,
+        .session_ms_max = settings->coordinator.session_ms_max,
+        .consumer_session_ms = settings->coordinator.consumer_session_ms,
+        .consumer_heartbeat_ms = settings->coordinator.consumer_heartbeat_ms,
+        .group_members = settings->coordinator.group_members,
+        .groups = settings->limits.groups,
+        .offset_metadata_bytes = settings->coordinator.offset_metadata_bytes};
+
+    server->counts =
+        mem_zalloc(loops_count(server->loops) * sizeof(*server->counts));
+    server->report = *report;
+    server->starts = controller_starts(server->controller);
+    folder_take_mark(server->folder);
+    server->repair =
+        repair_open(&(struct repair_options){.controller = server->controller,
+                                             .manager = server->replica_manager,
+                                             .replicas = server->replicas});
+    server->txn_link = txn_link_open(
+        server->controller, server->replica_manager, broker_make_room, server);
+    broker_tell_old_partitions(server);
+    server->coordinator = coordinator_open(&options);
+    broker_open_txn(server);
+    server->plugin_errors = plugin_errors_open(server->controller);
+    server->plugins = plugin_manager_open(&(struct plugin_manager_options){
+        .controller = server->controller,
+        .errors = server->plugin_errors,
+        .memory_bytes = settings->limits.plugin_memory_bytes,
+        .published = broker_plugins_published,
+        .arg = server});
+    server->route =
+        route_open(&(struct route_options){.controller = server->controller,
+                                           .replicas = server->replicas,
+                                           .plugins = server->plugins,
+                                           .budget = &server->budget});
+    server->scrub = scrub_open(&(struct scrub_options){
+        .controller = server->controller,
+        .replicas = server->replicas,
+        .data_folder = settings->node.data_dir,
+        .bytes_per_second = settings->storage.scan_bytes_per_second,
+        .pause_ms = settings->storage.scan_pause_ms});
+    server->history = history_open(server->controller, server->replicas);
+    broker_show_settings(server);
+    broker_open_admin(server);
+    broker_open_api(server);
+    broker_apply_config(server);
+}
+
+static void broker_waiting(void *arg, const char *reason)
+{
+    struct server *server = arg;
+    char *status = mem_printf("Starting: %s", reason);
+
+    trace(TRACE_WARN, "not serving clients yet: %s", reason);
+    if (controller_quorum(server->controller).leader_id < 0) {
+        notify_waiting_for_peers(server->notify, status);
+    } else { /* it catches up, and a rolling restart must wait for that */
+        notify_starting(server->notify, status);
+    }
+    mem_free(status);
+}
+
+/* The start takes long, and clients are better off with another broker. */
+static void broker_turn_away(struct env_timer *timer)
+{
+    struct server *server = container_of(timer, struct server, start_timer);
+
+    if (!server->ready && !server->stopping) {
+        net_turn_away(server->net);
+    }
+}
+
+static void broker_left(void *arg, const struct why *why)
+{
+    trace(TRACE_WARN, "stopping: %s", why->text);
+    broker_stop(arg);
+}
+
+static void broker_open_replicas(struct server *server)
+{
+    const struct settings *settings = server->settings;
+    struct replica_manager_options options = {
+        .loops = server->loops,
+        .data_folder = settings->node.data_dir,
+        .retention_check_ms = settings->storage.retention_check_ms,
+        .replica_lag_ms = settings->cluster.replica_lag_ms,
+        .disk_threads = settings->limits.disk_threads,
+        .producers_max = settings->limits.producers,
+        .reserve_bytes = folder_reserve_bytes(server->folder),
+        .failed = broker_failed,
+        .arg = server};
+
+    server->view_skips = view_skips_open();
+    server->replicas =
+        replicas_open(loop_env(loops_at(server->loops, 0)), server->view_skips);
+    options.replicas = server->replicas;
+    server->replica_manager =
+        replica_manager_open(server->controller, &options);
+}
+
+/* Only a broker with peers starts although a write-ahead file is missing. */
+static void broker_replay(struct server *server, struct disk *disk)
+{
+    const char *folder = folder_log_path(server->folder);
+    struct why why = {""};
+
+    if (server->settings->cluster.mesh.peer_count > 1
+            ? redo_replicated_logs(disk, folder, &why)
+            : redo_logs(disk, folder, &why)) {
+        broker_failed(server, &why);
+    }
+}
+
+static void broker_start(void *arg)
+{
+    struct server *server = arg;
+    const struct settings *settings = server->settings;
+    struct env *env = loop_env(loops_at(server->loops, 0));
+    struct why why = {""};
+    struct controller_options options = {
+        .loops = server->loops,
+        .data_folder = settings->node.data_dir,
+        .node_id = settings->node.id,
+        .rack = settings->node.rack[0] == '\0' ? STR_NULL
+                                               : str_of(settings->node.rack),
+        .topic_defaults = settings_topic_defaults(settings),
+        .partitions_max = settings->limits.partitions,
+        .max_feature_level = settings->cluster.max_feature_level,
+        .reserve_bytes = folder_reserve_bytes(server->folder),
+        .clean_start = server->clean_start,
+        .peers = &settings->cluster.mesh,
+        .waiting = broker_waiting,
+        .left = broker_left,
+        .restart = broker_restart,
+        .make_room = broker_make_room,
+        .failed = broker_failed,
+        .arg = server};
+
+    notify_starting(server->notify, "Starting: opening the data");
+    reserve_watch(server->reserve, env);
+    broker_listen_open(server);
+    broker_replay(server, env->disk);
+    if (settings->cluster.mesh.peer_count > 0) {
+        server->start_timer.fire = broker_turn_away;
+        env_timer_set(env, &server->start_timer, START_QUEUE_MS);
+    }
+    server->audit = audit_open(&(struct audit_options){
+        .loop = loops_at(server->loops, 0),
+        .data_folder = options.data_folder,
+        .retention_ms = settings->security.audit_retention_ms,
+        .reserve_bytes = options.reserve_bytes});
+    options.audit = server->audit;
+    options.audit_change = change_audit;
+    options.listeners = server->registered;
+    options.listeners_count = server->registered_count;
+    if (controller_open(&options, &server->controller, &why) != ERR_NONE) {
+        broker_failed(server, &why);
+    }
+    broker_open_replicas(server);
+    server->internal_topics = internal_topics_open(server->controller);
+    server->digest_check = digest_check_open(server->controller);
+    server->auto_balance = auto_balance_open(server->controller);
+    if (controller_start(server->controller,
+                         replica_manager_calls(server->replica_manager),
+                         broker_metadata_ready, &why) != ERR_NONE) {
+        broker_failed(server, &why);
+    }
+}
+
+static void broker_report(struct server *server)
+{
+    if (server->ready && !server->stopping) {
+        report_running(server->api, server->net);
+    } else {
+        trace(TRACE_INFO, "runs: nothing, it %s",
+              server->stopping ? "stops" : "starts");
+    }
+}
+
+/* Both the system and the shell may send it when a terminal is closed: it never
+ * counts as the second request to stop. */
+static void broker_hang_up(struct server *server)
+{
+    if (server->stopping) {
+        return;
+    }
+    if (signals_lost_terminal(&server->signals)) {
+        trace(TRACE_WARN, "stopping, because the terminal was closed; start "
+                          "tidemark with nohup to keep it running");
+        broker_stop(server);
+        return;
+    }
+    if (server->reload != NULL) {
+        reload_start(server->reload);
+    } else if (controller_is_waiting(server->controller)) {
+        trace(TRACE_WARN, "SIGHUP changes nothing while the broker waits for "
+                          "the cluster: restart it");
+    }
+}
+
+/* SIGUSR1 asks what runs, SIGHUP perhaps for new settings. Of the others, the
+ * first asks politely for the end, the second does not. */
+static void broker_signal(void *arg, int signal)
+{
+    struct server *server = arg;
+
+    if (signal == SIGUSR1) {
+        broker_report(server);
+        return;
+    }
+    if (signal == SIGHUP) {
+        broker_hang_up(server);
+        return;
+    }
+    if (server->stopping) {
+        if (env_now_ms(loop_env(loops_at(server->loops, 0))) -
+                server->stop_begun_ms <
+            STOP_TWICE_MS) {
+            return; /* one request, sent to the process and to its group */
+        }
+        fprintf(stderr, "tidemark: stopped at once; the next start recovers\n");
+        _exit(128 + signal);
+    }
+    broker_stop(server);
+}
+
+int broker_serve(const struct settings *settings,
+                 const struct settings_input *input)
+{
+    struct server server = {.settings = settings, .input = input};
+    unsigned loops = settings->limits.loops;
+    struct why why = {""};
+
+    signals_prepare(&server.signals);
+    broker_listen_share_descriptors(&server);
+    clock_gettime(CLOCK_MONOTONIC, &server.begun);
+    if (folder_open(settings->node.data_dir, &server.folder,
+                    &server.clean_start, &why) != ERR_NONE ||
+        loops_open(loops == 0 ? loops_default_count() : loops,
+                   settings->limits.disk_threads, &server.loops,
+                   &why) != ERR_NONE) {
+        fprintf(stderr, "tidemark: %s\n", why.text);
+        return 1;
+    }
+    if (settings->limits.plugin_threads > 0) {
+        loops_limit_compute(server.loops, settings->limits.plugin_threads);
+    }
+    server.reserve = reserve_open(disk_real(), settings->node.data_dir,
+                                  folder_reserve_bytes(server.folder));
+    server.notify = notify_open(loop_env(loops_at(server.loops, 0)));
+    loops_on_signal(server.loops, broker_signal, &server);
+    loops_run(server.loops, broker_start, &server);
+    signals_block();
+    loops_close(server.loops);
+    route_close(server.route);
+    txn_link_free(server.txn_link);
+    notify_free(server.notify);
+    reserve_close(server.reserve);
+    folder_close(server.folder);
+    settings_free(server.initial);
+    arena_reset(&server.shown);
+    console_free(server.console);
+    broker_tls_close(&server);
+    mem_free(server.api_listeners);
+    mem_free(server.registered);
+    mem_free(server.ports);
+    mem_free(server.counts);
+    printf("tidemark stopped; the data is in %s\n", settings->node.data_dir);
+    return 0;
+}

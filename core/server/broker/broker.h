@@ -1,0 +1,17 @@
+/* broker.h - builds, starts and stops the server, in order. */
+#ifndef BROKER_BROKER_H
+#define BROKER_BROKER_H
+
+#include "base/version.h"
+#include "config/settings/settings.h"
+
+#define BROKER_VERSION TIDEMARK_VERSION
+
+/* Serves until SIGTERM or SIGINT. Gives the exit code of the process: 0 after a
+ * clean stop, 1 when it could not start; a disk that fails later ends the
+ * process with 1 at once. settings, and the input that they were read from,
+ * which SIGHUP reads again: borrowed. */
+int broker_serve(const struct settings *settings,
+                 const struct settings_input *input);
+
+#endif

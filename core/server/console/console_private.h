@@ -1,0 +1,114 @@
+/* console_private.h - what the files of the console share. */
+#ifndef CONSOLE_CONSOLE_PRIVATE_H
+#define CONSOLE_CONSOLE_PRIVATE_H
+
+#include "base/trace.h"
+#include "server/console/console.h"
+#include "server/console/logins_core.h"
+#include "server/console/browser_core.h"
+#include "security/sasl/checks.h"
+#include "security/sasl/delays_core.h"
+#include "config/settings/settings.h"
+
+#define CONSOLE_NOT_BUILT                                                      \
+    "this program was built without the web console: install libjs-chart.js, " \
+    "libjs-codemirror and esbuild, and build it again"
+
+/* A listener with a console. */
+struct site {
+    struct list node;
+    struct console *console;
+    const struct settings_listener *listener;
+    struct http_server *server;
+    uint16_t port;
+    bool is_declared; /* false: `tidemark console` has opened it */
+};
+
+struct console {
+    struct console_options options;
+    struct env *env;
+    struct list sites;
+    struct admin *admin;
+    const struct admin_options *verbs; /* NULL: the broker is starting */
+    struct request_counts *counts;
+    struct logins logins;
+    struct logins links; /* not used yet; the csrf of each is its token */
+    struct list password_checks;
+    struct checks checks;
+    struct delays delays;
+    struct trace_gate failures;
+    bool is_stopping;
+    unsigned closing; /* sites, and console_close() itself */
+    void (*done)(void *arg);
+    void *done_arg;
+};
+
+/* console.c */
+
+/* Opens a site on a free loopback port. Errors: those of port_listen(). */
+MUST_USE enum err console_listen_locally(struct console *console,
+                                         struct why *why);
+/* Why no call can be served now; NULL: calls are served. */
+const char *console_trouble(const struct console *console);
+/* How browsers reach the site. */
+struct browser_site console_address(const struct site *site);
+/* Answers {"error":reason}. */
+void console_refuse(struct http_conn *conn, int status, const char *reason);
+/* As http_conn_read_content(). False: the request was refused. */
+MUST_USE bool console_read_content(struct http_conn *conn,
+                                   const struct http_request *request,
+                                   size_t bytes_max,
+                                   void (*done)(void *arg, struct str content),
+                                   void *arg);
+
+/* Each of these answers one kind of request. */
+void files_answer(struct http_conn *conn, const struct http_request *request);
+void monitoring_answer(struct site *site, struct http_conn *conn,
+                       const struct http_request *request);
+void login_answer(struct site *site, struct http_conn *conn,
+                  const struct http_request *request);
+void login_answer_session(const struct site *site, const struct login *login,
+                          struct http_conn *conn);
+void login_answer_logout(struct login *login, struct http_conn *conn,
+                         const struct http_request *request);
+void verb_call_answer(struct site *site, const struct login *login,
+                      struct str name, struct http_conn *conn,
+                      const struct http_request *request);
+
+/* login_calls.c */
+
+/* Fills in new secrets, and adds a copy of the model to the list. */
+struct login *login_add(const struct console *console, struct logins *logins,
+                        struct login model);
+/* The login with this secret. NULL: there is none, or it has ended. */
+struct login *login_find(const struct site *site, struct str csrf);
+/* The caller of the login's verbs; its texts are borrowed from the login. */
+struct principal login_principal(const struct login *login, const char *peer);
+
+/* password.c */
+
+struct password_result {
+    int status;          /* 200, 401, 429 or 503 */
+    const char *refusal; /* for the client */
+    struct str name;     /* "User:alice" */
+    struct password_id password;
+};
+
+/* Checks a password as SASL PLAIN does, and delays a failure. The texts are
+ * copied. done: perhaps at once; it answers conn. */
+void password_check(struct console *console, const struct http_conn *conn,
+                    struct str user, struct str password,
+                    void (*done)(void *arg,
+                                 const struct password_result *result),
+                    void *arg);
+/* Makes all checks end soon. */
+void password_hurry(struct console *console);
+
+/* login_audit.c */
+
+/* Tells the audit log, the metrics and the broker's log of a login.
+ * reason: NULL for a success. */
+void login_audit(struct console *console, const char *peer, struct str name,
+                 bool is_link, const char *reason);
+
+#endif

@@ -1,0 +1,56 @@
+/* problems.c - gathers the problems of this broker. */
+#include "server/health/problems.h"
+
+static void (*const problems_sources[])(struct problems *problems) = {
+    problems_find_conflicts,
+    problems_find_damaged_metadata,
+    problems_find_damage,
+    problems_find_plugins,
+    problems_find_held_wal,
+    problems_find_forks,
+    problems_find_old_secret,
+    problems_find_awaited_disks,
+    problems_find_diverged_peer,
+    problems_find_certificates,
+    problems_find_lost_seal_key,
+    problems_find_slow_transactions,
+    problems_find_many_transactional_ids,
+};
+
+static const struct {
+    const char *name;
+    bool is_fatal; /* `cluster status` exits with 1 */
+} problem_kinds[PROBLEM_KINDS] = {
+    [PROBLEM_LOST] = {"lost", true},
+    [PROBLEM_CONFLICT] = {"conflict", true},
+    [PROBLEM_METADATA] = {"metadata", true},
+    [PROBLEM_DAMAGED] = {"damaged", false},
+    [PROBLEM_PLUGIN] = {"plugin", false},
+    [PROBLEM_FOLDER] = {"folder", false},
+    [PROBLEM_WAL] = {"wal", false},
+    [PROBLEM_SECRET] = {"secret", false},
+    [PROBLEM_CERTIFICATE] = {"certificate", false},
+    [PROBLEM_SEAL_KEY] = {"seal_key", false},
+    [PROBLEM_TRANSACTION] = {"transaction", false},
+};
+
+const char *problem_kind_name(enum problem_kind kind)
+{
+    return problem_kinds[kind].name;
+}
+
+bool problem_kind_is_fatal(enum problem_kind kind)
+{
+    return problem_kinds[kind].is_fatal;
+}
+
+void problems_gather(struct problems *problems,
+                     const struct problems_options *options,
+                     struct arena *arena)
+{
+    *problems = (struct problems){
+        .options = options, .arena = arena, .end = &problems->first};
+    for (size_t i = 0; i < ARRAY_COUNT(problems_sources); i++) {
+        problems_sources[i](problems);
+    }
+}

@@ -1,0 +1,98 @@
+/* problems.h - the faults of this broker that the metadata does not show.
+ *
+ * One list feeds the verb live.problems, and through it `cluster status` and
+ * `doctor`, and the metric tidemark_problems. A source is a line in the table
+ * of problems.c. Control loop; a source takes some milliseconds at most. */
+#ifndef PROBLEMS_PROBLEMS_H
+#define PROBLEMS_PROBLEMS_H
+
+#include "cluster/controller/controller.h"
+#include "cluster/replica/replicas.h"
+
+struct plugin_manager;
+struct repair;
+struct replica_manager;
+struct scrub;
+struct settings;
+struct tls_server;
+
+/* The parts of the broker that the sources ask; all borrowed. */
+struct problems_options {
+    const char *data_folder;
+    struct controller *controller;
+    struct replicas *replicas;
+    struct replica_manager *replica_manager;
+    struct scrub *scrub;
+    struct repair *repair;
+    struct plugin_manager *plugins;
+    const struct settings *settings;
+    struct tls_server *const *tls; /* of each listener; NULL: it has none */
+};
+
+enum { PROBLEMS_LISTED_MAX = 1000 }; /* of each kind; all are counted */
+
+/* The worst comes first. problems.c has their names. */
+enum problem_kind {
+    PROBLEM_LOST,        /* no copy has these offsets */
+    PROBLEM_CONFLICT,    /* copies have different records at these offsets */
+    PROBLEM_METADATA,    /* meta.db or quorum/ is damaged */
+    PROBLEM_DAMAGED,     /* this copy lacks these offsets */
+    PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
+    PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
+    PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
+    PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
+    PROBLEM_CERTIFICATE, /* a certificate expires, or cannot be used */
+    PROBLEM_SEAL_KEY,    /* seal.key is missing or damaged */
+    PROBLEM_TRANSACTION, /* one holds consumers back; too many ids */
+    PROBLEM_KINDS,
+};
+
+/* Its texts are constant, or in the arena of the list. */
+struct problem {
+    enum problem_kind kind;
+    struct str topic;  /* null: it concerns no partition */
+    int32_t partition; /* with a topic */
+    int64_t from;      /* the offsets [from, to); both 0: none */
+    int64_t to;
+    /* A sentence without a full stop. Equal texts of several brokers are shown
+     * once, so name the broker where it matters. */
+    struct str text;
+    struct str remedy;
+    struct problem *next; /* private */
+};
+
+struct problems {
+    const struct problems_options *options;
+    struct arena *arena;
+    int64_t counts[PROBLEM_KINDS];
+    struct problem *first; /* private from here on */
+    struct problem **end;
+};
+
+/* Asks all sources. */
+void problems_gather(struct problems *problems,
+                     const struct problems_options *options,
+                     struct arena *arena);
+/* For a source. The struct is copied. */
+void problems_add(struct problems *problems, const struct problem *problem);
+/* "lost" */
+const char *problem_kind_name(enum problem_kind kind);
+/* Whether `cluster status` exits with 1. */
+bool problem_kind_is_fatal(enum problem_kind kind);
+
+/* The sources, each in a file problems_*.c. */
+void problems_find_conflicts(struct problems *problems);
+void problems_find_damaged_metadata(struct problems *problems);
+void problems_find_damage(struct problems *problems);
+void problems_find_plugins(struct problems *problems);
+void problems_find_forks(struct problems *problems);
+void problems_find_held_wal(struct problems *problems);
+void problems_find_old_secret(struct problems *problems);
+void problems_find_awaited_disks(struct problems *problems);
+void problems_find_diverged_peer(struct problems *problems);
+void problems_find_certificates(struct problems *problems);
+void problems_find_lost_seal_key(struct problems *problems);
+void problems_find_slow_transactions(struct problems *problems);
+void problems_find_many_transactional_ids(struct problems *problems);
+
+#endif

@@ -1,0 +1,515 @@
+/* log_cut.c - what makes a log shorter: at its end by truncation, at its start
+ * by retention and deletion.
+ *
+ * The order that survives a crash:
+ * - At the end: the flushed point is lowered first (above it recovery finds
+ *   nothing missed), then segments go, newest first, then the last one is cut.
+ * - At the start: the start and the producers' state of the first segment that
+ *   stays are stored first, then segments go, oldest first.
+ * log_remove.c removes the files of these segments. */
+#include "storage/log/log_private.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/trace.h"
+#include "storage/log/log_txn.h"
+#include "storage/files/names.h"
+#include "storage/producer/producer_files_core.h"
+#include "storage/log/retain_core.h"
+
+/* Segments that retention takes in one turn: each is five names, and a disk may
+ * take its time for them while a loop waits. */
+enum { LOG_RETAIN_TURN = 16 };
+
+/* When retention looks again that found no room for a new segment. */
+enum { LOG_RETAIN_RETRY_MS = 1000 };
+
+/* ---- the end ---- */
+
+/* The log ends at mark from now on: what depends on that follows. The folder
+ * last: stored state from above mark must not come back. */
+static enum err log_cut_done(struct log *log, struct view_mark mark,
+                             struct why *why)
+{
+    uint64_t read_bytes = 0;
+    enum err err;
+
+    log_set_end(log, mark.offset);
+    log->next_offset = mark.offset;
+    log->must_roll = false;
+    log_aborts_toggle(log);
+    log_publish(log);
+    log_damage_trim(log);
+    flush_cut(&log->flush, mark);
+    atomic_store_explicit(&log->view.flushed, log->flush.flushed.offset,
+                          memory_order_release);
+    watch_advance(&log->flushed_watch, log->flush.flushed.offset);
+    point_lock_files(&log->flush.point);
+    err = log_replay(log, &read_bytes, why);
+    log_show_stable(log, true);
+    log_aborts_toggle(log);
+    (void)log_cut_epochs(log, 0, mark.offset);
+    err = err ? err : log_save_epochs(log, why);
+    point_unlock_files(&log->flush.point);
+    if (!err) {
+        err = disk_sync_folder(log->env->disk, log->folder, why);
+    }
+    if (!err && (log->flush.parent_dirty ||
+                 (log->flush.busy && log->flush.job.parent))) {
+        /* There is a point now: the next life takes the folder for durable. */
+        err = disk_sync_parent(log->env->disk, log->folder, why);
+    }
+    return err;
+}
+
+/* Where a log that is cut at offset ends: behind the last batch below the one
+ * that holds it. A gap or bad bytes between the two go as well. at: the
+ * segment. Errors: ERR_DISK, ERR_DAMAGED. */
+static enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
+                             struct view_mark *mark, struct why *why)
+{
+    struct segment *segment;
+    struct segment_spot spot;
+    struct segment_damage bad;
+    enum err err;
+
+    *at = log->segment_count - 1;
+    while (*at > 0 && log->segments[*at]->base > offset) {
+        (*at)--;
+    }
+    segment = log->segments[*at];
+    *mark = (struct view_mark){.base = segment->base,
+                               .position = segment_bytes(segment)};
+    err = log_find_batch(log, *at, offset, &spot);
+    if (err && err != ERR_NOT_FOUND && err != ERR_DAMAGED) {
+        return why_set(why, err, "cannot read segment %lld: %s",
+                       (long long)segment->base, err_text(err));
+    }
+    mark->position = spot.position;
+    while (mark->position > 0 &&
+           segment_damage_at(segment, mark->position - 1, &bad) &&
+           bad.position < mark->position) {
+        mark->position = bad.position;
+    }
+    return segment_end_before(segment, mark->position, &mark->offset, why);
+}
+
+/* The cut segment ends in damage, which reaches the log's new end. The next
+ * segment begins there, so that these offsets are not given out again. */
+static enum err log_cut_roll(struct log *log, int64_t end, struct why *why)
+{
+    struct segment *fresh = NULL;
+    enum err err = segment_seal(log_active(log), why);
+
+    err = err ? err : segment_sync(log_active(log), true, why);
+    err = err && !file_err_passes(err)
+              ? err
+              : segment_create(log->env->disk, log->folder, end, &fresh, why);
+    if (!err) {
+        fresh->created_ms = env_wall_ms(log->env);
+        log_push_segment(log, fresh);
+    }
+    return err;
+}
+
+/* Removes all bytes from mark on, which lies in the segment at this place. The
+ * log goes on at end. */
+static enum err log_cut_files(struct log *log, uint32_t at,
+                              struct view_mark mark, struct view_mark end,
+                              struct why *why)
+{
+    struct segment *segment = NULL;
+    enum err err = log_segments_cut(log, mark.base, why);
+
+    err = err ? err : flush_lower(&log->flush, end, why);
+    if (err) {
+        return err;
+    }
+    atomic_store(&log->segments[at]->is_retired, true);
+    if (at + 1 < log->segment_count) {
+        err = log_drop_segments(log, at + 1, log->segment_count - at - 1, true,
+                                why);
+    }
+    if (!err) {
+        err = log_rebuild_cut_segment(log, log->segments[at], mark.position,
+                                      &segment, why);
+    }
+    if (err) {
+        return err;
+    }
+    segment->first_timestamp = log_active(log)->first_timestamp;
+    segment->created_ms = log_active(log)->created_ms;
+    segment_unref(log_active(log));
+    log->segments[at] = segment;
+    err = end.base == mark.base ? ERR_NONE : log_cut_roll(log, end.base, why);
+    return err ? err : log_cut_done(log, end, why);
+}
+
+/* Anything that goes wrong half way leaves a log that is not what memory says
+ * it is: it ends. */
+static enum err log_cut_failed(struct log *log, enum err err,
+                               const struct why *why)
+{
+    if (err) {
+        log_fail(log, why);
+    }
+    return err;
+}
+
+enum err log_truncate(struct log *log, int64_t offset, struct why *why)
+{
+    struct log_damage damage;
+    struct view_mark mark;
+    struct view_mark end;
+    struct why own = {""};
+    uint32_t at = 0;
+    enum err err;
+
+    why = why == NULL ? &own : why;
+    must(log->state == LOG_OPEN);
+    log_append_drop(log, ERR_CANCELLED);
+    if (offset >= log->end_offset) {
+        return ERR_NONE;
+    }
+    err = log_repair_void(log, why);
+    err = err ? err : log_compact_void(log, why);
+    if (err) {
+        return log_cut_failed(log, err, why);
+    }
+    if (offset < log_start_offset(log)) {
+        return log_restart_at(log, offset, why);
+    }
+    err = log_cut_mark(log, offset, &at, &mark, why);
+    if (err) {
+        return err;
+    }
+    end = mark;
+    while (log_damage_in(log, end.offset, offset, &damage)) {
+        end.offset = end.base = MIN(damage.to, offset);
+        end.position = 0;
+    }
+    if (end.offset < log_start_offset(log)) {
+        /* The start lies inside the batch that goes. */
+        return log_restart_at(log, log_start_offset(log), why);
+    }
+    if (log_visible_end(log) >= end.offset) {
+        view_set_visible(&log->view, end);
+    }
+    return log_cut_failed(log, log_cut_files(log, at, mark, end, why), why);
+}
+
+/* Removes the stored states that a log which begins at offset would load. They
+ * may be of batches that its leader does not have. */
+static void log_forget_state(struct log *log, int64_t offset)
+{
+    char paths[3][NAMES_PATH_BYTES];
+
+    names_join(paths[0], log->folder, NAMES_STATE);
+    names_path(paths[1], log->folder, offset, NAMES_DEEP);
+    names_path(paths[2], log->folder, offset, NAMES_SNAPSHOT);
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        enum err err = disk_remove(log->env->disk, paths[i], NULL);
+
+        (void)err; /* it may not be there */
+    }
+    log->flush.files = point_files_cut(log->flush.files, offset - 1);
+    if (log->producers != NULL) {
+        log->producers->reset(log->producers);
+    }
+}
+
+/* Stores the new start, and removes all segments. Meanwhile the flushed point
+ * lies before them, so a start takes no part of them for damage. */
+static enum err log_restart_drop(struct log *log, struct view_mark mark,
+                                 struct why *why)
+{
+    int64_t base = MIN(log->segments[0]->base, mark.offset);
+    struct view_mark lowest = {.offset = base, .base = base};
+    struct disk *disk = log->env->disk;
+    enum err err = log_segments_cut(log, 0, why);
+
+    err = err ? err : log_mark_start(log, -1, why);
+    err = err ? err : log_save_start(log, mark.offset, why);
+    err = err ? err : flush_restart(&log->flush, lowest, why);
+    if (err) {
+        return err;
+    }
+    err = log_drop_segments(log, 0, log->segment_count, true, why);
+    log_forget_state(log, mark.offset);
+    if (err || base == mark.offset) {
+        return err;
+    }
+    err = disk_sync_folder(disk, log->folder, why);
+    return err ? err : flush_restart(&log->flush, mark, why);
+}
+
+enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
+{
+    struct view_mark mark = {.offset = offset, .base = offset};
+    struct segment *segment = NULL;
+    struct why own = {""};
+    enum err err;
+
+    why = why == NULL ? &own : why;
+    must(log->state == LOG_OPEN && offset >= 0);
+    log_append_drop(log, ERR_CANCELLED);
+    err = log_repair_void(log, why);
+    err = err ? err : log_compact_void(log, why);
+    err = err ? err : log_restart_drop(log, mark, why);
+    if (!err) {
+        err =
+            segment_create(log->env->disk, log->folder, offset, &segment, why);
+    }
+    if (err) {
+        return log_cut_failed(log, err, why);
+    }
+    segment->created_ms = env_wall_ms(log->env);
+    log_push_segment(log, segment);
+    atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    view_set_visible(&log->view, mark);
+    (void)log_cut_epochs(log, 0, 0);
+    point_lock_files(&log->flush.point);
+    err = log_save_epochs(log, why);
+    point_unlock_files(&log->flush.point);
+    err = err ? err : log_mark_start(log, offset, why);
+    if (!err) {
+        err = log_cut_done(log, mark, why);
+    }
+    return log_cut_failed(log, err, why);
+}
+
+/* ---- the start ---- */
+
+/* The oldest segments go; the start follows. */
+static void log_drop_oldest(struct log *log, uint32_t count)
+{
+    struct why why;
+    int64_t start;
+
+    if (count == 0) {
+        return;
+    }
+    start = MAX(log->segments[count]->base, log_start_offset(log));
+    if (log_mark_start(log, start, &why)) {
+        trace(TRACE_WARN, "old segments stay for now: %s", why.text);
+        return;
+    }
+    if (log_drop_segments(log, 0, count, false, &why)) {
+        trace(TRACE_WARN, "%s", why.text);
+    }
+    atomic_store_explicit(&log->view.start, start, memory_order_release);
+    log_publish(log);
+    log_damage_trim(log);
+    if (log_cut_epochs(log, start, INT64_MAX)) {
+        log->epochs_changed = true;
+    }
+}
+
+int64_t log_segment_time(struct log *log, struct segment *segment,
+                         int64_t wall_ms)
+{
+    int64_t time = atomic_load(&segment->max_timestamp);
+    char path[NAMES_PATH_BYTES];
+
+    if (time < 0) {
+        names_path(path, log->folder, segment->base, NAMES_LOG);
+        if (disk_modified_ms(log->env->disk, path, &time, NULL)) {
+            time = wall_ms;
+        }
+    }
+    return time;
+}
+
+/* The time that retention takes for the segment at this place. Where records
+ * are lost, it is no earlier than the next segment that has a time. */
+static int64_t log_retain_time(struct log *log, uint32_t at, int64_t wall_ms)
+{
+    struct segment *segment = log->segments[at];
+
+    if (segment_bytes(segment) == 0 ||
+        log_damage_in(log, segment->base, log_segment_end(log, at), NULL)) {
+        for (uint32_t i = at + 1; i < log->segment_count; i++) {
+            int64_t next_ms = atomic_load(&log->segments[i]->max_timestamp);
+
+            if (next_ms >= 0) {
+                return MAX(next_ms, atomic_load(&segment->max_timestamp));
+            }
+        }
+    }
+    return log_segment_time(log, segment, wall_ms);
+}
+
+/* How many of the count oldest segments may go now. Until the state at the base
+ * behind them is on disk, only they can tell a recovery of their producers. */
+static uint32_t log_count_replaceable(const struct log *log, uint32_t count)
+{
+    for (; count > 0; count--) {
+        const struct point_file *state =
+            flush_pending_state(&log->flush, log->segments[count]->base);
+
+        if (state == NULL || state->count == PRODUCER_FILES_EMPTY_BYTES) {
+            break;
+        }
+    }
+    return count;
+}
+
+/* Drops the count oldest segments, some of them after the next sync. */
+static void log_drop_or_wait(struct log *log, uint32_t count, int64_t wall_ms,
+                             bool retain)
+{
+    uint32_t now = log_count_replaceable(log, count);
+
+    if (now < count) {
+        log->drop_waits = true;
+        log->drop_retains = log->drop_retains || retain;
+        log->drop_wall_ms = retain ? wall_ms : log->drop_wall_ms;
+    }
+    log_drop_oldest(log, now);
+}
+
+/* Asks retain_core which of the oldest may go, and lets them. */
+static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
+                                int64_t *next_ms, struct why *why)
+{
+    struct retain_limits limits = {
+        .retention_ms = log->config.retention_ms,
+        .retention_bytes = log->config.retention_bytes,
+        .start_offset = log_start_offset(log),
+        .safe_end = MIN(log_stable_end(log), log_flushed_end(log)),
+        .retain = retain && log->config.retain};
+    struct retain_segment *list;
+    uint32_t count;
+    enum err err = ERR_NONE;
+
+    if (log_compact_is_busy(log) || log_repair_holds_segments(log)) {
+        *next_ms = LOG_RETAIN_RETRY_MS;
+        return ERR_NONE;
+    }
+    list = mem_alloc(sizeof(*list) * log->segment_count);
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        list[i] = (struct retain_segment){
+            .bytes = segment_bytes(log->segments[i]),
+            .end_offset = log_segment_end(log, i),
+            .max_timestamp = limits.retain && limits.retention_ms >= 0
+                                 ? log_retain_time(log, i, wall_ms)
+                                 : 0};
+    }
+    count = retain_count(list, log->segment_count, &limits, wall_ms, next_ms);
+    mem_free(list);
+    if (retain && *next_ms <= RETAIN_UNSAFE_MS &&
+        log_flushed_end(log) < log->end_offset) {
+        log_flush(log); /* with flush = "async" perhaps nobody else does */
+    }
+    if (retain && count > LOG_RETAIN_TURN) {
+        count = LOG_RETAIN_TURN;
+        *next_ms = 0;
+    }
+    if (count == log->segment_count) {
+        /* On a full disk the older ones go nevertheless, and make room. */
+        err = log_roll(log, why);
+        if (err) {
+            count--;
+            *next_ms = LOG_RETAIN_RETRY_MS;
+        }
+    }
+    log_drop_or_wait(log, count, wall_ms, retain);
+    if (log->drop_waits) { /* in case that sync finds no space */
+        *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
+    }
+    return err;
+}
+
+void log_drop_waiting(struct log *log)
+{
+    bool retain = log->drop_retains;
+    int64_t next_ms;
+    struct why why;
+
+    if (!log->drop_waits || log->state != LOG_OPEN || log->broken) {
+        return;
+    }
+    log->drop_waits = false;
+    log->drop_retains = false;
+    if (log_retain_some(log, log->drop_wall_ms, retain, &next_ms, &why)) {
+        trace(TRACE_WARN, "old segments stay for now: %s", why.text);
+    }
+}
+
+void log_drop_unreachable(struct log *log)
+{
+    int64_t next_ms;
+    struct why why;
+
+    if (log_retain_some(log, 0, false, &next_ms, &why)) {
+        trace(TRACE_WARN, "old segments stay for now: %s", why.text);
+    }
+}
+
+enum err log_store_start(struct log *log, int64_t offset, struct why *why)
+{
+    enum err err;
+
+    if (offset <= log_start_offset(log)) {
+        return ERR_NONE;
+    }
+    if (offset > log_visible_end(log)) {
+        return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
+                       "a log cannot start at %lld, behind its end",
+                       (long long)offset);
+    }
+    atomic_store(&log->listed.asked_start,
+                 MAX(offset, atomic_load(&log->listed.asked_start)));
+    err = log_save_start(log, offset, why);
+    err = err ? err : log_mark_start(log, offset, why);
+    return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
+}
+
+enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
+{
+    int64_t next_ms;
+
+    if (offset <= log_start_offset(log)) {
+        return ERR_NONE;
+    }
+    must(offset <= log_visible_end(log));
+    atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    log_damage_trim(log);
+    return log_retain_some(log, 0, false, &next_ms, why);
+}
+
+int64_t log_retain(struct log *log, int64_t retention_wall_ms)
+{
+    int64_t next_ms = INT64_MAX;
+    struct why why;
+
+    if (log->state != LOG_OPEN || log->broken) {
+        return next_ms;
+    }
+    if (log->producers != NULL && log->producers->expire != NULL) {
+        log->producers->expire(log->producers, retention_wall_ms);
+    }
+    if (log_retain_some(log, retention_wall_ms, true, &next_ms, &why)) {
+        trace(TRACE_WARN, "retention: %s", why.text);
+    }
+    return next_ms;
+}
+
+bool log_close_idle(struct log *log)
+{
+    bool is_open;
+
+    if (log->state != LOG_OPEN || log->broken) {
+        return false;
+    }
+    if (log_active(log)->dirty) {
+        log_flush(log); /* async: what was not synced stays open */
+    }
+    /* A point that is still to be stored opens files. */
+    is_open =
+        point_close_idle(&log->flush.point) || !flush_is_at_rest(&log->flush);
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        is_open = segment_close_idle(log->segments[i]) || is_open;
+    }
+    return is_open;
+}

@@ -1,0 +1,347 @@
+/* log_find.c - searches by time, and for the last record that consumers get.
+ *
+ * As in Kafka, a search by time can find a marker. */
+#include "storage/log/log_private.h"
+
+#include "storage/producer/aborted_set_core.h"
+#include "base/arena.h"
+#include "base/mem.h"
+#include "storage/log/log_txn.h"
+#include "storage/files/scan.h"
+
+enum { LOG_FIND_PAYLOAD_MAX = 256 << 20 };
+
+/* What is looked for in a segment: the first record at or after time. */
+struct log_find {
+    struct log *log;
+    int64_t start_offset;
+    struct view_mark visible;
+    int64_t time;
+    int64_t low; /* behind the good batch before the one that was found */
+    struct log_found *out;
+};
+
+/* The first record of the batch that fits. A batch that does not unpack counts
+ * as one record with its largest time. */
+static bool log_find_record(const struct log_find *find, struct scan *scan,
+                            const struct scan_batch *batch)
+{
+    const struct batch_header *h = &batch->header;
+    uint8_t *bytes = mem_alloc((size_t)h->bytes);
+    struct arena arena = {0};
+    struct record_iter iter;
+    struct record record;
+    struct str payload = STR_NULL;
+    bool found = false;
+    enum err err = scan_load(scan, batch, bytes, NULL);
+
+    if (!err) {
+        err = batch_payload(bytes, h, LOG_FIND_PAYLOAD_MAX, &arena, &payload);
+    }
+    if (err) {
+        *find->out = (struct log_found){h->base_offset, h->max_timestamp,
+                                        h->leader_epoch};
+        found = true;
+    } else {
+        record_iter_init(&iter, h, payload);
+        while (!found && record_iter_next(&iter, &record)) {
+            int64_t offset = h->base_offset + record.offset_delta;
+            int64_t time = record_timestamp(h, &record);
+
+            if (time >= find->time && offset >= find->start_offset) {
+                *find->out = (struct log_found){offset, time, h->leader_epoch};
+                found = true;
+            }
+        }
+    }
+    arena_reset(&arena);
+    mem_free(bytes);
+    return found;
+}
+
+/* How far the segment is visible. */
+static uint64_t log_find_limit(const struct segment *segment,
+                               struct view_mark visible)
+{
+    return segment->base == visible.base
+               ? MIN(visible.position, segment_bytes(segment))
+               : segment_bytes(segment);
+}
+
+/* Where to begin: at the batch of the last time entry not above time, since all
+ * earlier batches are older. An entry that disagrees with its batch is ignored.
+ */
+static struct segment_spot log_find_from(struct segment *segment,
+                                         struct scan *scan, int64_t time)
+{
+    struct segment_spot spot;
+    struct index_entry entry;
+    struct scan_batch batch;
+    bool found = false;
+
+    if (!index_floor(&segment->times, time, &entry, &found, NULL) && found &&
+        !segment_find(segment, entry.value, scan->end, &spot, NULL)) {
+        scan->position = spot.position;
+        if (scan_next(scan, &batch, NULL) == ERR_NONE &&
+            batch.header.max_timestamp == entry.key &&
+            batch_last_offset(&batch.header) == entry.value) {
+            return spot;
+        }
+    }
+    return (struct segment_spot){.base_offset = segment->base};
+}
+
+static enum err log_find_in(struct log_find *find, struct segment *segment,
+                            int64_t high, bool *found, struct why *why)
+{
+    struct lazy_handle *handle = NULL;
+    struct segment_spot from;
+    struct scan scan;
+    int64_t low;
+    enum err err = log_take_segment(find->log, segment, high, &handle, why);
+
+    if (err) {
+        return err == ERR_DAMAGED ? ERR_NONE : err;
+    }
+    log_scan_init(find->log, &scan, handle, 0,
+                  log_find_limit(segment, find->visible));
+    from = log_find_from(segment, &scan, find->time);
+    scan.position = from.position;
+    low = from.base_offset;
+    while (!*found) {
+        struct scan_batch batch;
+
+        find->low = low;
+        err = log_scan_next(find->log, segment, &scan, &low, high, &batch, why);
+        if (err) {
+            break;
+        }
+        if (batch.header.max_timestamp >= find->time &&
+            batch_last_offset(&batch.header) >= find->start_offset) {
+            *found = log_find_record(find, &scan, &batch);
+        }
+    }
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return err == ERR_DISK ? err : ERR_NONE;
+}
+
+/* The record may be in a damaged range right before the one that was found, or
+ * at the log's end if none was. */
+static enum err log_find_check(const struct log_find *find, bool found,
+                               struct why *why)
+{
+    int64_t to = found ? find->out->offset : find->visible.offset;
+    struct log_damage damage;
+
+    if (!log_damage_in(find->log, (found ? find->low : to) - 1, to, &damage)) {
+        return ERR_NONE;
+    }
+    *find->out = (struct log_found){-1, -1, -1};
+    return why_set(why, ERR_DAMAGED, "offsets %lld to %lld are damaged",
+                   (long long)damage.from, (long long)damage.to - 1);
+}
+
+enum err log_find_time(struct log *log, int64_t timestamp_ms,
+                       struct log_found *out, struct why *why)
+{
+    struct view_mark visible;
+    struct view_list *list = view_take_at(&log->view, &visible);
+    struct log_find find = {.log = log,
+                            .start_offset = log_start_offset(log),
+                            .visible = visible,
+                            .time = timestamp_ms,
+                            .out = out};
+    bool found = false;
+    enum err err = ERR_NONE;
+
+    *out = (struct log_found){-1, -1, -1};
+    for (uint32_t i = 0; list != NULL && !err && !found && i < list->count;
+         i++) {
+        struct segment *segment = list->segments[i];
+
+        if (segment->base <= find.visible.base &&
+            atomic_load(&segment->max_timestamp) >= timestamp_ms) {
+            err = log_find_in(&find, segment, log_high(list, i, find.visible),
+                              &found, why);
+        }
+    }
+    view_list_unref(list);
+    err = err ? err : log_find_check(&find, found, why);
+    return err == ERR_LIMIT ? ERR_DISK : err;
+}
+
+/* The largest time of what is visible of the segment. */
+static enum err log_find_largest(struct log *log, struct segment *segment,
+                                 struct view_mark visible, int64_t high,
+                                 int64_t *time, struct why *why)
+{
+    int64_t low = segment->base;
+    struct lazy_handle *handle = NULL;
+    struct scan_batch batch;
+    struct scan scan;
+    enum err err;
+
+    *time = atomic_load(&segment->max_timestamp);
+    if (atomic_load(&segment->max_timestamp_offset) < visible.offset) {
+        return ERR_NONE;
+    }
+    *time = -1;
+    err = log_take_segment(log, segment, high, &handle, why);
+    if (err) {
+        return err;
+    }
+    log_scan_init(log, &scan, handle, 0, log_find_limit(segment, visible));
+    while ((err = log_scan_next(log, segment, &scan, &low, high, &batch,
+                                why)) == ERR_NONE) {
+        *time = MAX(*time, batch.header.max_timestamp);
+    }
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return err == ERR_DISK ? err : ERR_NONE;
+}
+
+enum err log_find_max_timestamp(struct log *log, struct log_found *out,
+                                struct why *why)
+{
+    struct view_mark visible;
+    struct view_list *list = view_take_at(&log->view, &visible);
+    struct log_find find = {.log = log,
+                            .start_offset = log_start_offset(log),
+                            .visible = visible,
+                            .time = -1,
+                            .out = out};
+    struct segment *where = NULL;
+    int64_t high = 0;
+    bool found = false;
+    enum err err = ERR_NONE;
+
+    *out = (struct log_found){-1, -1, -1};
+    for (uint32_t i = 0; list != NULL && !err && i < list->count; i++) {
+        struct segment *segment = list->segments[i];
+        int64_t time = -1;
+
+        if (segment->base > find.visible.base) {
+            break;
+        }
+        err = log_find_largest(log, segment, find.visible,
+                               log_high(list, i, find.visible), &time, why);
+        if (time > find.time) {
+            find.time = time;
+            where = segment;
+            high = log_high(list, i, find.visible);
+        }
+    }
+    if (!err && where != NULL) {
+        err = log_find_in(&find, where, high, &found, why);
+    }
+    view_list_unref(list);
+    if (!err) { /* the newest record is most likely the last one */
+        err = log_find_check(&find, false, why);
+    }
+    if (!err && where != NULL && !found && log_is_damaged(log)) {
+        err = why_set(why, ERR_DAMAGED, "the newest record is damaged");
+    }
+    return err == ERR_LIMIT ? ERR_DISK : err;
+}
+
+/* ---- the last record ---- */
+
+/* A search backwards, from one index entry to the one before. */
+struct log_back {
+    struct log *log;
+    const struct view_list *list;
+    struct log_hidden hidden;
+    int32_t batches_left;
+};
+
+static bool log_is_hidden(const struct aborted_list *aborted,
+                          const struct batch_header *batch)
+{
+    return batch->record_count == 0 ||
+           (batch->attributes & BATCH_CONTROL) != 0 ||
+           aborted_set_find(aborted, batch->producer_id, batch->base_offset);
+}
+
+/* Reads the headers from the scan's position up to the hidden offsets, and adds
+ * those that are hidden too. low: the scan has all batches from there on. */
+static enum err log_back_scan(struct log_back *back, struct scan *scan,
+                              int64_t low)
+{
+    int64_t end = back->hidden.from;
+    int64_t from = low;
+    struct aborted_list aborted = {0};
+    enum err err = log_find_aborted(back->log, low, end, &aborted);
+
+    aborted_set_sort(&aborted);
+    for (int64_t next = 0; !err && next < end; back->batches_left--) {
+        struct scan_batch batch;
+
+        err = scan_next(scan, &batch, NULL);
+        next = err ? end : batch_last_offset(&batch.header) + 1;
+        if (!err && batch.header.base_offset < end && next > low &&
+            !log_is_hidden(&aborted, &batch.header)) {
+            from = MIN(next, end);
+            back->hidden.is_whole = true;
+        }
+    }
+    aborted_list_fini(&aborted);
+    if (err && err != ERR_NOT_FOUND) {
+        back->hidden.is_whole = false;
+        return err;
+    }
+    back->hidden.from = from;
+    return ERR_NONE;
+}
+
+static enum err log_back_step(struct log_back *back)
+{
+    int64_t last = back->hidden.from - 1;
+    struct segment *segment =
+        back->list->segments[view_list_floor(back->list, last)];
+    uint64_t bytes = segment_bytes(segment);
+    struct lazy_handle *handle = NULL;
+    struct index_entry entry = {0};
+    struct scan scan;
+    enum err err = segment->base > last
+                       ? ERR_DAMAGED
+                       : segment_floor(segment, last, bytes, &entry);
+
+    err = err ? err : segment_take(segment, &handle, NULL);
+    if (err) {
+        return err;
+    }
+    log_scan_init(back->log, &scan, handle, (uint64_t)entry.value, bytes);
+    scan.headers_only = true;
+    scan.skims = true;
+    err = log_back_scan(back, &scan,
+                        entry.value == 0 ? segment->base : entry.key);
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return err;
+}
+
+struct log_hidden log_find_hidden(struct log *log, int64_t end,
+                                  struct log_hidden known, int32_t batches_max)
+{
+    int64_t start = log_start_offset(log);
+    struct log_back back = {.log = log,
+                            .list = view_list(&log->view),
+                            .hidden = {.from = end, .to = end},
+                            .batches_left = batches_max};
+    struct log_hidden *hidden = &back.hidden;
+
+    while (back.list != NULL && !hidden->is_whole && back.batches_left > 0) {
+        if (hidden->from > known.from && hidden->from <= known.to) {
+            hidden->from = known.from;
+        }
+        if (hidden->from <= start) {
+            hidden->is_whole = true;
+        } else if (log_damage_in(log, hidden->from - 1, hidden->from, NULL) ||
+                   log_back_step(&back)) {
+            break;
+        }
+    }
+    hidden->from = MIN(MAX(hidden->from, start), end);
+    return *hidden;
+}

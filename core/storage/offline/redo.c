@@ -1,0 +1,510 @@
+/* redo.c - replays the write-ahead files that a crash has left.
+ *
+ * 0. Report marks without a file: the file was deleted.
+ * 1. Read all files, oldest first, and note each log's last WAL_FORGET.
+ * 2. Read them again, and write each later append to its place in its segment.
+ *    That is done even if the segment seems to have it: after a failed sync,
+ *    only the page cache does.
+ * 3. Sync the segments, and store their flushed points.
+ * 4. Remove the marks, and then the files, oldest first.
+ *
+ * An append is skipped if it lies below the log's flushed point, or if its
+ * segment or folder is gone, or if the folder is another topic's. */
+#include "storage/offline/redo.h"
+
+#include "base/array.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/trace.h"
+#include "storage/files/names.h"
+#include "storage/files/small_files.h"
+#include "storage/wal/wal_files.h"
+#include "storage/wal/wal_record_core.h"
+#include <stdlib.h>
+
+enum {
+    REDO_FILE_BYTES_MAX = 256 << 20, /* three times what a broker writes */
+    REDO_CLAIM_BYTES_MAX = 4096,
+    REDO_LISTINGS_MAX = 3,
+};
+
+struct redo_log {
+    char *folder;
+    uint64_t forget_number; /* of its last WAL_FORGET; 0: none */
+    bool is_loaded;
+    bool is_foreign;
+    struct small_files_point stored;
+    struct wal_point end; /* of the appends so far */
+    int64_t visible;      /* the highest, also of appends below the point */
+    bool has_appends;
+    bool is_unsynced; /* the segment at end.base */
+};
+
+struct redo_file {
+    struct wal_name name;
+    size_t damaged_bytes;
+};
+
+struct redo {
+    struct disk *disk;
+    const char *folder;
+    struct redo_file *files;
+    size_t file_count;
+    uint64_t *marks;
+    size_t mark_count;
+    struct map logs; /* struct redo_log, by topic id and name */
+    uint64_t number; /* of the current record, over all files, from 1 */
+    uint64_t written_bytes;
+    bool has_replicas;   /* other brokers supply what missing files had */
+    bool is_preview;     /* nothing is written */
+    struct map replayed; /* the logs with appends, by name */
+    struct {
+        const struct redo_log *log;
+        redo_batches_cb each;
+        void *arg;
+    } reader; /* within redo_each_append() */
+};
+
+typedef enum err (*redo_pass)(struct redo *redo, struct redo_log *log,
+                              const struct wal_record *record, struct why *why);
+
+static void redo_see_name(void *arg, const char *name, bool is_folder)
+{
+    struct redo *redo = arg;
+    struct redo_file file = {0};
+    uint64_t mark;
+
+    if (!is_folder && wal_mark_parse(name, &mark)) {
+        *ARRAY_PUSH_LEAN(NULL, redo->marks, redo->mark_count) = mark;
+    }
+    if (!is_folder && wal_name_parse(name, &file.name)) {
+        *ARRAY_PUSH_LEAN(NULL, redo->files, redo->file_count) = file;
+    }
+}
+
+static size_t redo_count_missing(const struct redo *redo)
+{
+    size_t missing = 0;
+
+    for (size_t i = 0; i < redo->mark_count; i++) {
+        size_t at = 0;
+
+        while (at < redo->file_count &&
+               redo->files[at].name.salt != redo->marks[i]) {
+            at++;
+        }
+        missing += at == redo->file_count;
+    }
+    return missing;
+}
+
+static enum err redo_report_missing(const struct redo *redo, struct why *why)
+{
+    size_t missing = redo_count_missing(redo);
+    const char *files = missing == 1 ? "file (*.wal) is" : "files (*.wal) are";
+
+    if (redo->has_replicas) {
+        trace(TRACE_ERROR,
+              "%zu write-ahead %s missing in \"%s\". After a power cut, this "
+              "broker may lack acknowledged records of its last 30 seconds. It "
+              "fetches them from the other replicas: start all brokers, and "
+              "run `tidemark cluster verify`. Partitions without another "
+              "replica have lost them",
+              missing, files, redo->folder);
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_DAMAGED,
+                   "%zu write-ahead %s missing in \"%s\". After a power cut, "
+                   "such files may have the only copy of acknowledged records: "
+                   "put them back. To go on without those records, run `rm "
+                   "%s/*" WAL_MARK "`",
+                   missing, files, redo->folder, redo->folder);
+}
+
+/* Lists the folder again if a file seems to be missing, because a listing can
+ * miss a file that a running broker renames. */
+static enum err redo_list(struct redo *redo, struct why *why)
+{
+    for (int i = 0; i < REDO_LISTINGS_MAX; i++) {
+        enum err err;
+
+        redo->file_count = redo->mark_count = 0;
+        err = disk_list(redo->disk, redo->folder, redo_see_name, redo, why);
+        if (err || redo_count_missing(redo) == 0) {
+            return err;
+        }
+    }
+    return redo_report_missing(redo, why);
+}
+
+static int redo_compare_files(const void *a, const void *b)
+{
+    uint64_t left = ((const struct redo_file *)a)->name.number;
+    uint64_t right = ((const struct redo_file *)b)->name.number;
+
+    return (left > right) - (left < right);
+}
+
+static struct redo_log *redo_find_or_create(struct redo *redo,
+                                            const struct wal_record *record)
+{
+    char bytes[sizeof(struct uuid) + WAL_NAME_BYTES_MAX];
+    struct str key = str_sub(bytes, sizeof(struct uuid) + record->name.len);
+    struct redo_log *log;
+
+    memcpy(bytes, &record->topic_id, sizeof(struct uuid));
+    memcpy(bytes + sizeof(struct uuid), record->name.ptr, record->name.len);
+    log = map_find(&redo->logs, key);
+    if (log == NULL) {
+        log = MEM_NEW(struct redo_log);
+        log->folder = mem_printf("%s/%.*s", redo->folder, (int)record->name.len,
+                                 record->name.ptr);
+        log->is_foreign = strlen(log->folder) > NAMES_FOLDER_BYTES_MAX;
+        log->is_loaded = log->is_foreign;
+        map_put(&redo->logs, key, log);
+    }
+    return log;
+}
+
+static enum err redo_read_file(struct redo *redo, struct redo_file *file,
+                               redo_pass pass, struct why *why)
+{
+    char *path = wal_name_path(redo->folder, file->name);
+    struct wal_reader reader;
+    struct wal_record record;
+    char *bytes = NULL;
+    size_t count = 0;
+    enum err err = disk_read_all(redo->disk, path, REDO_FILE_BYTES_MAX, &bytes,
+                                 &count, why);
+
+    mem_free(path);
+    if (err) {
+        /* A running broker removes files at each checkpoint. */
+        return redo->is_preview && err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    wal_reader_init(&reader, str_sub(bytes, count), file->name.salt);
+    while (!err && wal_reader_next(&reader, &record)) {
+        redo->number++;
+        err = pass(redo, redo_find_or_create(redo, &record), &record, why);
+    }
+    file->damaged_bytes = reader.damaged_bytes;
+    mem_free(bytes);
+    return err;
+}
+
+static enum err redo_read_files(struct redo *redo, redo_pass pass,
+                                struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    redo->number = 0;
+    for (size_t i = 0; !err && i < redo->file_count; i++) {
+        err = redo_read_file(redo, &redo->files[i], pass, why);
+    }
+    return err;
+}
+
+static enum err redo_note_forget(struct redo *redo, struct redo_log *log,
+                                 const struct wal_record *record,
+                                 struct why *why)
+{
+    (void)why;
+    if (record->kind == WAL_FORGET) {
+        log->forget_number = redo->number;
+    }
+    return ERR_NONE;
+}
+
+/* Reads the folder's topic id and flushed point. */
+static enum err redo_load_log(struct redo *redo, struct redo_log *log,
+                              struct uuid topic_id, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    char *text = NULL;
+    size_t count = 0;
+    struct uuid id;
+    enum err err;
+
+    log->is_loaded = true;
+    names_join(path, log->folder, NAMES_METADATA);
+    err = disk_read_all(redo->disk, path, REDO_CLAIM_BYTES_MAX, &text, &count,
+                        why);
+    log->is_foreign =
+        !err && small_files_parse_claim(str_sub(text, count), &id) &&
+        !uuid_eq(id, topic_id) && !small_files_is_flipped_id(id, topic_id);
+    mem_free(text);
+    if (err && err != ERR_NOT_FOUND && err != ERR_TOO_LARGE) {
+        return err;
+    }
+    return small_files_load_point(redo->disk, log->folder, &log->stored, why);
+}
+
+/* *out stays NULL if the segment is gone: retention has deleted it, or recovery
+ * will report it. */
+static enum err redo_open_segment(struct redo *redo, const struct redo_log *log,
+                                  struct file **out, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    int64_t modified_ms;
+    enum err err;
+
+    names_path(path, log->folder, log->end.base, NAMES_LOG);
+    /* disk_exists() would take a disk error for a missing file. */
+    err = disk_modified_ms(redo->disk, path, &modified_ms, why);
+    if (err) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    return file_open(redo->disk, path, FILE_WRITE, out, why);
+}
+
+static enum err redo_sync_segment(struct redo *redo, struct redo_log *log,
+                                  struct why *why)
+{
+    struct file *file = NULL;
+    enum err err =
+        log->is_unsynced ? redo_open_segment(redo, log, &file, why) : ERR_NONE;
+
+    if (file != NULL) {
+        err = file_sync(file, why);
+        file_close(file);
+    }
+    log->is_unsynced = false;
+    return err;
+}
+
+static enum err redo_write(struct redo *redo, struct redo_log *log,
+                           const struct wal_record *record, struct why *why)
+{
+    struct iovec part = {(void *)record->batches.ptr, record->batches.len};
+    struct file *file = NULL;
+    enum err err = redo_open_segment(redo, log, &file, why);
+
+    if (file != NULL) {
+        err = file_write(file, record->point.position - part.iov_len, &part, 1,
+                         why);
+        file_close(file);
+        log->is_unsynced = true;
+        redo->written_bytes += part.iov_len;
+    }
+    return err;
+}
+
+static enum err redo_append(struct redo *redo, struct redo_log *log,
+                            const struct wal_record *record, struct why *why)
+{
+    const struct wal_point *point = &record->point;
+    enum err err = ERR_NONE;
+
+    if (redo->number <= log->forget_number) {
+        return ERR_NONE;
+    }
+    if (!log->is_loaded) {
+        err = redo_load_log(redo, log, record->topic_id, why);
+    }
+    if (err || log->is_foreign) {
+        return err;
+    }
+    log->visible = MAX(log->visible, point->visible);
+    log->has_appends = true;
+    if (point->offset <= log->stored.offset) {
+        return ERR_NONE;
+    }
+    if (point->base != log->end.base) {
+        err = redo_sync_segment(redo, log, why);
+    }
+    if (point->offset > log->end.offset) {
+        log->end = *point;
+    }
+    map_put(&redo->replayed, record->name, log);
+    return err || redo->is_preview || record->batches.len == 0
+               ? err
+               : redo_write(redo, log, record, why);
+}
+
+/* From now on, recovery takes a bad batch below the last append for damage. A
+ * point that has not moved is stored too: after a kill it may be unsynced. */
+static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
+                                 struct why *why)
+{
+    struct small_files_point point = {.offset = log->end.offset,
+                                      .base = log->end.base,
+                                      .position = log->end.position,
+                                      .first_timestamp =
+                                          log->end.first_timestamp,
+                                      .created_ms = log->end.created_ms,
+                                      .seal = SMALL_FILES_OPEN,
+                                      .number = log->stored.number,
+                                      .epochs_crc = log->end.epochs_crc};
+    struct file *file = NULL;
+    enum err err;
+
+    if (point.offset <= log->stored.offset) {
+        point = log->stored;
+    }
+    point.visible = MAX(log->visible, log->stored.visible);
+    err = small_files_save_point(redo->disk, log->folder, &file, &point, why);
+    file_close(file);
+    return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;
+}
+
+static enum err redo_sync_logs(struct redo *redo, struct why *why)
+{
+    enum err err = ERR_NONE;
+    size_t count = 0;
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; !err && map_next(&redo->logs, &at, &key, &value);) {
+        struct redo_log *log = value;
+
+        if (log->has_appends) {
+            err = redo_sync_segment(redo, log, why);
+            err = err ? err : redo_store_point(redo, log, why);
+            count += log->end.offset > log->stored.offset;
+        }
+    }
+    if (!err && redo->written_bytes > 0) {
+        trace(TRACE_INFO,
+              "replayed %llu bytes of the write-ahead log into %zu "
+              "partition%s",
+              (unsigned long long)redo->written_bytes, count,
+              count == 1 ? "" : "s");
+    }
+    return err;
+}
+
+/* A damaged file is kept under another name, for people. */
+static enum err redo_remove_file(struct redo *redo,
+                                 const struct redo_file *file, struct why *why)
+{
+    char *path = wal_name_path(redo->folder, file->name);
+    char *kept = mem_printf("%s.cut", path);
+    enum err err = file->damaged_bytes == 0
+                       ? wal_path_remove(redo->disk, path, why)
+                       : disk_rename(redo->disk, path, kept, why);
+
+    if (!err && file->damaged_bytes > 0) {
+        trace(TRACE_WARN,
+              "the write-ahead log had %zu damaged bytes; the rest was "
+              "replayed, and the file is kept as \"%s\". After a power cut, "
+              "this copy may lack the records in those bytes: run `tidemark "
+              "cluster verify`",
+              file->damaged_bytes, kept);
+    }
+    mem_free(kept);
+    mem_free(path);
+    return err ? err : disk_sync_folder(redo->disk, redo->folder, why);
+}
+
+static void redo_fini(struct redo *redo)
+{
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; map_next(&redo->logs, &at, &key, &value);) {
+        mem_free(((struct redo_log *)value)->folder);
+        mem_free(value);
+    }
+    map_fini(&redo->logs);
+    map_fini(&redo->replayed);
+    mem_free(redo->files);
+    mem_free(redo->marks);
+}
+
+/* Steps 0 to 2. */
+static enum err redo_read(struct redo *redo, struct why *why)
+{
+    enum err err = redo_list(redo, why);
+
+    if (redo->file_count == 0) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    qsort(redo->files, redo->file_count, sizeof(redo->files[0]),
+          redo_compare_files);
+    err = err ? err : redo_read_files(redo, redo_note_forget, why);
+    return err ? err : redo_read_files(redo, redo_append, why);
+}
+
+enum err redo_preview(struct disk *disk, const char *folder, struct redo **out,
+                      struct why *why)
+{
+    *out = MEM_NEW(struct redo);
+    **out = (struct redo){.disk = disk, .folder = folder, .is_preview = true};
+    return redo_read(*out, why);
+}
+
+int64_t redo_end_of(const struct redo *redo, struct str name)
+{
+    const struct redo_log *log = map_find(&redo->replayed, name);
+
+    return log == NULL ? -1 : log->end.offset;
+}
+
+static enum err redo_tell_reader(struct redo *redo, struct redo_log *log,
+                                 const struct wal_record *record,
+                                 struct why *why)
+{
+    (void)why;
+    if (log == redo->reader.log && redo->number > log->forget_number &&
+        record->point.offset > log->stored.offset) {
+        redo->reader.each(redo->reader.arg, record->batches);
+    }
+    return ERR_NONE;
+}
+
+enum err redo_each_append(struct redo *redo, struct str name,
+                          redo_batches_cb each, void *arg, struct why *why)
+{
+    redo->reader.log = map_find(&redo->replayed, name);
+    redo->reader.each = each;
+    redo->reader.arg = arg;
+    return redo->reader.log == NULL
+               ? ERR_NONE
+               : redo_read_files(redo, redo_tell_reader, why);
+}
+
+void redo_free(struct redo *redo)
+{
+    if (redo != NULL) {
+        redo_fini(redo);
+        mem_free(redo);
+    }
+}
+
+static enum err redo_run(struct redo redo, struct why *why)
+{
+    enum err err = redo_read(&redo, why);
+
+    if (redo.file_count + redo.mark_count == 0 || err == ERR_DAMAGED) {
+        redo_fini(&redo);
+        return err;
+    }
+    err = err ? err : redo_sync_logs(&redo, why);
+    for (size_t i = 0; !err && i < redo.mark_count; i++) {
+        err = wal_mark_remove(redo.disk, redo.folder, redo.marks[i], why);
+    }
+    /* Also without marks: a kill may have left their removal unsynced. */
+    err = err ? err : disk_sync_folder(redo.disk, redo.folder, why);
+    for (size_t i = 0; !err && i < redo.file_count; i++) {
+        err = redo_remove_file(&redo, &redo.files[i], why);
+    }
+    redo_fini(&redo);
+    return err ? why_wrap(why, err,
+                          "could not replay the write-ahead log, which has "
+                          "acknowledged records; keep its files, remove the "
+                          "cause and start again")
+               : ERR_NONE;
+}
+
+enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
+{
+    return redo_run((struct redo){.disk = disk, .folder = folder}, why);
+}
+
+enum err redo_replicated_logs(struct disk *disk, const char *folder,
+                              struct why *why)
+{
+    return redo_run(
+        (struct redo){.disk = disk, .folder = folder, .has_replicas = true},
+        why);
+}

@@ -1,0 +1,37 @@
+/* redo.h - writes the records of write-ahead files to their segments. */
+#ifndef REDO_REDO_H
+#define REDO_REDO_H
+
+#include "base/str.h"
+#include "io/loop/file.h"
+
+/* folder: that of all logs, none of which is open; it may be absent. Afterwards
+ * the segments have all acknowledged batches on disk, and there is no
+ * write-ahead file. After an error or a crash, call it again. Blocks.
+ * Errors: ERR_DAMAGED (a file is missing; nothing was changed), ERR_DISK,
+ * ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
+MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
+                            struct why *why);
+/* The same for a broker of a cluster: it logs a missing file, and goes on. */
+MUST_USE enum err redo_replicated_logs(struct disk *disk, const char *folder,
+                                       struct why *why);
+
+/* What redo_logs() would do, for commands that change no file. */
+struct redo;
+
+/* Reads the write-ahead files, also beside a running broker. Blocks. *out is
+ * set also after an error. Errors: as redo_logs(). */
+MUST_USE enum err redo_preview(struct disk *disk, const char *folder,
+                               struct redo **out, struct why *why);
+/* The offset up to which a replay fills the log with this folder name; -1: it
+ * has nothing for that log. */
+int64_t redo_end_of(const struct redo *redo, struct str name);
+typedef void (*redo_batches_cb)(void *arg, struct str batches);
+/* Gives the batches that a replay would write to that log, in order. Reads the
+ * files again. Errors: as redo_preview(). */
+MUST_USE enum err redo_each_append(struct redo *redo, struct str name,
+                                   redo_batches_cb each, void *arg,
+                                   struct why *why);
+void redo_free(struct redo *redo);
+
+#endif

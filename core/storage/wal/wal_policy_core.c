@@ -1,0 +1,83 @@
+/* wal_policy_core.c - counts overlaps, bytes and time. */
+#include "storage/wal/wal_policy_core.h"
+
+enum { WAL_OVERLAPS_MS = 1000 };
+
+struct wal_limits wal_limits_default(void)
+{
+    return (struct wal_limits){.overlaps_min = 32,
+                               .log_bytes_max = 128 << 10,
+                               .queue_bytes_max = 8 << 20,
+                               .checkpoint_bytes = 32 << 20,
+                               .grow_bytes = 256 << 10,
+                               .barrier_jobs_min = 128,
+                               .barrier_slow_ms = 1000,
+                               .idle_ms = 5000,
+                               .age_ms = 30000};
+}
+
+static void wal_policy_count_overlap(struct wal_policy *policy, int64_t now_ms)
+{
+    if (now_ms - policy->overlaps_since_ms >= WAL_OVERLAPS_MS) {
+        policy->overlaps_since_ms = now_ms;
+        policy->overlaps = 0;
+    }
+    if (++policy->overlaps >= policy->limits.overlaps_min) {
+        policy->overlaps = 0;
+        policy->is_on = true;
+    }
+}
+
+bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
+{
+    const struct wal_limits *limits = &policy->limits;
+
+    if (offer->log_bytes > limits->log_bytes_max ||
+        offer->now_ms < policy->paused_until_ms) {
+        return false;
+    }
+    if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0)) {
+        wal_policy_count_overlap(policy, offer->now_ms);
+    }
+    return policy->is_on && offer->queue_bytes <= limits->queue_bytes_max &&
+           policy->file_bytes < 2 * (uint64_t)limits->checkpoint_bytes;
+}
+
+void wal_policy_note(struct wal_policy *policy, size_t bytes, int64_t now_ms)
+{
+    if (policy->file_bytes == 0) {
+        policy->file_since_ms = now_ms;
+    }
+    policy->file_bytes += bytes;
+    policy->last_record_ms = now_ms;
+}
+
+static bool wal_policy_is_idle(const struct wal_policy *policy, int64_t now_ms)
+{
+    return now_ms - policy->last_record_ms >= policy->limits.idle_ms;
+}
+
+bool wal_policy_wants_checkpoint(const struct wal_policy *policy,
+                                 int64_t now_ms)
+{
+    return wal_policy_is_idle(policy, now_ms) ||
+           policy->file_bytes >= policy->limits.checkpoint_bytes ||
+           (policy->file_bytes > 0 &&
+            now_ms - policy->file_since_ms >= policy->limits.age_ms);
+}
+
+void wal_policy_checkpoint(struct wal_policy *policy, uint32_t logs,
+                           size_t queue_bytes, int64_t now_ms)
+{
+    if (logs < 2 || wal_policy_is_idle(policy, now_ms)) {
+        policy->is_on = false;
+    }
+    policy->file_bytes = queue_bytes;
+    policy->file_since_ms = now_ms;
+}
+
+void wal_policy_pause(struct wal_policy *policy, int64_t now_ms)
+{
+    policy->is_on = false;
+    policy->paused_until_ms = now_ms + policy->limits.idle_ms;
+}

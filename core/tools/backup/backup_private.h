@@ -1,0 +1,43 @@
+/* backup_private.h - a run, shared by backup.c and backup_copy.c. */
+#ifndef BACKUP_BACKUP_PRIVATE_H
+#define BACKUP_BACKUP_PRIVATE_H
+
+#include "tools/backup/backup.h"
+#include "tools/backup/origin.h"
+#include "tools/backup/store.h"
+
+enum backup_state {
+    BACKUP_PENDING,
+    BACKUP_DONE,
+    BACKUP_DELETED, /* its topic was deleted during the run */
+};
+
+struct backup_job {
+    struct origin_partition origin;
+    struct manifest_partition *files; /* in the run's manifest */
+    enum backup_state state;
+    bool is_compacted; /* by its topic's cleanup.policy */
+    bool is_damaged;   /* in the backup: it must be copied again */
+};
+
+struct backup {
+    const struct backup_options *options;
+    struct origin origin;
+    struct store store;
+    struct manifest run;
+    struct backup_job *jobs; /* one for each partition of run */
+    int64_t copied_bytes;
+    int64_t expected_bytes;
+    /* Monotonic times: */
+    int64_t looked_ms;     /* the leaders were last asked */
+    int64_t advanced_ms;   /* a job last made progress */
+    int64_t checkpoint_ms; /* the next checkpoint is due */
+    int64_t rate_us;       /* the copied bytes are paid for */
+};
+
+/* Copies the partitions, round after round, until none is pending.
+ * Errors: ERR_TIMEOUT (some are still pending), ERR_CANCELLED, ERR_UNSUPPORTED,
+ *         ERR_EXISTS (another cluster answers), ERR_FULL, ERR_DISK. */
+MUST_USE enum err backup_copy(struct backup *backup, struct why *why);
+
+#endif

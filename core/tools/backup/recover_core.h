@@ -1,0 +1,87 @@
+/* recover_core.h - turns the metadata of a cluster into that of one broker.
+ *
+ * The other brokers are removed. Each partition with a copy here gets this
+ * broker as its only replica. Any other partition stays offline, as a move to
+ * this broker that ends once one of its replicas leads again.
+ *
+ * The old cluster may have gone on without this broker, and clients remember
+ * what it told them. So leader epochs and producer ids jump far ahead. Pure. */
+#ifndef BACKUP_RECOVER_CORE_H
+#define BACKUP_RECOVER_CORE_H
+
+#include "metadata/state/state_core.h"
+
+/* The folder of a partition. */
+struct recover_copy {
+    struct str topic;
+    int32_t partition;
+    struct uuid topic_id; /* zero: the folder does not say */
+    int64_t end;
+    int32_t last_epoch; /* -1: unknown */
+    bool is_damaged;
+    /* Clients that the state has in PrepareCommit, while this copy has their
+     * markers, and open records of a later transaction. */
+    const int64_t *ahead;
+    size_t ahead_count;
+};
+
+struct recover_input {
+    int32_t node_id;
+    int64_t disk_id;
+    int64_t now_ms;
+    struct uuid random;                /* for the new ids */
+    const struct recover_copy *copies; /* sorted by recover_core_compare() */
+    size_t copies_count;
+    bool adopts;     /* folders that the state does not know become topics */
+    bool is_restore; /* see struct recover_options */
+};
+
+enum recover_fate {
+    RECOVER_OFFLINE, /* only other brokers have copies */
+    RECOVER_EMPTY,   /* the only copy is gone: it starts empty */
+    RECOVER_DAMAGED,
+    RECOVER_BEHIND, /* the copy here was not in sync */
+    RECOVER_IN_SYNC,
+};
+
+struct recover_partition {
+    struct str topic;
+    int32_t index;
+    enum recover_fate fate;
+    int64_t end;           /* -1: there is no copy here */
+    const int32_t *others; /* the other brokers that had a replica */
+    int32_t others_count;
+};
+
+/* A group's offset that was beyond the end of its partition. */
+struct recover_offset {
+    struct str group_id;
+    struct str topic;
+    int32_t partition;
+    int64_t from;
+    int64_t to;
+};
+
+struct recover_report {
+    char old_cluster_id[CLUSTER_ID_BYTES + 1]; /* "": unknown */
+    char cluster_id[CLUSTER_ID_BYTES + 1];
+    struct recover_partition *partitions; /* sorted; without journals */
+    size_t partitions_count;
+    struct recover_offset *offsets; /* sorted */
+    size_t offsets_count;
+    struct str *adopted; /* topics that were rebuilt from their folders */
+    size_t adopted_count;
+};
+
+/* For qsort(): by topic, then by partition. */
+int recover_core_compare(const void *a, const void *b);
+
+/* Changes the state in a new term, and adds the changes to rows. The report
+ * lies in the arena. Errors: those of state_apply(), and its refusals. */
+MUST_USE enum err recover_core_apply(struct state *state,
+                                     const struct recover_input *input,
+                                     struct rows *rows, struct arena *arena,
+                                     struct recover_report *report,
+                                     struct why *why);
+
+#endif

@@ -1,0 +1,65 @@
+/* store.h - the folder of a backup: its lock, its two manifests, and the commit
+ * that turns a finished run into the backup. README.md lists the files.
+ *
+ * Invariants:
+ * 1. No byte that `manifest` lists changes before another manifest is durable.
+ * 2. A manifest lists only bytes that are durable.
+ *
+ * All calls block. */
+#ifndef BACKUP_STORE_H
+#define BACKUP_STORE_H
+
+#include "tools/backup/manifest_core.h"
+#include "tools/backup/report.h"
+#include "storage/files/names.h"
+
+#define STORE_MANIFEST "manifest"
+#define STORE_META     "meta.db"
+
+struct store {
+    const char *folder;       /* borrowed */
+    struct manifest finished; /* run 0: there is none, or it is damaged */
+    struct manifest progress; /* of an interrupted run; run 0: none */
+    struct why damage;        /* of the file `manifest`; "": none */
+    int lock_fd;
+};
+
+/* Opens a backup to read it. Either way, store_close() must follow.
+ * Errors: ERR_NOT_FOUND (not a backup, or no run has finished), ERR_IN_USE,
+ *         ERR_DAMAGED, ERR_UNSUPPORTED, ERR_DISK. */
+MUST_USE enum err store_open_reader(struct store *store, const char *folder,
+                                    struct why *why);
+/* Opens or creates a backup for a run, and completes an interrupted commit.
+ * Either way, store_close() must follow.
+ * Errors: ERR_EXISTS (other files, or another cluster's backup), ERR_IN_USE,
+ *         ERR_UNSUPPORTED, ERR_FULL, ERR_DISK. */
+MUST_USE enum err store_open_writer(struct store *store, const char *folder,
+                                    const char *cluster_id, struct why *why);
+void store_close(struct store *store);
+
+void store_meta_path(const struct store *store, enum manifest_place place,
+                     char path[NAMES_PATH_BYTES]);
+void store_segment_path(const struct store *store,
+                        const struct manifest_partition *p, int64_t base,
+                        char path[NAMES_PATH_BYTES]);
+
+/* Empties a partition of a run. If the backup has files of that name, the new
+ * ones are staged. keeps_old: the commit moves the old files to cut/. */
+MUST_USE enum err store_restart(const struct store *store,
+                                struct manifest_partition *p, bool keeps_old,
+                                struct why *why);
+/* Appends checked batches that end at the offset end. Not synced. */
+MUST_USE enum err store_append(const struct store *store,
+                               struct manifest_partition *p, struct str batches,
+                               int64_t end, struct why *why);
+/* Syncs the run's files and stores its manifest as `progress`. */
+MUST_USE enum err store_checkpoint(const struct store *store,
+                                   struct manifest *run, struct why *why);
+/* Makes the run the backup, and removes the files that it does not list. */
+MUST_USE enum err store_commit(const struct store *store, struct manifest *run,
+                               struct why *why);
+
+void store_summarize(const struct manifest *manifest,
+                     struct report_summary *out);
+
+#endif

@@ -1,0 +1,150 @@
+/* configs.c - configs of topics: as options have them, as brokers tell them. */
+#include "tools/client/configs.h"
+
+#include "base/units.h"
+#include <inttypes.h>
+
+enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
+
+bool configs_parse(const struct args *args, const char *text,
+                   struct arena *arena, struct str *name, struct str *value)
+{
+    const char *equal = strchr(text, '=');
+    int64_t number;
+
+    if (equal == NULL || equal == text) {
+        args_misused(args->command, "--config: expected KEY=VALUE, got \"%s\"",
+                     text);
+        return false;
+    }
+    *name = str_sub(text, (size_t)(equal - text));
+    *value = str_of(equal + 1);
+    if (units_named(*name, *value, &number)) {
+        *value = arena_printf(arena, "%" PRId64, number);
+    }
+    return true;
+}
+
+struct configs_wanted {
+    struct str *only; /* the one config that is asked for; NULL: all */
+    bool documentation;
+};
+
+static enum err configs_request(struct client *client, const struct str *topics,
+                                size_t count, struct configs_wanted wanted,
+                                struct arena *arena,
+                                struct describe_configs_response *out,
+                                struct why *why)
+{
+    struct describe_configs_request request;
+    struct exchange x = {.arena = arena};
+    enum err err =
+        client_exchange(client, CLIENT_ANY, &x, API_DESCRIBE_CONFIGS, 4, why);
+
+    if (err) {
+        return err;
+    }
+    describe_configs_request_init(&request);
+    request.resources = arena_array(arena, count, sizeof(*request.resources));
+    request.resources_count = (int32_t)count;
+    request.include_documentation = wanted.documentation;
+    for (size_t i = 0; i < count; i++) {
+        describe_configs_request_resource_init(&request.resources[i]);
+        request.resources[i].resource_type = CONFIGS_RESOURCE_TOPIC;
+        request.resources[i].resource_name = topics[i];
+        request.resources[i].configuration_keys = wanted.only;
+        request.resources[i].configuration_keys_count =
+            wanted.only == NULL ? -1 : 1;
+    }
+    return EXCHANGE_ASK(describe_configs, &x, &request, out, why);
+}
+
+enum err configs_ask_all(struct client *client, const struct str *topics,
+                         size_t count, struct arena *arena,
+                         struct describe_configs_response *out, struct why *why)
+{
+    return configs_request(client, topics, count, (struct configs_wanted){0},
+                           arena, out, why);
+}
+
+enum err configs_ask_documented(struct client *client, struct str topic,
+                                struct arena *arena,
+                                struct describe_configs_response_result *out,
+                                struct why *why)
+{
+    struct configs_wanted wanted = {.documentation = true};
+    struct describe_configs_response response;
+    enum err err =
+        configs_request(client, &topic, 1, wanted, arena, &response, why);
+
+    describe_configs_response_result_init(out);
+    if (!err && response.results_count == 1) {
+        *out = response.results[0];
+    }
+    return err;
+}
+
+struct str configs_ask_one(struct client *client, struct str topic,
+                           struct str name, struct arena *arena)
+{
+    struct configs_wanted wanted = {.only = &name};
+    struct describe_configs_response response;
+    struct why why;
+
+    return configs_request(client, &topic, 1, wanted, arena, &response, &why) ==
+                       ERR_NONE &&
+                   response.results_count == 1
+               ? configs_value(&response.results[0], name)
+               : STR_NULL;
+}
+
+const bool *configs_ask_views(struct client *client, const struct str *topics,
+                              size_t count, struct arena *arena)
+{
+    bool *is_view = arena_array(arena, count, sizeof(bool));
+    struct describe_configs_response response;
+    struct str name = CONFIGS_VIEW;
+    struct configs_wanted wanted = {.only = &name};
+    struct why why;
+
+    if (count == 0 ||
+        configs_request(client, topics, count, wanted, arena, &response,
+                        &why) ||
+        (size_t)response.results_count != count) {
+        return is_view;
+    }
+    for (size_t i = 0; i < count; i++) {
+        is_view[i] = str_eq(response.results[i].resource_name, topics[i]) &&
+                     !str_is_null(configs_value(&response.results[i], name));
+    }
+    return is_view;
+}
+
+enum err configs_ask(struct client *client, struct str topic,
+                     struct arena *arena,
+                     struct describe_configs_response_result *out,
+                     struct why *why)
+{
+    struct describe_configs_response response;
+    enum err err = configs_ask_all(client, &topic, 1, arena, &response, why);
+
+    describe_configs_response_result_init(out);
+    if (!err && response.results_count == 1) {
+        out->error_code = response.results[0].error_code;
+        if (out->error_code == 0) {
+            *out = response.results[0];
+        }
+    }
+    return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+}
+
+struct str configs_value(const struct describe_configs_response_result *configs,
+                         struct str name)
+{
+    for (int32_t i = 0; i < configs->configs_count; i++) {
+        if (str_eq(configs->configs[i].name, name)) {
+            return configs->configs[i].value;
+        }
+    }
+    return STR_NULL;
+}

@@ -1,0 +1,437 @@
+/* receiver.c - fetches records of one topic.
+ *
+ * A poll:
+ * 1. Where a leader has moved, the metadata is read again.
+ * 2. Every leader of partitions that want something is asked once, without a
+ *    fetch session: a tool reads few partitions. With several leaders none may
+ *    keep the others waiting long.
+ * 3. Batches are checked (CRC), unpacked and walked; markers and aborted
+ *    batches are skipped, records before the position too.
+ * 4. take() gets each record, in order within a partition; the position moves
+ *    behind it first, so that what was taken counts.
+ *
+ * Failure modes:
+ * - A leader has moved or is away: asked for again in the next poll, for a
+ *   minute.
+ * - Records were deleted meanwhile: reported; it continues at the first offset.
+ * - An offset beyond the end, a damaged batch: final, and told. */
+#include "tools/client/client_topic.h"
+#include "tools/client/isolation_core.h"
+#include "tools/client/place.h"
+#include "tools/client/receiver.h"
+#include "wire/fetch.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    RECEIVER_HELD_MS = 2000,
+    RECEIVER_BYTES_MAX = 32 << 20,
+    RECEIVER_PARTITION_BYTES_MAX = 1 << 20,
+    RECEIVER_PAYLOAD_BYTES_MAX = 256 << 20,
+    RECEIVER_RETRY_MS = 200,
+    RECEIVER_PATIENCE_MS = 60000,
+};
+
+static bool receiver_has_ended(const struct receiver_partition *part)
+{
+    return part->end != RECEIVER_NO_END && part->position >= part->end;
+}
+
+bool receiver_is_done(const struct receiver *receiver)
+{
+    if (receiver->enough) {
+        return true;
+    }
+    for (int32_t i = 0; i < receiver->partition_count; i++) {
+        if (!receiver_has_ended(&receiver->partitions[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Learns who leads now. A failure leaves it stale: the next poll tries again.
+ * */
+static enum err receiver_refresh(struct receiver *receiver, struct why *why)
+{
+    struct arena arena = {0};
+    struct metadata_response_topic *topic;
+    enum err err = client_topic_for(receiver->client, receiver->topic, false,
+                                    receiver->partition_count == 1
+                                        ? receiver->partitions[0].index
+                                        : CLIENT_ALL_LEADERS,
+                                    &arena, &topic, why);
+
+    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+        for (int32_t p = 0; p < receiver->partition_count; p++) {
+            if (receiver->partitions[p].index ==
+                topic->partitions[i].partition_index) {
+                receiver->partitions[p].leader = topic->partitions[i].leader_id;
+            }
+        }
+    }
+    receiver->stale = err != ERR_NONE;
+    arena_reset(&arena);
+    return err;
+}
+
+/* The records of one batch, from the position on. */
+static enum err receiver_batch(struct receiver *receiver,
+                               struct receiver_partition *part,
+                               const struct batch_header *header,
+                               struct str payload, struct why *why)
+{
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, header, payload);
+    while (record_iter_next(&iter, &record)) {
+        struct receiver_record out = {
+            .partition = part->index,
+            .offset = header->base_offset + record.offset_delta,
+            .timestamp_ms = record_timestamp(header, &record),
+            .producer_id = header->producer_id,
+            .record = &record,
+        };
+
+        if (out.offset < part->position) {
+            continue;
+        }
+        if (part->end != RECEIVER_NO_END && out.offset >= part->end) {
+            part->position = out.offset;
+            return ERR_NONE;
+        }
+        part->position = out.offset + 1;
+        if (!receiver->take(receiver->arg, &out)) {
+            receiver->enough = true;
+            return ERR_NONE;
+        }
+    }
+    if (record_iter_finish(&iter)) {
+        return why_set(
+            why, ERR_CORRUPT,
+            "\"%.*s-%" PRId32 "\": the batch at offset %" PRId64 " is damaged",
+            STR_ARG(receiver->topic), part->index, header->base_offset);
+    }
+    part->position = MAX(part->position, batch_last_offset(header) + 1);
+    return ERR_NONE;
+}
+
+/* Moves the position behind a batch that take() does not get. */
+static void receiver_skip(struct receiver *receiver,
+                          struct receiver_partition *part,
+                          const struct batch_header *header)
+{
+    part->position = MAX(part->position, batch_last_offset(header) + 1);
+    if (receiver->skip != NULL) {
+        receiver->skip(receiver->arg, part->index, header);
+    }
+}
+
+/* All batches of a partition's answer; the last one may be cut off. */
+static enum err receiver_records(struct receiver *receiver,
+                                 struct receiver_partition *part,
+                                 const struct wire_records *records,
+                                 struct isolation *isolation, struct why *why)
+{
+    const uint8_t *at = records->ptr;
+    size_t left = (size_t)MAX(records->bytes, 0);
+    struct arena arena = {0};
+    enum err err = ERR_NONE;
+
+    while (!err && left > 0 && !receiver->enough && !receiver_has_ended(part)) {
+        struct batch_header header;
+        struct str payload;
+
+        err = batch_parse(at, left, &header);
+        if (err == ERR_TORN) {
+            err = ERR_NONE;
+            break;
+        }
+        if (err) {
+            err = why_set(why, err,
+                          "\"%.*s-%" PRId32 "\": a batch at or after offset "
+                          "%" PRId64 " is damaged: %s",
+                          STR_ARG(receiver->topic), part->index, part->position,
+                          err_text(err));
+            break;
+        }
+        if (isolation_hides(isolation, at, &header)) {
+            receiver_skip(receiver, part, &header);
+        } else {
+            err = batch_payload(at, &header, RECEIVER_PAYLOAD_BYTES_MAX, &arena,
+                                &payload);
+            err = err ? why_set(why, err,
+                                "\"%.*s-%" PRId32 "\": the batch at offset "
+                                "%" PRId64 " does not unpack: %s",
+                                STR_ARG(receiver->topic), part->index,
+                                header.base_offset, err_text(err))
+                      : receiver_batch(receiver, part, &header, payload, why);
+        }
+        at += header.bytes;
+        left -= (size_t)header.bytes;
+        arena_reset(&arena);
+    }
+    return err;
+}
+
+/* The first offset and the end of a partition, by its leader. */
+static enum err receiver_range(struct receiver *receiver,
+                               const struct receiver_partition *part,
+                               int64_t *first, int64_t *end, struct why *why)
+{
+    struct metadata_response_partition partition;
+    struct metadata_response_topic topic;
+    struct arena arena = {0};
+    enum err err;
+
+    metadata_response_topic_init(&topic);
+    metadata_response_partition_init(&partition);
+    topic.name = receiver->topic;
+    topic.partitions = &partition;
+    topic.partitions_count = 1;
+    partition.partition_index = part->index;
+    partition.leader_id = part->leader;
+    err = place_find(receiver->client, &topic, PLACE_FIRST, first, &arena, why);
+    if (!err) {
+        err = place_find(receiver->client, &topic, PLACE_END, end, &arena, why);
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* The position is outside the log. Where records were deleted it moves to the
+ * first offset. */
+static enum err receiver_out_of_range(struct receiver *receiver,
+                                      struct receiver_partition *part,
+                                      struct why *why)
+{
+    int64_t first;
+    int64_t end;
+    enum err err = receiver_range(receiver, part, &first, &end, why);
+
+    if (err) {
+        return err;
+    }
+    if (part->position > end) {
+        return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
+                       "\"%.*s-%" PRId32 "\" has no offset %" PRId64
+                       ": it is beyond the end, which is %" PRId64
+                       "; was the topic deleted and created again?",
+                       STR_ARG(receiver->topic), part->index, part->position,
+                       end);
+    }
+    if (part->position < first) {
+        fprintf(stderr,
+                "tidemark: \"%.*s-%" PRId32 "\" begins at offset %" PRId64
+                " by now: the records from %" PRId64 " on were deleted\n",
+                STR_ARG(receiver->topic), part->index, first, part->position);
+        part->position = first;
+    }
+    return ERR_NONE;
+}
+
+/* Says once why stored records do not come. */
+static void receiver_note_held(struct receiver *receiver,
+                               struct receiver_partition *part,
+                               const struct fetch_response_partition *in)
+{
+    if (in->records.bytes > 0 || in->last_stable_offset < 0 ||
+        in->last_stable_offset > part->position ||
+        in->high_watermark <= part->position) {
+        part->held_since_ms = 0;
+    } else if (part->held_since_ms == 0) {
+        part->held_since_ms = client_now_ms();
+    } else if (!receiver->told_held &&
+               client_now_ms() - part->held_since_ms >= RECEIVER_HELD_MS) {
+        receiver->told_held = true;
+        fprintf(stderr,
+                "tidemark: \"%.*s-%" PRId32 "\" waits at offset %" PRId64
+                " for an open transaction; see `tidemark transaction list`\n",
+                STR_ARG(receiver->topic), part->index, part->position);
+    }
+}
+
+/* Reads the answer for one partition. A retriable error makes the next poll
+ * ask for the metadata. */
+static enum err receiver_partition(struct receiver *receiver,
+                                   struct receiver_partition *part,
+                                   const struct fetch_response_partition *in,
+                                   struct why *why)
+{
+    enum err err = client_error(in->error_code);
+
+    if (err == ERR_NONE) {
+        struct isolation isolation;
+
+        receiver->fetched_bytes += MAX(in->records.bytes, 0);
+        isolation_init(&isolation, in);
+        err = receiver_records(receiver, part, &in->records, &isolation, why);
+        isolation_fini(&isolation);
+        receiver_note_held(receiver, part, in);
+        return err;
+    }
+    if (err == ERR_OFFSET_OUT_OF_RANGE) {
+        return receiver_out_of_range(receiver, part, why);
+    }
+    (void)why_set(why, err, "\"%.*s-%" PRId32 "\": %s (%s)%s",
+                  STR_ARG(receiver->topic), part->index, err_text(err),
+                  err_name(err), client_remedy(err));
+    if (err_is_retriable(err)) {
+        receiver->stale = true;
+        receiver->refused = err;
+        return ERR_NONE;
+    }
+    return err;
+}
+
+/* The partitions that a node leads and that have not ended. */
+static void receiver_request(const struct receiver *receiver, int32_t node,
+                             int wait_ms, struct fetch_request *request,
+                             struct fetch_request_topic *topic,
+                             struct arena *arena)
+{
+    fetch_request_init(request);
+    fetch_request_topic_init(topic);
+    request->replica_id = -1;
+    request->max_wait_ms = wait_ms;
+    request->min_bytes = 1;
+    request->max_bytes = RECEIVER_BYTES_MAX;
+    request->isolation_level = receiver->reads_uncommitted ? 0 : 1;
+    request->session_id = 0;
+    request->session_epoch = -1;
+    request->topics = topic;
+    request->topics_count = 1;
+    topic->topic = receiver->topic;
+    topic->partitions = arena_array(arena, (size_t)receiver->partition_count,
+                                    sizeof(*topic->partitions));
+    for (int32_t i = 0; i < receiver->partition_count; i++) {
+        const struct receiver_partition *part = &receiver->partitions[i];
+        struct fetch_request_partition *out;
+
+        if (part->leader != node || receiver_has_ended(part)) {
+            continue;
+        }
+        out = &topic->partitions[topic->partitions_count++];
+        fetch_request_partition_init(out);
+        out->partition = part->index;
+        out->current_leader_epoch = -1;
+        out->fetch_offset = part->position;
+        out->partition_max_bytes = receiver->partition_bytes > 0
+                                       ? receiver->partition_bytes
+                                       : RECEIVER_PARTITION_BYTES_MAX;
+    }
+}
+
+/* All partitions of an answer, in its order. */
+static enum err receiver_answer(struct receiver *receiver,
+                                const struct fetch_response *response,
+                                struct why *why)
+{
+    enum err err = client_error(response->error_code);
+
+    if (err) {
+        return why_set(why, err, "could not fetch: %s", err_text(err));
+    }
+    for (int32_t t = 0; t < response->responses_count; t++) {
+        const struct fetch_response_topic *topic = &response->responses[t];
+
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
+            for (int32_t i = 0; !err && i < receiver->partition_count; i++) {
+                if (receiver->partitions[i].index ==
+                    topic->partitions[p].partition_index) {
+                    err = receiver_partition(receiver, &receiver->partitions[i],
+                                             &topic->partitions[p], why);
+                }
+            }
+        }
+    }
+    return err;
+}
+
+/* Asks one leader. */
+static enum err receiver_ask(struct receiver *receiver, int32_t node,
+                             int wait_ms, struct why *why)
+{
+    struct arena arena = {0};
+    struct fetch_request_topic topic;
+    struct fetch_response response;
+    struct fetch_request request;
+    struct exchange x = {.arena = &arena};
+    enum err err =
+        client_exchange(receiver->client, node, &x, API_FETCH, 12, why);
+
+    if (!err) {
+        receiver_request(receiver, node, wait_ms, &request, &topic, &arena);
+        x.timeout_ms += wait_ms;
+        err = EXCHANGE_ASK(fetch, &x, &request, &response, why);
+    }
+    if (!err) {
+        exchange_throttle(&x, response.throttle_time_ms);
+        err = receiver_answer(receiver, &response, why);
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* The next leader after one, of partitions that want something; -1: none. */
+static int32_t receiver_next_node(const struct receiver *receiver,
+                                  int32_t after)
+{
+    int32_t next = -1;
+
+    for (int32_t i = 0; i < receiver->partition_count; i++) {
+        const struct receiver_partition *part = &receiver->partitions[i];
+
+        if (part->leader > after && !receiver_has_ended(part) &&
+            (next < 0 || part->leader < next)) {
+            next = part->leader;
+        }
+    }
+    return next;
+}
+
+/* After a failure that may pass: gives the error once a minute of polls has
+ * failed. */
+static enum err receiver_retry(struct receiver *receiver, enum err err)
+{
+    int64_t now_ms = client_now_ms();
+
+    if (receiver->failing_since_ms == 0) {
+        receiver->failing_since_ms = now_ms;
+    }
+    receiver->stale = true;
+    return now_ms - receiver->failing_since_ms > RECEIVER_PATIENCE_MS
+               ? err
+               : ERR_NONE;
+}
+
+enum err receiver_poll(struct receiver *receiver, int wait_ms, struct why *why)
+{
+    int32_t first = receiver_next_node(receiver, -1);
+    bool alone = receiver_next_node(receiver, first) < 0;
+    enum err err = ERR_NONE;
+
+    receiver->refused = ERR_NONE;
+    if (receiver->stale) {
+        client_sleep(receiver->client, RECEIVER_RETRY_MS);
+        err = receiver_refresh(receiver, why);
+    }
+    /* With several leaders a quiet one must not hold up the others. */
+    for (int32_t node = receiver_next_node(receiver, -1);
+         !err && node >= 0 && !receiver->enough;
+         node = receiver_next_node(receiver, node)) {
+        err = receiver_ask(receiver, node, alone ? wait_ms : wait_ms / 5, why);
+    }
+    if (err == ERR_CLOSED || err == ERR_TIMEOUT ||
+        err == ERR_LEADER_NOT_AVAILABLE) {
+        return receiver_retry(receiver, err);
+    }
+    if (!err && receiver->refused) {
+        return receiver_retry(receiver, receiver->refused);
+    }
+    if (!err) {
+        receiver->failing_since_ms = 0;
+    }
+    return err;
+}

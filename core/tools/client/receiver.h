@@ -1,0 +1,66 @@
+/* receiver.h - fetches records of one topic.
+ *
+ * A list of partitions, each with a position and perhaps an end; every poll
+ * asks their leaders once and hands the records on, in order within a
+ * partition. Leaders that move are followed.
+ *
+ * It reads committed records only, and waits at an open transaction; it reports
+ * a long wait. An end that must not wait comes from PLACE_STABLE_END. */
+#ifndef CLIENT_RECEIVER_H
+#define CLIENT_RECEIVER_H
+
+#include "tools/client/client.h"
+#include "wire/batch.h"
+
+enum { RECEIVER_NO_END = -1 };
+
+struct receiver_partition {
+    int32_t index;
+    int32_t leader;
+    int64_t position; /* of the next record */
+    int64_t end;      /* stops before it; RECEIVER_NO_END: never */
+    /* Private: since when an open transaction holds it; 0: none does. */
+    int64_t held_since_ms;
+};
+
+struct receiver_record {
+    int32_t partition;
+    int64_t offset;
+    int64_t timestamp_ms;
+    int64_t producer_id; /* -1: none */
+    const struct record *record;
+};
+
+/* False: enough; nothing more is handed on, and the record counts as taken. */
+typedef bool (*receiver_cb)(void *arg, const struct receiver_record *record);
+
+struct receiver {
+    struct client *client; /* borrowed, as are topic and partitions */
+    struct str topic;
+    struct receiver_partition *partitions;
+    int32_t partition_count;
+    bool reads_uncommitted;  /* also open and aborted transactions */
+    int32_t partition_bytes; /* of one fetch; 0: 1 MiB */
+    receiver_cb take;
+    /* Gets the header of each marker and aborted batch. May be NULL. */
+    void (*skip)(void *arg, int32_t partition,
+                 const struct batch_header *batch);
+    void *arg;
+    int64_t fetched_bytes; /* out: of all batches that have come */
+    /* private from here on */
+    bool enough;
+    bool told_held;
+    bool stale;       /* a leader has moved */
+    enum err refused; /* a retriable error of a leader, in the last poll */
+    int64_t failing_since_ms;
+};
+
+/* One round. wait_ms: how long the brokers may wait for more.
+ * Errors: ERR_CANCELLED, and what is final. While a broker cannot be reached,
+ *         or refuses with a retriable error, polls succeed for a minute. */
+MUST_USE enum err receiver_poll(struct receiver *receiver, int wait_ms,
+                                struct why *why);
+/* Whether all partitions have come to their ends, or it was enough. */
+bool receiver_is_done(const struct receiver *receiver);
+
+#endif

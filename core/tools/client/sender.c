@@ -1,0 +1,697 @@
+/* sender.c - produces records to one topic.
+ *
+ * Each partition has a queue of records. sender_flush():
+ * 1. For each partition a batch is built of the first records of its queue.
+ * 2. Each leader gets one request with the batches of its partitions.
+ * 3. An acknowledged batch takes its records off the queue. After a retriable
+ *    error it stays; after a pause the metadata is read again.
+ * 4. This is repeated until all queues are empty.
+ *
+ * A batch keeps its sequence, so the broker recognises one that it has already.
+ *
+ * Failure modes:
+ * - The connection breaks: with a producer id the batch is sent again; without
+ *   one nobody knows whether it was written, and that is an error.
+ * - No broker for SENDER_DELIVERY_MS: ERR_TIMEOUT, with the words of the last
+ *   answer.
+ * - The topic takes only smaller batches: smaller ones are built. A record that
+ *   is too large by itself is left out and reported after the others are
+ *   written.
+ * - Any other error ends the flush.
+ *
+ * Invariant: sequence grows only when a batch was acknowledged. */
+#include "base/mem.h"
+#include "base/murmur2.h"
+#include "tools/client/client_topic.h"
+#include "tools/client/configs.h"
+#include "tools/client/sender.h"
+#include "wire/init_producer_id.h"
+#include "wire/produce.h"
+
+enum {
+    SENDER_BATCH_BYTES = 256 << 10, /* before compression */
+    SENDER_QUEUED_BYTES = 32 << 20, /* of all partitions together */
+    SENDER_RECORD_BYTES = 40,       /* a record takes at most so much more */
+    SENDER_RETRY_MS = 100,
+    SENDER_DELIVERY_MS = 60000,
+};
+
+/* A record that waits for its acknowledgement. */
+struct sender_item {
+    struct batch_record record; /* copied */
+    size_t bytes;               /* in a batch, about */
+    int64_t line;
+    struct sender_item *next;
+};
+
+/* A partition, its queue and the batch that is on its way. */
+struct sender_part {
+    int32_t index;
+    int32_t leader;     /* a node; -1: not known */
+    struct arena arena; /* of the queue and the batches */
+    struct sender_item *first;
+    struct sender_item *last;
+    size_t queued_bytes;
+    struct str batch;      /* of the first records; null: none */
+    int32_t batch_count;   /* records in it */
+    size_t unpacked_bytes; /* of the batch before compression */
+    int32_t sequence;      /* of the next batch */
+    int64_t first_offset;
+    int64_t records;
+};
+
+struct sender {
+    struct client *client; /* borrowed */
+    struct sender_options options;
+    struct sender_part *parts; /* owned, by index */
+    int32_t part_count;
+    int32_t turn;        /* the partition of records without a key */
+    int64_t producer_id; /* -1: none, retries could double */
+    int16_t producer_epoch;
+    size_t batch_bytes;  /* of a batch; shrinks when a topic takes less */
+    size_t queued_bytes; /* of all partitions */
+    struct sender_refusal refused;
+    struct why refused_why;
+    struct sender_totals totals;
+    bool is_discarding;
+};
+
+/* Reads the topic's leaders. The first time it also makes the partitions. */
+static enum err sender_refresh(struct sender *sender, struct why *why)
+{
+    struct arena arena = {0};
+    struct metadata_response_topic *topic;
+    enum err err =
+        client_topic_for(sender->client, sender->options.topic, true,
+                         sender->options.partition, &arena, &topic, why);
+
+    if (!err && sender->parts == NULL) {
+        sender->part_count = topic->partitions_count;
+        sender->parts =
+            mem_zalloc((size_t)sender->part_count * sizeof(*sender->parts));
+        for (int32_t i = 0; i < sender->part_count; i++) {
+            sender->parts[i].index = i;
+            sender->parts[i].leader = -1;
+            sender->parts[i].first_offset = -1;
+        }
+    }
+    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+        int32_t index = topic->partitions[i].partition_index;
+
+        if (index >= 0 && index < sender->part_count) {
+            sender->parts[index].leader = topic->partitions[i].leader_id;
+        }
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* An id makes retries harmless. A broker that has none is used without. */
+static enum err sender_identify(struct sender *sender, struct why *why)
+{
+    struct arena arena = {0};
+    struct init_producer_id_response response;
+    struct init_producer_id_request request;
+    struct exchange x = {.arena = &arena};
+    enum err err = client_exchange(sender->client, CLIENT_ANY, &x,
+                                   API_INIT_PRODUCER_ID, 4, why);
+
+    if (!err) {
+        init_producer_id_request_init(&request);
+        request.transactional_id = STR_NULL;
+        request.transaction_timeout_ms = INT32_MAX;
+        request.producer_id = -1;
+        request.producer_epoch = -1;
+        err = EXCHANGE_ASK(init_producer_id, &x, &request, &response, why);
+    }
+    if (!err && response.error_code == 0) {
+        sender->producer_id = response.producer_id;
+        sender->producer_epoch = response.producer_epoch;
+    } else if (!err && client_is_failover(sender->client,
+                                          client_error(response.error_code))) {
+        err = client_error(response.error_code);
+        err =
+            why_set(why, err, "could not get a producer id: %s", err_text(err));
+    }
+    arena_reset(&arena);
+    return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+}
+
+enum err sender_open(struct client *client,
+                     const struct sender_options *options, struct sender **out,
+                     struct why *why)
+{
+    struct sender *sender = MEM_NEW(struct sender);
+    enum err err;
+
+    sender->client = client;
+    sender->options = *options;
+    sender->producer_id = -1;
+    sender->producer_epoch = -1;
+    sender->batch_bytes = SENDER_BATCH_BYTES;
+    /* Short runs begin at different partitions. */
+    sender->turn = (int32_t)(client_now_ms() & 0xffff);
+    err = sender_refresh(sender, why);
+    if (!err && options->partition >= sender->part_count) {
+        err = why_set(
+            why, ERR_INVALID, "topic \"%.*s\" has no partition %d: it has %d",
+            STR_ARG(options->topic), options->partition, sender->part_count);
+    }
+    if (!err && options->acks == -1) {
+        int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
+
+        do {
+            err = sender_identify(sender, why);
+        } while (client_retry(client, err, deadline_ms));
+    }
+    if (err) {
+        sender_close(sender);
+        sender = NULL;
+    }
+    *out = sender;
+    return err;
+}
+
+void sender_close(struct sender *sender)
+{
+    if (sender == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        arena_reset(&sender->parts[i].arena);
+    }
+    mem_free(sender->parts);
+    mem_free(sender);
+}
+
+static struct sender_part *sender_choose(const struct sender *sender,
+                                         const struct sender_record *record)
+{
+    struct str key = record->record.key;
+    int32_t index = sender->turn % sender->part_count;
+
+    if (sender->options.partition >= 0) {
+        index = sender->options.partition;
+    } else if (!str_is_null(key) && !sender->options.ignores_keys) {
+        index = murmur2_partition(key, sender->part_count);
+    } else if (record->partition >= 0) {
+        index = record->partition % sender->part_count;
+    }
+    return &sender->parts[index];
+}
+
+/* Copies the record into the queue. */
+static void sender_queue(struct sender *sender, struct sender_part *part,
+                         const struct sender_record *in, size_t bytes)
+{
+    struct sender_item *item = ARENA_NEW(&part->arena, struct sender_item);
+    size_t count = (size_t)in->record.headers_count;
+    struct record_header *headers =
+        arena_array(&part->arena, count, sizeof(*headers));
+
+    for (size_t i = 0; i < count; i++) {
+        headers[i].key = arena_str(&part->arena, in->record.headers[i].key);
+        headers[i].value = arena_str(&part->arena, in->record.headers[i].value);
+    }
+    item->record = in->record;
+    item->record.key = arena_str(&part->arena, in->record.key);
+    item->record.value = arena_str(&part->arena, in->record.value);
+    item->record.headers = headers;
+    item->line = in->line;
+    item->bytes = bytes;
+    if (part->first == NULL) {
+        part->first = item;
+    } else {
+        part->last->next = item;
+    }
+    part->last = item;
+    sender->refused.last_line = in->line;
+    part->queued_bytes += bytes;
+    sender->queued_bytes += bytes;
+}
+
+enum err sender_add(struct sender *sender, const struct sender_record *record,
+                    struct why *why)
+{
+    const struct batch_record *in = &record->record;
+    size_t bytes = in->key.len + in->value.len + SENDER_RECORD_BYTES;
+    struct sender_part *part;
+    bool alone;
+
+    for (int32_t i = 0; i < in->headers_count; i++) {
+        bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
+    }
+    alone = bytes >= sender->batch_bytes / 2;
+    if (alone && sender->queued_bytes > 0) {
+        enum err err = sender_flush(sender, why);
+
+        if (err) {
+            return err;
+        }
+    }
+    part = sender_choose(sender, record);
+    sender_queue(sender, part, record, bytes);
+    if (alone || part->queued_bytes >= sender->batch_bytes ||
+        sender->queued_bytes >= SENDER_QUEUED_BYTES) {
+        return sender_flush(sender, why);
+    }
+    return ERR_NONE;
+}
+
+/* Builds a batch of the first records that wait: at least one. */
+static enum err sender_build(const struct sender *sender,
+                             struct sender_part *part, struct why *why)
+{
+    struct batch_options options = BATCH_OPTIONS;
+    struct batch_builder builder;
+    enum err err;
+
+    options.attributes = (int16_t)sender->options.codec;
+    options.producer_id = sender->producer_id;
+    options.producer_epoch = sender->producer_epoch;
+    options.base_sequence = sender->producer_id < 0 ? -1 : part->sequence;
+    batch_builder_init(&builder, &part->arena, &options, 4096);
+    part->batch_count = 0;
+    for (const struct sender_item *item = part->first; item != NULL;
+         item = item->next) {
+        if (part->batch_count > 0 &&
+            batch_builder_bytes(&builder) + item->bytes > sender->batch_bytes) {
+            break;
+        }
+        batch_builder_add(&builder, &item->record);
+        part->batch_count++;
+    }
+    part->unpacked_bytes = batch_builder_bytes(&builder);
+    err = batch_builder_finish(&builder, &part->batch);
+    return err ? why_set(why, err, "could not build a batch: %s", err_text(err))
+               : ERR_NONE;
+}
+
+/* Every partition whose queue is not empty gets a batch. */
+static enum err sender_build_all(struct sender *sender, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < sender->part_count; i++) {
+        struct sender_part *part = &sender->parts[i];
+
+        if (part->first != NULL && str_is_null(part->batch)) {
+            err = sender_build(sender, part, why);
+        }
+    }
+    return err;
+}
+
+/* Takes the records of the batch off the queue. */
+static void sender_unqueue(struct sender *sender, struct sender_part *part)
+{
+    for (; part->batch_count > 0; part->batch_count--) {
+        part->queued_bytes -= part->first->bytes;
+        sender->queued_bytes -= part->first->bytes;
+        part->first = part->first->next;
+    }
+    part->batch = STR_NULL;
+    if (part->first == NULL) {
+        arena_reset(&part->arena);
+    }
+}
+
+/* The batch was acknowledged: counts its records. */
+static void sender_delivered(struct sender *sender, struct sender_part *part,
+                             int64_t base_offset)
+{
+    const struct sender_item *item = part->first;
+
+    if (part->records == 0) {
+        part->first_offset = base_offset;
+    }
+    for (int32_t i = 0; i < part->batch_count; i++, item = item->next) {
+        sender->totals.bytes +=
+            (int64_t)(item->record.key.len + item->record.value.len);
+    }
+    part->records += part->batch_count;
+    part->sequence = batch_sequence_add(part->sequence, part->batch_count);
+    sender->totals.records += part->batch_count;
+    sender_unqueue(sender, part);
+}
+
+/* Explains why a record that is alone in its batch is too large. detail: the
+ * broker's words, for brokers that do not tell their configs. */
+static void sender_explain(struct sender *sender,
+                           const struct sender_part *part, enum err err,
+                           struct str detail)
+{
+    struct arena arena = {0};
+    struct str topic = sender->options.topic;
+    struct describe_configs_response_result configs;
+    bool plain = sender->options.codec == CODEC_NONE;
+    struct str config = err == ERR_RECORD_LIST_TOO_LARGE
+                            ? STR_LIT("segment.bytes")
+                            : STR_LIT("max.message.bytes");
+    struct str limit = STR_NULL;
+
+    if (configs_ask(sender->client, topic, &arena, &configs, NULL) ==
+        ERR_NONE) {
+        limit = configs_value(&configs, config);
+    }
+    if (!str_is_null(limit)) {
+        detail = arena_printf(&arena, "%.*s is %.*s", STR_ARG(config),
+                              STR_ARG(limit));
+    }
+    (void)why_set(&sender->refused_why, ERR_MESSAGE_TOO_LARGE,
+                  "the record takes %zu bytes%s, too many for topic \"%.*s\": "
+                  "%.*s; make it smaller%s or raise %.*s of the "
+                  "topic",
+                  part->batch.len, plain ? "" : " after compression",
+                  STR_ARG(topic), STR_ARG(detail),
+                  plain ? ", use --compression zstd" : "", STR_ARG(config));
+    arena_reset(&arena);
+}
+
+/* The topic does not take this batch. Several records go into smaller
+ * batches; a record that is alone is left out. */
+static void sender_narrow(struct sender *sender, struct sender_part *part,
+                          enum err err, struct str detail)
+{
+    if (part->batch_count > 1) {
+        sender->batch_bytes =
+            MIN(sender->batch_bytes, part->unpacked_bytes / 2);
+        part->batch = STR_NULL;
+        return;
+    }
+    if (sender->options.refused != NULL) {
+        sender->options.refused(sender->options.arg, part->first->line,
+                                detail.len > 0 ? detail
+                                               : str_of(err_text(err)));
+    } else if (sender->refused.count++ == 0) {
+        sender->refused.line = part->first->line;
+        sender_explain(sender, part, err, detail);
+    }
+    sender_unqueue(sender, part);
+}
+
+/* Takes the records that the answer names out of the queue. If it names none,
+ * smaller batches find them. */
+static void
+sender_remove_invalid(struct sender *sender, struct sender_part *part,
+                      const struct produce_response_partition *answer)
+{
+    enum err err = client_error(answer->error_code);
+    struct sender_item **link = &part->first;
+    int32_t named = 0;
+
+    for (int32_t i = 0; *link != NULL; i++) {
+        struct sender_item *item = *link;
+        struct str reason;
+
+        if (i >= part->batch_count || named >= answer->record_errors_count ||
+            answer->record_errors[named].batch_index != i) {
+            part->last = item;
+            link = &item->next;
+            continue;
+        }
+        reason = answer->record_errors[named++].batch_index_error_message;
+        sender->options.refused(sender->options.arg, item->line,
+                                reason.len > 0 ? reason
+                                               : str_of(err_text(err)));
+        part->queued_bytes -= item->bytes;
+        sender->queued_bytes -= item->bytes;
+        *link = item->next;
+    }
+    if (named == 0) {
+        sender_narrow(sender, part, err, answer->error_message);
+        return;
+    }
+    part->batch_count = 0;
+    sender_unqueue(sender, part);
+}
+
+static enum err sender_failed(const struct sender *sender,
+                              const struct sender_part *part, enum err err,
+                              struct str detail, struct why *why)
+{
+    if (detail.len == 0) {
+        detail = str_of(err_text(err));
+    }
+    return why_set(why, err,
+                   "partition \"%.*s-%d\" refused the records: %.*s%s",
+                   STR_ARG(sender->options.topic), part->index, STR_ARG(detail),
+                   client_remedy(err));
+}
+
+/* Reads a broker's answer for each batch. After a retriable error the batch
+ * stays. */
+static enum err sender_answer(struct sender *sender,
+                              const struct produce_response *response,
+                              struct why *why)
+{
+    for (int32_t t = 0; t < response->responses_count; t++) {
+        const struct produce_response_topic *topic = &response->responses[t];
+
+        for (int32_t p = 0; p < topic->partition_responses_count; p++) {
+            const struct produce_response_partition *answer =
+                &topic->partition_responses[p];
+            enum err err = client_error(answer->error_code);
+            struct sender_part *part;
+
+            if (answer->index < 0 || answer->index >= sender->part_count) {
+                continue;
+            }
+            part = &sender->parts[answer->index];
+            if (str_is_null(part->batch)) {
+                continue;
+            }
+            if (!err || err == ERR_DUPLICATE_SEQUENCE_NUMBER) {
+                sender_delivered(sender, part, answer->base_offset);
+            } else if (err == ERR_MESSAGE_TOO_LARGE ||
+                       err == ERR_RECORD_LIST_TOO_LARGE) {
+                sender_narrow(sender, part, err, answer->error_message);
+            } else if (sender->options.refused != NULL &&
+                       (err == ERR_INVALID_RECORD ||
+                        err == ERR_INVALID_TIMESTAMP)) {
+                sender_remove_invalid(sender, part, answer);
+            } else {
+                enum err failed = sender_failed(sender, part, err,
+                                                answer->error_message, why);
+
+                if (!err_is_retriable(err)) {
+                    return failed;
+                }
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
+/* The batches that a node leads, as the request has them. */
+static void sender_request(struct sender *sender, int32_t node,
+                           struct produce_request *request,
+                           struct produce_request_topic *topic,
+                           struct arena *arena)
+{
+    produce_request_init(request);
+    produce_request_topic_init(topic);
+    request->transactional_id = STR_NULL;
+    request->acks = sender->options.acks;
+    request->timeout_ms = EXCHANGE_TIMEOUT_MS;
+    request->topic_data = topic;
+    request->topic_data_count = 1;
+    topic->name = sender->options.topic;
+    topic->partition_data = arena_array(arena, (size_t)sender->part_count,
+                                        sizeof(*topic->partition_data));
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        struct sender_part *part = &sender->parts[i];
+        struct produce_request_partition *out;
+
+        if (part->leader != node || str_is_null(part->batch)) {
+            continue;
+        }
+        out = &topic->partition_data[topic->partition_data_count++];
+        produce_request_partition_init(out);
+        out->index = part->index;
+        out->records.ptr = (const uint8_t *)part->batch.ptr;
+        out->records.bytes = (int32_t)part->batch.len;
+    }
+}
+
+/* One request to one leader. With acks=0 nobody answers. */
+static enum err sender_send(struct sender *sender, int32_t node,
+                            struct why *why)
+{
+    struct arena arena = {0};
+    struct produce_request_topic topic;
+    struct produce_response response;
+    struct produce_request request;
+    struct exchange x = {.arena = &arena};
+    enum err err =
+        client_exchange(sender->client, node, &x, API_PRODUCE, 9, why);
+
+    if (client_is_failover(sender->client, err)) {
+        return ERR_NONE; /* nothing was sent: the batches stay */
+    }
+    if (!err) {
+        sender_request(sender, node, &request, &topic, &arena);
+        produce_request_encode(&x.writer, x.version, &request);
+        x.timeout_ms += EXCHANGE_TIMEOUT_MS;
+        err = sender->options.acks == 0 ? exchange_send(&x, why)
+                                        : exchange_run(&x, why);
+    }
+    if (!err && sender->options.acks == 0) {
+        for (int32_t i = 0; i < topic.partition_data_count; i++) {
+            sender_delivered(sender,
+                             &sender->parts[topic.partition_data[i].index], -1);
+        }
+    } else if (!err) {
+        produce_response_init(&response);
+        produce_response_decode(&x.reader, &arena, x.version, &response);
+        err = exchange_finish(&x, why);
+        if (!err) {
+            exchange_throttle(&x, response.throttle_time_ms);
+            err = sender_answer(sender, &response, why);
+        }
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* A leader that has batches to get, or -1. */
+static int32_t sender_next_node(const struct sender *sender, int32_t after)
+{
+    int32_t next = -1;
+
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        const struct sender_part *part = &sender->parts[i];
+
+        if (!str_is_null(part->batch) && part->leader > after &&
+            (next < 0 || part->leader < next)) {
+            next = part->leader;
+        }
+    }
+    return next;
+}
+
+/* Whether no batch is left of a round. */
+static bool sender_is_done(const struct sender *sender)
+{
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        if (!str_is_null(sender->parts[i].batch)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether a batch may be sent again. After a broken connection nobody knows
+ * whether it was written: without a producer id it could be written twice. */
+static bool sender_may_retry(const struct sender *sender, enum err err)
+{
+    return (err == ERR_CLOSED || err == ERR_TIMEOUT) &&
+           sender->producer_id >= 0;
+}
+
+/* Every leader gets its batches once. */
+static enum err sender_round(struct sender *sender, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (int32_t node = sender_next_node(sender, -1); !err && node >= 0;
+         node = sender_next_node(sender, node)) {
+        err = sender_send(sender, node, why);
+    }
+    return err;
+}
+
+/* Waits a moment after a failure, then asks who leads now. */
+static enum err sender_pause(struct sender *sender, struct why *why)
+{
+    enum err err;
+
+    client_sleep(sender->client, SENDER_RETRY_MS);
+    err = client_stop ? why_set(why, ERR_CANCELLED, "interrupted")
+                      : sender_refresh(sender, why);
+    return sender_may_retry(sender, err) ||
+                   client_is_failover(sender->client, err)
+               ? ERR_NONE
+               : err;
+}
+
+void sender_set_discarding(struct sender *sender, bool is_discarding)
+{
+    sender->is_discarding = is_discarding;
+}
+
+static void sender_discard(struct sender *sender)
+{
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        struct sender_part *part = &sender->parts[i];
+
+        while (part->first != NULL) {
+            part->batch_count = 1;
+            sender_unqueue(sender, part);
+        }
+    }
+}
+
+enum err sender_flush(struct sender *sender, struct why *why)
+{
+    int64_t deadline_ms = client_now_ms() + SENDER_DELIVERY_MS;
+    int64_t refused = sender->refused.count;
+    enum err err = ERR_NONE;
+
+    while (!err && sender->queued_bytes > 0) {
+        if (sender->is_discarding) {
+            sender_discard(sender);
+            break;
+        }
+        err = sender_build_all(sender, why);
+        if (err) {
+            return err;
+        }
+        err = sender_round(sender, why);
+        if (err && !sender_may_retry(sender, err)) {
+            return err;
+        }
+        if (!err && sender_is_done(sender)) {
+            deadline_ms = client_now_ms() + SENDER_DELIVERY_MS;
+            continue;
+        }
+        if (client_now_ms() > deadline_ms) {
+            return ERR_TIMEOUT; /* why: from the last answer */
+        }
+        err = sender_pause(sender, why);
+    }
+    sender->turn++;
+    return !err && sender->refused.count > refused
+               ? why_set(why, ERR_MESSAGE_TOO_LARGE, "%s",
+                         sender->refused_why.text)
+               : err;
+}
+
+struct sender_refusal sender_refused(const struct sender *sender)
+{
+    return sender->refused;
+}
+
+int64_t sender_producer_id(const struct sender *sender)
+{
+    return sender->producer_id;
+}
+
+struct sender_totals sender_totals(const struct sender *sender)
+{
+    return sender->totals;
+}
+
+bool sender_partition_totals(const struct sender *sender, int32_t index,
+                             struct sender_partition_totals *out)
+{
+    if (index >= sender->part_count) {
+        return false;
+    }
+    *out = (struct sender_partition_totals){
+        .partition = sender->parts[index].index,
+        .first_offset = sender->parts[index].first_offset,
+        .records = sender->parts[index].records,
+    };
+    return true;
+}

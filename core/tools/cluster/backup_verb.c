@@ -1,0 +1,230 @@
+/* backup_verb.c - `tidemark backup` and `restore`: options and output.
+ * core/tools/backup does the work. */
+#include "tools/client/ask.h"
+#include "tools/backup/backup.h"
+#include "tools/backup/restore.h"
+#include "base/jsonwrite.h"
+#include "base/streams.h"
+#include "base/units.h"
+#include "tools/cli/cli_private.h"
+#include "tools/cli/print.h"
+#include "tools/cluster/ops_commands.h"
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    BACKUP_TIMEOUT_MS = 30000,
+    BACKUP_BAR_MS = 200,   /* between two updates on a terminal */
+    BACKUP_LINE_MS = 5000, /* between lines of progress elsewhere */
+    BACKUP_NOTES_MAX = 50, /* of each kind, unless the output is JSON */
+};
+
+struct backup_output {
+    bool is_json;
+    bool is_bar;
+    bool is_bar_shown;
+    int64_t shown_ms;
+    int64_t notes[2]; /* by is_problem */
+};
+
+static void output_clear_bar(struct backup_output *out)
+{
+    if (out->is_bar_shown) {
+        streams_clear_line();
+        out->is_bar_shown = false;
+    }
+}
+
+static void output_progress(void *arg, const char *phase, int64_t done,
+                            int64_t total)
+{
+    struct backup_output *out = arg;
+    struct arena arena = {0};
+    int64_t most = MAX(total, (int64_t)1);
+
+    if (client_now_ms() - out->shown_ms <
+        (out->is_bar ? BACKUP_BAR_MS : BACKUP_LINE_MS)) {
+        return;
+    }
+    out->shown_ms = client_now_ms();
+    if (out->is_json) {
+        JSON_ROW(stdout, JSON_WORD("kind", "progress"),
+                 JSON_WORD("phase", phase), JSON_NUMBER("bytes", done),
+                 JSON_NUMBER("total_bytes", total));
+        fflush(stdout);
+        return;
+    }
+    output_clear_bar(out);
+    fprintf(stderr, "[%s] %3d %%  %s %s of %s%s",
+            print_bar(&arena, done, most, 20).ptr, (int)(100 * done / most),
+            phase, units_size_about(&arena, done),
+            units_size_about(&arena, total), out->is_bar ? "" : "\n");
+    out->is_bar_shown = out->is_bar;
+    arena_reset(&arena);
+}
+
+static void output_note(void *arg, bool is_problem, const char *subject,
+                        const char *text)
+{
+    struct backup_output *out = arg;
+    const char *kind = is_problem ? "problem" : "note";
+
+    if (out->is_json) {
+        JSON_ROW(stdout, JSON_WORD("kind", kind), JSON_WORD("subject", subject),
+                 JSON_WORD("text", text));
+        return;
+    }
+    output_clear_bar(out);
+    if (++out->notes[is_problem] <= BACKUP_NOTES_MAX) {
+        fprintf(stderr, "%s: %s: ", kind, subject);
+        print_text(stderr, str_of(text));
+        fputc('\n', stderr);
+    } else if (out->notes[is_problem] == BACKUP_NOTES_MAX + 1) {
+        fprintf(stderr, "there are more %ss; --json lists all\n", kind);
+    }
+}
+
+static struct report output_open(const struct args *args,
+                                 struct backup_output *out)
+{
+    *out = (struct backup_output){.is_json = args_has(args, "json"),
+                                  .shown_ms = client_now_ms()};
+    out->is_bar = !out->is_json && isatty(STDERR_FILENO);
+    cli_catch_signals();
+    return (struct report){output_progress, output_note, out};
+}
+
+/* "Restored 3 partitions, 1.2 MiB, as of 2026-11-25T10:00:00.123Z." */
+static void output_summary(const struct args *args, const char *verb,
+                           const struct report_summary *summary)
+{
+    char time[PRINT_TIME_BYTES];
+
+    if (args_has(args, "json")) {
+        JSON_ROW(stdout, JSON_WORD("kind", "summary"),
+                 JSON_NUMBER("began_at", summary->began_ms),
+                 JSON_NUMBER("partitions", summary->partitions),
+                 JSON_NUMBER("incomplete", summary->incomplete),
+                 JSON_NUMBER("bytes", summary->bytes),
+                 JSON_NUMBER("copied_bytes", summary->copied_bytes));
+        return;
+    }
+    printf("%s %s partition%s, %s, as of %s.\n", verb,
+           print_number(args->arena, summary->partitions).ptr,
+           summary->partitions == 1 ? "" : "s",
+           units_size_about(args->arena, summary->bytes),
+           print_time(summary->began_ms, time));
+}
+
+static void backup_read_limits(struct cli *cli, struct backup_options *options)
+{
+    const char *rate = args_value(cli->args, "rate");
+    const char *timeout = args_value(cli->args, "timeout");
+
+    if (rate != NULL &&
+        (!units_size(str_of(rate), &options->rate) || options->rate < 0)) {
+        cli_misuse(cli, "--rate: \"%s\" is not a size, such as 50MiB", rate);
+    }
+    if (timeout != NULL &&
+        !units_duration(str_of(timeout), &options->timeout_ms)) {
+        cli_misuse(cli, "--timeout: \"%s\" is not a duration, such as 10m",
+                   timeout);
+    }
+}
+
+/* Finds a missing right before anything is written. The broker checks the right
+ * before it refuses this incomplete request. */
+static bool backup_check_right(struct cli *cli)
+{
+    return !ask_is_remote(cli->place) ||
+           ask(cli->place, STR_LIT("{\"verb\":\"backup.read\"}"), NULL, NULL,
+               &cli->why) != ERR_DENIED ||
+           cli_check(cli, ERR_DENIED);
+}
+
+int backup_verb(const struct args *args)
+{
+    struct backup_options options = {.folder = args->operands[0],
+                                     .timeout_ms = BACKUP_TIMEOUT_MS,
+                                     .is_quick = args_has(args, "quick"),
+                                     .is_partial = args_has(args, "partial")};
+    struct report_summary summary = {0};
+    struct backup_output out;
+    struct cli cli = {.args = args};
+    enum err err;
+
+    backup_read_limits(&cli, &options);
+    if (!cli_find_place(&cli) || !backup_check_right(&cli)) {
+        return cli_end(&cli);
+    }
+    options.data_folder = cli.place;
+    options.report = output_open(args, &out);
+    err = backup_run(&options, &summary, &cli.why);
+    output_clear_bar(&out);
+    if (summary.began_ms > 0) {
+        output_summary(args, "The backup holds", &summary);
+    }
+    if (summary.began_ms > 0 && !out.is_json) {
+        printf("This run copied %s.\n",
+               units_size_about(args->arena, summary.copied_bytes));
+    }
+    fflush(stdout);
+    cli_check(&cli, err);
+    return cli_end(&cli);
+}
+
+static void restore_show_next(const struct restore_options *options)
+{
+    struct stat info;
+
+    if (geteuid() == 0 && stat(options->data_folder, &info) == 0 &&
+        info.st_uid == 0) {
+        printf("The files belong to root. If the broker runs as another user, "
+               "run: chown -R USER: '%s'\n",
+               options->data_folder);
+    }
+    printf("Start the broker with node.id = %d and this data folder. It is a "
+           "new cluster of one broker.\n",
+           options->node_id);
+}
+
+int restore_verb(const struct args *args)
+{
+    struct restore_options options = {.folder = args->operands[0],
+                                      .data_folder = args_value(args, "data")};
+    bool is_check = args_has(args, "check");
+    struct report_summary summary = {0};
+    struct backup_output out;
+    struct cli cli = {.args = args};
+    enum err err;
+
+    if (cli_refuses_profile(args,
+                            "copy the backup to the new broker's machine, "
+                            "and run it there")) {
+        return ARGS_MISUSED;
+    }
+    options.node_id = (int32_t)cli_number(&cli, "node-id", 0, INT32_MAX - 1, 1);
+    if (is_check) {
+        options.data_folder = NULL;
+    } else if (options.data_folder == NULL || options.data_folder[0] == '\0') {
+        cli_misuse(&cli,
+                   "name the new data folder with --data, or say --check");
+        return cli_end(&cli);
+    }
+    if (!cli_is_ok(&cli)) {
+        return cli_end(&cli);
+    }
+    options.report = output_open(args, &out);
+    err = restore_run(&options, &summary, &cli.why);
+    output_clear_bar(&out);
+    fflush(stdout);
+    if (!cli_check(&cli, err)) {
+        return cli_end(&cli);
+    }
+    output_summary(args, is_check ? "The backup is whole:" : "Restored",
+                   &summary);
+    if (!is_check && !out.is_json) {
+        restore_show_next(&options);
+    }
+    return cli_end(&cli);
+}

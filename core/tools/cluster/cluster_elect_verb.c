@@ -1,0 +1,162 @@
+/* cluster_elect_verb.c - cluster elect: an operator names a partition's leader.
+ *
+ * This is the only way to a leader that may lack acknowledged records. */
+#include "tools/cli/print.h"
+#include "tools/cluster/cluster_verb.h"
+#include "tools/cluster/ops_commands.h"
+
+/* Whether the partition or its journal has two histories. */
+static bool elect_has_conflict(const struct cluster_verb *job,
+                               const struct cluster_partition *p)
+{
+    const struct topic *lanes =
+        topics_find_lanes(&job->view.state.topics, p->topic);
+
+    return p->is->conflicting_count > 0 ||
+           (lanes != NULL && lanes->partitions[p->index].conflicting_count > 0);
+}
+
+/* Whether the broker's copy of the partition or of its journal is marked. */
+static bool elect_is_damaged(const struct cluster_verb *job,
+                             const struct cluster_partition *p, int32_t id)
+{
+    const struct topic *lanes =
+        topics_find_lanes(&job->view.state.topics, p->topic);
+    const struct topic_partition *journal =
+        lanes != NULL ? &lanes->partitions[p->index] : NULL;
+
+    return broker_ids_have(p->is->damaged, p->is->damaged_count, id) ||
+           (journal != NULL &&
+            broker_ids_have(journal->damaged, journal->damaged_count, id));
+}
+
+static enum err elect_check(struct cluster_verb *job,
+                            const struct cluster_partition *p, int32_t id)
+{
+    if (!cluster_partition_is_on(p, id)) {
+        return why_set(
+            &job->cli.why, ERR_INVALID,
+            "broker %d has no replica of %s-%d: name one of %s", id,
+            p->topic->name.ptr, p->index,
+            print_ids(&job->view.arena, p->is->replicas, p->is->replicas_count)
+                .ptr);
+    }
+    if (!brokers_is_live(job->view.state.brokers, id)) {
+        return why_set(&job->cli.why, ERR_INVALID,
+                       "broker %d is down: start it first", id);
+    }
+    if (p->is->leader < 0 || p->is->leader == id ||
+        elect_has_conflict(job, p)) {
+        return ERR_NONE;
+    }
+    if (elect_is_damaged(job, p, id)) {
+        return why_set(&job->cli.why, ERR_INVALID,
+                       "the replica of %s-%d on broker %d is damaged: wait for "
+                       "its repair, or follow the remedy in `tidemark cluster "
+                       "status`",
+                       p->topic->name.ptr, p->index, id);
+    }
+    if (!cluster_partition_is_in_sync(p, id)) {
+        return why_set(&job->cli.why, ERR_INVALID,
+                       "broker %d is not in sync with the leader, broker %d: "
+                       "wait until it has caught up",
+                       id, p->is->leader);
+    }
+    return ERR_NONE;
+}
+
+static void elect_explain(const struct cluster_verb *job,
+                          const struct cluster_partition *p, int32_t id)
+{
+    if (elect_has_conflict(job, p)) {
+        fprintf(stderr,
+                "Warning: %s-%d has two histories, and that of broker %d will "
+                "continue.\nOther replicas move the records that it lacks to "
+                "*.cut files, which no client reads.\n",
+                p->topic->name.ptr, p->index, id);
+        return;
+    }
+    if (p->is->leader >= 0) {
+        fprintf(stderr, "Broker %d is in sync: no record is lost.\n", id);
+        return;
+    }
+    fprintf(stderr,
+            "Warning: broker %d may lack acknowledged records of %s-%d.\n"
+            "They will be lost for good to clients, even if other replicas "
+            "return with them.\n",
+            id, p->topic->name.ptr, p->index);
+    if (p->is->elr_count > 0) {
+        fprintf(stderr, "To lose nothing, start broker %d instead.\n",
+                p->is->elr[0]);
+    }
+}
+
+static enum err elect_send(struct cluster_verb *job,
+                           const struct cluster_partition *p, int32_t id)
+{
+    struct cluster_batch batch = {
+        .job = job,
+        .head = JSON_GROUP(
+            JSON_WORD("verb", "cluster.elect"),
+            JSON_BOOL("unclean", p->is->leader < 0),
+            JSON_IF(elect_has_conflict(job, p), JSON_BOOL("forced", true)))};
+    enum err err;
+
+    cluster_batch_add(&batch, p, JSON_NUMBER("leader", id));
+    err = cluster_batch_end(&batch);
+    if (!err && batch.refused > 0) {
+        err = why_set(&job->cli.why, batch.refusal,
+                      "the partition has changed meanwhile (%s): see `tidemark "
+                      "cluster status`",
+                      err_text(batch.refusal));
+    }
+    return err;
+}
+
+static enum err elect_run(struct cluster_verb *job, int64_t partition,
+                          int32_t id)
+{
+    const char *topic = job->cli.args->operands[0];
+    const struct cluster_partition *p;
+    enum err err = cluster_view_read(&job->view, &job->cli.why);
+
+    if (err) {
+        return err;
+    }
+    p = cluster_view_find(&job->view, str_of(topic), partition);
+    if (p == NULL) {
+        return cluster_view_tell_missing(&job->view, topic, partition,
+                                         &job->cli.why);
+    }
+    err = elect_check(job, p, id);
+    if (!err && (p->is->leader != id || elect_has_conflict(job, p))) {
+        elect_explain(job, p, id);
+        if (!cluster_agree(&job->cli, "change the leader?")) {
+            return ERR_NONE;
+        }
+        err = elect_send(job, p, id);
+    }
+    if (!err && job->is_json) {
+        JSON_ROW(stdout, JSON_WORD("topic", topic),
+                 JSON_NUMBER("partition", p->index), JSON_NUMBER("leader", id),
+                 JSON_BOOL("unclean",
+                           p->is->leader < 0 || elect_has_conflict(job, p)));
+    } else if (!err) {
+        printf("Broker %d leads %s-%d.\n", id, topic, p->index);
+    }
+    return err;
+}
+
+int cluster_verb_elect(const struct args *args)
+{
+    struct cluster_verb job = {.cli.args = args};
+    int64_t partition = cli_number(&job.cli, "partition", 0, INT32_MAX, -1);
+    int64_t broker = cli_number(&job.cli, "broker", 0, INT32_MAX, -1);
+
+    if (partition < 0 || broker < 0) {
+        cli_misuse(&job.cli, "--partition and --broker are required");
+    }
+    return cluster_begin(&job)
+               ? cluster_end(&job, elect_run(&job, partition, (int32_t)broker))
+               : cli_end(&job.cli);
+}

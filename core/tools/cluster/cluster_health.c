@@ -1,0 +1,221 @@
+/* cluster_health.c - see cluster_health.h. */
+#include "tools/cluster/cluster_health.h"
+
+#include "tools/client/ask.h"
+#include "tools/cli/print.h"
+
+struct health {
+    struct cluster_view *view;
+    struct arena *arena;
+    struct cluster_problem *first;
+    struct cluster_problem **end;
+};
+
+enum cluster_health cluster_health_of(const struct topic_partition *p)
+{
+    if (p->leader < 0) {
+        return CLUSTER_OFFLINE;
+    }
+    if (p->isr_count < p->min_insync) {
+        return CLUSTER_UNDER_MIN_ISR;
+    }
+    if (p->isr_count < p->replicas_count - p->adding_count) {
+        return CLUSTER_UNDER_REPLICATED;
+    }
+    return topic_partition_is_moving(p) ? CLUSTER_MOVING : CLUSTER_HEALTHY;
+}
+
+const char *cluster_health_name(enum cluster_health health)
+{
+    static const char *const names[CLUSTER_HEALTHS] = {
+        "offline", "read-only", "under-replicated", "moving", "healthy"};
+
+    return names[health];
+}
+
+const char *cluster_health_of_broker(const struct cluster_view *view,
+                                     const struct broker *broker)
+{
+    if (!view->is_running) {
+        return "unknown";
+    }
+    if (view->controller < 0) { /* nobody updates the state */
+        struct cluster_member member = cluster_view_member(view, broker->id);
+
+        if (member.has_lost_disk) {
+            return "empty";
+        }
+        return member.is_reachable ? "live" : "unreachable";
+    }
+    if (broker->state == BROKER_FENCED) {
+        return "down";
+    }
+    return broker->is_leaving ? "leaving" : broker_state_name(broker->state);
+}
+
+static void health_add(struct health *h, struct str text, struct str remedy)
+{
+    *h->end = ARENA_NEW(h->arena, struct cluster_problem);
+    **h->end = (struct cluster_problem){.text = text, .remedy = remedy};
+    h->end = &(*h->end)->next;
+}
+
+static void health_check_quorum(struct health *h)
+{
+    const struct cluster_view *view = h->view;
+    int voters = 0;
+    int reached = 0;
+
+    for (int32_t i = 0; i < view->members_count; i++) {
+        const struct cluster_member *member = &view->members[i];
+
+        voters += member->is_voter;
+        reached +=
+            member->is_voter && member->is_reachable && !member->has_lost_disk;
+    }
+    if (!view->is_running) {
+        health_add(h,
+                   arena_printf(h->arena,
+                                "the broker of \"%s\" does not answer; this is "
+                                "its last stored state",
+                                view->folder),
+                   STR_LIT("start it; if it runs, its log names the peers that "
+                           "it waits for"));
+    } else if (view->controller < 0) {
+        health_add(
+            h,
+            arena_printf(
+                h->arena,
+                "there is no controller: broker %d reaches %d of %d voters and "
+                "needs %d; leaders and replicas may be out of date",
+                view->self, reached, voters, voters / 2 + 1),
+            arena_printf(
+                h->arena,
+                "start the other brokers with their data, or repair "
+                "the network to their peer ports; an empty broker has "
+                "no vote. If too many disks are lost, stop this broker "
+                "and run `tidemark cluster recover --data %s`",
+                ask_is_remote(view->folder) ? "FOLDER" : view->folder));
+    }
+}
+
+static void health_check_brokers(struct health *h)
+{
+    const struct brokers *brokers = h->view->state.brokers;
+
+    for (int32_t i = 0; h->view->controller >= 0 && i < brokers->count; i++) {
+        int32_t id = brokers->items[i].id;
+
+        if (brokers->items[i].state == BROKER_FENCED) {
+            health_add(
+                h, arena_printf(h->arena, "broker %d is down", id),
+                arena_printf(h->arena,
+                             "start it, with an empty folder if its disk is "
+                             "lost; or remove it: `tidemark cluster leave %d`",
+                             id));
+        }
+    }
+}
+
+static struct str health_offline_cause(struct health *h,
+                                       const struct cluster_partition *p)
+{
+    const char *name = p->topic->name.ptr;
+
+    if (p->is->awaited.kind == TOPIC_AWAITS_DISK) {
+        return arena_printf(h->arena,
+                            "start broker %d with its former data folder, "
+                            "which has all records of %s-%d",
+                            p->is->awaited.broker_id, name, p->index);
+    }
+    if (p->is->awaited.kind == TOPIC_AWAITS_COPIES) {
+        return arena_printf(h->arena,
+                            "start all brokers with a replica of %s-%d, so "
+                            "that the newest copy can lead",
+                            name, p->index);
+    }
+    /* `cluster recover` leaves a move away from the former replicas. */
+    if (p->is->elr_count == 0 && p->is->removing_count > 0) {
+        return arena_printf(
+            h->arena,
+            "no replica of %s-%d is known to be complete. After `cluster "
+            "recover`, the old data folder of broker %d may have its records: "
+            "keep it, and let it join before you elect an empty copy (see "
+            "\"Too many lost disks\" in the page Recovery)",
+            name, p->index, p->is->removing[0]);
+    }
+    if (p->is->elr_count == 0) {
+        return arena_printf(h->arena,
+                            "no replica of %s-%d is known to be complete", name,
+                            p->index);
+    }
+    return arena_printf(h->arena,
+                        "start broker %d, which has all records of %s-%d",
+                        p->is->elr[0], name, p->index);
+}
+
+static struct str health_offline_remedy(struct health *h,
+                                        const struct cluster_partition *p)
+{
+    struct str remedy = health_offline_cause(h, p);
+
+    /* Names the largest copy: another one may have lost its files. */
+    if (h->view->controller >= 0) {
+        cluster_view_measure(h->view);
+    }
+    for (int32_t i = 0; i < p->is->replicas_count; i++) {
+        if (brokers_is_live(h->view->state.brokers, p->is->replicas[i]) &&
+            (p->spare_bytes == 0 || p->spare_broker == p->is->replicas[i])) {
+            return arena_printf(
+                h->arena,
+                "%s; to go on and accept a loss of records: `tidemark cluster "
+                "elect %s --partition %d --broker %d`",
+                remedy.ptr, p->topic->name.ptr, p->index, p->is->replicas[i]);
+        }
+    }
+    return remedy;
+}
+
+static void health_check_partitions(struct health *h, enum cluster_health kind,
+                                    const char *effect)
+{
+    const struct cluster_partition *first = NULL;
+    int64_t count = 0;
+
+    for (size_t i = 0; i < h->view->partitions_count; i++) {
+        if (cluster_health_of(h->view->partitions[i].is) == kind &&
+            count++ == 0) {
+            first = &h->view->partitions[i];
+        }
+    }
+    if (first != NULL) {
+        health_add(
+            h,
+            arena_printf(h->arena, "%s %s %s: %s",
+                         print_number(h->arena, count).ptr,
+                         count == 1 ? "partition is" : "partitions are",
+                         cluster_health_name(kind), effect),
+            kind == CLUSTER_OFFLINE
+                ? health_offline_remedy(h, first)
+                : STR_LIT("replicas catch up automatically while their broker "
+                          "runs; if they do not, check its log and its disk"));
+    }
+}
+
+const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
+{
+    struct health h = {.view = view, .arena = &view->arena, .end = &h.first};
+
+    health_check_quorum(&h);
+    health_check_brokers(&h);
+    health_check_partitions(&h, CLUSTER_OFFLINE,
+                            "clients can neither read nor write");
+    health_check_partitions(&h, CLUSTER_UNDER_MIN_ISR,
+                            "too few replicas are in sync to commit records");
+    health_check_partitions(&h, CLUSTER_UNDER_REPLICATED,
+                            view->controller < 0
+                                ? "as last known"
+                                : "clients are served with fewer replicas");
+    *h.end = cluster_faults_read(view);
+    return h.first;
+}

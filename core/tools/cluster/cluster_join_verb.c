@@ -1,0 +1,403 @@
+/* cluster_join_verb.c - cluster join and cluster leave.
+ *
+ * The controller does the work: it admits a broker that knows the secret, and
+ * drains and removes one that is marked as leaving. These verbs check, mark and
+ * wait, so interrupting them stops nothing. */
+#include "tools/client/ask.h"
+#include "tools/cli/print.h"
+#include "tools/cluster/cluster_verb.h"
+#include "tools/cluster/ops_commands.h"
+#include "metadata/model/placement_core.h"
+#include "config/settings/settings.h"
+
+/* The brokers that join or leave. */
+struct party {
+    int32_t ids[CLUSTER_MEMBERS_MAX];
+    int32_t count;
+    int32_t self; /* the broker that this command asks */
+};
+
+static bool party_has(const struct party *party, int32_t id)
+{
+    return broker_ids_have(party->ids, party->count, id);
+}
+
+static void party_read(struct cli *cli, struct party *party)
+{
+    const struct args *args = cli->args;
+
+    for (size_t i = 0; i < args->operand_count; i++) {
+        int64_t id;
+
+        if (!str_to_i64(str_of(args->operands[i]), &id) || id < 0 ||
+            id > INT32_MAX) {
+            cli_misuse(cli, "\"%s\" is not the node.id of a broker, such as 3",
+                       args->operands[i]);
+        } else if (!party_has(party, (int32_t)id)) {
+            party->ids[party->count++] = (int32_t)id;
+        }
+    }
+}
+
+static enum err party_mark(struct cluster_verb *job, int32_t id, bool leaves)
+{
+    return ask_change(job->cli.place,
+                      JSON_GROUP(JSON_WORD("verb", "cluster.leave"),
+                                 JSON_NUMBER("id", id),
+                                 JSON_BOOL("leave", leaves)),
+                      NULL, NULL, &job->cli.why);
+}
+
+static void party_print(const struct cluster_verb *job,
+                        const struct party *party, const char *done,
+                        const char *advice)
+{
+    for (int32_t i = 0; i < party->count; i++) {
+        if (job->is_json) {
+            JSON_ROW(stdout, JSON_WORD("kind", done),
+                     JSON_NUMBER("broker", party->ids[i]));
+        } else {
+            printf("Broker %d has %s.\n", party->ids[i], done);
+        }
+    }
+    if (!job->is_json) {
+        puts(advice);
+    }
+}
+
+/* --- join --- */
+
+static void join_read_peers(struct cli *cli, struct party *party)
+{
+    struct settings_input input = {.config_path =
+                                       args_value(cli->args, "config"),
+                                   .only_finds_broker = true};
+    struct settings *settings;
+
+    if (settings_open(&input, "no broker has joined", &settings)) {
+        cli_take_code(cli, ARGS_MISUSED);
+        return;
+    }
+    for (size_t i = 0;
+         i < MIN(settings->cluster.mesh.peer_count, ARRAY_COUNT(party->ids));
+         i++) {
+        party->ids[party->count++] = settings->cluster.mesh.peers[i].id;
+    }
+    settings_free(settings);
+    if (party->count == 0) {
+        cli_misuse(cli, "the config has no cluster.peers: list all brokers "
+                        "there, name another config with --config, or name "
+                        "the ids of the brokers");
+    }
+}
+
+/* Whether a joining broker is still to get a copy, or is filling its copy. */
+static bool join_awaits(const struct party *party,
+                        const struct brokers *brokers,
+                        const struct cluster_partition *p)
+{
+    int32_t factor =
+        p->topic->replication_factor == TOPIC_FACTOR_UNSET
+            ? placement_default_replicas(brokers_count_staying(brokers))
+            : p->topic->replication_factor;
+
+    for (int32_t i = 0; p->is->leader >= 0 && i < party->count; i++) {
+        if (cluster_partition_is_on(p, party->ids[i])
+                ? !cluster_partition_is_in_sync(p, party->ids[i])
+                : p->is->replicas_count < factor) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct cluster_left join_look(struct cluster_verb *job, const void *arg)
+{
+    const struct party *party = arg;
+    struct cluster_view *view = &job->view;
+    struct cluster_left left = {0};
+
+    for (size_t i = 0; i < view->partitions_count; i++) {
+        if (join_awaits(party, view->state.brokers, &view->partitions[i])) {
+            cluster_left_add(&left, view, &view->partitions[i]);
+        }
+    }
+    for (int32_t i = party->count - 1; i >= 0; i--) {
+        if (!brokers_is_live(view->state.brokers, party->ids[i]) ||
+            !cluster_view_member(view, party->ids[i]).is_voter) {
+            left.obstacle =
+                arena_printf(&view->arena, "waiting for broker %d to start",
+                             party->ids[i])
+                    .ptr;
+        }
+    }
+    if (!view->has_peers || view->controller < 0) {
+        left.obstacle = view->has_peers
+                            ? "there is no controller"
+                            : "this broker has not taken up cluster.peers";
+    }
+    return left;
+}
+
+/* Opens the peer port of a single node, and takes back a leave. */
+static enum err join_prepare(struct cluster_verb *job,
+                             const struct party *party)
+{
+    const struct cluster_view *view = &job->view;
+    enum err err = ERR_NONE;
+
+    if (view->state.brokers->count == 1 && party->count == 1 &&
+        party->ids[0] == view->self) {
+        return why_set(&job->cli.why, ERR_INVALID,
+                       "broker %d is a cluster of its own, and joining another "
+                       "would lose its data: start it with another, empty data "
+                       "folder, or let empty brokers join it",
+                       view->self);
+    }
+    if (!view->has_peers) {
+        err = ask(view->folder, STR_LIT("{\"verb\":\"cluster.reload\"}"), NULL,
+                  NULL, &job->cli.why);
+    }
+    for (int32_t i = 0; !err && i < party->count; i++) {
+        const struct broker *broker =
+            brokers_find(view->state.brokers, party->ids[i]);
+
+        if (broker != NULL && broker->is_leaving) {
+            err = party_mark(job, broker->id, false);
+        }
+    }
+    return err;
+}
+
+static enum err join_run(struct cluster_verb *job, const struct party *party)
+{
+    enum err err = cluster_view_read(&job->view, &job->cli.why);
+
+    /* A new broker opens its socket only when it has joined. */
+    if (err != ERR_CLOSED) {
+        err = err ? err : join_prepare(job, party);
+        if (err) {
+            return err;
+        }
+    }
+    err = cluster_wait(
+        job, join_look, party,
+        "a broker joins as soon as it runs with an empty data folder and the "
+        "same `cluster` table, or its log says why not");
+    if (!err) {
+        party_print(
+            job, party, "joined",
+            "`tidemark cluster balance` spreads the load over all brokers.");
+    }
+    return err;
+}
+
+int cluster_verb_join(const struct args *args)
+{
+    struct party party = {0};
+    struct cluster_verb job = {.cli.args = args};
+
+    party_read(&job.cli, &party);
+    cluster_read_timeout(&job);
+    if (cli_is_ok(&job.cli) && party.count == 0) {
+        join_read_peers(&job.cli, &party);
+    }
+    return cluster_begin(&job) ? cluster_end(&job, join_run(&job, &party))
+                               : cli_end(&job.cli);
+}
+
+/* --- leave --- */
+
+struct leave_plan {
+    int32_t staying; /* brokers */
+    size_t partitions;
+    size_t reduced; /* partitions that will have fewer copies */
+};
+
+static bool leave_affects(const struct party *party,
+                          const struct cluster_partition *p)
+{
+    for (int32_t i = 0; i < party->count; i++) {
+        if (cluster_partition_is_on(p, party->ids[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err leave_check_brokers(struct cluster_verb *job,
+                                    const struct party *party,
+                                    struct leave_plan *plan)
+{
+    const struct brokers *brokers = job->view.state.brokers;
+
+    for (int32_t i = 0; i < party->count; i++) {
+        if (brokers_find(brokers, party->ids[i]) == NULL) {
+            return why_set(&job->cli.why, ERR_INVALID,
+                           "the cluster has no broker %d: `tidemark cluster "
+                           "status` lists all",
+                           party->ids[i]);
+        }
+    }
+    for (int32_t i = 0; i < brokers->count; i++) {
+        const struct broker *broker = &brokers->items[i];
+
+        if (broker->is_leaving || party_has(party, broker->id)) {
+            continue;
+        }
+        if (broker->state != BROKER_LIVE) {
+            return why_set(
+                &job->cli.why, ERR_INVALID,
+                "broker %d is down, so the cluster cannot spare "
+                "another: start it first, or name both in this command",
+                broker->id);
+        }
+        plan->staying++;
+    }
+    return plan->staying > 0 ? ERR_NONE
+                             : why_set(&job->cli.why, ERR_INVALID,
+                                       "no broker would be left to keep the "
+                                       "data: let another join first");
+}
+
+static enum err leave_check_partition(struct cluster_verb *job,
+                                      const struct cluster_partition *p,
+                                      struct leave_plan *plan)
+{
+    int32_t copies = topic_partition_target_count(p->is);
+    int64_t asked = 0;
+
+    if (p->is->leader < 0) {
+        return why_set(
+            &job->cli.why, ERR_INVALID,
+            "%s-%d is offline, so its records cannot be copied and would be "
+            "lost: see `tidemark cluster status`, or delete the topic",
+            p->topic->name.ptr, p->index);
+    }
+    plan->partitions++;
+    if (copies <= plan->staying) {
+        return ERR_NONE;
+    }
+    plan->reduced++;
+    if (p->topic->replication_factor != TOPIC_FACTOR_UNSET) {
+        asked = copies;
+    } else if (!str_to_i64(topic_find_override(p->topic,
+                                               STR_LIT("min.insync.replicas")),
+                           &asked)) {
+        asked = 0;
+    }
+    if (asked > plan->staying && !args_has(job->cli.args, "force")) {
+        return why_set(
+            &job->cli.why, ERR_INVALID,
+            "topic \"%s\" asks for %d replicas, but only %d would be left: let "
+            "another broker join first, or accept that with --force",
+            p->topic->name.ptr, (int)asked, plan->staying);
+    }
+    return ERR_NONE;
+}
+
+static void leave_print_plan(const struct cluster_verb *job,
+                             const struct leave_plan *plan)
+{
+    if (job->is_json) {
+        JSON_ROW(stdout, JSON_WORD("kind", "plan"),
+                 JSON_NUMBER("brokers_staying", plan->staying),
+                 JSON_NUMBER("partitions", plan->partitions),
+                 JSON_NUMBER("fewer_copies", plan->reduced));
+        return;
+    }
+    printf("Plan: %zu partition%s to hand over, %zu with fewer replicas "
+           "afterwards.\n",
+           plan->partitions, plan->partitions == 1 ? "" : "s", plan->reduced);
+    if (plan->staying < 3) {
+        puts(
+            "With fewer than three brokers, the cluster stops when one fails.");
+    }
+}
+
+static struct cluster_left leave_look(struct cluster_verb *job, const void *arg)
+{
+    const struct party *party = arg;
+    const struct cluster_view *view = &job->view;
+    struct cluster_left left = {0};
+
+    for (size_t i = 0; i < view->partitions_count; i++) {
+        if (leave_affects(party, &view->partitions[i])) {
+            cluster_left_add(&left, view, &view->partitions[i]);
+        }
+    }
+    for (int32_t i = 0; left.partitions == 0 && i < party->count; i++) {
+        /* A removed broker stops, and never stores its own removal. */
+        if (party->ids[i] == party->self
+                ? view->is_running
+                : brokers_find(view->state.brokers, party->ids[i]) != NULL) {
+            left.obstacle = "leaving the quorum";
+        }
+    }
+    return left;
+}
+
+/* Lets the asked broker leave, or else all others of the party. */
+static enum err leave_some(struct cluster_verb *job, const struct party *all,
+                           bool is_self)
+{
+    struct party some = {.self = all->self};
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < all->count; i++) {
+        if ((all->ids[i] == all->self) == is_self) {
+            some.ids[some.count++] = all->ids[i];
+            err = party_mark(job, all->ids[i], true);
+        }
+    }
+    if (!err && some.count > 0) {
+        err = cluster_wait(
+            job, leave_look, &some,
+            "the cluster goes on with it: run this command again to wait, or "
+            "`tidemark cluster join ID` to keep the broker");
+    }
+    return err;
+}
+
+static enum err leave_run(struct cluster_verb *job, struct party *party)
+{
+    struct leave_plan plan = {0};
+    enum err err = cluster_view_read(&job->view, &job->cli.why);
+
+    err = err ? err : leave_check_brokers(job, party, &plan);
+    for (size_t i = 0; !err && i < job->view.partitions_count; i++) {
+        if (leave_affects(party, &job->view.partitions[i])) {
+            err = leave_check_partition(job, &job->view.partitions[i], &plan);
+        }
+    }
+    if (err) {
+        return err;
+    }
+    leave_print_plan(job, &plan);
+    if (!cluster_agree(&job->cli, party->count == 1
+                                      ? "remove this broker?"
+                                      : "remove these brokers?")) {
+        return ERR_NONE;
+    }
+    party->self = job->view.self;
+    err = leave_some(job, party, false);
+    /* The asked broker leaves last, because it reports the progress. */
+    err = err ? err : leave_some(job, party, true);
+    if (!err) {
+        party_print(
+            job, party, "left",
+            "Now shorten cluster.peers in the configs of the other brokers.");
+    }
+    return err;
+}
+
+int cluster_verb_leave(const struct args *args)
+{
+    struct party party = {0};
+    struct cluster_verb job = {.cli.args = args};
+
+    party_read(&job.cli, &party);
+    cluster_read_timeout(&job);
+    return cluster_begin(&job) ? cluster_end(&job, leave_run(&job, &party))
+                               : cli_end(&job.cli);
+}

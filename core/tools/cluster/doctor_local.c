@@ -1,0 +1,374 @@
+/* doctor_local.c - questions to the broker on this machine: where it listens,
+ * which batches split badly, and which groups have missed records.
+ *
+ * Clients begin at the end by default (auto.offset.reset=latest), and people
+ * miss the records that are there. The broker does not hear of that setting. It
+ * knows which records came since it was started, and from which offset on it
+ * has sent any: a group that is behind records that were never sent has not
+ * read them. What somebody has set by hand is in offsets_history, and is left
+ * out. */
+#include "tools/cluster/doctor.h"
+
+#include "tools/client/ask.h"
+#include "base/shell_word.h"
+#include "tools/cli/print.h"
+#include "tools/cli/split_advice.h"
+#include "tools/sql/sql_ask.h"
+#include "tools/sql/sql_bounds.h"
+#include "tools/cluster/cluster_health.h"
+#include "tools/sql/sql.h"
+
+enum { LOCAL_TIMEOUT_MS = 10000, LOCAL_MEMORY_BYTES = 128 << 20 };
+
+static const char local_cluster[] = "select cluster_id from cluster";
+static const char local_address[] =
+    "select host || ':' || port from broker_listeners where broker_id = "
+    "(select cast(value as integer) from settings where name = 'node.id') "
+    "order by place limit 1";
+
+/* A consumer that finds no record may never commit: then its membership tells
+ * what it reads, once it has had the time to fetch. */
+static const char groups_query[] =
+    "with unread as ("
+    "  select group_id, topic,"
+    "    min(\"offset\","
+    "        ifnull(live_lowest_read(topic, partition), \"offset\"))"
+    "    - max(live_log_start(topic, partition),"
+    "          live_opened_end(topic, partition)) as records"
+    "  from offsets o"
+    "  where not exists (select 1 from offsets_history h"
+    "    where h.group_id = o.group_id and h.topic = o.topic"
+    "    and h.partition = o.partition)"
+    "  union all"
+    "  select m.group_id, a.key,"
+    "    ifnull(live_lowest_read(a.key, p.value),"
+    "           live_high_watermark(a.key, p.value))"
+    "    - live_log_start(a.key, p.value)"
+    "  from members m, json_each(m.assignment) a, json_each(a.value) p"
+    "  where m.joined_at < ago('5s') and not exists (select 1 from offsets o"
+    "    where o.group_id = m.group_id and o.topic = a.key"
+    "    and o.partition = p.value))"
+    "select group_id, topic, sum(records) from unread where records > 0 "
+    "group by group_id, topic order by group_id, topic";
+
+static const char lost_query[] =
+    "select group_id, topic, sum(lost) from lag where lost > 0 "
+    "group by group_id, topic order by group_id, topic";
+
+struct local {
+    struct doctor *doctor;
+    struct str text; /* of the first column of the last row */
+    int found;
+};
+
+static void local_columns(void *arg, const struct str *names, size_t count)
+{
+    (void)arg;
+    (void)names;
+    (void)count;
+}
+
+/* struct sql_sink's row: keeps the text. */
+static bool local_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+
+    (void)count;
+    local->text = arena_str(&local->doctor->arena, values[0].bytes);
+    return true;
+}
+
+/* Asks for one text. */
+static enum err local_ask(struct local *local, struct sql *sql,
+                          const char *query, struct sql_mistake *mistake)
+{
+    struct sql_sink sink = {local_columns, local_row, local, NULL};
+
+    return sql_run(sql, str_of(query), &sink, mistake);
+}
+
+/* A row of groups_query */
+static bool groups_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+    struct str topic = values[1].bytes;
+    int64_t records = values[2].whole;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_PROBLEM,
+        arena_printf(arena,
+                     "group \"%.*s\" began at the end of topic \"%.*s\": it "
+                     "has left out %s older record%s",
+                     STR_ARG(group), STR_ARG(topic),
+                     print_number(arena, records).ptr, records == 1 ? "" : "s"),
+        arena_printf(arena,
+                     "set auto.offset.reset=earliest in its consumers for new "
+                     "groups; to read these records now, stop them and run "
+                     "`tidemark group reset %s --topic %.*s --to first`",
+                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
+    return true;
+}
+
+/* A row of lost_query */
+static bool lost_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+    struct str topic = values[1].bytes;
+    int64_t records = values[2].whole;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_PROBLEM,
+        arena_printf(
+            arena,
+            "group \"%.*s\" is behind the first record of topic "
+            "\"%.*s\": %s record%s deleted before the group read %s",
+            STR_ARG(group), STR_ARG(topic), print_number(arena, records).ptr,
+            records == 1 ? " was" : "s were", records == 1 ? "it" : "them"),
+        arena_printf(arena,
+                     "raise the topic's retention or speed up the consumers; "
+                     "to continue, stop them and run `tidemark group reset "
+                     "%s --topic %.*s --shift 0`, or delete the group if "
+                     "nobody needs it",
+                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
+    return true;
+}
+
+/* Looks at the groups, if the broker is of that cluster. */
+static enum err groups_ask(struct local *local, struct sql *sql,
+                           struct str cluster, struct sql_mistake *mistake)
+{
+    struct sql_sink sink = {local_columns, groups_row, local, NULL};
+    enum err err = local_ask(local, sql, local_cluster, mistake);
+
+    if (!err && !str_eq(local->text, cluster)) {
+        return why_set(&mistake->why, ERR_CLOSED,
+                       "the broker on this machine is of another cluster");
+    }
+    err = err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
+    sink.row = lost_row;
+    return err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
+}
+
+bool doctor_check_groups(struct doctor *doctor, char *folder,
+                         struct str cluster)
+{
+    struct sql_source source = sql_ask_source(folder);
+    struct sql_options options = {.source = &source,
+                                  .memory_bytes = LOCAL_MEMORY_BYTES};
+    struct sql_mistake mistake = {.at = SIZE_MAX};
+    struct local local = {.doctor = doctor};
+    struct sql *sql = NULL;
+    enum err err = sql_open(&options, &sql, &mistake.why);
+
+    if (!err) {
+        sql_bounds_start(sql, LOCAL_TIMEOUT_MS, LOCAL_MEMORY_BYTES);
+        err = groups_ask(&local, sql, cluster, &mistake);
+        sql_bounds_stop();
+    }
+    sql_close(sql);
+    if (err) {
+        doctor_tell(doctor, "groups", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "consumer groups were not checked: %s",
+                                 mistake.why.text),
+                    STR_NULL);
+    } else if (local.found == 0) {
+        doctor_tell(doctor, "groups", DOCTOR_OK,
+                    STR_LIT("consumer groups: none has left out older records, "
+                            "as far as the broker knows"),
+                    STR_NULL);
+    }
+    return err == ERR_NONE;
+}
+
+struct partitioners {
+    struct arena *arena;
+    struct split_advice *advice;
+};
+
+/* A row of plugin.stats */
+static void partitioners_row(void *arg, const struct jsontree *row,
+                             struct str text)
+{
+    struct partitioners *found = arg;
+
+    (void)text;
+    split_advice_add(&found->advice, row, found->arena);
+}
+
+void doctor_check_partitioners(struct doctor *doctor, const char *folder)
+{
+    struct partitioners found = {.arena = &doctor->arena};
+    struct why why;
+    enum err err = ask(folder, STR_LIT("{\"verb\":\"plugin.stats\"}"),
+                       partitioners_row, &found, &why);
+
+    for (struct split_advice *at = found.advice; at != NULL; at = at->next) {
+        doctor_tell(doctor, "partitioners", DOCTOR_ADVICE,
+                    split_advice_text(at, &doctor->arena), at->remedy);
+    }
+    if (err) {
+        doctor_tell(doctor, "partitioners", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "partitioners were not checked: %s", why.text),
+                    STR_NULL);
+    }
+}
+
+/* A listener on all addresses advertises whichever one a client has used. Null:
+ * the host is not such an address. */
+static struct str listeners_loopback(struct str host)
+{
+    if (str_eq(host, STR_LIT("0.0.0.0"))) {
+        return STR_LIT("127.0.0.1");
+    }
+    return str_eq(host, STR_LIT("::")) ? STR_LIT("::1") : STR_NULL;
+}
+
+/* A row of security.listeners */
+static void listeners_row(void *arg, const struct jsontree *row,
+                          struct str text)
+{
+    struct doctor *doctor = arg;
+    struct str ca = jsontree_member(row, "ca")->text;
+    struct str trusted = ca.len > 0 ? ca : jsontree_member(row, "cert")->text;
+    struct doctor_listener listener = {
+        .name = jsontree_member(row, "listener")->text,
+        .host = jsontree_member(row, "host")->text,
+        .port = (uint16_t)jsontree_number(row, "port"),
+        .trusted =
+            trusted.len > 0 ? arena_str(&doctor->arena, trusted).ptr : NULL,
+        .needs_certificate =
+            jsontree_member(row, "needs_certificate")->whole != 0};
+    struct str loopback = listeners_loopback(listener.host);
+    struct str cluster;
+
+    (void)text;
+    listener.host = str_is_null(loopback) ? listener.host : loopback;
+    if (!str_is_null(loopback) && ca.len == 0 && trusted.len > 0) {
+        doctor_tell(
+            doctor, "server", DOCTOR_SKIPPED,
+            arena_printf(&doctor->arena,
+                         "listener %.*s was not checked, because the "
+                         "name that its clients use is unknown",
+                         STR_ARG(listener.name)),
+            STR_LIT("set its `advertise` to a name of its certificate"));
+    } else if (str_eq(jsontree_member(row, "protocol")->text,
+                      STR_LIT("PLAINTEXT"))) {
+        doctor_check_server(doctor, listener.host, listener.port, &cluster);
+    } else {
+        doctor_check_listener(doctor, &listener);
+    }
+}
+
+void doctor_check_listeners(struct doctor *doctor, const char *folder)
+{
+    struct why why;
+
+    if (ask(folder, STR_LIT("{\"verb\":\"security.listeners\"}"), listeners_row,
+            doctor, &why)) {
+        doctor_tell(doctor, "server", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "listeners were not checked: %s", why.text),
+                    STR_NULL);
+    }
+}
+
+/* A row of live.certificates */
+static void certificates_row(void *arg, const struct jsontree *row,
+                             struct str text)
+{
+    struct doctor *doctor = arg;
+    char time[PRINT_TIME_BYTES];
+
+    (void)text;
+    if (jsontree_member(row, "due")->whole == 0) {
+        doctor_tell(
+            doctor, "tls", DOCTOR_OK,
+            arena_printf(
+                &doctor->arena, "listener %.*s: %s valid until %s",
+                STR_ARG(jsontree_member(row, "listener")->text),
+                jsontree_member(row, "file")->text.len == 0
+                    ? "its certificate is renewed automatically, and its CA is"
+                    : "its certificate is",
+                print_time(jsontree_number(row, "expires_at"), time)),
+            STR_NULL);
+    }
+}
+
+/* An older broker lacks the verb, and has no TLS either. */
+void doctor_check_certificates(struct doctor *doctor, const char *folder)
+{
+    struct why why;
+
+    (void)!ask(folder, STR_LIT("{\"verb\":\"live.certificates\"}"),
+               certificates_row, doctor, &why);
+}
+
+void doctor_check_cluster(struct doctor *doctor, const char *folder,
+                          struct str cluster)
+{
+    struct cluster_view view = {.folder = folder};
+    struct why why;
+
+    (void)!cluster_view_read(&view, &why);
+    if (view.is_loaded && str_eq(str_of(view.state.cluster_id), cluster)) {
+        const struct cluster_problem *at = cluster_health_problems(&view);
+
+        if (at == NULL && view.state.brokers->count > 1) {
+            doctor_tell(
+                doctor, "cluster", DOCTOR_OK,
+                STR_LIT("cluster: all brokers run, and no replica is missing"),
+                STR_NULL);
+        }
+        for (int i = 0; at != NULL && i < CLUSTER_PROBLEMS_SHOWN; i++) {
+            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text,
+                        at->remedy);
+            at = at->next;
+        }
+        if (at != NULL) {
+            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM,
+                        STR_LIT("the cluster has more problems"),
+                        STR_LIT("`tidemark cluster status --json` lists them"));
+        }
+    }
+    cluster_view_close(&view);
+}
+
+struct str doctor_read_address(struct doctor *doctor, char *folder)
+{
+    struct sql_source source = sql_ask_source(folder);
+    struct sql_options options = {.source = &source,
+                                  .memory_bytes = LOCAL_MEMORY_BYTES};
+    struct sql_mistake mistake;
+    struct local local = {.doctor = doctor};
+    struct sql *sql = NULL;
+    bool is_read = sql_open(&options, &sql, NULL) == ERR_NONE &&
+                   local_ask(&local, sql, local_address, &mistake) == ERR_NONE;
+
+    sql_close(sql);
+    return is_read ? arena_str(&doctor->arena, local.text) : STR_NULL;
+}
+
+void doctor_find_server(struct doctor *doctor, char *folder)
+{
+    struct str address = doctor_read_address(doctor, folder);
+    struct arena *arena = &doctor->arena;
+
+    if (!str_is_null(address)) {
+        doctor_tell(
+            doctor, "server", DOCTOR_OK,
+            arena_printf(arena,
+                         "the broker with the data folder \"%s\" listens at %s",
+                         folder, address.ptr),
+            arena_printf(arena, "use this address: --server %s", address.ptr));
+    }
+}

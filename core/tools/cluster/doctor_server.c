@@ -1,0 +1,323 @@
+/* doctor_server.c - the way of a client: a name, an address, a port, a broker,
+ * and the addresses that this broker tells. */
+#include "tools/cluster/doctor.h"
+
+#include "tools/cluster/doctor_probe.h"
+#include "tools/client/exchange.h"
+#include "wire/metadata.h"
+#include <errno.h>
+#include <inttypes.h>
+
+enum { DOCTOR_BROKERS_MAX = 100 };
+
+/* One place that clients connect to. */
+struct place {
+    struct doctor *doctor;
+    const char *check;
+    struct str host;
+    uint16_t port;
+    struct str subject; /* "localhost:9092", or who names it */
+    struct str remedy;  /* what to do if nobody is there, ... */
+    struct str unknown; /* ... or if there is no such host */
+    struct doctor_reach reach;
+};
+
+void doctor_tell(struct doctor *doctor, const char *check,
+                 enum doctor_status status, struct str text, struct str remedy)
+{
+    doctor->tell(doctor->arg,
+                 &(struct doctor_finding){check, status, text, remedy});
+}
+
+static void place_problem(struct place *place, struct str text,
+                          struct str remedy)
+{
+    doctor_tell(place->doctor, place->check, DOCTOR_PROBLEM,
+                arena_printf(&place->doctor->arena, "%.*s: %.*s",
+                             STR_ARG(place->subject), STR_ARG(text)),
+                remedy);
+}
+
+/* Says which address works, and which one comes before it. */
+static void place_tell_order(struct place *place)
+{
+    const struct doctor_reach *reach = &place->reach;
+    struct arena *arena = &place->doctor->arena;
+    const char *first = reach->list[0].text;
+    const char *works = reach->connection.address;
+
+    place_problem(
+        place,
+        arena_printf(
+            arena, "\"%.*s\" is %s here, but the server listens at %s%s",
+            STR_ARG(place->host), first, works,
+            reach->is_other ? ""
+                            : "; clients that try only the first address fail"),
+        arena_printf(arena,
+                     "give clients the address %s, or let the server listen at "
+                     "%s as well",
+                     works, first));
+}
+
+/* Nothing accepts a connection. */
+static void place_tell_closed(struct place *place)
+{
+    const struct doctor_reach *reach = &place->reach;
+    struct arena *arena = &place->doctor->arena;
+    const char *address = reach->list[0].text;
+    struct str text =
+        reach->error == ECONNREFUSED
+            ? arena_printf(arena, "nothing listens on port %u of %s",
+                           place->port, address)
+        : reach->error != 0
+            ? arena_printf(arena, "could not connect to %s: %s", address,
+                           strerror(reach->error))
+            : arena_printf(arena,
+                           "%s does not answer; a firewall may be in between",
+                           address);
+
+    place_problem(place, text, place->remedy);
+}
+
+/* Whether there is a connection; if not, says why. */
+static bool place_connect(struct place *place)
+{
+    struct doctor_reach *reach = &place->reach;
+
+    doctor_reach(reach, &place->doctor->names, place->host, place->port,
+                 place->doctor->stop);
+    if (reach->count == 0) {
+        place_problem(place,
+                      arena_printf(&place->doctor->arena,
+                                   "there is no host \"%.*s\" here (%s)",
+                                   STR_ARG(place->host), reach->reason),
+                      place->unknown);
+    } else if (!reach->is_open) {
+        place_tell_closed(place);
+    } else if (reach->open > 0) {
+        place_tell_order(place);
+    }
+    return reach->is_open;
+}
+
+/* What to do about a server that is no Kafka broker. */
+static const struct {
+    const char *text;
+    const char *remedy;
+} place_strangers[] = {
+    [DOCTOR_HTTP] = {"an HTTP server answers, not a Kafka broker",
+                     "use the port of a Kafka listener; 9092 is usual"},
+    [DOCTOR_TLS] = {"the server speaks TLS",
+                    "set security.protocol=SSL in clients, or use a port "
+                    "without TLS; with --profile this command looks further"},
+    [DOCTOR_SSH] = {"an SSH server answers, not a Kafka broker",
+                    "use the port of a Kafka listener; 9092 is usual"},
+    [DOCTOR_STRANGER] = {"something else than a Kafka broker answers",
+                         "use the port of a Kafka listener; 9092 is usual"},
+    [DOCTOR_SILENT] = {"the server accepts connections and says nothing",
+                       "check that it is a Kafka broker; if it is, its output "
+                       "says what it waits for"},
+};
+
+/* Whether a Kafka broker is there; if not, says what it is. */
+static bool place_is_kafka(struct place *place)
+{
+    enum doctor_kind kind =
+        doctor_probe(&place->reach.connection, place->doctor->answer_ms);
+
+    if (kind != DOCTOR_KAFKA) {
+        place_problem(place, str_of(place_strangers[kind].text),
+                      str_of(place_strangers[kind].remedy));
+    }
+    return kind == DOCTOR_KAFKA;
+}
+
+/* Asks for the brokers. response: in the arena. */
+static bool place_ask(struct place *place, struct metadata_response *response)
+{
+    struct connection *connection = &place->reach.connection;
+    struct exchange x = {.arena = &place->doctor->arena};
+    struct metadata_request request;
+    struct why why = {""};
+    enum err err = exchange_connect(connection, &why);
+
+    err = err ? err : exchange_begin(&x, connection, API_METADATA, 12, &why);
+    if (!err) {
+        metadata_request_init(&request);
+        err = EXCHANGE_ASK(metadata, &x, &request, response, &why);
+    }
+    if (err) {
+        place_problem(place, arena_str(x.arena, str_of(why.text)),
+                      STR_LIT("the output of the broker says more; it may want "
+                              "a login, which --profile gives this command"));
+    }
+    return err == ERR_NONE;
+}
+
+/* Prepares the connection for TLS and a login. The certificate must match the
+ * host's name, so the connection cannot use the address that was found. */
+static void place_secure(struct place *place,
+                         const struct credentials *credentials)
+{
+    struct connection *connection = &place->reach.connection;
+
+    connection_fini(connection);
+    connection_init(connection, place->host, place->port);
+    connection->stop = place->doctor->stop;
+    connection->credentials = credentials;
+}
+
+/* Looks at the place; true: a Kafka broker answers there. */
+static bool place_look(struct place *place, struct metadata_response *response)
+{
+    const struct credentials *credentials = place->doctor->credentials;
+    bool is_secure = credentials_use_sasl(credentials) ||
+                     (credentials != NULL && credentials->uses_tls);
+    bool is_good = place_connect(place);
+
+    if (is_good && is_secure) {
+        place_secure(place, credentials);
+    }
+    is_good = is_good && (is_secure || place_is_kafka(place)) &&
+              place_ask(place, response);
+    doctor_reach_end(&place->reach);
+    return is_good;
+}
+
+/* An address that a broker tells its clients. */
+static void server_check_broker(struct doctor *doctor,
+                                const struct metadata_response *told,
+                                const struct metadata_response_broker *broker)
+{
+    struct arena *arena = &doctor->arena;
+    struct str cluster = told->cluster_id;
+    struct place place = {
+        .doctor = doctor,
+        .check = "advertised",
+        .host = broker->host,
+        .port = (uint16_t)broker->port,
+        .subject =
+            arena_printf(arena,
+                         "broker %" PRId32 " tells clients to connect "
+                         "to %.*s:%" PRId32,
+                         broker->node_id, STR_ARG(broker->host), broker->port),
+        .remedy = STR_LIT("set listeners.N.advertise in the config of that "
+                          "broker (Apache Kafka: advertised.listeners) to an "
+                          "address that works for clients, and restart it")};
+    struct metadata_response response;
+
+    place.unknown = place.remedy;
+    /* Only a controller takes brokers that are down off the list. */
+    if (told->controller_id < 0 && told->brokers_count > 1) {
+        place.remedy = STR_LIT("start that broker, or repair the network to "
+                               "it: the cluster has no controller, and needs a "
+                               "majority of its brokers");
+    }
+    if (!place_look(&place, &response)) {
+        return;
+    }
+    if (!str_is_null(cluster) && !str_eq(cluster, response.cluster_id)) {
+        place_problem(&place, STR_LIT("a broker of another cluster is there"),
+                      place.unknown);
+    } else if (place.reach.open == 0) {
+        doctor_tell(
+            doctor, place.check, DOCTOR_OK,
+            arena_printf(arena, "%.*s: that works", STR_ARG(place.subject)),
+            STR_NULL);
+    }
+}
+
+void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
+                         struct str *cluster)
+{
+    struct arena *arena = &doctor->arena;
+    struct place place = {
+        .doctor = doctor,
+        .check = "server",
+        .host = host,
+        .port = port,
+        .subject = arena_printf(arena, "%.*s:%u", STR_ARG(host), port),
+        .remedy = STR_LIT("start a broker with `tidemark serve`, or name the "
+                          "address of one with --server"),
+        .unknown = STR_LIT("check the spelling, or use an IP address")};
+    struct metadata_response response;
+
+    *cluster = STR_NULL;
+    if (!place_look(&place, &response)) {
+        return;
+    }
+    *cluster = response.cluster_id;
+    if (place.reach.open == 0) {
+        doctor_tell(doctor, place.check, DOCTOR_OK,
+                    arena_printf(arena, "%.*s: a Kafka broker answers",
+                                 STR_ARG(place.subject)),
+                    STR_NULL);
+    }
+    for (int32_t i = 0; i < MIN(response.brokers_count, DOCTOR_BROKERS_MAX);
+         i++) {
+        server_check_broker(doctor, &response, &response.brokers[i]);
+    }
+}
+
+/* Without a client certificate, only the handshake can be tried. */
+static enum err listener_greet(struct connection *connection,
+                               const struct doctor_listener *listener,
+                               struct why *why)
+{
+    enum err err;
+
+    if (!listener->needs_certificate) {
+        return exchange_connect(connection, why);
+    }
+    err = connection_dial(connection, why);
+    return err ? err : connection_start_tls(connection, why);
+}
+
+static void listener_look(struct place *place,
+                          const struct doctor_listener *listener)
+{
+    struct arena *arena = &place->doctor->arena;
+    struct why why = {""};
+
+    if (listener_greet(&place->reach.connection, listener, &why)) {
+        place_problem(place, arena_str(arena, str_of(why.text)),
+                      STR_LIT("check `advertise` and `tls` of this listener; "
+                              "the output of the broker may say more"));
+    } else if (place->reach.open == 0) {
+        doctor_tell(place->doctor, place->check, DOCTOR_OK,
+                    arena_printf(
+                        arena, "%.*s: %s", STR_ARG(place->subject),
+                        listener->needs_certificate
+                            ? "its certificate is valid for this address"
+                        : listener->trusted != NULL
+                            ? "a Kafka broker answers, with a valid certificate"
+                            : "a Kafka broker answers"),
+                    STR_NULL);
+    }
+}
+
+void doctor_check_listener(struct doctor *doctor,
+                           const struct doctor_listener *listener)
+{
+    const struct credentials credentials = {
+        .uses_tls = listener->trusted != NULL, .ca_file = listener->trusted};
+    struct place place = {
+        .doctor = doctor,
+        .check = "server",
+        .host = listener->host,
+        .port = listener->port,
+        .subject = arena_printf(&doctor->arena, "listener %.*s at %.*s:%u",
+                                STR_ARG(listener->name),
+                                STR_ARG(listener->host), listener->port),
+        .remedy = STR_LIT("set `advertise` of this listener to an address that "
+                          "works for clients, and restart the broker")};
+
+    place.unknown = place.remedy;
+    if (place_connect(&place)) {
+        place_secure(&place, &credentials);
+        place.reach.connection.may_probe =
+            false; /* its advice needs a profile */
+        listener_look(&place, listener);
+    }
+    doctor_reach_end(&place.reach);
+}

@@ -1,0 +1,248 @@
+/* dlq_replay_verb.c - dlq replay: options, the dry run, progress and summary.
+ */
+#include "base/streams.h"
+#include "tools/cli/cli_private.h"
+#include "tools/cli/print.h"
+#include "tools/dlq/dlq_replay.h"
+#include "tools/dlq/dlq_verb.h"
+#include "tools/plugin/shown.h"
+#include <inttypes.h>
+#include <unistd.h>
+
+enum {
+    DLQ_PREVIEWS = 10, /* of each fate, for people and pages */
+    DLQ_BAR_MS = 100,
+    DLQ_LINE_MS = 5000,
+};
+
+struct dlq_job {
+    struct cli cli;
+    struct dlq_replay replay;
+    const struct jsontree *request; /* of a page; NULL: it is a command */
+    bool is_json;
+    bool is_dry;
+    bool has_bar;
+    int64_t total;
+    int64_t told_ms;
+};
+
+static int64_t dlq_job_finished(const struct dlq_job *job)
+{
+    int64_t count = 0;
+
+    for (int fate = 0; fate < DLQ_FATES; fate++) {
+        count += job->replay.counts[fate];
+    }
+    return count;
+}
+
+static void dlq_job_show_progress(struct dlq_replay *replay)
+{
+    struct dlq_job *job = container_of(replay, struct dlq_job, replay);
+    bool is_searching = replay->search_total > 0;
+    int64_t total = is_searching ? replay->search_total : job->total;
+    int64_t done =
+        is_searching ? replay->search_done : MIN(dlq_job_finished(job), total);
+    struct arena arena = {0};
+
+    if (client_now_ms() <
+        job->told_ms +
+            (job->has_bar || job->request != NULL ? DLQ_BAR_MS : DLQ_LINE_MS)) {
+        return;
+    }
+    job->told_ms = client_now_ms();
+    if (job->request != NULL) {
+        JSON_ROW(stdout, JSON_NUMBER("progress", done),
+                 JSON_NUMBER("total", total),
+                 JSON_BOOL("searching", is_searching));
+        fflush(stdout);
+        return;
+    }
+    if (job->has_bar) {
+        streams_clear_line();
+    }
+    fprintf(stderr, job->has_bar ? "[%s] %s of %s%s" : "[%s] %s of %s%s\n",
+            print_bar(&arena, done, total, 20).ptr,
+            print_number(&arena, done).ptr, print_number(&arena, total).ptr,
+            is_searching ? " offsets searched for later records" : "");
+    arena_reset(&arena);
+}
+
+/* dlq_replay.preview */
+static bool dlq_job_preview(struct dlq_replay *replay,
+                            const struct dlq_item *item)
+{
+    const struct dlq_job *job = container_of(replay, struct dlq_job, replay);
+    const struct dlq_fixed *fixed = &item->fixed;
+
+    if (replay->counts[fixed->fate] > DLQ_PREVIEWS &&
+        (!job->is_json || job->request != NULL)) {
+        return true;
+    }
+    if (job->is_json) {
+        struct json row = JSON_BEGIN(stdout, JSON_NONE);
+
+        dlq_verb_write_json(&row, item->partition, item->offset, &fixed->record,
+                            job->request == NULL ? RECORD_JSON_WHOLE
+                                                 : SHOWN_FOR_PAGES_BYTES);
+        JSON_ADD(&row, JSON_WORD("action", dlq_fate_name(fixed->fate)),
+                 JSON_TEXT("reason", fixed->reason));
+        jsonwrite_end_row(&row);
+    } else {
+        printf("partition %" PRId32 ", offset %" PRId64 ": would %s\n",
+               item->partition, item->offset, dlq_fate_name(fixed->fate));
+        dlq_verb_print(fixed->reason, &fixed->record);
+    }
+    return !ferror(stdout);
+}
+
+static void dlq_job_print_json(const struct dlq_job *job)
+{
+    const struct dlq_replay *replay = &job->replay;
+
+    JSON_ROW(stdout, JSON_TEXT("topic", replay->queue.topic),
+             JSON_BOOL("dry_run", job->is_dry),
+             JSON_NUMBER("waiting", job->total),
+             JSON_NUMBER("delivered", replay->counts[DLQ_SEND]),
+             JSON_NUMBER("dropped", replay->counts[DLQ_DROP]),
+             JSON_NUMBER("failed", replay->counts[DLQ_FAIL]),
+             JSON_NUMBER("held", replay->counts[DLQ_HOLD]),
+             JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
+             JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
+                                     ? NULL
+                                     : replay->first_failure.text));
+}
+
+static void dlq_job_print_held(const struct dlq_job *job)
+{
+    const struct dlq_replay *replay = &job->replay;
+    int64_t count = replay->counts[DLQ_HOLD] + replay->counts[DLQ_DISCARD];
+    const char *held = job->is_dry ? "Would hold back" : "Held back";
+    const char *discarded = job->is_dry ? "Would discard" : "Discarded";
+
+    if (count == 0) {
+        return;
+    }
+    printf("%s %s that could overwrite later records of this compacted topic. "
+           "First reason:\n  %s\n",
+           replay->superseded == DLQ_HOLD ? held : discarded,
+           print_number(job->cli.args->arena, count).ptr,
+           replay->first_hold.text);
+    if (replay->superseded == DLQ_HOLD) {
+        printf("Held letters keep waiting in \"%.*s\". Send them with --force, "
+               "or discard them with --drop-held.\n",
+               STR_ARG(replay->queue.name));
+    }
+}
+
+static void dlq_job_print(const struct dlq_job *job, enum err err)
+{
+    const struct dlq_replay *replay = &job->replay;
+    struct arena *arena = job->cli.args->arena;
+    int64_t rest = job->total - dlq_job_finished(job);
+
+    if (job->total == 0) {
+        puts("No dead letters are waiting.");
+        return;
+    }
+    printf("%s %s of %s to \"%.*s\".\n",
+           job->is_dry ? "Would send" : "Delivered",
+           print_number(arena, replay->counts[DLQ_SEND]).ptr,
+           print_number(arena, job->total).ptr, STR_ARG(replay->queue.topic));
+    if (replay->counts[DLQ_DROP] > 0) {
+        printf("The fix %s %s.\n", job->is_dry ? "would drop" : "dropped",
+               print_number(arena, replay->counts[DLQ_DROP]).ptr);
+    }
+    if (replay->counts[DLQ_FAIL] > 0) {
+        printf(
+            "%s failed %s and will wait for the next replay. First reason:\n  ",
+            print_number(arena, replay->counts[DLQ_FAIL]).ptr,
+            job->is_dry ? "in the fix" : "again");
+        print_field(stdout, str_of(replay->first_failure.text));
+        fputc('\n', stdout);
+    }
+    dlq_job_print_held(job);
+    if (job->is_dry) {
+        puts("Nothing was changed. The topic's plugins run only in a real "
+             "replay.");
+    } else if (rest > 0) {
+        printf("Left %s to %s.\n", print_number(arena, rest).ptr,
+               err ? "the next replay" : "another running replay");
+    }
+}
+
+static void dlq_job_run(struct dlq_job *job)
+{
+    struct dlq_replay *replay = &job->replay;
+    enum err err = ERR_NONE;
+
+    job->total = dlq_queue_count_waiting(&replay->queue);
+    job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
+    job->told_ms = client_now_ms();
+    if (job->is_dry) {
+        replay->preview = dlq_job_preview;
+        err = dlq_replay_run(replay, &job->cli.why);
+    } else if (job->total > 0) {
+        cli_catch_signals();
+        fputs(job->has_bar ? "checking for other replays ..." : "", stderr);
+        err = dlq_replay_run(replay, &job->cli.why);
+        if (job->has_bar) {
+            streams_clear_line();
+        }
+    }
+    if (job->is_json) {
+        dlq_job_print_json(job);
+    } else {
+        dlq_job_print(job, err);
+    }
+    cli_check(&job->cli, err);
+    if (job->request == NULL &&
+        replay->counts[DLQ_FAIL] + replay->counts[DLQ_HOLD] > 0) {
+        cli_take_code(&job->cli, ARGS_FAILED);
+    }
+}
+
+int dlq_verb_replay_sent(const struct args *args,
+                         const struct jsontree *request)
+{
+    struct dlq_job job = {.replay.progress = dlq_job_show_progress,
+                          .cli.args = args,
+                          .request = request,
+                          .is_json = args_has(args, "json"),
+                          .is_dry = args_has(args, "dry-run")};
+    const char *codec = args_value(args, "compression");
+    struct dlq_queue *queue = &job.replay.queue;
+    struct dlq_fix *fix = &job.replay.fix;
+    struct cli *cli = &job.cli;
+
+    if (args_has(args, "force") && args_has(args, "drop-held")) {
+        cli_misuse(cli, "--force sends the letters that --drop-held "
+                        "discards: give only one of them");
+    }
+    job.replay.superseded = args_has(args, "force")       ? DLQ_SEND
+                            : args_has(args, "drop-held") ? DLQ_DISCARD
+                                                          : DLQ_HOLD;
+    if (codec != NULL && !compress_find(str_of(codec), &job.replay.codec)) {
+        cli_misuse(cli,
+                   "--compression: expected none, gzip, snappy, lz4 "
+                   "or zstd, got \"%s\"",
+                   codec);
+    }
+    if (dlq_queue_connect(cli, queue) &&
+        cli_check(
+            cli, dlq_queue_open(queue, str_of(args->operands[0]), &cli->why)) &&
+        (request != NULL
+             ? dlq_fix_open_sent(fix, cli, request, queue->topic,
+                                 queue->partitions)
+             : dlq_fix_open(fix, cli, queue->topic, queue->partitions))) {
+        dlq_job_run(&job);
+    }
+    dlq_fix_close(fix);
+    dlq_queue_close(queue);
+    return cli_end(cli);
+}
+
+int dlq_verb_replay(const struct args *args)
+{
+    return dlq_verb_replay_sent(args, NULL);
+}

@@ -1,0 +1,126 @@
+/* dlq_verb.c - dlq list, and the output that the commands of dlq share. */
+#include "tools/dlq/dlq_verb.h"
+
+#include "tools/cli/cli_private.h"
+#include "tools/cli/print.h"
+#include "tools/dlq/dlq_queue.h"
+#include "tools/plugin/shown.h"
+#include "metadata/model/topic_config_core.h"
+#include <stdlib.h>
+
+static int dlq_verb_compare(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+/* The operands, or else all topics of dead letters. */
+static enum err dlq_verb_find_names(const struct args *args,
+                                    struct client *client, struct str **names,
+                                    size_t *count, struct why *why)
+{
+    struct metadata_response all = {0};
+    enum err err = ERR_NONE;
+
+    if (args->operand_count == 0) {
+        err = client_metadata(client, &(struct client_topics){.count = -1},
+                              args->arena, &all, why);
+    }
+    if (err) {
+        return err;
+    }
+    *names =
+        arena_array(args->arena, args->operand_count + (size_t)all.topics_count,
+                    sizeof(**names));
+    for (size_t i = 0; i < args->operand_count; i++) {
+        (*names)[(*count)++] = str_of(args->operands[i]);
+    }
+    for (int32_t i = 0; i < all.topics_count; i++) {
+        if (!all.topics[i].is_internal &&
+            !str_is_null(topic_name_without_dlq(all.topics[i].name))) {
+            (*names)[(*count)++] = all.topics[i].name;
+        }
+    }
+    qsort(*names, *count, sizeof(**names), dlq_verb_compare);
+    return ERR_NONE;
+}
+
+static void dlq_verb_add_row(const struct args *args, struct dlq_queue *queue,
+                             struct print_table *table)
+{
+    int64_t waiting = dlq_queue_count_waiting(queue);
+    int64_t replayed = dlq_queue_count_replayed(queue);
+
+    if (args_has(args, "json")) {
+        JSON_ROW(stdout, JSON_TEXT("topic", queue->topic),
+                 JSON_NUMBER("waiting", waiting),
+                 JSON_NUMBER("replayed", replayed));
+        return;
+    }
+    print_table_add(table, (struct str[]){queue->topic,
+                                          print_number(args->arena, waiting),
+                                          print_number(args->arena, replayed)});
+}
+
+int dlq_verb_list(const struct args *args)
+{
+    struct print_table table = {.arena = args->arena,
+                                .titles = {"TOPIC", "WAITING", "REPLAYED"},
+                                .columns = 3};
+    struct dlq_queue unopened = {0};
+    struct cli cli = {.args = args};
+    struct str *names = NULL;
+    size_t count = 0;
+
+    if (dlq_queue_connect(&cli, &unopened)) {
+        cli_check(&cli, dlq_verb_find_names(args, cli.client, &names, &count,
+                                            &cli.why));
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct dlq_queue queue = unopened;
+
+        if (cli_check(&cli, dlq_queue_open(&queue, names[i], &cli.why))) {
+            dlq_verb_add_row(args, &queue, &table);
+        }
+        dlq_queue_close(&queue);
+    }
+    if (table.first != NULL) {
+        print_table_out(&table, stdout);
+    } else if (cli_is_ok(&cli) && !args_has(args, "json")) {
+        puts("No topic keeps dead letters.");
+    }
+    return cli_end(&cli);
+}
+
+void dlq_verb_write_json(struct json *row, int32_t partition, int64_t offset,
+                         const struct batch_record *record, size_t bytes_max)
+{
+    JSON_ADD(row, JSON_NUMBER("partition", partition),
+             JSON_NUMBER("offset", offset),
+             JSON_NUMBER("timestamp", record->timestamp));
+    shown_record(row, record, bytes_max);
+}
+
+void dlq_verb_print_line(const char *title, struct str text)
+{
+    if (!str_is_null(text)) {
+        printf("  %-8s", title);
+        print_field(stdout, text);
+        fputc('\n', stdout);
+    }
+}
+
+void dlq_verb_print(struct str reason, const struct batch_record *record)
+{
+    dlq_verb_print_line("reason", reason);
+    dlq_verb_print_line("key", record->key);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        fputs("  header  ", stdout);
+        print_field(stdout, record->headers[i].key);
+        fputc('=', stdout);
+        print_field(stdout, record->headers[i].value);
+        fputc('\n', stdout);
+    }
+    dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")
+                                                            : record->value);
+    fputc('\n', stdout);
+}

@@ -1,0 +1,350 @@
+/* group_reset_verb.c - group reset: other offsets for a group.
+ *
+ * --to and --shift choose an offset for each partition; --from-file and
+ * --from-sql bring a list (offset_list.h), perhaps for several groups. */
+#include "tools/cli/cli_private.h"
+#include "tools/group/group_change.h"
+#include "tools/group/offset_list.h"
+#include "tools/cli/print.h"
+#include "tools/client/place.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+struct reset {
+    struct cli cli;
+    struct group_change change;
+    struct str group; /* null: the list names groups */
+    struct place to;
+    int64_t shift;
+    int64_t partition; /* -1: all */
+    int64_t outside; /* entries of the list that lie outside their partition */
+    struct offset_entry first_outside;
+};
+
+/* Exactly one option must say where the group goes on. */
+static void reset_check_how(struct cli *cli)
+{
+    static const char *const names[] = {"to", "shift", "from-file", "from-sql"};
+    const char *how = NULL;
+
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        if (!args_has(cli->args, names[i])) {
+            continue;
+        }
+        if (how != NULL) {
+            cli_misuse(cli, "--%s and --%s exclude each other", how, names[i]);
+        }
+        how = names[i];
+    }
+    if (how == NULL) {
+        cli_misuse(
+            cli, "say with --to where the group shall go on, e.g. --to first");
+    }
+}
+
+/* The options that only choose partitions of --to and --shift. */
+static void reset_options(struct reset *reset, bool from_list)
+{
+    struct cli *cli = &reset->cli;
+    const struct args *args = cli->args;
+    const char *to = args_value(args, "to");
+
+    if (from_list && (args_has(args, "topic") || args_has(args, "partition"))) {
+        cli_misuse(cli, "--topic and --partition go with --to and "
+                        "--shift; a list names its partitions");
+    }
+    if (!from_list && args->operand_count == 0) {
+        cli_misuse(cli, "GROUP is missing");
+    }
+    if (to != NULL &&
+        place_parse(to, (int64_t)time(NULL) * 1000, &reset->to, &cli->why)) {
+        cli_misuse(cli, "--to: %s", cli->why.text);
+    }
+    reset->shift = cli_number(cli, "shift", -INT64_MAX / 2, INT64_MAX / 2, 0);
+    reset->partition = cli_number(cli, "partition", 0, INT32_MAX, -1);
+}
+
+/* Leaves one partition in the group. */
+static enum err reset_choose_partition(const struct reset *reset,
+                                       struct group_changed *group,
+                                       struct why *why)
+{
+    struct group_offset *found = NULL;
+
+    for (struct group_offset *o = group->offsets; o != NULL; o = o->next) {
+        if (o->partition != reset->partition) {
+            continue;
+        }
+        if (found != NULL) {
+            return why_set(why, ERR_INVALID,
+                           "group \"%.*s\" has a partition %" PRId64
+                           " in more than one topic: choose one with --topic",
+                           STR_ARG(group->name), reset->partition);
+        }
+        found = o;
+    }
+    if (found == NULL) {
+        return why_set(why, ERR_INVALID,
+                       "group \"%.*s\" has no partition %" PRId64,
+                       STR_ARG(group->name), reset->partition);
+    }
+    found->next = NULL;
+    group->offsets = found;
+    return ERR_NONE;
+}
+
+/* What a number of 13 digits means: a time, unless a log is so long. */
+static bool reset_is_time(const struct place *to,
+                          const struct group_changed *group)
+{
+    for (const struct group_offset *o = group->offsets; o; o = o->next) {
+        if (o->end >= to->number) {
+            return false;
+        }
+    }
+    return to->number >= PLACE_TIME_MIN;
+}
+
+/* The end as committed readers see it. Behind it, the group would get only a
+ * part of an open transaction. */
+static int64_t reset_end(const struct group_offset *offset)
+{
+    if (offset->stable < 0) {
+        return offset->end;
+    }
+    fprintf(stderr,
+            "note: \"%.*s-%" PRId32 "\" ends at offset %" PRId64 " for now, "
+            "where an open transaction begins; its records are not skipped\n",
+            STR_ARG(offset->topic), offset->partition, offset->stable);
+    return offset->stable;
+}
+
+static int64_t reset_target(const struct place *to,
+                            const struct group_offset *offset, bool is_time)
+{
+    if (to->kind == PLACE_LAST) {
+        return reset_end(offset) - to->number;
+    }
+    if (to->kind == PLACE_OFFSET && !is_time) {
+        return to->number;
+    }
+    if (to->number == PLACE_FIRST) {
+        return offset->first;
+    }
+    return to->number == PLACE_END || offset->found < 0 ? reset_end(offset)
+                                                        : offset->found;
+}
+
+static enum err reset_choose(const struct reset *reset,
+                             struct group_changed *group, struct why *why)
+{
+    bool shifts = args_has(reset->cli.args, "shift");
+    bool is_time = reset_is_time(&reset->to, group);
+    enum err err = ERR_NONE;
+
+    for (struct group_offset *o = group->offsets; !err && o; o = o->next) {
+        if (!shifts) {
+            err = group_offset_choose(o, reset_target(&reset->to, o, is_time),
+                                      why);
+        } else if (o->committed < 0) {
+            err = why_set(
+                why, ERR_INVALID,
+                "group \"%.*s\" has committed nothing for \"%.*s-%" PRId32
+                "\" that could be shifted: use --to",
+                STR_ARG(group->name), STR_ARG(o->topic), o->partition);
+        } else {
+            err = group_offset_choose(o, o->committed + reset->shift, why);
+        }
+    }
+    return err;
+}
+
+/* --to and --shift */
+static enum err reset_plan(struct reset *reset, struct why *why)
+{
+    struct group_question question = {.group = reset->group, .time_ms = -1};
+    const char *const *topics =
+        args_values(reset->cli.args, "topic", &question.topics_count);
+    struct str *names =
+        arena_array(reset->change.arena, question.topics_count, sizeof(*names));
+    struct group_changed *group;
+    enum err err;
+
+    for (size_t i = 0; i < question.topics_count; i++) {
+        names[i] = str_of(topics[i]);
+    }
+    question.topics = names;
+    if (reset->to.kind == PLACE_OFFSET ? reset->to.number >= PLACE_TIME_MIN
+                                       : reset->to.kind == PLACE_TIME) {
+        question.time_ms = reset->to.number; /* below 0: nothing to search */
+    }
+    err = group_change_ask(&reset->change, &question, &group, why);
+    if (!err && group->offsets == NULL) {
+        return why_set(why, ERR_GROUP_ID_NOT_FOUND,
+                       group->exists
+                           ? "group \"%.*s\" has committed no offsets: say "
+                             "with --topic what it shall read"
+                           : "group \"%.*s\" does not exist; `tidemark group "
+                             "list` shows all groups, --topic sets the offsets "
+                             "of a new one",
+                       STR_ARG(reset->group));
+    }
+    if (!err && reset->partition >= 0) {
+        err = reset_choose_partition(reset, group, why);
+    }
+    return err ? err : reset_choose(reset, group, why);
+}
+
+/* Sets the offsets that the list names in a group, and takes the others out.
+ * Both are sorted alike. */
+static enum err reset_take(struct reset *reset, const struct offset_list *list,
+                           struct group_changed *group,
+                           const struct offset_entry *entry, size_t count,
+                           struct why *why)
+{
+    struct group_offset **place = &group->offsets;
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; !err && i < count; i++) {
+        struct group_offset *offset = *place;
+
+        while (offset != NULL && (!str_eq(offset->topic, entry[i].topic) ||
+                                  offset->partition != entry[i].partition)) {
+            offset = offset->next;
+        }
+        if (offset == NULL) {
+            return why_set(why, ERR_INVALID,
+                           "%s %" PRId64 ": topic \"%.*s\" has no partition "
+                           "%" PRId32,
+                           list->place, entry[i].number,
+                           STR_ARG(entry[i].topic), entry[i].partition);
+        }
+        err = group_offset_choose(offset, entry[i].offset, why);
+        if (offset->wanted != entry[i].offset && reset->outside++ == 0) {
+            reset->first_outside = entry[i];
+        }
+        *place = offset;
+        place = &offset->next;
+    }
+    *place = NULL;
+    return err;
+}
+
+/* The entries of one group. */
+static enum err reset_plan_group(struct reset *reset,
+                                 const struct offset_list *list,
+                                 const struct offset_entry *entry, size_t count,
+                                 struct why *why)
+{
+    struct str *topics =
+        arena_array(reset->change.arena, count, sizeof(*topics));
+    struct group_question question = {
+        .group = entry->group, .topics = topics, .time_ms = -1};
+    struct group_changed *group;
+    enum err err;
+
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !str_eq(entry[i - 1].topic, entry[i].topic)) {
+            topics[question.topics_count++] = entry[i].topic;
+        }
+    }
+    err = group_change_ask(&reset->change, &question, &group, why);
+    return err ? err : reset_take(reset, list, group, entry, count, why);
+}
+
+/* struct offset_list's has_group. It asks with a change of its own, so that the
+ * group does not become a part of the reset. */
+static enum err reset_has_group(void *arg, struct str name, bool *exists,
+                                struct why *why)
+{
+    struct reset *reset = arg;
+    struct arena arena = {0};
+    struct group_change probe = {.cli = &reset->cli, .arena = &arena};
+    struct group_changed *group;
+    enum err err = group_change_ask(
+        &probe, &(struct group_question){.group = name, .time_ms = -1}, &group,
+        why);
+
+    *exists = !err && group->exists;
+    arena_reset(&arena);
+    return err;
+}
+
+/* Says what the preview does not show: a name that was changed by accident
+ * looks like any group without commits. */
+static void reset_tell_notes(const struct reset *reset,
+                             const struct offset_list *list)
+{
+    for (const struct group_changed *g = reset->change.groups; g; g = g->next) {
+        if (!g->exists) {
+            fputs("note: the group \"", stderr);
+            print_field(stderr, g->name);
+            fputs("\" does not exist, so the reset creates it\n", stderr);
+        }
+    }
+    if (reset->outside > 0) {
+        fprintf(stderr,
+                "note: %" PRId64 " offset%s outside the stored records, such "
+                "as %" PRId64 " in %s %" PRId64 "; the reset uses the start "
+                "or the end of the partition instead\n",
+                reset->outside, reset->outside == 1 ? " is" : "s are",
+                reset->first_outside.offset, list->place,
+                reset->first_outside.number);
+    }
+    if (list->skipped > 0) {
+        fprintf(stderr, "note: skipped %" PRId64 " row%s without an offset\n",
+                list->skipped, list->skipped == 1 ? "" : "s");
+    }
+}
+
+/* --from-file and --from-sql */
+static enum err reset_plan_list(struct reset *reset, struct why *why)
+{
+    struct offset_list list = {.arena = reset->change.arena,
+                               .group = reset->group,
+                               .has_group = reset_has_group,
+                               .arg = reset};
+    const char *file = args_value(reset->cli.args, "from-file");
+    enum err err =
+        file != NULL
+            ? offset_list_read(&list, file, why)
+            : offset_list_query(&list, reset->cli.place,
+                                args_value(reset->cli.args, "from-sql"), why);
+    size_t end;
+
+    for (size_t at = 0; !err && at < list.count; at = end) {
+        for (end = at + 1; end < list.count &&
+                           str_eq(list.items[at].group, list.items[end].group);
+             end++) {
+        }
+        err = reset_plan_group(reset, &list, &list.items[at], end - at, why);
+    }
+    if (!err) {
+        reset_tell_notes(reset, &list);
+    }
+    offset_list_free(&list);
+    return err;
+}
+
+int group_verb_reset(const struct args *args)
+{
+    struct reset reset = {.cli.args = args,
+                          .change = {.cli = &reset.cli,
+                                     .kind = GROUP_CHANGE_RESET,
+                                     .arena = args->arena},
+                          .group = args->operand_count > 0
+                                       ? str_of(args->operands[0])
+                                       : STR_NULL};
+    struct cli *cli = &reset.cli;
+    bool from_list = args_has(args, "from-file") || args_has(args, "from-sql");
+
+    reset_check_how(cli);
+    reset_options(&reset, from_list);
+    if (cli_find_place(cli) &&
+        cli_check(cli, from_list ? reset_plan_list(&reset, &cli->why)
+                                 : reset_plan(&reset, &cli->why))) {
+        group_change_run(&reset.change);
+    }
+    return cli_end(cli);
+}

@@ -1,0 +1,134 @@
+/* group_show.c - see group_show.h. */
+#include "tools/group/group_show.h"
+
+#include "base/escape.h"
+#include "base/jsonwrite.h"
+#include "tools/cli/print.h"
+
+/* How many records lie between the committed and the new offset; negative: they
+ * are read again. */
+static int64_t group_show_distance(const struct group_offset *offset)
+{
+    int64_t committed;
+
+    if (offset->committed < 0 || offset->wanted < 0 || offset->end < 0) {
+        return 0;
+    }
+    committed = MIN(MAX(offset->committed, offset->first), offset->end);
+    return offset->wanted - committed;
+}
+
+struct group_sum group_show_count(const struct group_change *change)
+{
+    struct group_sum sum = {0};
+
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        for (const struct group_offset *o = g->offsets; o; o = o->next) {
+            int64_t distance = group_show_distance(o);
+
+            sum.offsets++;
+            sum.changed += o->wanted != o->committed ? 1 : 0;
+            sum.skipped += MAX(distance, INT64_C(0));
+            sum.repeated += MAX(-distance, INT64_C(0));
+        }
+    }
+    return sum;
+}
+
+static struct str group_show_cell(struct arena *arena, int64_t number,
+                                  int64_t none)
+{
+    return number == none ? STR_LIT("-") : print_number(arena, number);
+}
+
+static void group_show_table(struct group_change *change, FILE *out)
+{
+    struct arena *arena = change->arena;
+    struct print_table table = {
+        .arena = arena,
+        .titles = {"GROUP", "TOPIC", "PARTITION", "COMMITTED", "NEW", "SKIPPED",
+                   "READ AGAIN"},
+        /* A deletion has nothing new. */
+        .columns = change->kind == GROUP_CHANGE_DELETE ? 4 : 7};
+
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        for (const struct group_offset *o = g->offsets; o; o = o->next) {
+            int64_t distance = group_show_distance(o);
+            struct str cells[] = {
+                g->name,
+                o->topic,
+                print_number(arena, o->partition),
+                group_show_cell(arena, o->committed, -1),
+                group_show_cell(arena, o->wanted, -1),
+                group_show_cell(arena, MAX(distance, INT64_C(0)), 0),
+                group_show_cell(arena, MAX(-distance, INT64_C(0)), 0)};
+
+            print_table_add(&table, cells);
+        }
+    }
+    print_table_out(&table, out);
+}
+
+void group_show_json(const struct group_change *change)
+{
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        for (const struct group_offset *o = g->offsets; o; o = o->next) {
+            int64_t distance = group_show_distance(o);
+
+            JSON_ROW(stdout, JSON_TEXT("group", g->name),
+                     JSON_TEXT("topic", o->topic),
+                     JSON_NUMBER("partition", o->partition),
+                     JSON_NUMBER_OR_NULL("committed", MAX(o->committed, -1)),
+                     JSON_NUMBER_OR_NULL("offset", o->wanted),
+                     JSON_NUMBER("skipped", MAX(distance, INT64_C(0))),
+                     JSON_NUMBER("read_again", MAX(-distance, INT64_C(0))));
+        }
+    }
+}
+
+/* "1 offset", "1,200 offsets" */
+static const char *group_show_many(struct arena *arena, int64_t count,
+                                   const char *noun)
+{
+    return arena_printf(arena, "%.*s %s%s", STR_ARG(print_number(arena, count)),
+                        noun, count == 1 ? "" : "s")
+        .ptr;
+}
+
+const char *group_show_whose(struct group_change *change)
+{
+    int64_t count = 0;
+
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        count++;
+    }
+    return count == 1 ? arena_printf(change->arena, "group \"%.*s\"",
+                                     STR_ARG(escape_text(change->arena,
+                                                         change->groups->name)))
+                            .ptr
+                      : group_show_many(change->arena, count, "group");
+}
+
+void group_show(struct group_change *change, const struct group_sum *sum,
+                FILE *out)
+{
+    struct arena *arena = change->arena;
+    const char *whose = group_show_whose(change);
+    struct str text;
+
+    group_show_table(change, out);
+    if (change->kind == GROUP_CHANGE_DELETE) {
+        text = arena_printf(
+            arena, "%s would be deleted with %s\n", whose,
+            group_show_many(arena, sum->offsets, "committed offset"));
+    } else {
+        text =
+            arena_printf(arena,
+                         "%s of %s would change: %s skipped, %s read "
+                         "again\n",
+                         group_show_many(arena, sum->changed, "offset"), whose,
+                         group_show_many(arena, sum->skipped, "record"),
+                         group_show_many(arena, sum->repeated, "record"));
+    }
+    print_text(out, text);
+}

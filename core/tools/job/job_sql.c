@@ -1,0 +1,238 @@
+/* job_sql.c - the verb sql: runs queries with the rights of the caller. */
+#include "tools/job/job_private.h"
+
+#include "tools/client/ask.h"
+#include "server/admin/jobs.h"
+#include "base/jsonwrite.h"
+#include "base/map.h"
+#include "tools/sql/sql_ask.h"
+#include "metadata/db/db.h"
+#include "metadata/model/topic_config_core.h"
+#include "security/acl/authorizer_core.h"
+#include "tools/sql/sql_remote.h"
+#include "tools/sql/viewer.h"
+
+enum { QUERY_MEMORY_BYTES_MIN = 1 << 20 };
+
+/* The last decision about one kind of name. Tables are sorted by name, so the
+ * next row often has the same one. */
+struct query_decision {
+    char name[256];
+    size_t bytes; /* 0: there is none */
+    bool is_allowed;
+};
+
+struct query {
+    struct job *job;
+    struct sql_source broker;
+    const struct auth *auth;
+    struct query_decision topic;
+    struct query_decision group;
+    struct query_decision transactional_id;
+    struct map granted; /* the requests to sql.require that have passed */
+    int64_t rows_left;
+    bool has_long_row;
+};
+
+/* --- struct sql_viewer --- */
+
+static bool query_may_describe(void *arg, enum acl_resource resource,
+                               struct str name)
+{
+    struct query *query = arg;
+    struct query_decision *last = resource == ACL_TOPIC ? &query->topic
+                                  : resource == ACL_GROUP
+                                      ? &query->group
+                                      : &query->transactional_id;
+    struct access access = {ACL_DESCRIBE, resource, name};
+
+    if (last->bytes == 0 || !str_eq(name, str_sub(last->name, last->bytes))) {
+        last->is_allowed =
+            authorizer_decide(query->auth, &query->job->principal, &access)
+                .is_allowed;
+        last->bytes = name.len <= sizeof(last->name) ? name.len : 0;
+        if (last->bytes > 0) {
+            memcpy(last->name, name.ptr, last->bytes);
+        }
+    }
+    return last->is_allowed;
+}
+
+static bool query_may_describe_configs(void *arg, struct str topic)
+{
+    struct query *query = arg;
+    struct access access = {ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic};
+
+    return authorizer_decide(query->auth, &query->job->principal, &access)
+        .is_allowed;
+}
+
+static enum err query_require(struct query *query, const char *member,
+                              struct str value, struct why *why)
+{
+    struct memtext request;
+    enum err err = ERR_NONE;
+
+    JSON_WRITE(memtext_open(&request), JSON_WORD("verb", "sql.require"),
+               JSON_TEXT(member, value));
+    if (map_find(&query->granted, memtext_get(&request)) == NULL) {
+        err = ask(query->job->folder, memtext_get(&request), NULL, NULL, why);
+    }
+    if (!err) {
+        (void)map_put(&query->granted, memtext_get(&request), query);
+    }
+    memtext_free(&request);
+    return err;
+}
+
+static enum err query_require_cluster(void *arg, enum acl_operation operation,
+                                      const char *table, struct why *why)
+{
+    enum err err = query_require(arg, "operation",
+                                 str_of(acl_operation_name(operation)), why);
+
+    return err ? why_wrap(why, err, "cannot read the table %s", table)
+               : ERR_NONE;
+}
+
+static enum err query_require_records(void *arg, struct str topic,
+                                      struct why *why)
+{
+    struct query *query = arg;
+    struct access read = {ACL_READ, ACL_TOPIC, topic};
+    enum err err = query_require(query, "topic", topic, why);
+
+    /* An analyst should not ask for alter on the cluster to get past this. */
+    if (err == ERR_DENIED && !topic_name_is_lanes(topic) &&
+        authorizer_decide(query->auth, &query->job->principal, &read)
+            .is_allowed) {
+        return why_wrap(why, err,
+                        "a plugin masks topic \"%.*s\", and SQL would show the "
+                        "stored bytes (`tidemark consume` shows the masked "
+                        "records)",
+                        STR_ARG(topic));
+    }
+    return err ? why_wrap(why, err, "cannot read the stored records")
+               : ERR_NONE;
+}
+
+/* --- struct sql_sink --- */
+
+static struct job *query_job; /* for query_warn(), which gets no argument */
+
+static void query_columns(void *arg, const struct str *names, size_t count)
+{
+    struct query *query = arg;
+
+    sql_remote_write_columns(query->job->rows.out, names, count);
+    query->has_long_row |= !job_end_row(query->job);
+}
+
+static bool query_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct query *query = arg;
+
+    sql_remote_write_row(query->job->rows.out, values, count);
+    query->has_long_row |= !job_end_row(query->job);
+    return query->rows_left-- > 0 && !query->has_long_row;
+}
+
+static void query_warn(const char *text)
+{
+    sql_remote_write_warning(query_job->rows.out, text);
+    (void)job_end_row(query_job);
+}
+
+/* --- the query --- */
+
+/* Reads the ACLs as they are now, and tells the caller if they may be old. */
+static enum err query_read_rights(struct query *query, struct why *why)
+{
+    struct job *job = query->job;
+    const char *path = arena_printf(&job->arena, "%s/meta.db", job->folder).ptr;
+    enum err err = ask_sync(job->folder, why);
+
+    if (err == ERR_NOT_CONTROLLER) {
+        JSON_WRITE(job->rows.out, JSON_BOOL("stale", true));
+        (void)job_end_row(job);
+        err = ERR_NONE;
+    }
+    return err ? err : db_read_auth(path, &query->auth, why);
+}
+
+static enum err query_run(struct query *query, struct str text,
+                          int64_t memory_bytes, struct sql_mistake *mistake)
+{
+    struct access alter = access_to_cluster(ACL_ALTER);
+    struct sql_viewer viewer = {
+        .may_describe = query_may_describe,
+        .may_describe_configs = query_may_describe_configs,
+        .require_cluster = query_require_cluster,
+        .require_records = query_require_records,
+        .arg = query,
+        .may_alter_cluster =
+            authorizer_decide(query->auth, &query->job->principal, &alter)
+                .is_allowed,
+        .is_superuser =
+            authorizer_is_superuser(query->auth, &query->job->principal),
+        .only_topic = jsontree_member(query->job->request, "only_topic")->text,
+        .only_group = jsontree_member(query->job->request, "only_group")->text};
+    struct sql_options options = {.source = &query->broker,
+                                  .memory_bytes = memory_bytes,
+                                  .viewer = &viewer};
+    struct sql_sink sink = {query_columns, query_row, query, query_warn};
+    struct sql *sql = NULL;
+    enum err err = sql_open(&options, &sql, &mistake->why);
+
+    err = err ? err : sql_run(sql, text, &sink, mistake);
+    sql_close(sql);
+    if (!err && query->has_long_row) {
+        err = why_set(&mistake->why, ERR_INVALID,
+                      "a row is too large for another machine: select fewer "
+                      "columns, or parts of them with substr()");
+    }
+    return err;
+}
+
+/* At the broker's limit, --memory does not help. */
+static void query_correct_remedy(struct why *why)
+{
+    char *remedy = strstr(why->text, "; --memory allows more");
+
+    if (remedy != NULL) {
+        snprintf(remedy, sizeof(why->text) - (size_t)(remedy - why->text),
+                 "; the limit for other machines is %d MiB: ask for less, or "
+                 "run it on the machine of a broker",
+                 JOB_MEMORY_BYTES >> 20);
+    }
+}
+
+void job_sql(struct job *job)
+{
+    struct str text = jsontree_bytes(job->request, "query", &job->arena);
+    int64_t rows = jsontree_number(job->request, "rows");
+    int64_t bytes = jsontree_number(job->request, "memory_bytes");
+    struct query query = {.job = job,
+                          .broker = sql_ask_source(job->folder),
+                          .rows_left = rows > 0 ? rows : INT64_MAX};
+    struct sql_mistake mistake = {.at = SIZE_MAX};
+    enum err err = str_is_null(text)
+                       ? why_set(&mistake.why, ERR_INVALID,
+                                 "the request needs a text as \"query\"")
+                       : query_read_rights(&query, &mistake.why);
+
+    query_job = job;
+    bytes = bytes <= 0 ? JOB_MEMORY_BYTES
+                       : MIN(MAX(bytes, (int64_t)QUERY_MEMORY_BYTES_MIN),
+                             (int64_t)JOB_MEMORY_BYTES);
+    err = err ? err : query_run(&query, text, bytes, &mistake);
+    if (err == ERR_TOO_LARGE && bytes == JOB_MEMORY_BYTES) {
+        query_correct_remedy(&mistake.why);
+    }
+    if (err) {
+        sql_remote_write_mistake(job->rows.out, err, &mistake);
+        (void)job_end_row(job);
+    }
+    auth_unref(query.auth);
+    map_fini(&query.granted);
+}

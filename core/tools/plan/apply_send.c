@@ -1,0 +1,224 @@
+/* apply_send.c - requests {"verb":"apply","steps":[...]} of bounded size.
+ *
+ * The steps of a topic and its views travel together, so that the broker can
+ * try its plugins before it creates or grows the topic. Only huge plugins split
+ * them. After a step that fails, the broker leaves out the topic's other steps
+ * in its request, and this file those in later requests. */
+#include "tools/plan/apply_send.h"
+
+#include "base/memtext.h"
+#include "tools/client/ask.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/must.h"
+#include "io/net/line_server.h"
+#include "config/plan/plan_steps.h"
+#include <stdio.h>
+
+enum {
+    /* A request ends behind this: the broker reads it in one turn, which takes
+     * milliseconds then. */
+    APPLY_BATCH_BYTES = 128 << 10,
+    APPLY_REQUEST_BYTES_MAX = LINE_SERVER_LINE_BYTES_MAX - 64,
+};
+
+/* The request that is being written, and what is known of earlier ones. */
+struct apply_batch {
+    const struct apply_send *send;
+    struct memtext text;
+    struct json request;
+    struct json steps;
+    const struct plan_item **items; /* its steps */
+    size_t count;
+    size_t told;
+    struct map failed;  /* topics with a step that was not done */
+    struct map skipped; /* ids of brokers that were warned of */
+};
+
+/* The item's topic; of a view, its source. */
+static struct str apply_stored_topic(const struct plan_item *item)
+{
+    return plan_item_is_view(item) ? item->view_of : item->topic;
+}
+
+static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
+                       struct str error)
+{
+    if (!str_is_null(error)) {
+        map_put(&batch->failed, apply_stored_topic(item), batch);
+    }
+    batch->send->told(batch->send->arg, item, error);
+}
+
+static void apply_warn_of_broker(struct apply_batch *batch, int64_t broker_id)
+{
+    if (map_put(&batch->skipped, str_sub(&broker_id, sizeof(broker_id)),
+                batch) == NULL) {
+        fprintf(stderr,
+                "warning: broker %d is down or does not answer, so it has not "
+                "loaded the plugins: run `tidemark doctor` when it is back\n",
+                (int)broker_id);
+    }
+}
+
+/* ask()'s row. Other rows only say that the broker works on. */
+static void apply_row(void *arg, const struct jsontree *row, struct str text)
+{
+    struct apply_batch *batch = arg;
+    int64_t skipped = jsontree_number(row, "skipped_broker");
+
+    (void)text;
+    if (skipped >= 0) {
+        apply_warn_of_broker(batch, skipped);
+    }
+    if (row->first != NULL && str_eq(row->first->name, STR_LIT("step")) &&
+        row->first->next != NULL && batch->told < batch->count) {
+        apply_tell(batch, batch->items[batch->told++], row->first->next->text);
+    }
+}
+
+static enum err apply_ask(struct apply_batch *batch, struct why *why)
+{
+    enum err err;
+
+    if (batch->count == 0) {
+        return ERR_NONE;
+    }
+    jsonwrite_end(&batch->steps);
+    jsonwrite_end(&batch->request);
+    err = ask(batch->send->folder, memtext_get(&batch->text), apply_row, batch,
+              why);
+    if (!err && batch->told < batch->count) {
+        err = why_set(why, ERR_MALFORMED,
+                      "the broker's answer lacks %zu of %zu steps",
+                      batch->count - batch->told, batch->count);
+    }
+    batch->count = 0;
+    batch->told = 0;
+    return err;
+}
+
+/* False: the step needs a new request. */
+static bool apply_add_step(struct apply_batch *batch,
+                           const struct plan_item *item, struct str step)
+{
+    size_t bytes =
+        (size_t)ftello(batch->text.out) + (batch->count > 0) + step.len;
+
+    if (map_find(&batch->failed, apply_stored_topic(item)) != NULL) {
+        apply_tell(
+            batch, item,
+            plan_item_is_view(item)
+                ? STR_LIT("left out, because a step of its source or of "
+                          "another view of it failed")
+                : STR_LIT("left out, because an earlier step of this topic "
+                          "failed"));
+    } else if (bytes <= APPLY_REQUEST_BYTES_MAX) {
+        JSON_ADD(&batch->steps, JSON_RAW(NULL, step));
+        batch->items[batch->count++] = item;
+    } else if (batch->count > 0) {
+        return false;
+    } else {
+        apply_tell(batch, item,
+                   STR_LIT("the source of the plugin is too long to be sent to "
+                           "the broker"));
+    }
+    return true;
+}
+
+/* Adds the item to the request if it is a step. False: it needs a new request.
+ */
+static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
+{
+    struct memtext step;
+    bool is_done;
+
+    if (batch->count == 0) {
+        must(fseeko(batch->text.out, 0, SEEK_SET) == 0);
+        batch->request =
+            JSON_BEGIN(batch->text.out, JSON_WORD("verb", "apply"));
+        ask_write_author(&batch->request);
+        batch->steps = jsonwrite_array(&batch->request, "steps");
+    }
+    is_done = !plan_step_write(item, memtext_open(&step)) ||
+              apply_add_step(batch, item, memtext_get(&step));
+    memtext_free(&step);
+    return is_done;
+}
+
+/* A declared NAME.dlq travels with NAME, because it must be created first. */
+static struct str apply_family(const struct plan_item *item)
+{
+    struct str topic = apply_stored_topic(item);
+    struct str owner = topic_name_without_dlq(topic);
+
+    return str_is_null(owner) ? topic : owner;
+}
+
+/* An item, and the next one of its topic. */
+struct apply_link {
+    const struct plan_item *item;
+    struct apply_link *next;
+    bool is_follower;
+};
+
+/* One link for each item; from mem_. */
+static struct apply_link *apply_link_topics(const struct plan *plan)
+{
+    struct apply_link *links = mem_zalloc((plan->count + 1) * sizeof(*links));
+    struct map last = {0};
+
+    for (size_t i = 0; i < plan->count; i++) {
+        struct apply_link *before =
+            map_put(&last, apply_family(&plan->items[i]), &links[i]);
+
+        links[i].item = &plan->items[i];
+        if (before != NULL) {
+            before->next = &links[i];
+            links[i].is_follower = true;
+        }
+    }
+    map_fini(&last);
+    return links;
+}
+
+static enum err apply_add_topic(struct apply_batch *batch,
+                                const struct apply_link *link, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    while (link != NULL && !err) {
+        if (apply_add(batch, link->item)) {
+            link = link->next;
+        } else {
+            err = apply_ask(batch, why);
+        }
+    }
+    return !err && ftello(batch->text.out) >= APPLY_BATCH_BYTES
+               ? apply_ask(batch, why)
+               : err;
+}
+
+enum err apply_send(const struct apply_send *send, struct why *why)
+{
+    const struct plan *plan = send->plan;
+    struct apply_batch batch = {.send = send};
+    struct apply_link *links = apply_link_topics(plan);
+    enum err err = ERR_NONE;
+
+    batch.items = (const struct plan_item **)mem_alloc(plan->count *
+                                                       sizeof(batch.items[0]));
+    (void)memtext_open(&batch.text);
+    for (size_t i = 0; i < plan->count && !err; i++) {
+        if (!links[i].is_follower) {
+            err = apply_add_topic(&batch, &links[i], why);
+        }
+    }
+    err = err ? err : apply_ask(&batch, why);
+    memtext_free(&batch.text);
+    mem_free((void *)batch.items);
+    mem_free(links);
+    map_fini(&batch.failed);
+    map_fini(&batch.skipped);
+    return err;
+}

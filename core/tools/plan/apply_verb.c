@@ -1,0 +1,354 @@
+/* apply_verb.c - apply: prints the plan, asks, and has the broker carry it out.
+ *
+ * Each failure is a line on stderr, then a line says how much was done. */
+#include "base/jsonwrite.h"
+#include "base/streams.h"
+#include "tools/plan/apply_send.h"
+#include "tools/cli/cli_private.h"
+#include "tools/plan/planned.h"
+#include "tools/cli/print.h"
+#include "config/plan/plan_text.h"
+#include "config/plan/policy_text.h"
+#include "config/plan/policy_views_core.h"
+#include <stdio.h>
+#include <unistd.h>
+
+enum {
+    APPLY_ERRORS_MAX = 20,     /* lines; the same cause can fail thousands */
+    APPLY_PROGRESS_MS = 1000,  /* shorter work shows no progress */
+    APPLY_PROGRESS_EVERY = 64, /* steps */
+};
+
+struct apply {
+    size_t count; /* steps of the plan */
+    size_t done;
+    size_t failed;
+    bool is_json;
+    bool has_terminal;
+    int64_t begun_ms;
+    struct map failed_views; /* a set of names */
+};
+
+/* "1 change", "2,000 changes" */
+static const char *apply_changes(struct arena *arena, size_t count)
+{
+    return arena_printf(arena, "%s change%s",
+                        print_number(arena, (int64_t)count).ptr,
+                        count == 1 ? "" : "s")
+        .ptr;
+}
+
+static void apply_show_progress(const struct apply *apply)
+{
+    struct arena arena = {0};
+
+    if (apply->has_terminal && apply->done % APPLY_PROGRESS_EVERY == 0 &&
+        client_now_ms() - apply->begun_ms >= APPLY_PROGRESS_MS) {
+        streams_clear_line();
+        fprintf(stderr, "applied %s of %s ",
+                print_number(&arena, (int64_t)apply->done).ptr,
+                apply_changes(&arena, apply->count));
+    }
+    arena_reset(&arena);
+}
+
+static void apply_clear_progress(const struct apply *apply)
+{
+    if (apply->has_terminal) {
+        streams_clear_line();
+    }
+}
+
+void apply_print_result(const struct plan_item *item, struct str error)
+{
+    JSON_ROW(stdout, JSON_WORD("kind", "result"),
+             JSON_TEXT("topic", item->topic), JSON_WORD("part", item->part),
+             JSON_TEXT("error", error));
+}
+
+static void apply_print_error(const struct apply *apply,
+                              const struct plan_item *item, struct str error)
+{
+    const struct settings_topic *wanted = item->wanted;
+    struct why why;
+
+    apply_clear_progress(apply);
+    if (wanted == NULL) {
+        (void)why_set(&why, ERR_INVALID, "%s:%d: groups: %.*s",
+                      item->lineup->file, item->lineup->line, STR_ARG(error));
+        (void)cli_failed(&why);
+        return;
+    }
+    (void)why_set(&why, ERR_INVALID, "%s:%d: %s %.*s%s%s: %.*s",
+                  wanted->file == NULL ? "--set" : wanted->file, wanted->line,
+                  plan_item_noun(item), STR_ARG(item->topic),
+                  item->part == NULL ? "" : " ",
+                  item->part == NULL ? "" : item->part, STR_ARG(error));
+    (void)cli_failed(&why);
+}
+
+/* apply_send()'s told */
+static void apply_told(void *arg, const struct plan_item *item,
+                       struct str error)
+{
+    struct apply *apply = arg;
+
+    if (apply->is_json) {
+        apply_print_result(item, error);
+    }
+    if (!str_is_null(error) && plan_item_is_view(item)) {
+        (void)map_put(&apply->failed_views, item->topic, apply);
+    }
+    if (str_is_null(error)) {
+        apply->done++;
+        apply_show_progress(apply);
+    } else if (++apply->failed <= APPLY_ERRORS_MAX) {
+        apply_print_error(apply, item, error);
+    }
+}
+
+static void apply_print_policy_result(const struct policy_item *item,
+                                      struct str error)
+{
+    struct arena arena = {0};
+    struct str text =
+        arena_printf(&arena, "%s: %s", policy_subject(item, &arena).ptr,
+                     policy_text(item, &arena).ptr);
+
+    JSON_ROW(stdout, JSON_WORD("kind", "result"),
+             JSON_WORD("part", policy_part(item->change.kind)),
+             JSON_TEXT("text", text), JSON_TEXT("error", error));
+    arena_reset(&arena);
+}
+
+/* It comes after the topics, because it may take the caller's own rights. */
+static void apply_policy(const char *folder, const struct policy_plan *policy,
+                         struct apply *apply)
+{
+    struct policy_asker asker = planned_policy_asker(folder);
+    size_t count = policy_count_changes(policy);
+    struct why why = {""};
+    size_t done = 0;
+    enum err err = policy_ask_apply(&asker, policy, &done, &why);
+
+    for (size_t i = 0; apply->is_json && i < count; i++) {
+        apply_print_policy_result(&policy->items[i],
+                                  i < done ? STR_NULL : str_of(why.text));
+    }
+    apply->done += MIN(done, count);
+    /* Behind the changes come only moved lines, which a later apply notes. */
+    if (err != ERR_NONE && done < count) {
+        (void)why_wrap(&why, err, "security");
+        (void)cli_failed(&why);
+    }
+}
+
+/* A view whose step has failed may show more than the file declares, so it gets
+ * no new readers. */
+static struct policy_plan apply_withhold(const struct apply *apply,
+                                         const struct policy_plan *policy,
+                                         struct arena *arena)
+{
+    struct str error =
+        STR_LIT("left out, because the step of a view that it covers failed");
+    struct policy_plan rest = *policy;
+    struct why why;
+
+    rest.items = arena_array(arena, policy->count, sizeof(*rest.items));
+    rest.count = 0;
+    for (size_t i = 0; i < policy->count; i++) {
+        const struct policy_item *item = &policy->items[i];
+
+        if (!policy_views_grants_read(item, &apply->failed_views)) {
+            rest.items[rest.count++] = *item;
+            continue;
+        }
+        rest.counts[POLICY_ADD]--;
+        if (apply->is_json) {
+            apply_print_policy_result(item, error);
+        }
+        (void)why_set(&why, ERR_INVALID, "%s: %s: %s",
+                      policy_subject(item, arena).ptr,
+                      policy_text(item, arena).ptr, error.ptr);
+        (void)cli_failed(&why);
+    }
+    return rest;
+}
+
+/* The last lines. */
+static int apply_end(const struct apply *apply, struct arena *arena)
+{
+    if (apply->failed > APPLY_ERRORS_MAX) {
+        fprintf(stderr, "tidemark: %zu more errors\n",
+                apply->failed - APPLY_ERRORS_MAX);
+    }
+    if (apply->done == apply->count) {
+        if (!apply->is_json) {
+            printf("Applied %s.\n", apply_changes(arena, apply->count));
+        }
+        return ARGS_DONE;
+    }
+    fprintf(stderr,
+            "applied %s of %s; `tidemark plan` shows what is left to do\n",
+            print_number(arena, (int64_t)apply->done).ptr,
+            apply_changes(arena, apply->count));
+    return ARGS_FAILED;
+}
+
+static int apply_run(const char *folder, const struct plan *plan,
+                     struct apply *apply, struct arena *arena)
+{
+    struct apply_send send = {
+        .folder = folder, .plan = plan, .told = apply_told, .arg = apply};
+    struct why why = {{0}};
+    enum err err;
+
+    apply->has_terminal = isatty(STDERR_FILENO) != 0;
+    apply->begun_ms = client_now_ms();
+    err = policy_ask_prepare(&plan->policy, arena, &why);
+    err = err ? err : apply_send(&send, &why);
+    apply_clear_progress(apply);
+    if (err != ERR_NONE) {
+        (void)cli_failed(&why);
+    } else {
+        struct policy_plan rest = apply_withhold(apply, &plan->policy, arena);
+
+        apply_policy(folder, &rest, apply);
+    }
+    map_fini(&apply->failed_views);
+    return apply_end(apply, arena);
+}
+
+/* Without the items that need another flag. */
+static size_t apply_count(const struct plan *plan)
+{
+    size_t count = policy_count_changes(&plan->policy);
+
+    for (int kind = 0; kind <= PLAN_DELETE; kind++) {
+        count += plan->kinds[kind];
+    }
+    return count;
+}
+
+/* Repeats the title, which a long plan has pushed off the screen. A loss of
+ * records gets a second question. */
+static bool apply_agree(struct cli *cli, const struct planned *planned,
+                        const struct apply *apply)
+{
+    const char *declined = "nothing was applied";
+    struct arena *arena = cli->args->arena;
+
+    if (cli_must_ask(cli)) {
+        fprintf(apply->is_json ? stderr : stdout, "\n%s\n", planned->title);
+    }
+    return cli_agree(cli, declined,
+                     arena_printf(arena, "apply %s?",
+                                  apply_changes(arena, apply->count))
+                         .ptr) &&
+           (planned->loss_question == NULL ||
+            args_has(cli->args, "allow-delete") ||
+            cli_agree(cli, declined, planned->loss_question));
+}
+
+static void apply_tell_skipped(size_t count, const char *noun)
+{
+    if (count > 0) {
+        fprintf(stderr,
+                "tidemark: skipped the deletion of %zu %s%s, which is an "
+                "error with strict = true: the plan names the missing flag\n",
+                count, noun, count == 1 ? "" : "s");
+    }
+}
+
+/* Fails the command if strict = true has held back changes. */
+static void apply_check_blocked(struct cli *cli, const struct plan *plan,
+                                const char *command)
+{
+    fflush(stdout);
+    if (plan->blocked_losses > 0) {
+        fprintf(stderr,
+                "tidemark: skipped %s that would delete records: with strict = "
+                "true, %s needs --allow-delete\n",
+                apply_changes(cli->args->arena, plan->blocked_losses), command);
+    }
+    apply_tell_skipped(plan->blocked_deletions, "topic");
+    apply_tell_skipped(plan->blocked_users, "user");
+    if (plan->blocked_losses + plan->blocked_deletions + plan->blocked_users >
+        0) {
+        cli_take_code(cli, ARGS_FAILED);
+    }
+}
+
+static void apply_planned(struct cli *cli, const struct planned *planned)
+{
+    struct apply apply = {.count = apply_count(planned->plan),
+                          .is_json = args_has(cli->args, "json")};
+    size_t errors = planned->plan->kinds[PLAN_ERROR];
+
+    planned_print(planned, apply.is_json);
+    if (errors > 0) {
+        fprintf(stderr, "nothing was applied: the plan has %zu error%s\n",
+                errors, errors == 1 ? "" : "s");
+        cli_take_code(cli, ARGS_FAILED);
+        return;
+    }
+    if (apply.count == 0) {
+        apply_policy(planned->folder, &planned->plan->policy, &apply);
+    } else if (apply_agree(cli, planned, &apply)) {
+        cli_take_code(cli, apply_run(planned->folder, planned->plan, &apply,
+                                     cli->args->arena));
+    }
+    apply_check_blocked(cli, planned->plan, "--yes also");
+}
+
+/* The plan was reviewed, so there is no question. */
+static void apply_saved(struct cli *cli, const struct plan_file *file)
+{
+    const struct args *args = cli->args;
+    struct apply apply = {.count = apply_count(&file->plan),
+                          .is_json = args_has(args, "json")};
+
+    if (file->plan.blocked > 0 &&
+        (args_has(args, "allow-delete") || args_has(args, "force"))) {
+        cli_misuse(cli, "a flag cannot add a change to a saved plan: give "
+                        "the flag to `tidemark plan`, and save it again");
+        return;
+    }
+    if (!cli_find_place(cli) || !planned_check_saved(cli, cli->place, file)) {
+        fputs("nothing was applied\n", stderr);
+        return;
+    }
+    printf("%.*s", STR_ARG(apply.is_json ? file->json : file->text));
+    fflush(stdout);
+    if (apply.count > 0) {
+        cli_take_code(cli,
+                      apply_run(cli->place, &file->plan, &apply, args->arena));
+    } else {
+        apply_policy(cli->place, &file->plan.policy, &apply);
+    }
+    apply_check_blocked(cli, &file->plan, "`tidemark plan --out`");
+}
+
+static void apply_file(struct cli *cli, const char *path)
+{
+    struct plan_file file;
+
+    if (cli_check(cli, plan_file_read(path, &file, &cli->why))) {
+        apply_saved(cli, &file);
+    }
+    plan_file_close(&file);
+}
+
+int apply_verb(const struct args *args)
+{
+    struct cli cli = {.args = args};
+    struct planned planned;
+
+    if (args->operand_count > 0) {
+        apply_file(&cli, args->operands[0]);
+    } else if (cli_require_terminal(&cli, "") && planned_open(&cli, &planned)) {
+        apply_planned(&cli, &planned);
+        planned_close(&planned);
+    }
+    return cli_end(&cli);
+}

@@ -1,0 +1,129 @@
+/* export_state.c - reads a cluster from the metadata of a local broker. */
+#include "tools/plan/export.h"
+
+/* The topic whose dead letters the broker keeps in this one; NULL: none. */
+static const struct topic *export_find_owner(const struct state *state,
+                                             const struct topic *topic)
+{
+    struct str name = topic_name_without_dlq(topic->name);
+    const struct topic *owner =
+        str_is_null(name) ? NULL : topics_find(&state->topics, name);
+
+    return owner != NULL && topic_has_dead_letters(owner) ? owner : NULL;
+}
+
+/* Whether the broker gives this value to the dead letters of the owner. */
+static bool export_is_inherited(const struct topic_override *config,
+                                const struct topic *owner)
+{
+    int64_t number;
+
+    if (str_eq(config->name, STR_LIT("cleanup.policy"))) {
+        return str_eq(config->value, STR_LIT("delete"));
+    }
+    if (str_eq(config->name, STR_LIT("retention.ms"))) {
+        return owner->serializers != NULL &&
+               str_to_i64(config->value, &number) && number != 0 &&
+               number == owner->serializers->dead_letter_retention_ms;
+    }
+    return str_eq(config->value, topic_find_override(owner, config->name));
+}
+
+/* Whether somebody has changed the topic of dead letters. */
+static bool export_is_changed(const struct topic *dlq,
+                              const struct topic *owner)
+{
+    bool is_changed = topic_has_partitioner(dlq) || topic_has_shadow(dlq) ||
+                      lineup_count(dlq->serializers) > 0;
+
+    for (int32_t i = 0; i < dlq->overrides_count; i++) {
+        is_changed |= !export_is_inherited(&dlq->overrides[i], owner);
+    }
+    return is_changed;
+}
+
+/* 0: the partitions have different numbers of replicas. */
+static int32_t export_count_replicas(const struct topic *topic)
+{
+    int32_t count = topic_partition_target_count(&topic->partitions[0]);
+
+    for (int32_t i = 1; i < topic->partitions_count; i++) {
+        if (topic_partition_target_count(&topic->partitions[i]) != count) {
+            return 0;
+        }
+    }
+    return count;
+}
+
+static void export_take_topic(struct export *export, const struct topic *topic)
+{
+    const struct topic *owner = export_find_owner(export->state, topic);
+    struct export_topic *out;
+
+    if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
+        !export_selects(export, topic->name) ||
+        (owner != NULL && !export_is_changed(topic, owner))) {
+        return;
+    }
+    out = &export->topics[export->count++];
+    out->name = topic->name;
+    if (owner == NULL) {
+        out->partitions = topic->partitions_count;
+        out->replicas = export_count_replicas(topic);
+    }
+    out->configs.items =
+        arena_array(&export->arena, (size_t)topic->overrides_count,
+                    sizeof(out->configs.items[0]));
+    for (int32_t i = 0; i < topic->overrides_count; i++) {
+        out->configs.items[out->configs.count++] =
+            export_config_of(topic->overrides[i].name,
+                             topic->overrides[i].value, &export->arena);
+    }
+    if (topic_has_partitioner(topic)) {
+        out->partitioner = topic->partitioner;
+    }
+    if (topic_has_shadow(topic)) {
+        out->shadow = topic->shadow;
+    }
+    if (lineup_count(topic->serializers) > 0) {
+        out->serializers = topic->serializers;
+    }
+}
+
+static void export_take_view(struct export *export, const struct topic *view)
+{
+    if (export_selects(export, view->name)) {
+        export->topics[export->count++] = (struct export_topic){
+            .name = view->name,
+            .view = view->view_definition,
+            .serializers =
+                lineup_count(view->serializers) > 0 ? view->serializers : NULL};
+    }
+}
+
+void export_read_state(struct export *export, const struct state *state)
+{
+    struct topic *topic;
+    size_t count = 0;
+    size_t at = 0;
+
+    while (topics_next(&state->topics, &at, &topic)) {
+        count++;
+    }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
+        count++;
+    }
+    export->state = state;
+    export->auth = export->patterns_count == 0 ? state->auth : NULL;
+    export->cluster_id = str_of(state->cluster_id);
+    export->topics =
+        arena_array(&export->arena, count, sizeof(export->topics[0]));
+    at = 0;
+    while (topics_next(&state->topics, &at, &topic)) {
+        export_take_topic(export, topic);
+    }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
+        export_take_view(export, topic);
+    }
+    export_sort(export);
+}

@@ -1,0 +1,91 @@
+/* decide.h - asks plugins about records, without a broker.
+ *
+ * Records are queued, and go to the plugin in batches as clients make them: one
+ * for each partition that a client would choose. Records without a key take
+ * the partitions by turns, a batch each. */
+#ifndef CLI_PLUGIN_DECIDE_H
+#define CLI_PLUGIN_DECIDE_H
+
+#include "base/arena.h"
+#include "tools/plugin/topic_checks.h"
+#include "metadata/model/lineup_core.h"
+#include "plugin/host/chain.h"
+#include "plugin/view/topic_view_core.h"
+
+enum { DECIDE_RECORDS_MAX = 1000, DECIDE_PARTITIONS_MAX = 100000 };
+
+/* The parts of a record. */
+enum decide_part {
+    DECIDE_KEY,
+    DECIDE_VALUE,
+    DECIDE_HEADERS,
+    DECIDE_TIMESTAMP,
+    DECIDE_PARTS,
+};
+
+/* "key" */
+const char *decide_part_name(enum decide_part part);
+
+struct decision {
+    int64_t line; /* as it was given */
+    struct str key;
+    struct str value;
+    int32_t from;    /* the partition that the client chose */
+    int32_t to;      /* the same, unless the plugin names another */
+    const char *why; /* the plugin failed; NULL: it did not */
+    enum chain_fate fate;
+    const char *reason; /* NULL: none */
+    /* The rest is set for serializers. */
+    struct batch_record result; /* what a consumer gets; headers are encoded */
+    size_t stored_bytes;        /* of the value */
+    bool is_changed[DECIDE_PARTS];
+};
+
+/* A plugin and its settings, both borrowed. */
+struct decide_plugin {
+    struct plugin *plugin;
+    const struct attachment *attachment;
+    unsigned hooks; /* as in its manifest */
+};
+
+struct decide {
+    /* Records are produced, placed, and then fetched. */
+    struct decide_plugin serializers[LINEUP_SERIALIZERS_MAX];
+    int32_t serializers_count;
+    struct decide_plugin partitioner; /* its plugin may be NULL */
+    bool is_declared; /* the settings are the config's, and not made up */
+    /* Borrowed; NULL: none. The serializers are this view's: records are only
+     * fetched, between its `where` and its `select`. */
+    const struct topic_view *view;
+    /* Borrowed; NULL: none. They need a records_max of 1. */
+    const struct topic_checks *checks;
+    struct plugin_context context;
+    int32_t partitions;
+    /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */
+    int32_t records_max;
+    /* Decisions, in the order of the records; valid until it returns. */
+    void (*take)(void *arg, const struct decision *decision);
+    void *arg;
+    int64_t records;    /* out: how many were decided about ... */
+    int64_t failed;     /* ... for how many the plugin failed ... */
+    int64_t moved;      /* ... and how many go to another partition ... */
+    int64_t spent_ns;   /* ... in this time, that of the plugin alone */
+    int64_t overruns;   /* out: how often a plugin ran out of time or memory */
+    struct arena arena; /* private from here on: of what is queued */
+    struct decide_item *items;  /* from mem_, as are the lanes */
+    struct decide_item **lanes; /* the last record of each partition */
+    int32_t count;
+    size_t bytes;
+    int32_t turn;
+};
+
+/* partition: that the client chose; -1: by key, or by turns.
+ * Errors: ERR_INVALID (there is no such partition), ERR_TOO_LARGE. */
+MUST_USE enum err decide_add(struct decide *decide,
+                             const struct batch_record *record,
+                             int32_t partition, int64_t line, struct why *why);
+/* Decides about all records that are queued. */
+MUST_USE enum err decide_flush(struct decide *decide, struct why *why);
+void decide_free(struct decide *decide);
+
+#endif

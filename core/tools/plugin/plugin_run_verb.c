@@ -1,0 +1,289 @@
+/* plugin_run_verb.c - plugin run: the decision about each record of the input.
+ *
+ * Each record is a batch of its own, so that each has its own time limit. Rows
+ * are printed as soon as no more input is waiting: whoever types a line sees
+ * its partition at once. */
+#include "base/trace.h"
+#include "tools/cli/cli_private.h"
+#include "tools/cli/input.h"
+#include "tools/cli/print.h"
+#include "tools/plugin/kit_assignor.h"
+#include "tools/plugin/kit_chain.h"
+#include "tools/plugin/plugin_verb.h"
+#include "tools/plugin/shown.h"
+#include "tools/plugin/verdicts.h"
+#include "tools/client/client_topic.h"
+#include "plugin/lua/value.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    RUN_ROWS_MAX = 1000,
+    RUN_TEXT_BYTES = 30,
+    RUN_RESULT_BYTES = 200,
+    RUN_LINGER_MS = 5
+};
+
+struct run_job {
+    struct cli cli;
+    struct decide decide;
+    struct input input;
+    struct print_table table;
+    struct arena arena; /* of its rows */
+    int32_t rows;
+    bool json;
+};
+
+/* A text as a cell: short, on one line. */
+static struct str run_cell(struct arena *arena, struct str text,
+                           size_t bytes_max)
+{
+    size_t bytes = MIN(text.len, bytes_max);
+
+    if (str_is_null(text)) {
+        return STR_LIT("-");
+    }
+    while (bytes < text.len && bytes > 0 &&
+           ((uint8_t)text.ptr[bytes] & 0xc0) == 0x80) {
+        bytes--; /* not within a character */
+    }
+    return arena_printf(arena, "%s%s",
+                        value_escape(arena, str_sub(text.ptr, bytes)).ptr,
+                        bytes < text.len ? "..." : "");
+}
+
+static const char *run_note(struct arena *arena,
+                            const struct decision *decision)
+{
+    if (decision->fate != CHAIN_KEEP) {
+        return arena_printf(arena, "%s: %s", chain_fate_name(decision->fate),
+                            decision->reason)
+            .ptr;
+    }
+    return decision->why != NULL            ? decision->why
+           : decision->to == decision->from ? "stays"
+                                            : "moves";
+}
+
+/* decide.take */
+static void run_take(void *arg, const struct decision *decision)
+{
+    struct run_job *job = arg;
+    struct arena *arena = &job->arena;
+
+    if (job->json) {
+        struct json row = JSON_BEGIN(stdout, JSON_NONE);
+
+        shown_placement(&row, decision, RECORD_JSON_WHOLE);
+        jsonwrite_end_row(&row);
+        return;
+    }
+    print_table_add(
+        &job->table,
+        (struct str[]){arena_printf(arena, "%" PRId64, decision->line),
+                       run_cell(arena, decision->key, RUN_TEXT_BYTES),
+                       run_cell(arena, decision->value, RUN_TEXT_BYTES),
+                       arena_printf(arena, "%" PRId32, decision->from),
+                       decision->fate != CHAIN_KEEP
+                           ? STR_LIT("-")
+                           : arena_printf(arena, "%" PRId32, decision->to),
+                       arena_str(arena, str_of(run_note(arena, decision)))});
+    job->rows++;
+}
+
+/* "a=1, b=2" */
+static struct str run_headers(struct arena *arena,
+                              const struct batch_record *record)
+{
+    struct str out = STR_LIT("none");
+    struct record_header header;
+    struct reader r;
+
+    reader_init(&r, record->headers_encoded.ptr, record->headers_encoded.len);
+    for (int32_t i = 0;
+         i < record->headers_count && record_header_next(&r, &header); i++) {
+        if (out.len > RUN_RESULT_BYTES) {
+            return arena_printf(arena, "%s, ...", out.ptr);
+        }
+        out = arena_printf(arena, "%s%s%s=%s", i == 0 ? "" : out.ptr,
+                           i == 0 ? "" : ", ",
+                           run_cell(arena, header.key, RUN_RESULT_BYTES).ptr,
+                           run_cell(arena, header.value, RUN_RESULT_BYTES).ptr);
+    }
+    return out;
+}
+
+/* Adds "label: text" to a list with semicolons. */
+static struct str run_join(struct arena *arena, struct str list,
+                           const char *label, const char *text)
+{
+    return arena_printf(arena, "%s%s%s%s", list.ptr, list.len > 0 ? "; " : "",
+                        label, text);
+}
+
+/* The reason, and each part that has changed. */
+static struct str run_result(struct run_job *job,
+                             const struct decision *decision)
+{
+    const struct batch_record *result = &decision->result;
+    const char *reason =
+        decision->reason != NULL ? decision->reason : decision->why;
+    struct arena *arena = &job->arena;
+    struct str out = arena_str(arena, str_of(reason == NULL ? "" : reason));
+
+    if (decision->is_changed[DECIDE_VALUE]) {
+        out = run_join(arena, out, out.len > 0 ? "value: " : "",
+                       run_cell(arena, result->value, RUN_RESULT_BYTES).ptr);
+    }
+    if (decision->is_changed[DECIDE_KEY]) {
+        out = run_join(arena, out, "key: ",
+                       run_cell(arena, result->key, RUN_RESULT_BYTES).ptr);
+    }
+    if (shown_needs_key_change(&job->decide, decision)) {
+        out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
+    }
+    if (decision->is_changed[DECIDE_HEADERS]) {
+        out = run_join(arena, out, "headers: ", run_headers(arena, result).ptr);
+    }
+    if (decision->is_changed[DECIDE_TIMESTAMP]) {
+        out = run_join(arena, out, "timestamp: ",
+                       arena_printf(arena, "%" PRId64, result->timestamp).ptr);
+    }
+    return out.len > 0 || decision->is_changed[DECIDE_VALUE]
+               ? out
+               : STR_LIT("unchanged");
+}
+
+/* decide.take, with serializers */
+static void run_take_verdict(void *arg, const struct decision *decision)
+{
+    struct run_job *job = arg;
+    struct arena *arena = &job->arena;
+    struct str cells[PRINT_COLUMNS_MAX];
+    size_t count = 0;
+
+    if (job->json) {
+        struct json row = JSON_BEGIN(stdout, JSON_NONE);
+
+        shown_result(&row, &job->decide, decision, RECORD_JSON_WHOLE);
+        jsonwrite_end_row(&row);
+        return;
+    }
+    cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
+    cells[count++] = run_cell(arena, decision->key, RUN_TEXT_BYTES);
+    cells[count++] = run_cell(arena, decision->value, RUN_TEXT_BYTES);
+    if (job->decide.partitioner.plugin != NULL) {
+        cells[count++] = arena_printf(arena, "%" PRId32, decision->from);
+        cells[count++] = decision->fate > CHAIN_MARKED
+                             ? STR_LIT("-")
+                             : arena_printf(arena, "%" PRId32, decision->to);
+    }
+    cells[count++] = str_of(shown_verdict(&job->decide, decision));
+    cells[count] = run_result(job, decision);
+    print_table_add(&job->table, cells);
+    job->rows++;
+}
+
+/* Prints the rows that there are. */
+static void run_print(struct run_job *job)
+{
+    if (job->rows > 0) {
+        print_table_out(&job->table, stdout);
+        print_table_continue(&job->table);
+        arena_reset(&job->arena);
+        job->rows = 0;
+    }
+    fflush(stdout);
+}
+
+/* input.add */
+static enum err run_add(void *arg, const struct sender_record *record,
+                        struct why *why)
+{
+    struct run_job *job = arg;
+
+    return decide_add(&job->decide, &record->record, record->partition,
+                      record->line, why);
+}
+
+static enum err run_lines(struct run_job *job, struct why *why)
+{
+    struct lines *lines = &job->input.lines;
+    enum err err = ERR_NONE;
+    struct str line;
+
+    while (!err && !client_stop) {
+        if (lines_take(lines, &line)) {
+            err = input_line(&job->input, line, why);
+        } else if (lines->over) {
+            break;
+        } else {
+            if (lines_wait(RUN_LINGER_MS)) {
+                run_print(job);
+            }
+            err = lines_read(lines, why);
+        }
+        if (job->rows >= RUN_ROWS_MAX) {
+            run_print(job);
+        }
+    }
+    run_print(job);
+    return err ? why_wrap(why, err, "standard input, line %" PRId64,
+                          lines->number)
+               : ERR_NONE;
+}
+
+/* Runs the lines through the started plugins. */
+static void run_records(struct run_job *job)
+{
+    if (job->decide.serializers_count == 0) {
+        job->table = (struct print_table){
+            .titles = {"line", "key", "value", "from", "to", "result"},
+            .columns = 6};
+    } else if (job->decide.partitioner.plugin == NULL) {
+        job->table = (struct print_table){
+            .titles = {"line", "key", "value", "verdict", "result"},
+            .columns = 5};
+    } else {
+        job->table =
+            (struct print_table){.titles = {"line", "key", "value", "from",
+                                            "to", "verdict", "result"},
+                                 .columns = 7};
+    }
+    job->table.arena = &job->arena;
+    job->decide.take =
+        job->decide.serializers_count == 0 ? run_take : run_take_verdict;
+    cli_catch_signals();
+    cli_check(&job->cli, run_lines(job, &job->cli.why));
+    cli_take_code(&job->cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
+}
+
+int plugin_verb_run(const struct args *args)
+{
+    struct run_job job = {.cli.args = args,
+                          .json = args_has(args, "json"),
+                          .decide.records_max = 1,
+                          .input.add = run_add};
+    struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
+                              .logs_all = true,
+                              .wants_checks = true};
+
+    job.decide.arg = &job;
+    job.input.arg = &job;
+    if (!input_options(&job.input, args, true)) {
+        return ARGS_MISUSED;
+    }
+    trace_level_set(TRACE_DEBUG);
+    if (cli_take_code(&job.cli, kit_chain_open(&chain, args, &job.decide))) {
+        if (kit_is_assignor(chain.kits)) {
+            kit_assignor_run(&job.cli, chain.kits);
+        } else {
+            run_records(&job);
+        }
+    }
+    decide_free(&job.decide);
+    input_free(&job.input);
+    kit_chain_free(&chain);
+    arena_reset(&job.arena);
+    return cli_end(&job.cli);
+}

@@ -1,0 +1,59 @@
+/* rollback_core.c - see rollback_core.h. */
+#include "tools/plugin/rollback_core.h"
+
+static bool rollback_has_generation(const struct attachment *a,
+                                    struct str plugin, int64_t generation)
+{
+    return str_eq(a->plugin, plugin) && a->generation == generation;
+}
+
+/* The side of the change that the wish names; NULL: neither. */
+static const struct attachment *
+rollback_pick(const struct rollback_wish *wish, const struct attachment *now,
+              const struct db_plugin_change *change)
+{
+    if (wish->change > 0) {
+        return change->number == wish->change ? &change->after : NULL;
+    }
+    if (wish->generation == 0) {
+        return change->after.index == now->index &&
+                       attachment_is_same(&change->after, now)
+                   ? &change->before
+                   : NULL;
+    }
+    if (rollback_has_generation(&change->after, now->plugin,
+                                wish->generation)) {
+        return &change->after;
+    }
+    return rollback_has_generation(&change->before, now->plugin,
+                                   wish->generation)
+               ? &change->before
+               : NULL;
+}
+
+bool rollback_choose(const struct rollback_wish *wish, struct str topic,
+                     const struct attachment *now,
+                     const struct db_plugin_change *changes,
+                     struct rollback_target *out)
+{
+    *out = (struct rollback_target){.attachment = *now};
+    if (wish->generation == now->generation) {
+        return true;
+    }
+    for (const struct db_plugin_change *at = changes; at != NULL;
+         at = at->older) {
+        const struct attachment *found =
+            str_eq(at->topic, topic) && at->after.stage == now->stage &&
+                    str_eq(at->after.pattern, now->pattern)
+                ? rollback_pick(wish, now, at)
+                : NULL;
+
+        if (found != NULL) {
+            out->attachment = *found;
+            return !str_is_null(found->plugin); /* a rollback never detaches */
+        }
+    }
+    out->attachment.generation = (int32_t)wish->generation;
+    out->is_untried = true;
+    return wish->generation > 0;
+}

@@ -1,0 +1,83 @@
+/* shown.c - see shown.h. */
+#include "tools/plugin/shown.h"
+
+#include "base/must.h"
+#include "tools/plugin/verdicts.h"
+#include "plugin/host/trial.h"
+
+void shown_record(struct json *row, const struct batch_record *record,
+                  size_t bytes_max)
+{
+    struct record encoded = {.key = record->key,
+                             .value = record->value,
+                             .headers_count = record->headers_count,
+                             .headers = record->headers_encoded};
+    struct plugin_batch batch = {0};
+    struct arena arena = {0};
+    struct record_iter iter;
+
+    if (record->headers != NULL) { /* a batch encodes the list of headers */
+        must(trial_batch(&arena, record, 1, &batch) == ERR_NONE);
+        record_iter_init(&iter, batch.header, batch.payload);
+        must(record_iter_next(&iter, &encoded));
+    }
+    record_json_write_fields(row, &encoded, bytes_max);
+    arena_reset(&arena);
+}
+
+const char *shown_verdict(const struct decide *decide,
+                          const struct decision *decision)
+{
+    return decision->why != NULL && !decide->is_declared
+               ? "error"
+               : chain_fate_name(decision->fate);
+}
+
+bool shown_needs_key_change(const struct decide *decide,
+                            const struct decision *decision)
+{
+    return decision->is_changed[DECIDE_KEY] && !decide->is_declared;
+}
+
+void shown_placement(struct json *row, const struct decision *decision,
+                     size_t bytes_max)
+{
+    JSON_ADD(row, JSON_NUMBER("line", decision->line),
+             JSON_BYTES("key", str_sub(decision->key.ptr,
+                                       MIN(decision->key.len, bytes_max))),
+             JSON_NUMBER("from", decision->from),
+             JSON_NUMBER("to", decision->to), JSON_WORD("error", decision->why),
+             JSON_IF(decision->fate != CHAIN_KEEP,
+                     JSON_WORD("verdict", chain_fate_name(decision->fate)),
+                     JSON_WORD("reason", decision->reason)));
+}
+
+void shown_result(struct json *row, const struct decide *decide,
+                  const struct decision *decision, size_t bytes_max)
+{
+    struct json changed;
+
+    JSON_ADD(row, JSON_NUMBER("line", decision->line),
+             JSON_WORD("verdict", shown_verdict(decide, decision)));
+    if (decision->fate > CHAIN_MARKED) {
+        JSON_ADD(row, JSON_NULL("key"), JSON_NULL("value"),
+                 JSON_NULL("headers"), JSON_NULL("timestamp"));
+    } else {
+        shown_record(row, &decision->result, bytes_max);
+        JSON_ADD(row, JSON_NUMBER("timestamp", decision->result.timestamp));
+    }
+    changed = jsonwrite_array(row, "changed");
+    for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
+        if (decision->is_changed[part]) {
+            JSON_ADD(&changed, JSON_WORD(NULL, decide_part_name(part)));
+        }
+    }
+    jsonwrite_end(&changed);
+    JSON_ADD(row, JSON_NUMBER("from", decision->from),
+             JSON_NUMBER("to", decision->to),
+             JSON_NUMBER("stored_bytes", decision->stored_bytes),
+             JSON_WORD("reason", decision->reason),
+             JSON_WORD("error", decision->why),
+             JSON_IF(shown_needs_key_change(decide, decision),
+                     JSON_WORD("note", "the new key " VERDICTS_KEY_NOTE)));
+}

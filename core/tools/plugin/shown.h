@@ -1,0 +1,27 @@
+/* shown.h - adds records, and the decisions about them, to a JSON object. */
+#ifndef CLI_PLUGIN_SHOWN_H
+#define CLI_PLUGIN_SHOWN_H
+
+#include "tools/cli/record_json.h"
+#include "tools/plugin/decide.h"
+
+enum { SHOWN_FOR_PAGES_BYTES = 4096 };
+
+/* Adds "key", "value" and "headers". Each bytes_max is that of
+ * record_json_write_fields(). */
+void shown_record(struct json *row, const struct batch_record *record,
+                  size_t bytes_max);
+
+/* Without the config, on_error is unknown, so a failure is "error". */
+const char *shown_verdict(const struct decide *decide,
+                          const struct decision *decision);
+bool shown_needs_key_change(const struct decide *decide,
+                            const struct decision *decision);
+/* Adds a partitioner's decision. */
+void shown_placement(struct json *row, const struct decision *decision,
+                     size_t bytes_max);
+/* Adds the decision of serializers, with the record that consumers get. */
+void shown_result(struct json *row, const struct decide *decide,
+                  const struct decision *decision, size_t bytes_max);
+
+#endif

@@ -1,0 +1,372 @@
+/* group_live.c - groups as the broker tells them, kept for a query. */
+#include "tools/sql/group_live.h"
+
+#include "base/jsonwrite.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/memtext.h"
+#include "base/must.h"
+#include "coordinator/group/assigned.h"
+
+#include <inttypes.h>
+#include <sqlite3.h>
+#include <stdlib.h>
+
+enum { GROUP_LIVE_SINGLY = 4 }; /* then all groups are asked for */
+
+/* -1: unknown. */
+struct group_rates {
+    int64_t produced; /* records in 1,000 seconds, as the next */
+    int64_t consumed;
+    int64_t position;
+};
+
+struct group_facts {
+    struct str id;
+    struct str state;  /* null: the group has no members */
+    struct map rates;  /* "3 orders" -> struct group_rates */
+    struct map owners; /* "3 orders" -> struct str, a member id */
+    bool has_rates;    /* later rows are ignored: a query sees one state */
+};
+
+struct group_live {
+    const struct sql_source *source;
+    struct arena arena; /* all from here on is of one query */
+    struct map groups;  /* id -> struct group_facts */
+    size_t rates_asked;
+    bool has_all_rates;
+    bool has_states;
+    bool has_owners;
+    bool lacks_controller;
+};
+
+/* Makes the text the result of the SQL function, and frees it. */
+static void group_return_text(struct memtext *text, sqlite3_context *context)
+{
+    struct str all = memtext_get(text);
+
+    sqlite3_result_text64(context, all.ptr, all.len, SQLITE_TRANSIENT,
+                          SQLITE_UTF8);
+    memtext_free(text);
+}
+
+static struct str group_argument(sqlite3_value *value)
+{
+    const unsigned char *text = sqlite3_value_text(value);
+
+    return str_sub(text == NULL ? "" : (const char *)text,
+                   (size_t)sqlite3_value_bytes(value));
+}
+
+struct group_key {
+    char text[300]; /* a topic's name has at most 249 bytes */
+};
+
+static struct str group_key(struct group_key *key, struct str topic,
+                            int64_t partition)
+{
+    snprintf(key->text, sizeof(key->text), "%" PRId64 " %.*s", partition,
+             STR_ARG(topic));
+    return str_of(key->text);
+}
+
+static struct group_facts *group_find_or_add(struct group_live *live,
+                                             struct str id)
+{
+    struct group_facts *group = map_find(&live->groups, id);
+
+    if (group == NULL) {
+        group = ARENA_NEW(&live->arena, struct group_facts);
+        group->id = arena_str(&live->arena, id);
+        (void)map_put(&live->groups, id, group);
+    }
+    return group;
+}
+
+/* ---- states and owners ---- */
+
+static void group_take_owner(struct group_live *live, struct group_facts *group,
+                             const struct jsontree *row)
+{
+    struct str *id = ARENA_NEW(&live->arena, struct str);
+    struct group_key key = {{0}};
+
+    *id = arena_str(&live->arena, jsontree_member(row, "member_id")->text);
+    for (const struct jsontree *topic =
+             jsontree_member(row, "assignment")->first;
+         topic != NULL; topic = topic->next) {
+        for (const struct jsontree *p = topic->first; p != NULL; p = p->next) {
+            (void)map_put(&group->owners,
+                          group_key(&key, topic->name, p->whole), id);
+        }
+    }
+}
+
+/* A row of live.members */
+static void group_take_member(void *arg, const struct jsontree *row)
+{
+    struct group_live *live = arg;
+    struct group_facts *group =
+        group_find_or_add(live, jsontree_member(row, "group_id")->text);
+
+    if (str_is_null(group->state)) {
+        group->state =
+            arena_str(&live->arena, jsontree_member(row, "state")->text);
+    }
+    if (live->has_owners) {
+        group_take_owner(live, group, row);
+    }
+}
+
+/* False: the query fails. The stored columns of groups stay readable while the
+ * cluster has no controller. */
+static bool group_ask_states(struct group_live *live, sqlite3_context *context)
+{
+    struct why why = {{0}};
+    enum err err;
+
+    if (live->has_states) {
+        return true;
+    }
+    err = live->source->ask(live->source->arg,
+                            STR_LIT("{\"verb\":\"live.members\"}"),
+                            group_take_member, live, &why);
+    if (err && err != ERR_INVALID) {
+        sqlite3_result_error(context, why.text, -1);
+        return false;
+    }
+    live->has_states = true;
+    live->lacks_controller = err != ERR_NONE;
+    return true;
+}
+
+static void group_call_state(sqlite3_context *context, int count,
+                             sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    const struct group_facts *group;
+    struct str state = STR_LIT("Empty");
+
+    (void)count;
+    if (!group_ask_states(live, context) || live->lacks_controller) {
+        return;
+    }
+    group = map_find(&live->groups, group_argument(values[0]));
+    if (group != NULL && !str_is_null(group->state)) {
+        state = group->state;
+    }
+    sqlite3_result_text64(context, state.ptr, state.len, SQLITE_TRANSIENT,
+                          SQLITE_UTF8);
+}
+
+/* Owners take memory, so only a query that needs them keeps them. */
+static void group_call_owner(sqlite3_context *context, int count,
+                             sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    const struct group_facts *group;
+    const struct str *owner = NULL;
+    struct group_key key = {{0}};
+
+    (void)count;
+    if (!live->has_owners) {
+        live->has_owners = true;
+        live->has_states = false;
+    }
+    if (!group_ask_states(live, context)) {
+        return;
+    }
+    group = map_find(&live->groups, group_argument(values[0]));
+    if (group != NULL) {
+        owner =
+            map_find(&group->owners, group_key(&key, group_argument(values[1]),
+                                               sqlite3_value_int64(values[2])));
+    }
+    if (owner != NULL) {
+        sqlite3_result_text64(context, owner->ptr, owner->len, SQLITE_TRANSIENT,
+                              SQLITE_UTF8);
+    }
+}
+
+static void group_call_ids(sqlite3_context *context, int count,
+                           sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    struct memtext text;
+    struct json value;
+    struct json ids;
+    struct str id;
+    void *group;
+
+    (void)count;
+    (void)values;
+    if (!group_ask_states(live, context)) {
+        return;
+    }
+    value = jsonwrite_bare(memtext_open(&text));
+    ids = jsonwrite_array(&value, NULL);
+    for (size_t at = 0; map_next(&live->groups, &at, &id, &group);) {
+        if (!str_is_null(((struct group_facts *)group)->state)) {
+            JSON_ADD(&ids, JSON_TEXT(NULL, id));
+        }
+    }
+    jsonwrite_end(&ids);
+    group_return_text(&text, context);
+}
+
+static void group_call_assigned(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    const void *bytes = sqlite3_value_blob(values[0]);
+    struct memtext text;
+    struct json bare = jsonwrite_bare(memtext_open(&text));
+
+    (void)count;
+    assigned_write_json(&bare, NULL,
+                        str_sub(bytes, (size_t)sqlite3_value_bytes(values[0])));
+    group_return_text(&text, context);
+}
+
+/* ---- rates ---- */
+
+/* A row of live.rates */
+static void group_take_rates(void *arg, const struct jsontree *row)
+{
+    struct group_live *live = arg;
+    struct group_facts *group =
+        group_find_or_add(live, jsontree_member(row, "group_id")->text);
+    struct group_rates *rates;
+    struct group_key key = {{0}};
+
+    if (!group->has_rates) {
+        rates = ARENA_NEW(&live->arena, struct group_rates);
+        rates->produced = jsontree_number(row, "produced");
+        rates->consumed = jsontree_number(row, "consumed");
+        rates->position = jsontree_number(row, "position");
+        (void)map_put(&group->rates,
+                      group_key(&key, jsontree_member(row, "topic")->text,
+                                jsontree_number(row, "partition")),
+                      rates);
+    }
+}
+
+static enum err group_ask_rates(struct group_live *live,
+                                struct group_facts *group, struct why *why)
+{
+    struct memtext request;
+    enum err err;
+
+    if (group->has_rates || live->has_all_rates) {
+        return ERR_NONE;
+    }
+    live->has_all_rates = live->rates_asked++ == GROUP_LIVE_SINGLY;
+    JSON_WRITE(memtext_open(&request), JSON_WORD("verb", "live.rates"),
+               JSON_TEXT("group", live->has_all_rates ? STR_NULL : group->id));
+    err = live->source->ask(live->source->arg, memtext_get(&request),
+                            group_take_rates, live, why);
+    memtext_free(&request);
+    group->has_rates = true;
+    return err;
+}
+
+/* values: a group, a topic and a partition. NULL: the broker has no numbers, or
+ * the query fails. */
+static const struct group_rates *group_find_rates(sqlite3_context *context,
+                                                  sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    struct group_facts *group =
+        group_find_or_add(live, group_argument(values[0]));
+    struct why why = {{0}};
+    struct group_key key = {{0}};
+
+    if (group_ask_rates(live, group, &why) != ERR_NONE) {
+        sqlite3_result_error(context, why.text, -1);
+        return NULL;
+    }
+    return map_find(&group->rates, group_key(&key, group_argument(values[1]),
+                                             sqlite3_value_int64(values[2])));
+}
+
+static void group_call_produced(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    const struct group_rates *rates = group_find_rates(context, values);
+
+    (void)count;
+    if (rates != NULL && rates->produced >= 0) {
+        sqlite3_result_double(context, (double)rates->produced / 1000);
+    }
+}
+
+static void group_call_consumed(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    const struct group_rates *rates = group_find_rates(context, values);
+
+    (void)count;
+    if (rates != NULL && rates->consumed >= 0) {
+        sqlite3_result_double(context, (double)rates->consumed / 1000);
+    }
+}
+
+static void group_call_position(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    const struct group_rates *rates = group_find_rates(context, values);
+
+    (void)count;
+    if (rates != NULL && rates->position >= 0) {
+        sqlite3_result_int64(context, rates->position);
+    }
+}
+
+struct group_live *group_live_open(struct sqlite3 *db,
+                                   const struct sql_source *source)
+{
+    static const struct {
+        const char *name;
+        int arguments;
+        void (*call)(sqlite3_context *, int, sqlite3_value **);
+    } functions[] = {
+        {"live_group_state", 1, group_call_state},
+        {"live_group_ids", 0, group_call_ids},
+        {"live_owner", 3, group_call_owner},
+        {"live_produced", 3, group_call_produced},
+        {"live_consumed", 3, group_call_consumed},
+        {"live_view_position", 3, group_call_position},
+        {"assigned_partitions", 1, group_call_assigned},
+    };
+    struct group_live *live = MEM_NEW(struct group_live);
+
+    live->source = source;
+    for (size_t i = 0; i < ARRAY_COUNT(functions); i++) {
+        must(sqlite3_create_function(
+                 db, functions[i].name, functions[i].arguments,
+                 SQLITE_UTF8 | SQLITE_INNOCUOUS, live, functions[i].call, NULL,
+                 NULL) == SQLITE_OK);
+    }
+    return live;
+}
+
+void group_live_forget(struct group_live *live)
+{
+    struct str id;
+    void *group;
+
+    for (size_t at = 0; map_next(&live->groups, &at, &id, &group);) {
+        map_fini(&((struct group_facts *)group)->rates);
+        map_fini(&((struct group_facts *)group)->owners);
+    }
+    map_fini(&live->groups);
+    arena_reset(&live->arena);
+    *live = (struct group_live){.source = live->source};
+}
+
+void group_live_close(struct group_live *live)
+{
+    if (live != NULL) {
+        group_live_forget(live);
+        mem_free(live);
+    }
+}

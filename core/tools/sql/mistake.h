@@ -1,0 +1,15 @@
+/* mistake.h - says what is wrong with a query, where, and what would be right.
+ */
+#ifndef SQL_MISTAKE_H
+#define SQL_MISTAKE_H
+
+#include "tools/sql/permit.h"
+#include "tools/sql/sql.h"
+
+/* Explains the last error of the connection.
+ * text: all queries. at: where the one that failed begins in it.
+ * denied: of struct permit; empty: nothing was refused. */
+enum err mistake_explain(struct sqlite3 *db, struct str text, size_t at,
+                         const char *denied, struct sql_mistake *mistake);
+
+#endif

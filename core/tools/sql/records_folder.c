@@ -1,0 +1,66 @@
+/* records_folder.c - see records_folder.h. */
+#include "tools/sql/records_folder.h"
+
+#include "base/mem.h"
+#include "wire/marker.h"
+#include <inttypes.h>
+
+void records_folder_init(struct records_folder *folder,
+                         const struct records_options *options,
+                         const struct partition_range *log, struct str topic,
+                         int64_t partition)
+{
+    *folder = (struct records_folder){
+        .path = mem_printf("%s/log/%.*s-%" PRId64, options->data_folder,
+                           STR_ARG(topic), partition),
+        .aborted = {.source = options->source,
+                    .broker_id = log->remote_id,
+                    .topic = str_dup(topic),
+                    .partition = partition}};
+    folder->segments = (struct segment_list){
+        .disk = log->remote != NULL ? log->remote : options->disk,
+        .folder = folder->path};
+}
+
+void records_folder_fini(struct records_folder *folder)
+{
+    mem_free(folder->path);
+    segment_list_fini(&folder->segments);
+    records_aborted_fini(&folder->aborted);
+    *folder = (struct records_folder){0};
+}
+
+enum err records_folder_next(struct records_folder *folder,
+                             struct batch_reader *reader,
+                             struct scan_batch *out, struct why *why)
+{
+    const struct batch_header *batch = &out->header;
+
+    for (;;) {
+        int64_t offset = reader->from;
+        enum err err = batch_reader_next(reader, out, why);
+
+        if (err) {
+            return err;
+        }
+        if (batch->record_count <= 0 ||
+            (batch->attributes & BATCH_CONTROL) != 0) {
+            continue;
+        }
+        if (!batch_is_transactional_data(batch)) {
+            return ERR_NONE;
+        }
+        offset = MAX(offset, batch->base_offset);
+        if (!records_aborted_covers(&folder->aborted, offset)) {
+            /* The new window holds only for files that are opened later. */
+            batch_reader_restart(reader, offset);
+            err =
+                records_aborted_load(&folder->aborted, offset, reader->to, why);
+            if (err) {
+                return err;
+            }
+        } else if (!records_aborted_hides(&folder->aborted, batch)) {
+            return ERR_NONE;
+        }
+    }
+}

@@ -1,0 +1,60 @@
+/* records_json.c - see records_json.h. */
+#include "tools/sql/records_json.h"
+
+#include <sqlite3.h>
+
+/* Names the first record at these positions that is not JSON. False: there is
+ * none. */
+static bool json_find(sqlite3 *db, const struct records_place *place,
+                      const char *positions, struct why *why)
+{
+    const char *column = place->column;
+    char *text = sqlite3_mprintf(
+        "select partition, \"offset\" from temp.records where topic = %Q and "
+        "%s and %s is not null and not json_valid(%s) limit 1",
+        place->topic, positions, column, column);
+    sqlite3_stmt *query = NULL;
+    bool is_found =
+        text != NULL &&
+        sqlite3_prepare_v2(db, text, -1, &query, NULL) == SQLITE_OK &&
+        sqlite3_step(query) == SQLITE_ROW;
+
+    if (is_found) {
+        (void)why_set(why, ERR_INVALID,
+                      "malformed JSON: the %s of topic \"%s\", partition %d, "
+                      "offset %lld is not JSON; skip such records, as in "
+                      "iif(json_valid(%s), %s ->> 'id', null)%s",
+                      column, place->topic, sqlite3_column_int(query, 0),
+                      sqlite3_column_int64(query, 1), column, column,
+                      strcmp(column, "value") == 0
+                          ? "; if a serializer or a schema registry encoded "
+                            "it, read the column decoded"
+                          : "");
+    }
+    sqlite3_finalize(query);
+    sqlite3_free(text);
+    return is_found;
+}
+
+void records_json_explain(sqlite3 *db, const struct records_place *read,
+                          struct why *why)
+{
+    struct records_place place = *read; /* the searches change *read */
+    char last[80];
+
+    if (sqlite3_strlike("%malformed JSON%", why->text, 0) != 0) {
+        return;
+    }
+    sqlite3_snprintf(sizeof(last), last,
+                     "partition = %lld and \"offset\" = %lld",
+                     (long long)place.partition, (long long)place.offset);
+    /* A query that sorts or groups fails after it has read later records. */
+    if (place.column == NULL || (!json_find(db, &place, last, why) &&
+                                 !json_find(db, &place, "true", why))) {
+        (void)why_set(
+            why, ERR_INVALID,
+            "malformed JSON: a JSON function or ->> got a text that "
+            "is not JSON; test it first, as in iif(json_valid(value), "
+            "value ->> 'id', null)");
+    }
+}

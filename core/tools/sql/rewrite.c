@@ -1,0 +1,162 @@
+/* rewrite.c - the tokens of a query, and the text that is inserted between
+ * them. */
+#include "tools/sql/rewrite_private.h"
+
+#include <sqlite3.h>
+
+enum { REWRITE_DEPTH_MAX = 1000 };
+
+struct token rewrite_token(const struct rewrite *r, size_t at)
+{
+    return r->tokens[MIN(at, r->count)].token;
+}
+
+bool rewrite_is(const struct rewrite *r, size_t at, const char *words)
+{
+    return token_is(rewrite_token(r, at), words);
+}
+
+bool rewrite_take(struct rewrite *r, const char *words)
+{
+    bool is_taken = rewrite_is(r, r->at, words);
+
+    r->at += is_taken;
+    return is_taken;
+}
+
+size_t rewrite_skip(const struct rewrite *r, size_t at)
+{
+    return (rewrite_is(r, at, "(") ? r->tokens[at].close : at) + 1;
+}
+
+void rewrite_wrap(struct rewrite *r, const struct term *term,
+                  const char *before, const char *after)
+{
+    struct rewrite_token *first = &r->tokens[MIN(term->first, r->count)];
+    struct rewrite_token *last = &r->tokens[MIN(term->last, r->count)];
+
+    first->before = arena_printf(r->arena, " %s%s", before,
+                                 first->before == NULL ? "" : first->before)
+                        .ptr;
+    last->after = arena_printf(r->arena, "%s%s",
+                               last->after == NULL ? "" : last->after, after)
+                      .ptr;
+    r->is_changed = true;
+}
+
+void rewrite_fail(struct rewrite *r, size_t at, const char *message)
+{
+    if (r->err == ERR_NONE) {
+        r->err = why_set(&r->mistake->why, ERR_INVALID, "%s", message);
+        r->mistake->at = (size_t)(rewrite_token(r, at).text.ptr - r->text);
+    }
+}
+
+void rewrite_warn(struct rewrite *r, const char *message)
+{
+    r->warning = r->warning == NULL ? message : r->warning;
+}
+
+bool rewrite_enter(struct rewrite *r)
+{
+    if (r->depth == REWRITE_DEPTH_MAX) {
+        rewrite_fail(r, r->at, "the query is nested too deeply");
+        return false;
+    }
+    r->depth++;
+    return true;
+}
+
+/* Splits the text into tokens, without the ";" around the query. */
+static void rewrite_split(struct rewrite *r)
+{
+    struct str rest = str_of(r->text);
+    size_t open = SIZE_MAX; /* the innermost "(" that is not closed yet */
+    size_t count = 1;
+
+    while (token_take(&rest).kind != TOKEN_END) {
+        count++;
+    }
+    r->tokens = arena_array(r->arena, count, sizeof(r->tokens[0]));
+    rest = str_of(r->text);
+    for (;;) {
+        struct rewrite_token *it = &r->tokens[r->count];
+
+        it->token = token_take(&rest);
+        if (it->token.kind == TOKEN_END) {
+            break;
+        }
+        if (token_is(it->token, "(")) {
+            it->close = open; /* a stack, until the ")" is found */
+            open = r->count;
+        } else if (token_is(it->token, ")") && open != SIZE_MAX) {
+            size_t outer = r->tokens[open].close;
+
+            r->tokens[open].close = r->count;
+            open = outer;
+        }
+        r->count +=
+            it->token.kind != TOKEN_UNCLOSED && !token_is(it->token, ";");
+    }
+}
+
+static char *rewrite_append(char *at, struct str text)
+{
+    return text.len == 0 ? at : mempcpy(at, text.ptr, text.len);
+}
+
+/* The query with its insertions. */
+static struct str rewrite_join(const struct rewrite *r)
+{
+    const char *copied = r->text;
+    size_t bytes = strlen(r->text);
+    char *text;
+    char *at;
+
+    for (size_t i = 0; i < r->count; i++) {
+        bytes +=
+            str_of(r->tokens[i].before).len + str_of(r->tokens[i].after).len;
+    }
+    at = text = arena_alloc(r->arena, bytes + 1);
+    for (size_t i = 0; i < r->count; i++) {
+        struct str token = r->tokens[i].token.text;
+
+        at = rewrite_append(at, str_sub(copied, (size_t)(token.ptr - copied)));
+        at = rewrite_append(at, str_of(r->tokens[i].before));
+        at = rewrite_append(at, token);
+        at = rewrite_append(at, str_of(r->tokens[i].after));
+        copied = token.ptr + token.len;
+    }
+    return str_sub(text, (size_t)(at - text));
+}
+
+enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
+                       struct rewritten *out, struct sql_mistake *mistake)
+{
+    struct rewrite r = {.db = sqlite3_db_handle(query),
+                        .arena = arena,
+                        .mistake = mistake,
+                        .text = sqlite3_sql(query)};
+    size_t count = (size_t)sqlite3_column_count(query);
+    const struct term *column = NULL;
+
+    if (sqlite3_bind_parameter_count(query) > 0) {
+        r.warning = "a parameter such as ? or :name has no value here, so it "
+                    "is NULL: write the value into the query";
+    }
+    rewrite_split(&r);
+    while (rewrite_take(&r, "explain query plan")) {
+    }
+    if (rewrite_is(&r, r.at, "select with values")) {
+        column = select_read(&r, r.count);
+    }
+    out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
+    out->warning = r.warning == NULL ? "" : r.warning;
+    out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));
+    for (size_t i = 0; i < count && column != NULL; i++) {
+        out->is_time[i] =
+            column->type.is_column && !sqlite3_stmt_isexplain(query);
+        column = column->next;
+    }
+    return r.err;
+}

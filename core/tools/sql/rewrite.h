@@ -1,0 +1,37 @@
+/* rewrite.h - changes a query so that SQLite answers what the user asked.
+ *
+ * Times are numbers, and in SQLite every number is less than every text. So
+ * `committed_at < '2020-01-01'` would hold for all rows. SQLite has no hook for
+ * comparisons and does not expose its syntax tree. This module reads the query
+ * itself, follows the times through its expressions and subqueries, and
+ * converts the other operand with a function of time_functions.h:
+ *
+ *   committed_at < time_number('2020-01-01', 1, 1)
+ *
+ * It only inserts text. A query that compares times with numbers is unchanged.
+ * A comparison that may be right as it is gets a warning, never an error.
+ */
+#ifndef SQL_REWRITE_H
+#define SQL_REWRITE_H
+
+#include "base/arena.h"
+#include "tools/sql/sql.h"
+
+struct sqlite3_stmt;
+
+struct rewritten {
+    struct str text; /* null: the query needs no change */
+    /* For each column of the result: it is computed from time columns and is a
+     * time itself, as max(committed_at) is. */
+    bool *is_time;
+    const char *warning; /* the first doubt about the query; empty: none */
+};
+
+/* query: prepared, so its syntax and names are valid. out: in the arena.
+ * Errors: ERR_INVALID (a time meets something that cannot be converted);
+ *         mistake->at then counts from the start of this query. */
+MUST_USE enum err rewrite_query(struct sqlite3_stmt *query, struct arena *arena,
+                                struct rewritten *out,
+                                struct sql_mistake *mistake);
+
+#endif

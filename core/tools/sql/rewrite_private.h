@@ -1,0 +1,154 @@
+/* rewrite_private.h - shared by the files of rewrite.h.
+ *
+ * rewrite.c holds the tokens and the insertions. rewrite_select.c reads queries
+ * and resolves names, rewrite_expr.c reads expressions, and rewrite_times.c
+ * decides what to convert, and rewrite_doubts.c when to warn. SQLite has
+ * accepted the query before, so the readers check no syntax and skip the
+ * keywords that do not matter here. */
+#ifndef SQL_REWRITE_PRIVATE_H
+#define SQL_REWRITE_PRIVATE_H
+
+#include "tools/sql/rewrite.h"
+#include "tools/sql/tokens.h"
+
+enum type_kind {
+    TYPE_UNKNOWN,
+    TYPE_NULL, /* also TRUE and FALSE: never converted */
+    TYPE_NUMBER,
+    TYPE_TIME,     /* a number that counts units since 1970 */
+    TYPE_STAMP,    /* a time column as text: readable_* views, date(at) */
+    TYPE_DERIVED,  /* a number from times that is not a time: a duration */
+    TYPE_DIGITS,   /* a text from a time: substr(at, 1, 4) */
+    TYPE_DATE,     /* a date that is not from a column: '2026-01-31', date() */
+    TYPE_TEXT,     /* another string in quotes, and not a number */
+    TYPE_NUMERAL,  /* a number as text: strftime('%H', at) */
+    TYPE_JULIAN,   /* julianday() of a date that is not from a column */
+    TYPE_MISTAKEN, /* meant as a date, but not one: date() - 1 */
+};
+
+/* The known facts about the values of an expression. */
+struct type {
+    enum type_kind kind;
+    double unit_ms; /* of TYPE_TIME: 1; 1000 for at / 1000 */
+    int width;     /* of a text: 10 for date(), 19 for datetime(); 0: unknown */
+    bool is_unix;  /* counts seconds because it is from unixepoch() or '%s' */
+    bool is_made;  /* by one of SQLite's date functions */
+    bool is_mixed; /* may also be another text: ifnull(expire_at, 'never') */
+    bool is_year;  /* of TYPE_MISTAKEN: '2026', the start of a time as text */
+    bool is_column;   /* the value of a time column, unchanged */
+    bool is_shifted;  /* of TYPE_TIME: may be a duration, as at - x may */
+    bool is_quoted;   /* a string constant that is not empty */
+    bool is_computed; /* has no affinity, so SQLite converts no text for it */
+    double value;     /* of a constant number, also in quotes; 0: unknown */
+};
+
+/* An expression, or a column of a table or query. Lists are linked by next. */
+struct term {
+    struct type type;
+    size_t first; /* the tokens of an expression; last is inclusive */
+    size_t last;
+    struct str name;    /* of a column, or of a reference to one; else null */
+    struct str table;   /* the name or alias of a column's table */
+    bool is_merged;     /* by USING, so `*` leaves this column out */
+    bool is_query;      /* a query in parentheses */
+    struct term *items; /* the columns of that query, or a row's expressions */
+    struct term *next;
+};
+
+struct rewrite_token {
+    struct token token;
+    size_t close;       /* of "(": the position of its ")" */
+    const char *before; /* inserted text, or NULL */
+    const char *after;
+};
+
+struct rewrite {
+    struct sqlite3 *db;
+    struct arena *arena;
+    struct rewrite_token *tokens; /* followed by a TOKEN_END */
+    size_t count;
+    size_t at; /* the next token to read */
+    int depth;
+    struct scope *scope; /* the names that are visible at this token */
+    bool is_changed;
+    enum err err; /* the first error */
+    struct sql_mistake *mistake;
+    const char *warning; /* the first one, or NULL */
+    const char *text;
+};
+
+/* ---- rewrite.c ---- */
+
+/* The token at this position; TOKEN_END outside the query. */
+struct token rewrite_token(const struct rewrite *r, size_t at);
+/* Whether the token at this position is one of the words: see token_is(). */
+bool rewrite_is(const struct rewrite *r, size_t at, const char *words);
+/* Moves past the next token if it is one of the words. */
+bool rewrite_take(struct rewrite *r, const char *words);
+/* The position after this token, or after the parentheses that it opens. */
+size_t rewrite_skip(const struct rewrite *r, size_t at);
+/* Inserts text around the expression, outside of earlier insertions. */
+void rewrite_wrap(struct rewrite *r, const struct term *term,
+                  const char *before, const char *after);
+/* Fails the query at this token, unless it has failed before. */
+void rewrite_fail(struct rewrite *r, size_t at, const char *message);
+/* Warns about the query, unless it has a warning. message: borrowed. */
+void rewrite_warn(struct rewrite *r, const char *message);
+/* Counts a level of recursion; the caller ends it with r->depth--. False: the
+ * query is too deep and has failed. */
+MUST_USE bool rewrite_enter(struct rewrite *r);
+
+/* ---- rewrite_select.c ---- */
+
+/* Reads a query up to the token `end`, and gives its columns. */
+struct term *select_read(struct rewrite *r, size_t end);
+/* The columns of the table or common table that is named at this token. Moves
+ * r->at past the name and its arguments. */
+struct term *select_table(struct rewrite *r);
+/* The type of a column that is visible here. table: null if none is named. */
+struct type select_find(const struct rewrite *r, struct str table,
+                        struct str name);
+
+/* ---- rewrite_expr.c ---- */
+
+/* Reads one expression. */
+struct term *expr_read(struct rewrite *r);
+/* Reads all expressions up to the token `end`, and skips the keywords and
+ * commas between them. Gives the list. */
+struct term *expr_read_all(struct rewrite *r, size_t end);
+
+/* ---- rewrite_doubts.c ---- */
+
+/* Arranges a warning if comparing the two probably does not do what was meant.
+ * The result of the comparison stays the same. */
+void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
+                   bool is_ordered);
+
+/* ---- rewrite_times.c ---- */
+
+/* declared: the column's type in its table; NULL for a computed column. */
+struct type type_of_column(const char *table, const char *name,
+                           const char *declared);
+struct type type_of_string(struct str value);
+/* The type of a value that is either of the two. */
+struct type type_either(struct type a, struct type b);
+/* These give the type of the result, and convert operands where needed. */
+struct type type_of_operator(struct rewrite *r, struct term *left,
+                             struct token sign, struct term *right);
+struct type type_of_call(struct rewrite *r, struct token function,
+                         struct term *arguments);
+struct type type_of_cast(struct type from, struct token to);
+/* Makes the expressions of the list comparable with each other.
+ * is_ordered: by <, > or the like, and not only for equality. */
+void type_compare(struct rewrite *r, struct term *operands, bool is_ordered);
+/* The same for `left IN set`; set: parentheses, or the name of a table. */
+void type_compare_in(struct rewrite *r, struct term *left, struct term *set);
+/* Checks `left LIKE pattern` and `left GLOB pattern`. */
+void type_match(struct rewrite *r, const struct term *left,
+                const struct term *pattern);
+/* Fails at this token if the types need a conversion: for comparisons without
+ * an expression to convert, such as USING. */
+void type_require_alike(struct rewrite *r, size_t at, struct type a,
+                        struct type b);
+
+#endif

@@ -1,0 +1,325 @@
+/* trim_verb.c - topic trim: deletes the oldest records of a topic.
+ *
+ * Finds the offset before which records go in each partition, shows what that
+ * deletes, asks, and sends a DeleteRecords request to each leader. A partition
+ * that fails is reported, the others continue, and the exit code is 1. */
+#include "base/jsonwrite.h"
+#include "tools/cli/cli_private.h"
+#include "tools/cli/print.h"
+#include "tools/client/client_topic.h"
+#include "tools/client/configs.h"
+#include "tools/client/place.h"
+#include "wire/delete_records.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+/* One --limit. */
+struct trim_limit {
+    int64_t partition;
+    int64_t offset;
+};
+
+/* The arrays have an element for each partition of the topic. */
+struct trim {
+    struct cli cli;
+    struct arena *arena;
+    struct metadata_response_topic *topic;
+    int64_t partition;   /* -1: all */
+    struct place before; /* what --before says */
+    int64_t *first;
+    int64_t *end;
+    int64_t *keep; /* the first offset that stays */
+    int64_t records;
+    struct trim_limit *limits;
+    size_t limits_count;
+};
+
+static void trim_read_limits(struct trim *trim)
+{
+    const char *const *texts =
+        args_values(trim->cli.args, "limit", &trim->limits_count);
+
+    trim->limits =
+        arena_array(trim->arena, trim->limits_count, sizeof(*trim->limits));
+    for (size_t i = 0; i < trim->limits_count; i++) {
+        struct trim_limit *limit = &trim->limits[i];
+        const char *sign = strchr(texts[i], '=');
+
+        if (sign == NULL ||
+            !str_to_i64(str_sub(texts[i], (size_t)(sign - texts[i])),
+                        &limit->partition) ||
+            !str_to_i64(str_of(sign + 1), &limit->offset) ||
+            limit->partition < 0 || limit->offset < 0) {
+            cli_misuse(&trim->cli,
+                       "--limit: expected a partition and an offset, such "
+                       "as 0=1500, got \"%s\"",
+                       texts[i]);
+        }
+    }
+}
+
+/* The offset from which --limit keeps the records of a partition. */
+static int64_t trim_limit_of(const struct trim *trim, int32_t partition)
+{
+    for (size_t i = 0; i < trim->limits_count; i++) {
+        if (trim->limits[i].partition == partition) {
+            return trim->limits[i].offset;
+        }
+    }
+    return trim->limits_count == 0 ? INT64_MAX : 0;
+}
+
+static void trim_options(struct trim *trim)
+{
+    struct cli *cli = &trim->cli;
+    const char *before = args_value(cli->args, "before");
+
+    if (before == NULL) {
+        cli_misuse(cli, "say with --before which records go, e.g. --before 7d");
+    } else if (place_parse(before, (int64_t)time(NULL) * 1000, &trim->before,
+                           &cli->why)) {
+        cli_misuse(cli, "--before: %s", cli->why.text);
+    }
+    /* "-1" keeps a record and not a marker, and "end" splits no transaction. */
+    trim->before.is_committed = true;
+    trim->partition = cli_number(cli, "partition", 0, INT32_MAX, -1);
+    trim_read_limits(trim);
+}
+
+/* Kafka refuses an offset beyond the end, and so does this verb: it is more
+ * likely a slip than a wish to delete everything. */
+static enum err trim_check(struct trim *trim, struct why *why)
+{
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        int64_t limit =
+            trim_limit_of(trim, trim->topic->partitions[i].partition_index);
+
+        if (trim->keep[i] > trim->end[i]) {
+            return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
+                           "\"%.*s-%" PRId32 "\" ends at offset %" PRId64
+                           ", before %" PRId64
+                           "; use --before end to delete all its records, or "
+                           "choose another partition with --partition",
+                           STR_ARG(trim->topic->name),
+                           trim->topic->partitions[i].partition_index,
+                           trim->end[i], trim->keep[i]);
+        }
+        trim->keep[i] = MAX(MIN(trim->keep[i], limit), trim->first[i]);
+        trim->records += trim->keep[i] - trim->first[i];
+    }
+    return ERR_NONE;
+}
+
+static enum err trim_plan(struct trim *trim, struct why *why)
+{
+    struct str name = str_of(trim->cli.args->operands[0]);
+    struct arena *arena = trim->arena;
+    enum err err =
+        client_topic_for(trim->cli.client, name, false,
+                         (int32_t)trim->partition, arena, &trim->topic, why);
+    size_t count;
+
+    if (!err && trim->partition >= 0) {
+        err =
+            client_choose_partition(trim->topic, (int32_t)trim->partition, why);
+    }
+    if (err) {
+        return err;
+    }
+    count = (size_t)trim->topic->partitions_count;
+    trim->first = arena_array(arena, count, sizeof(*trim->first));
+    trim->end = arena_array(arena, count, sizeof(*trim->end));
+    trim->keep = arena_array(arena, count, sizeof(*trim->keep));
+    err = place_find(trim->cli.client, trim->topic, PLACE_FIRST, trim->first,
+                     arena, why);
+    /* The end last: records that are written meanwhile lie below it. */
+    if (!err) {
+        err = place_offsets(trim->cli.client, trim->topic, &trim->before, false,
+                            trim->keep, arena, why);
+    }
+    if (!err) {
+        err = place_find(trim->cli.client, trim->topic, PLACE_END, trim->end,
+                         arena, why);
+    }
+    return err ? err : trim_check(trim, why);
+}
+
+/* Records are counted by offsets, as `topic describe` does. */
+static void trim_show(struct trim *trim, FILE *out)
+{
+    struct arena *arena = trim->arena;
+    struct print_table table = {
+        .arena = arena,
+        .titles = {"PARTITION", "FIRST", "NEW FIRST", "END", "DELETES"},
+        .columns = 5};
+
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        struct str cells[] = {
+            print_number(arena, trim->topic->partitions[i].partition_index),
+            print_number(arena, trim->first[i]),
+            print_number(arena, trim->keep[i]),
+            print_number(arena, trim->end[i]),
+            print_number(arena, trim->keep[i] - trim->first[i])};
+
+        print_table_add(&table, cells);
+    }
+    print_table_out(&table, out);
+}
+
+/* Whether the records may go. */
+static bool trim_agree(struct trim *trim)
+{
+    struct str question = arena_printf(
+        trim->arena, "delete %.*s record%s of topic \"%s\" for good?",
+        STR_ARG(print_number(trim->arena, trim->records)),
+        trim->records == 1 ? "" : "s", trim->cli.args->operands[0]);
+
+    if (cli_must_ask(&trim->cli)) {
+        trim_show(trim, stderr);
+    }
+    return cli_agree(&trim->cli, "nothing was deleted", question.ptr);
+}
+
+static void trim_tell(struct trim *trim, int32_t i, int64_t first)
+{
+    int64_t deleted = MAX(first - trim->first[i], INT64_C(0));
+    int32_t partition = trim->topic->partitions[i].partition_index;
+
+    if (args_has(trim->cli.args, "json")) {
+        JSON_ROW(stdout, JSON_TEXT("topic", trim->topic->name),
+                 JSON_NUMBER("partition", partition),
+                 JSON_NUMBER("first_offset", first),
+                 JSON_NUMBER("deleted", deleted));
+        return;
+    }
+    printf("partition %" PRId32 ": deleted %.*s record%s, the first offset is "
+           "%" PRId64 " now\n",
+           partition, STR_ARG(print_number(trim->arena, deleted)),
+           deleted == 1 ? "" : "s", first);
+}
+
+/* --dry-run */
+static void trim_preview(struct trim *trim)
+{
+    if (!args_has(trim->cli.args, "json")) {
+        trim_show(trim, stdout);
+        return;
+    }
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        JSON_ROW(stdout, JSON_TEXT("topic", trim->topic->name),
+                 JSON_NUMBER("partition",
+                             trim->topic->partitions[i].partition_index),
+                 JSON_NUMBER("first_offset", trim->keep[i]),
+                 JSON_NUMBER("end_offset", trim->end[i]),
+                 JSON_NUMBER("would_delete", trim->keep[i] - trim->first[i]));
+    }
+}
+
+/* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
+static const char *trim_explain_policy(struct trim *trim)
+{
+    return str_is_null(configs_ask_one(trim->cli.client, trim->topic->name,
+                                       CONFIGS_VIEW, trim->arena))
+               ? "records of a topic with cleanup.policy=compact can only be "
+                 "replaced; set compact,delete to trim it"
+               : "it is a view, which is read-only: trim its source topic "
+                 "instead";
+}
+
+/* What one leader has answered for partition i. */
+static void trim_answer(struct trim *trim, int32_t i,
+                        const struct delete_records_response_partition *part)
+{
+    enum err err = client_error(part->error_code);
+
+    if (!err) {
+        trim_tell(trim, i, part->low_watermark);
+        return;
+    }
+    (void)why_set(&trim->cli.why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
+                  STR_ARG(trim->topic->name), part->partition_index,
+                  err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim)
+                                              : err_text(err),
+                  client_remedy(err));
+    cli_check(&trim->cli, err);
+}
+
+/* Asks one leader for its partitions that have something to delete. */
+static enum err trim_ask(struct trim *trim, int32_t node, struct why *why)
+{
+    const struct metadata_response_topic *topic = trim->topic;
+    size_t count = (size_t)topic->partitions_count;
+    struct delete_records_request_topic asked = {.name = topic->name};
+    struct delete_records_request request = {
+        .topics = &asked, .topics_count = 1, .timeout_ms = EXCHANGE_TIMEOUT_MS};
+    struct delete_records_response response;
+    struct exchange x = {.arena = trim->arena};
+    enum err err =
+        client_exchange(trim->cli.client, node, &x, API_DELETE_RECORDS, 2, why);
+
+    if (err) {
+        return err;
+    }
+    asked.partitions =
+        arena_array(trim->arena, count, sizeof(*asked.partitions));
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].leader_id == node &&
+            trim->keep[i] > trim->first[i]) {
+            asked.partitions[asked.partitions_count++] =
+                (struct delete_records_request_partition){
+                    .partition_index = topic->partitions[i].partition_index,
+                    .offset = trim->keep[i]};
+        }
+    }
+    if (asked.partitions_count == 0) {
+        return ERR_NONE;
+    }
+    x.timeout_ms += EXCHANGE_TIMEOUT_MS;
+    err = EXCHANGE_ASK(delete_records, &x, &request, &response, why);
+    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+        for (int32_t p = 0; response.topics_count == 1 &&
+                            p < response.topics[0].partitions_count;
+             p++) {
+            if (response.topics[0].partitions[p].partition_index ==
+                topic->partitions[i].partition_index) {
+                trim_answer(trim, i, &response.topics[0].partitions[p]);
+            }
+        }
+    }
+    return err;
+}
+
+static enum err trim_run(struct trim *trim, struct why *why)
+{
+    enum err err = trim_plan(trim, why);
+
+    if (!err && args_has(trim->cli.args, "dry-run")) {
+        trim_preview(trim);
+        return ERR_NONE;
+    }
+    if (!err && trim->records == 0) {
+        fputs("there is nothing to delete\n", stderr);
+        return ERR_NONE;
+    }
+    if (err || !trim_agree(trim)) {
+        return err;
+    }
+    for (int32_t i = 0; !err && i < trim->topic->partitions_count; i++) {
+        if (client_is_first_of_leader(trim->topic, i)) {
+            err = trim_ask(trim, trim->topic->partitions[i].leader_id, why);
+        }
+    }
+    return err;
+}
+
+int topic_verb_trim(const struct args *args)
+{
+    struct trim trim = {.cli.args = args, .arena = args->arena};
+
+    trim_options(&trim);
+    if (cli_open_client(&trim.cli)) {
+        cli_check(&trim.cli, trim_run(&trim, &trim.cli.why));
+    }
+    return cli_end(&trim.cli);
+}

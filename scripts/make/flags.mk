@@ -1,0 +1,79 @@
+# The compiler's flags, the libraries, and the commands that compile and link.
+
+CC := gcc
+SAN :=
+OUT := build$(addprefix /,$(shell echo $(SAN) | tr , -))
+OBJ := $(OUT)/obj
+BIN := $(OUT)/tidemark
+export TIDEMARK := $(abspath $(BIN))
+
+# Libraries are shared, so that the distribution's security updates reach the
+# broker; only Lua and libraft come from their archives.
+# STATIC=1 links the archives of all libraries except libc.  Sanitizers ignore it.
+ALL_STATIC := $(if $(SAN),,$(filter-out 0,$(STATIC)))
+LUA := $(if $(shell command -v lua5.4),lua5.4,lua)
+LUA_PKG := $(shell pkg-config --exists lua5.4 2> /dev/null && echo lua5.4 || echo lua)
+PKGS := libuv sqlite3 libssl libcrypto zlib libzstd liblz4 snappy jansson cjose libpcre2-8 libedit
+RAFT := $(wildcard build/deps/raft/usr/lib/*/libraft.a build/deps/raft/usr/lib/libraft.a)
+
+# Compiling.
+WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
+    -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Werror
+INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-Ibuild/deps/raft/usr/include) \
+    $(shell pkg-config --cflags-only-I $(LUA_PKG) $(if $(RAFT),,raft) 2> /dev/null))
+# With ASan, gcc needs 60 % more time for -O1 -g than for -Og -g1.
+SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1,-O1 -g)
+OPT := $(if $(SAN),$(SAN_OPT) -fno-omit-frame-pointer -fno-sanitize-recover=all \
+    -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
+CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
+    -ffunction-sections -fdata-sections -Icore -Ibuild/gen $(INCLUDE)
+# gcc clears and copies structs of a few hundred bytes with `rep` instructions,
+# whose start takes longer than a call of memset() or memcpy().
+TUNE := $(shell $(CC) -mstringop-strategy=libcall -E - < /dev/null > /dev/null 2>&1 && \
+    echo -mstringop-strategy=libcall)
+
+# Linking.
+LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
+    $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
+# Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
+# Packing them needs glibc 2.36, and older linkers support it only on x86.
+LDFLAGS += $(if $(ALL_STATIC),$(if $(filter x86_64-%,$(shell $(CC) -dumpmachine)),-z pack-relative-relocs))
+# gold links the hundreds of unit tests in a third of the time.
+# It does not know the flag that packs relocations.
+QUICK_LINKER := $(if $(ALL_STATIC),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
+LIBC := -lc -lm -ldl -lrt -lpthread
+libs = $(filter-out $(LIBC),$(filter -L% -l%,$(shell pkg-config --libs $(1))))
+# Replaces each -lNAME of the flags $(1) by its archive, if the system has one.
+archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,lib%,$(filter -l%,$(l))), \
+    $(wildcard $(patsubst -L%,%/$(n).a,$(filter -L%,$(1)))) \
+    $(filter /%,$(shell $(CC) -print-file-name=$(n).a; $(CC) -print-file-name=$(n)_a.a)))) $(l)))
+
+# The goals listed here compile nothing themselves, or call make again after
+# scripts/deps.  They must work on a machine that has no libraries yet.
+NEEDS_LIBRARIES := $(filter-out bench help deps clean run test test-more test-all test-downloads \
+    fmt tidy debian deb package-test,$(or $(MAKECMDGOALS),all))
+ifneq ($(NEEDS_LIBRARIES),)
+ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || echo no),no)
+$(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
+endif
+LIBS := $(call archives,$(call libs,$(LUA_PKG) $(if $(RAFT),,raft))) $(RAFT) $(if $(ALL_STATIC), \
+    $(call archives,$(sort $(call libs,--static $(PKGS)) -lhttp_parser -lmd -lstdc++)), \
+    $(call libs,$(PKGS)) -lhttp_parser)
+ifneq ($(and $(ALL_STATIC),$(filter -l%,$(LIBS))),)
+$(error STATIC=1 needs $(patsubst -l%,lib%.a,$(filter -l%,$(LIBS))): install these archives, or build without STATIC)
+endif
+# Programs are linked again when this text changes.  It has checksums, because
+# dpkg gives an updated archive the date of its package, which may be long past.
+LINKED := $(strip $(LDFLAGS) $(LIBS) $(shell cksum $(filter %.a,$(LIBS)) < /dev/null))
+ifneq ($(LINKED),$(shell cat $(OUT)/linked 2> /dev/null))
+.PHONY: $(OUT)/linked
+endif
+endif
+$(OUT)/linked: $(filter %.a,$(LIBS))
+	@mkdir -p $(@D) && echo '$(LINKED)' > $@
+
+# Recipes.  The argument of `compile` and `link` has further flags.
+say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
+compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $<
+link = $(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) \
+    -Wl,--start-group $(filter %.a,$^) $(LIBS) $(LIBC) $(1) -Wl,--end-group

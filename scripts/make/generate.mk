@@ -1,0 +1,32 @@
+# Generated sources, in build/gen.  All build folders share them.
+# GEN_<folder> lists the generated sources of that folder of core/.
+
+GEN_base := build/gen/base/errors.c
+build/gen/base/%.h build/gen/base/%.c: schema/%.lua scripts/gen/errgen.lua
+	@mkdir -p $(@D) && $(LUA) scripts/gen/errgen.lua $< build/gen/base/$*
+
+# Only the wire generator knows the names of its files, so wire.mk sets GEN_wire.
+WIRE := $(sort $(wildcard schema/wire/*.wire schema/commands/*.wire))
+build/gen/wire.mk: scripts/gen/wiregen.lua scripts/gen/wireschema.lua $(WIRE)
+	@mkdir -p build/gen/wire && $(LUA) scripts/gen/wiregen.lua build/gen/wire $(WIRE)
+	@echo GEN_wire := build/gen/wire/*.c > $@
+ifneq ($(NEEDS_LIBRARIES),)
+-include build/gen/wire.mk
+endif
+
+GEN_metadata/db := build/gen/metadata/db/schema.c
+build/gen/metadata/db/schema.c: scripts/gen/embed.lua $(wildcard schema/meta/*.sql)
+	@mkdir -p $(@D) && $(LUA) $< schema_migrations metadata/db/schema.h $@ $(filter %.sql,$^)
+
+GEN_server/admin := build/gen/server/admin/texts.c
+build/gen/server/admin/texts.c: scripts/gen/embed.lua core/docs/reference/sql.md schema/live.sql
+	@mkdir -p $(@D) && $(LUA) $< sql_texts server/admin/texts.h $@ $(filter-out $<,$^)
+
+GEN_plugin/host := build/gen/plugin/host/shipped.c
+build/gen/plugin/host/shipped.c: scripts/gen/embed.lua \
+    $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
+	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/host/plugin_shipped.h $@ $(filter-out $<,$^)
+
+GEN_tools/plugin := build/gen/tools/plugin/templates.c
+build/gen/tools/plugin/templates.c: scripts/gen/embed.lua $(wildcard core/tools/plugin/templates/*.lua)
+	@mkdir -p $(@D) && $(LUA) $< --paths plugin_templates_files tools/plugin/plugin_templates.h $@ $(filter-out $<,$^)

@@ -1,0 +1,362 @@
+"""`make run` and its scripts, in a copy of the tree with a tiny program.
+
+No test changes the machine or uses the network: apt is either a mock, or the
+real one with its sources, keys and state in the test's folder."""
+import contextlib
+import email.utils
+import fcntl
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from clients import ROOT
+
+pytestmark = pytest.mark.ours
+
+MAIN = """#include <lauxlib.h>
+#include <openssl/crypto.h>
+#include <raft.h>
+int main(void)
+{
+    return !luaL_newstate() || !OpenSSL_version_num() || !raft_strerror(1) ||
+           puts("serving") < 0;
+}
+"""
+# The tiny program needs none of the generated sources.
+GENERATED = "build/gen/base/errors.h", "build/gen/wire.mk"
+
+
+def write(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+
+
+class Tree:
+    def __init__(self, root):
+        self.root = root
+        self.bin = root / "bin"
+        self.bin.mkdir()
+        self.env = {"PATH": f"{self.bin}:{os.environ['PATH']}", "HOME": root}
+        shutil.copytree(ROOT / "scripts", root / "scripts")
+
+    def run(self, *args, code=0, **env):
+        done = subprocess.run(
+            args, cwd=self.root, env={**self.env, **env}, text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
+        assert done.returncode == code, done.stdout
+        return done.stdout
+
+    def mock(self, path, script):
+        (self.root / path).unlink(missing_ok=True)
+        write(self.root / path, f"#!/bin/sh\n{script}\n")
+        (self.root / path).chmod(0o755)
+
+    def allow_only(self, *programs):
+        self.env["PATH"] = str(self.bin)
+        for name in "sh", "dirname", *programs:
+            (self.bin / name).symlink_to(shutil.which(name, path=os.defpath))
+
+    def libraries(self):
+        return set(re.findall(r"Shared library: \[lib(.*)\.so", self.run(
+            "readelf", "-d", "build/tidemark")))
+
+
+@pytest.fixture
+def tree(tmp_path):
+    return Tree(tmp_path)
+
+
+@pytest.fixture
+def project(tree):
+    shutil.copy(ROOT / "Makefile", tree.root)
+    write(tree.root / "core/FLOORS", "folder io | | loop\n")
+    write(tree.root / "core/main.c", MAIN)
+    for name in GENERATED:
+        write(tree.root / name, "")
+    raft = tree.root / "build/deps/raft/usr"
+    write(raft / "include/raft.h", "const char *raft_strerror(int error);\n")
+    (raft / "lib").mkdir()
+    make_libraft(tree, "first")
+    tree.mock("scripts/deps", "true")
+    return tree
+
+
+def make_libraft(tree, text):
+    """With an old date, as dpkg leaves it."""
+    archive = tree.root / "build/deps/raft/usr/lib/libraft.a"
+    write(tree.root / "raft.c",
+          f'const char *raft_strerror(int error) {{ return "{text}"; }}')
+    tree.run("gcc", "-c", "-fPIC", "raft.c")
+    tree.run("ar", "rcs", archive, "raft.o")
+    os.utime(archive, (1e9, 1e9))
+
+
+def test_libraries_are_shared_unless_static_is_set(project):
+    for args, shared in ((), {"crypto"}), (("STATIC=1",), set()), (
+            ("STATIC=0",), {"crypto"}):
+        project.run("make", *args)
+        assert project.libraries() - {"c", "m"} == shared
+
+
+def test_an_updated_archive_is_linked_again(project):
+    project.run("make")
+    project.run("make", "-q")
+    make_libraft(project, "the update")
+    assert project.run("make") == "ld build/tidemark\n"
+    assert b"the update" in (project.root / "build/tidemark").read_bytes()
+
+
+def test_the_console_is_built_in_only_with_its_libraries(project):
+    library = project.root / "library.js"
+    web = project.root / "core/server/console/web"
+    write(project.root / "core/FLOORS", "folder server | | console\n")
+    write(web / "libraries.txt", f"a.js {library}\n")
+    write(web / "pages/b.css", "a {}")
+    write(web / "main.css", "a {}")
+    write(web / "main.js", "ours")
+    packed = project.root / "build/gen/server/console/packed.c"
+
+    def make():
+        return project.run("make", packed.relative_to(project.root))
+
+    assert f"no web console: {library} is missing" in make()
+    assert "main.js" not in packed.read_text()
+    for text in "first", "update":  # with an old date, as dpkg leaves it
+        before = packed.read_text()
+        write(library, text)
+        os.utime(library, (1e9, 1e9))
+        assert make() == ""
+        assert packed.read_text() != before
+    for url in "a.js", "main.js", "pages/b.css":
+        assert f'"{url}"' in before
+
+
+def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):
+    for i in range(10):
+        write(project.root / f"core/io/loop/{i}.c", f"int number_{i};\n")
+    lines = project.run("make", "run").splitlines()
+    assert len(lines) <= 6 and lines[-2:] == ["build: 100%", "serving"]
+    assert project.run("make", "run") == "serving\n"
+    write(project.root / "core/io/loop/0.c", "int number = unknown;\n")
+    said = project.run("make", "run", code=2)
+    assert "int number = unknown;" in said and "serving" not in said
+    assert "gcc -std=c11" in project.run("make", "run", "V=1", code=2)
+
+
+@pytest.fixture
+def mock_apt(tree):
+    """A user with sudo, and an apt that prints 200 lines."""
+    tree.allow_only("mktemp", "rm", "tail", "cat", "seq", "date")
+    tree.mock("bin/id", "echo 1000")
+    tree.mock("bin/sudo", 'unset DEBIAN_FRONTEND; exec "$@"')
+    tree.mock("bin/apt-cache", "true")
+    tree.mock("bin/dpkg-query", "cat installed")
+    tree.mock("bin/apt-get", """
+        [ "$DEBIAN_FRONTEND" = noninteractive ] || exit 1
+        for i in $(seq 0 99); do
+            echo "Unpacking $i"
+            echo "pmstatus:libc6:amd64:$i.5:Installing libc6 (amd64)" >&3
+        done
+        [ -z "$BROKEN" ] || { echo "E: the disk is full" >&2; exit 100; }
+        echo debhelper=installed > installed""")
+    return tree
+
+
+def test_apt_shows_progress_in_a_few_lines(mock_apt):
+    assert mock_apt.run("scripts/deps", "package").splitlines() == [
+        "deps: installing debhelper", "deps:  25%", "deps:  50%", "deps:  75%",
+        "deps: 100%"]
+    assert mock_apt.run("scripts/deps", "package") == ""
+
+
+def test_apt_shows_everything_after_an_error_or_on_request(mock_apt):
+    said = mock_apt.run("scripts/deps", "package", BROKEN="1", code=1)
+    assert "Unpacking 99\nE: the disk is full" in said
+    assert "Unpacking 99" in mock_apt.run("scripts/deps", "package", V="1")
+
+
+APT_LOCKS = ("var/lib/apt/lists/lock", "var/cache/apt/archives/lock",
+             "var/lib/dpkg/lock-frontend", "var/lib/dpkg/lock")
+
+
+@contextlib.contextmanager
+def locked(path):
+    """Holds the lock as apt does."""
+    write(path, "")
+    with path.open("w") as file:
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        yield
+
+
+@pytest.fixture
+def real_apt(tree):
+    """The real apt, with an archive that offers debhelper, and a mock dpkg."""
+    root = tree.root
+    write(root / "archive/p.deb", "x")
+    write(root / "archive/Packages",
+          "Package: debhelper\nVersion: 1\nArchitecture: all\nSize: 1\n"
+          f"Filename: p.deb\nSHA256: {hashlib.sha256(b'x').hexdigest()}\n")
+    write(root / "etc/apt/sources.list",
+          f"deb [trusted=yes] copy:{root}/archive ./\n")
+    write(root / "var/lib/dpkg/status", "")
+    for folder in "lib/apt/lists", "cache/apt/archives", "log/apt":
+        (root / "var" / folder / "partial").mkdir(parents=True)
+    write(root / "apt.conf", f"""Dir "{root}";
+        Dir::State::status "{root}/var/lib/dpkg/status";
+        Dir::Bin::dpkg "{root}/bin/dpkg";""")
+    tree.env.update(APT_CONFIG=root / "apt.conf", LANGUAGE="de", LANG="C.UTF-8")
+    tree.mock("bin/id", "echo 0")
+    tree.mock("bin/dpkg", f"""case $* in *--unpack*)
+        echo debhelper=installed > {root}/installed ;; esac""")
+    tree.mock("bin/dpkg-query", "cat installed")
+    return tree
+
+
+@pytest.mark.parametrize("lock", APT_LOCKS)
+def test_deps_waits_for_another_apt(real_apt, lock):
+    with contextlib.ExitStack() as held:
+        held.enter_context(locked(real_apt.root / lock))
+        with subprocess.Popen(
+                ["timeout", "120", "scripts/deps", "package"], text=True,
+                cwd=real_apt.root, env=real_apt.env, stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT) as deps:
+            said = ""
+            for line in deps.stdout:
+                said += line
+                if "waiting for another package manager" in line:
+                    held.close()
+    assert deps.returncode == 0, said
+    assert said.count("waiting") == 1 and "trying again" not in said
+    assert f"{lock}. It is held by process {os.getpid()}" in said
+
+
+def test_deps_does_not_wait_for_ever(real_apt):
+    """Each look at the clock moves it by ten minutes."""
+    write(real_apt.root / "now", "0")
+    real_apt.mock("bin/date", "n=$(cat now); echo $((n + 600)) | tee now")
+    real_apt.mock("bin/sleep", "true")
+    with locked(real_apt.root / "var/lib/dpkg/lock-frontend"):
+        said = real_apt.run("scripts/deps", "package", code=1)
+    assert said.count("waiting for") == 1
+    assert "E: Could not get lock" in said and "could not install" in said
+
+
+def test_without_apt_pkg_config_names_the_missing_libraries(tree):
+    """Lua has the names that Fedora gives it."""
+    tree.allow_only("gcc", "make", "pkg-config")
+    tree.mock("bin/lua", "echo Lua 5.4.6")
+    tree.env.update(PKG_CONFIG_LIBDIR=tree.bin, PKG_CONFIG_PATH=tree.root)
+
+    def install(version, *names):
+        for name in names:
+            write(tree.root / f"{name}.pc", pc_file(name, version))
+
+    install("5.4.6", "lua", "libuv", "sqlite3", "libssl", "zlib", "liblz4",
+            "jansson", "cjose", "libpcre2-8", "libedit")
+    install("0.15.0", "raft")
+    said = tree.run("scripts/deps", code=1)
+    assert re.findall(r"the (?:library|program) (\w+)", said) == [
+        "libzstd", "snappy"]
+    assert "libraft >= 0.22.1" in said and "git clone" in said
+    install("0.22.1", "raft", "libzstd")
+    assert "snappy" in tree.run("scripts/deps", code=1)
+    install("1", "snappy")
+    assert tree.run("scripts/deps") == ""
+
+
+def pc_file(name, version):
+    return f"Name: {name}\nDescription: -\nVersion: {version}\n"
+
+
+@pytest.fixture(scope="module")
+def gpg(tmp_path_factory):
+    """Runs gpg with the keys "archive" and "stranger"."""
+    home = "--homedir", tmp_path_factory.mktemp("g")
+
+    def run(*args):
+        subprocess.run(["gpg", *home, "-q", "--batch", "--passphrase=", *args],
+                       check=True, timeout=60)
+
+    try:
+        for name in "archive", "stranger":
+            run("--quick-generate-key", name, "ed25519", "sign")
+        yield run
+    finally:
+        subprocess.run(["gpgconf", *home, "--kill", "gpg-agent"], check=True)
+
+
+def publish(tree, gpg, suite, version="0.22.1", signer="archive"):
+    """Makes a signed archive that has libraft-dev in the component universe."""
+    def describe(path):
+        return (hashlib.sha256(path.read_bytes()).hexdigest(),
+                path.stat().st_size)
+
+    control = (f"Package: libraft-dev\nVersion: {version}\nArchitecture: all\n"
+               "Maintainer: nobody\nDescription: -\n")
+    write(tree.root / "deb/DEBIAN/control", control)
+    write(tree.root / "deb/usr/lib/any/pkgconfig/raft.pc",
+          pc_file("raft", version))
+    tree.run("dpkg-deb", "--nocheck", "-Znone", "-b", "deb", "raft.deb")
+    dists, index = tree.root / "dists" / suite, "universe/binary-all/Packages"
+    write(dists / index, "{}Filename: raft.deb\nSHA256: {}\nSize: {}\n".format(
+        control, *describe(tree.root / "raft.deb")))
+    write(dists / "Release",
+          f"Suite: {suite}\nDate: {email.utils.formatdate(usegmt=True)}\n"
+          "Architectures: all\nComponents: main universe\n"
+          "SHA256:\n {} {} {}\n".format(*describe(dists / index), index))
+    gpg("-u", signer, "-o", dists / "InRelease", "--clearsign",
+        dists / "Release")
+    gpg("-o", tree.root / "key.gpg", "--export", "archive")
+
+
+SOURCES = {
+    "sources.list": "deb [signed-by={0}/key.gpg] copy:{0} {1} main universe",
+    "sources.list.d/own.sources":
+        "Types: deb\nURIs: copy:{0}/third-party\nSuites: {1}\n"
+        "Components: stable\n\n# The distribution\nTypes: deb deb-src\n"
+        "URIs: copy:{0}\nSuites: {1} {1}-updates\nComponents: main universe\n"
+        "Signed-By: {0}/key.gpg\n",
+}
+
+
+def fetch_libraft(tree, codename, sources="sources.list", code=0):
+    root = tree.root
+    write(root / "etc/apt" / sources, SOURCES[sources].format(root, codename))
+    write(root / "apt.conf", f'Dir "{root}";\n')
+    write(root / "os-release", f"VERSION_CODENAME={codename}\n")
+    return tree.run("scripts/libraft", "raft", code=code,
+                    APT_CONFIG=root / "apt.conf", PKG_CONFIG_LIBDIR=tree.bin,
+                    OS_RELEASE=root / "os-release")
+
+
+@pytest.mark.parametrize("sources", SOURCES)
+@pytest.mark.parametrize("codename,suite", (
+    ("noble", "noble"), ("bookworm", "bookworm-backports")))
+def test_libraft_comes_with_the_keys_and_components_of_the_machine(
+        codename, suite, sources, tree, gpg):
+    publish(tree, gpg, suite)
+    fetch_libraft(tree, codename, sources)
+    assert (tree.root / "raft/usr/lib/any/pkgconfig/raft.pc").exists()
+    assert fetch_libraft(tree, codename, sources) == ""
+
+
+def test_libraft_needs_no_lock_of_the_machine(tree, gpg):
+    publish(tree, gpg, "noble")
+    with contextlib.ExitStack() as held:
+        for lock in APT_LOCKS:
+            held.enter_context(locked(tree.root / lock))
+        fetch_libraft(tree, "noble")
+
+
+@pytest.mark.parametrize("fault,reason", (
+    ({"version": "0.18.1"}, "noble has libraft 0.18.1"),
+    ({"signer": "stranger"}, "is not signed")))
+def test_an_old_or_unsigned_libraft_is_refused(fault, reason, tree, gpg):
+    publish(tree, gpg, "noble", **fault)
+    said = fetch_libraft(tree, "noble", code=1)
+    assert reason in said and "git clone" in said
+    assert not (tree.root / "raft").exists()
