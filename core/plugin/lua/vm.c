@@ -220,12 +220,24 @@ static void vm_read_clock(void *arg)
     }
 }
 
+/* Reads the CPU clock once a tick, as the watchdog does. Codecs check the
+ * deadline at each value, and a reading costs more than most values. */
+static void vm_poll_clock(struct vm *vm)
+{
+    int64_t now_ns = watchdog_now_ns();
+
+    if (now_ns >= vm->next_reading_ns) {
+        vm->next_reading_ns = now_ns + ALLOWANCE_TICK_NS;
+        vm_read_clock(vm);
+    }
+}
+
 void vm_check_deadline(lua_State *lua)
 {
     struct vm *vm = vm_of(lua);
 
     if (vm->is_counting && !vm->expired) {
-        vm_read_clock(vm);
+        vm_poll_clock(vm);
     }
     if (vm->expired) {
         vm_push_where(lua, 0);

@@ -33,6 +33,7 @@ struct vm {
     struct allowance_use time;
     int64_t setup_ns; /* left for vm_call_setup() */
     bool is_counting; /* a hook reads the clock, in place of the watchdog */
+    int64_t next_reading_ns; /* of that hook, on the monotonic clock */
     volatile bool is_paused; /* the time does not run */
     volatile bool expired; /* the deadline has passed: nothing runs any more */
 };

@@ -68,6 +68,11 @@ int64_t watchdog_cpu_ns(void)
     return watchdog_read(CLOCK_THREAD_CPUTIME_ID);
 }
 
+int64_t watchdog_now_ns(void)
+{
+    return watchdog_read(CLOCK_MONOTONIC);
+}
+
 /* On the thread that may be late. */
 static void watchdog_signalled(int unused)
 {
@@ -109,7 +114,7 @@ static void *watchdog_run(void *unused)
     must(pthread_mutex_lock(&watchdog.lock) == 0);
     for (;;) {
         int64_t look_ns = atomic_load(&watchdog.look_ns);
-        int64_t now_ns = watchdog_read(CLOCK_MONOTONIC);
+        int64_t now_ns = watchdog_now_ns();
 
         if (look_ns == INT64_MAX) {
             must(pthread_cond_wait(&watchdog.wake, &watchdog.lock) == 0);
@@ -191,8 +196,8 @@ static struct watchdog_slot *watchdog_take_slot(int64_t due_ns)
 
 void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
 {
-    int64_t due_ns = watchdog_read(CLOCK_MONOTONIC) +
-                     MAX(delay_ns, (int64_t)ALLOWANCE_TICK_NS);
+    int64_t due_ns =
+        watchdog_now_ns() + MAX(delay_ns, (int64_t)ALLOWANCE_TICK_NS);
 
     must(watchdog_own.slot == NULL);
     must(pthread_once(&watchdog.once, watchdog_start) == 0);

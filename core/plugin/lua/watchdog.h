@@ -12,8 +12,10 @@
 
 #include <stdint.h>
 
-/* This thread's processor time so far. */
+/* This thread's processor time so far. Costs a system call. */
 int64_t watchdog_cpu_ns(void);
+/* The monotonic clock, which usually needs no system call. */
+int64_t watchdog_now_ns(void);
 /* Calls interrupt(arg) on this thread, from a signal handler, after delay_ns of
  * real time and each millisecond from then on. It can also come too early. One
  * call at a time for each thread. */

@@ -18,6 +18,7 @@ static const char *run(const char *body)
     struct plugin_program *program = NULL;
 
     spec.limits.memory_bytes = 16 << 20;
+    spec.limits.load_ms = 60000; /* results must not depend on the machine */
     why = (struct why){0};
     if (plugin_program_new(&spec, &program, &why) == ERR_NONE) {
         plugin_program_unref(program);

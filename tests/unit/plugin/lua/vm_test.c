@@ -4,7 +4,9 @@
 #include "plugin/lua/watchdog.h"
 #include <lauxlib.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <time.h>
+#include <unistd.h>
 
 #define MS       INT64_C(1000000)
 #define AMPLE_NS (60000 * MS)
@@ -18,6 +20,16 @@ static struct {
     int64_t delay_ns; /* of sleep(), stall() and collections */
     int collections;
 } f;
+
+static _Thread_local int64_t cpu_clock_readings;
+
+/* Replaces libc's function, to count the readings. */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    cpu_clock_readings += clock == CLOCK_THREAD_CPUTIME_ID;
+    return (int)syscall(SYS_clock_gettime, clock, now);
+}
 
 static void burn(int64_t ns)
 {
@@ -265,6 +277,28 @@ static void an_endless_loop_pays_for_its_collections(void **state)
     assert_true(vm_overran_within(&f.vm, 0));
 }
 
+static int check_often(lua_State *lua)
+{
+    for (int i = 0; i < 100000; i++) {
+        vm_check_deadline(lua);
+    }
+    return 0;
+}
+
+/* Codecs check the deadline at each value, and a reading is a system call. */
+static void loading_reads_the_cpu_clock_once_a_tick(void **state)
+{
+    int64_t begun_ns = watchdog_now_ns();
+    int64_t ticks;
+
+    (void)state;
+    assert_int_equal(load("return print"), ERR_NONE);
+    cpu_clock_readings = 0;
+    assert_int_equal(vm_run(&f.vm, check_often, NULL, &f.why), ERR_NONE);
+    ticks = (watchdog_now_ns() - begun_ns) / ALLOWANCE_TICK_NS;
+    assert_in_range(cpu_clock_readings, 0, ticks + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +312,7 @@ int main(void)
         cmocka_unit_test(waiting_and_stalls_do_not_use_up_the_time),
         cmocka_unit_test(collections_of_earlier_garbage_take_no_time),
         cmocka_unit_test(an_endless_loop_pays_for_its_collections),
+        cmocka_unit_test(loading_reads_the_cpu_clock_once_a_tick),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);
