@@ -1,4 +1,5 @@
 """Brokers are killed and restarted while real clients work."""
+from cluster import until
 from workload import Workload
 
 
@@ -47,11 +48,17 @@ def test_all_lose_power_and_two_disks_have_every_record(new_cluster):
     for node in cluster:
         node.spawn(journal=True)
     with Workload(cluster.start(), ["confluent-kafka"]) as load:
-        for node in cluster:
-            node.process.kill()
-        for node in cluster:
-            node.restore(node.power_cut().left("nothing"))
-        cluster.start(cluster[2], cluster[3])
-        load.wait_progress()
+        # librdkafka 2.16 can deadlock if broker 1 is fenced while a consumer's
+        # OffsetForLeaderEpoch request waits for it (librdkafka issue 5476).
+        with load.without_reader():
+            for node in cluster:
+                node.process.kill()
+            for node in cluster:
+                node.restore(node.power_cut().left("nothing"))
+            cluster.start(cluster[2], cluster[3])
+            load.wait_progress()
+        count = len(load.reader.seen)
+        until("the group reads from two brokers",
+              lambda: len(load.reader.seen) > count)
         cluster.start().wait_in_sync()
         load.check()

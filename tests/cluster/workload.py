@@ -104,9 +104,10 @@ class Writer(Worker):
 class Reader(Worker):
     """A member of a group that commits what it reads."""
 
-    def __init__(self, cluster):
-        self.seen = {}  # (partition, offset): value
-        self.committed = {}  # partition: the highest acknowledged offset
+    def __init__(self, cluster, seen=(), committed=()):
+        self.seen = dict(seen)  # (partition, offset): value
+        # partition: the highest acknowledged offset
+        self.committed = dict(committed)
         self.assignments = 0
         self.consumer = confluent_kafka.Consumer({
             "bootstrap.servers": cluster.bootstrap, "group.id": "readers",
@@ -207,6 +208,16 @@ class Workload:
                              for w in self.writers]:
             until(f"{writer.name} writes",
                   lambda w=writer, n=goal: w.has_passed(n), 90)
+
+    @contextlib.contextmanager
+    def without_reader(self):
+        """Closes the consumer, and starts a new one afterwards. The check
+        covers the records and commits of both."""
+        old = self.reader
+        old.finish()
+        old.consumer.close()
+        yield
+        self.reader = Reader(self.cluster, old.seen, old.committed)
 
     def failures(self):
         return {w.name: w.failed for w in self.writers if w.failed}
