@@ -401,6 +401,9 @@ static void a_producer_without_acks_may_hang_up(void **state)
 
 /* ---- fetch ---- */
 
+/* A fetch that waits this long fails its test, as the socket times out. */
+enum { LONGEST_WAIT_MS = 300000 };
+
 static void a_fetch_waits_for_its_bytes_or_its_time(void **state)
 {
     struct client reader = client_open(&world);
@@ -414,14 +417,12 @@ static void a_fetch_waits_for_its_bytes_or_its_time(void **state)
     p = client_fetched(&reader);
     assert_int_equal(p.records.bytes, 0);
     assert_true(now_ms() - begun >= 290);
-    client_send_fetch(&reader, "slow", 0, 0, 1, 60000);
+    client_send_fetch(&reader, "slow", 0, 0, 1, LONGEST_WAIT_MS);
     world_await_step(&world, "wait", 1);
-    begun = now_ms();
     assert_int_equal(client_produce(&writer, "slow", 0, 1, 100, NULL),
                      ERR_NONE);
     p = client_fetched(&reader);
     assert_true(p.records.bytes > 100);
-    assert_true(now_ms() - begun < 50000); /* not only when it was over */
     client_send_fetch(&reader, "slow", 0, 1, 1000, 60000);
     for (int i = 0; i < 3; i++) { /* 500 bytes each: after the second */
         assert_int_equal(client_produce(&writer, "slow", 0, 1, 500, NULL),
@@ -439,23 +440,20 @@ static void a_fetch_does_not_wait_while_memory_is_over_its_limit(void **state)
 {
     struct client client = client_open(&world);
     struct fetch_response_partition p;
-    int64_t begun;
     int cork = 1;
 
     assert_int_equal(client_create(&client, "poor", 1, NULL), ERR_NONE);
     setsockopt(client.fd, IPPROTO_TCP, TCP_CORK, &cork, sizeof(cork));
     client_send_fetch(&client, "poor", 0, 0, 1, 2000);
-    client_send_fetch(&client, "poor", 0, 0, 1, 20000);
+    client_send_fetch(&client, "poor", 0, 0, 1, LONGEST_WAIT_MS);
     cork = 0;
     setsockopt(client.fd, IPPROTO_TCP, TCP_CORK, &cork, sizeof(cork));
     world_await_step(&world, "wait", 1);
     budget_charge(&world.budget, UINT64_C(2) << 30);
     assert_false(str_is_null(client_frame(&client)));
-    begun = now_ms();
     p = client_fetched(&client);
     budget_give(&world.budget, UINT64_C(2) << 30);
     assert_int_equal(p.records.bytes, 0);
-    assert_true(now_ms() - begun < 15000);
     client_close(&client);
 }
 
@@ -471,20 +469,17 @@ static void min_bytes_beyond_max_bytes_is_max_bytes(void **state)
         .topic = STR_LIT("greedy"), .partitions = &p, .partitions_count = 1};
     struct fetch_request in;
     struct fetch_response out;
-    int64_t begun;
 
     assert_int_equal(client_create(&client, "greedy", 1, NULL), ERR_NONE);
     assert_int_equal(client_produce(&client, "greedy", 0, 1, 2000, NULL),
                      ERR_NONE);
     fetch_request_init(&in);
-    in.max_wait_ms = 60000;
+    in.max_wait_ms = LONGEST_WAIT_MS;
     in.min_bytes = INT32_MAX;
     in.max_bytes = 1000;
     in.topics = &t;
     in.topics_count = 1;
-    begun = now_ms();
     assert_true(client_ask(&client, API_FETCH, 12, fetch, &in, &out));
-    assert_true(now_ms() - begun < 50000); /* it did not wait */
     assert_true(out.responses[0].partitions[0].records.bytes > 2000);
     client_close(&client);
 }
