@@ -271,6 +271,9 @@ static enum err reader_step(struct batch_reader *reader, struct scan_batch *out,
             reader->low = batch_last_offset(&out->header) + 1;
         }
         if (err && reader->stops_at_damage) {
+            if (err == ERR_CORRUPT && !scan_next(&reader->scan, out, NULL)) {
+                continue; /* only its offset is wrong */
+            }
             return ERR_NOT_FOUND;
         }
         if (err != ERR_CORRUPT && err != ERR_TORN) {

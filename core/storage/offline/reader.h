@@ -21,7 +21,8 @@ struct batch_reader {
     size_t payload_bytes_max; /* of one batch, unpacked */
     uint64_t small_bytes;     /* such a file is read without its indexes */
     /* Checks the CRC of every batch. A batch that is damaged or cannot be read
-     * ends its segment without an error, and the log may end below `to`. */
+     * ends its segment without an error, and the log may end below `to`. A
+     * batch whose offset is out of order is skipped. */
     bool stops_at_damage;
 
     uint32_t files; /* opened so far; the last one stays open until the next */

@@ -123,6 +123,23 @@ static void peek_goes_on_in_the_segment_behind_damage(void **state)
     one_fini(&swap.one);
 }
 
+/* The CRC does not cover the base offset. */
+static void peek_skips_only_the_batch_with_a_wrong_offset(void **state)
+{
+    static const uint8_t flips[] = {0x40, 0x80}; /* 65 becomes 1, or 193 */
+
+    for (size_t i = 0; i < ARRAY_COUNT(flips); i++) {
+        struct half_swap swap;
+
+        half_swap_open(&swap, 0);
+        assert_true(simdisk_rot(swap.one.sim,
+                                ONE_FOLDER "/00000000000000000060.log",
+                                5 * HALF_SWAP_BATCH_BYTES + 7, flips[i]));
+        assert_int_equal(count(&swap.one, 60, INT64_MAX, UINT64_MAX, 0), 39);
+        one_fini(&swap.one);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +147,7 @@ int main(void)
         cmocka_unit_test(peek_measures_segments_and_finds_times),
         cmocka_unit_test(peek_ends_at_what_is_damaged),
         cmocka_unit_test(peek_goes_on_in_the_segment_behind_damage),
+        cmocka_unit_test(peek_skips_only_the_batch_with_a_wrong_offset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
