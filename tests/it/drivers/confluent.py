@@ -78,6 +78,13 @@ def consume(bootstrap, topic, count, options):
     consumer.close()
 
 
+def is_of_deleted_topic(message):
+    """librdkafka reports a topic that is deleted between its assignment and
+    ListOffsets. The consumer goes on."""
+    error = message.error()
+    return error and error.code() == ck.KafkaError.UNKNOWN_TOPIC_OR_PART
+
+
 def group(bootstrap, topic, group, options):
     settings = {**connection(bootstrap), "group.id": group,
                 "auto.offset.reset": "earliest", "enable.auto.commit": False}
@@ -93,6 +100,8 @@ def group(bootstrap, topic, group, options):
     state = lines.Group(options)
     while not state.ended:
         messages = consumer.consume(500, 0.1)
+        if "pattern" in options:
+            messages = [m for m in messages if not is_of_deleted_topic(m)]
         if consumer.assignment() or state.shown:
             state.assigned(p.partition for p in consumer.assignment())
         for m in messages:
