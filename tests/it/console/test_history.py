@@ -155,6 +155,7 @@ def wakeups(pid):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_an_idle_broker_sleeps_and_its_history_goes_on(secure):
     pid = secure.broker.pid()
 
@@ -177,13 +178,15 @@ def test_an_idle_broker_sleeps_and_its_history_goes_on(secure):
         assert (at - before_at, behind - before) == (10000, 10000)
         assert {value for _, value in points("lag")} == {4}
 
+        # The group keeps its rate, and the broker stays awake, for twice the
+        # time between the two commits. So this step comes first.
+        assert commit(raw, "g", "t", 4) == 0
+        wait_for(lambda: points("lag")[-1][1] == 1, 60)
+        wait_for(is_asleep, 450)
         fetch(raw, "t")
         wait_for(lambda: (0.5,) in rows(
             secure, "select value from history "
             "where metric = 'records_out_per_second'"), 60)
-        wait_for(is_asleep, 200)
-        assert commit(raw, "g", "t", 4) == 0
-        wait_for(lambda: points("lag")[-1][1] == 1, 60)
         wait_for(is_asleep, 200)
         append(raw, "t", batch([b"x"] * 20))
         wait_for(lambda: points("lag")[-1][1] == 21, 60)

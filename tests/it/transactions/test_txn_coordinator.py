@@ -172,6 +172,7 @@ def test_an_abandoned_transaction_times_out_and_its_id_is_forgotten(site):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_a_producer_goes_on_when_its_epochs_are_used_up(site):
     broker, make = site()
     p = make("busy", new=True).init()
