@@ -250,6 +250,9 @@ def test_a_producer_waits_for_space(client, node, volume):
 
 
 def test_a_stop_and_a_start_on_a_full_volume(node, volume):
+    # Otherwise the topic alone fills the volume up to the broker's reserve, and
+    # removing the filler may leave no room for a record.
+    fill(volume, but=BYTES * 3 // 4)
     node.start(**volume.start)
     with node.connect() as connection:
         assert create(connection, "big") == 0
