@@ -1,4 +1,6 @@
 """Writes to very many partitions make a cluster slow, and cause no election."""
+import re
+
 import pytest
 
 import records
@@ -7,7 +9,7 @@ from cluster import until
 SLOW_SYNCS = {"FAULT_CALLS": "sync", "FAULT_HOW": "slow", "FAULT_AT": 1,
               "FAULT_TIMES": 10**9, "FAULT_PATHS": "/data/log/t-"}
 ALARMS = ("out of the in-sync replicas", "fenced broker", "replica ended at",
-          "lost their data", "gives up", "is the controller")
+          "lost their data", "gives up")
 
 
 def partitions(cluster):
@@ -57,16 +59,23 @@ def alarms(cluster):
             if any(alarm in line for alarm in ALARMS)]
 
 
+def terms(cluster):
+    """A follower that has missed heartbeats logs the same term again."""
+    return {term for node in cluster for term in re.findall(
+        r"is the controller, in term (\d+)", node.log.read_text())}
+
+
 def write_twice_without_election(cluster, count):
     state = create(cluster, count)
-    before = alarms(cluster)
+    before = alarms(cluster), terms(cluster)
+    assert terms(cluster)
     for offset in range(2):
         for connection in [send_to_all(node, state) for node in cluster]:
             with connection:
                 answer = connection.receive("Produce", 9)["Responses"][0]
             assert {(p["ErrorCode"], p["BaseOffset"])
                     for p in answer["PartitionResponses"]} == {(0, offset)}
-    assert alarms(cluster) == before
+    assert (alarms(cluster), terms(cluster)) == before
     assert partitions(cluster) == state
 
 

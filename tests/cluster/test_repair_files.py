@@ -100,4 +100,7 @@ def test_kafkas_dump_tool_reads_a_repaired_range_and_a_gap(cluster):
     assert not re.search("mismatch|corrupt|invalid|isvalid: false|exception",
                          out, re.IGNORECASE), out
     assert out.count("| offset: ") == 340
-    assert len(list(files[0].parent.glob("*.cut"))) == 1
+    # Any broker may lead after the restart. The others copy the leader's gap.
+    leader, = (node for node in cluster
+               if "accepted the loss" in node.log.read_text())
+    assert len(list(leader.data.glob("log/t-0/*.cut"))) == 1
