@@ -17,6 +17,11 @@ await() { # COMMAND...: until it succeeds, for 30 s
     return 1
 }
 
+# This Debian has no network, so apt cannot fetch a recommended package.
+install_package() { # ARGUMENT...
+    apt-get install -y --no-install-recommends "$@"
+}
+
 not() { # COMMAND...: `!` alone ends no script
     if "$@"; then
         echo "this succeeded: $*"
@@ -99,7 +104,7 @@ it_stops_cleanly_and_comes_back_after_a_kill() {
 }
 
 an_upgrade_keeps_config_data_and_service() {
-    apt-get install -y -o Dpkg::Options::=--force-confold /next.deb
+    install_package -o Dpkg::Options::=--force-confold /next.deb
     dpkg -s tidemark | grep "^Version: .*next"
     await status "Serving"
     grep "connections = 500" $config
@@ -112,7 +117,7 @@ a_removal_keeps_config_and_data() {
     not pgrep -x tidemark
     test -e $data/meta.db
     test -e $config
-    apt-get install -y /next.deb
+    install_package /next.deb
     kept
 }
 
@@ -124,7 +129,7 @@ a_purge_keeps_the_data_if_nobody_answers() {
 }
 
 a_purge_leaves_nothing_else_after_a_yes() {
-    apt-get install -y /next.deb
+    install_package /next.deb
     kept
     echo tidemark tidemark/delete-data boolean true | debconf-set-selections
     apt-get purge -y tidemark
@@ -135,16 +140,16 @@ a_purge_leaves_nothing_else_after_a_yes() {
 }
 
 the_data_of_the_previous_package_survives_an_upgrade_and_a_purge() {
-    apt-get install -y /previous.deb
+    install_package /previous.deb
     tidemark produce users kept
-    apt-get install -y /next.deb
+    install_package /next.deb
     kept
     apt-get purge -y tidemark
     test -e $data/meta.db
 }
 
 the_first_broker_of_a_cluster_starts_without_its_peers() {
-    apt-get install -y /next.deb
+    install_package /next.deb
     install -m 600 -o tidemark /etc/machine-id $data/secret
     cat > $config <<END
 node = { id = 1, data_dir = "$data/cluster" }
