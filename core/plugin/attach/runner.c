@@ -12,7 +12,6 @@
 #include "plugin/lua/watchdog.h"
 
 #include <pthread.h>
-#include <time.h>
 
 struct runner {
     _Atomic uint32_t refs;
@@ -186,12 +185,8 @@ bool runner_keeps(const struct runner *runner, struct str client_id)
 
 static struct breaker_time runner_read_clocks(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
     return (struct breaker_time){.cpu_ns = watchdog_cpu_ns(),
-                                 .wall_ns = (int64_t)now.tv_sec * 1000000000 +
-                                            now.tv_nsec};
+                                 .wall_ns = watchdog_now_ns()};
 }
 
 struct plugin *runner_enter(struct runner *runner, struct runner_call *call,

@@ -1,4 +1,5 @@
 /* tm_time.c - tm.time: the clock of this node, in UTC. */
+#include "plugin/lua/watchdog.h"
 #include "plugin/tm/tm.h"
 
 #include "base/must.h"
@@ -11,10 +12,7 @@
 
 int64_t tm_now_ms(void)
 {
-    struct timespec now;
-
-    must(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
+    return watchdog_now_ns() / 1000000;
 }
 
 static int tm_time_now(lua_State *lua)
