@@ -78,7 +78,7 @@ static enum err peek_walk(struct peek *peek, struct segment_list *segments,
         }
     }
     batch_reader_fini(&reader);
-    /* Records whose files have gone are no error. */
+    /* A deleted file is not an error. */
     return err == ERR_NOT_FOUND || err == ERR_UNKNOWN_TOPIC_OR_PARTITION
                ? ERR_NONE
                : err;

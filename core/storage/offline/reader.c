@@ -230,8 +230,8 @@ enum err batch_reader_damaged(const struct batch_reader *reader,
                           batch_last_offset(&batch->header) + 1, what, why);
 }
 
-/* Bytes that are no batch: steps over them where all that may have been there
- * lies below from. */
+/* Skips damaged bytes if all offsets that they may have held are below
+ * `from`. */
 static enum err reader_resync(struct batch_reader *reader, const char *what,
                               struct why *why)
 {
