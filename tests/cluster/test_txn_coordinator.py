@@ -1,5 +1,6 @@
 """The requests of transactions when their coordinator changes."""
 import contextlib
+import functools
 import time
 from concurrent import futures
 
@@ -210,6 +211,49 @@ def test_librdkafka_sends_offsets_after_it_has_lost_all_brokers(cluster):
     cluster.start()
     done.result(60)
     await_committed(cluster, topic, [b"a", b"a"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("restarts", [False, True])
+def test_librdkafka_sends_offsets_at_any_time_after_a_failover(cluster,
+                                                               restarts):
+    """It ignores a close within a second of another one, or while it has no
+    other connection. Each producer pauses for a different time."""
+    controller = cluster.controller()
+    others = cluster.others(controller)
+    topic = create(cluster, others)
+    producers = [confluent_kafka.Producer({
+        "bootstrap.servers": others[0].bootstrap, "transactional.id": f"id{i}",
+        "transaction.timeout.ms": 600000, "reconnect.backoff.max.ms": 100,
+        "log_level": 0}) for i in range(60)]
+
+    def send(producer):
+        producer.produce(topic, b"a")
+        assert producer.flush(60) == 0
+
+    def finish(producer, pause, done):
+        send(producer)
+        time.sleep(pause)
+        done.set_result(commit_with_offset(producer, topic, 2))
+
+    for producer in producers:
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        commit_with_offset(producer, topic, 1)
+        producer.begin_transaction()
+        send(producer)
+    controller.kill()
+    cluster.wait_brokers()
+    if restarts:
+        for node in others:
+            node.kill()
+        cluster.start(*others)
+    ends = {i / 8: futures.Future() for i in range(len(producers))}
+    for producer, (pause, done) in zip(producers, ends.items(), strict=True):
+        network.in_thread(functools.partial(finish, producer, pause, done))
+    futures.wait(ends.values(), 30)
+    assert [pause for pause, done in ends.items() if not done.done()] == []
+    await_committed(cluster, topic, [b"a"] * 2 * len(producers))
 
 
 def test_an_election_closes_only_connections_of_interrupted_librdkafka(cluster):

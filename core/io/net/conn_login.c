@@ -25,8 +25,17 @@ uint64_t conn_id(const struct conn *conn)
 void conn_set_login(struct conn *conn, struct str principal,
                     const char *mechanism)
 {
+    if (conn->mechanism == NULL) {
+        conn->login_request_count = conn->request_count;
+    }
     conn->principal = principal;
     conn->mechanism = mechanism;
+}
+
+bool conn_is_unused(const struct conn *conn)
+{
+    return conn->request_count <= 1 ||
+           conn->request_count == conn->login_request_count;
 }
 
 bool conn_is_open(const struct conn *conn)

@@ -15,6 +15,8 @@ uint64_t conn_id(const struct conn *conn);
  * NULL. */
 void conn_set_login(struct conn *conn, struct str principal,
                     const char *mechanism);
+/* Whether it has carried nothing but its first request and its login. */
+bool conn_is_unused(const struct conn *conn);
 /* False once it is being closed. */
 bool conn_is_open(const struct conn *conn);
 /* Closes it now, also while requests wait: their gone() is called. It is freed

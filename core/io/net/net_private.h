@@ -96,9 +96,10 @@ struct conn {
     int64_t half_begun_ms;  /* since when half_bytes are counted */
     uint64_t half_bytes;
     int64_t opened_ms;
-    int64_t opened_at_ms;   /* wall clock */
-    int64_t requested_ms;   /* when the last request came */
-    uint64_t request_count; /* so many requests have come */
+    int64_t opened_at_ms;         /* wall clock */
+    int64_t requested_ms;         /* when the last request came */
+    uint64_t request_count;       /* so many requests have come */
+    uint64_t login_request_count; /* of those, until the first login */
     uint64_t id;
     void *state; /* the handler's */
     void (*free_state)(void *state);

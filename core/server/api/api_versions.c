@@ -9,6 +9,7 @@
  * Source: KIP-35, KIP-511, KIP-584, KIP-890. */
 #include "server/api/dispatch.h"
 #include "cluster/controller/features_core.h"
+#include "server/api/handover.h"
 #include "wire/api_versions.h"
 
 #include <ctype.h>
@@ -174,6 +175,7 @@ void handle_api_versions(struct api_request *r)
             if (r->version >= 3) {
                 conn_set_software(r->request->conn, body.client_software_name,
                                   body.client_software_version);
+                handover_note_connection(r);
             }
             api_versions_list(r, -1, &response);
             api_versions_add_features(r, &response);

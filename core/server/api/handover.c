@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "coordinator/group/committed.h"
+#include "io/net/conn_login.h"
 
 #include <pthread.h>
 
@@ -17,6 +18,9 @@ enum {
     /* This close comes later: without its ordinary connection, the producer has
      * no broker to ask, and would ignore the other close. */
     LOOKUP_MS = 2 * OFFSETS_MS,
+    /* A producer that reconnects later than this wakes itself. It is less than
+     * OFFSETS_MS, so that the second close is the last. */
+    RECONNECT_MS = 1500,
     KAFKAJS_FETCH_VERSION = 11,
     PLATFORMATIC_METADATA_VERSION = 12,
     FORMERS_MAX = HANDOVER_LISTED_MAX - 1,
@@ -47,6 +51,9 @@ struct handover {
     /* Producers whose offsets have reached this broker, by producer id. One may
      * displace another, which costs that producer a needless close. */
     _Atomic uint64_t arrivals[ARRIVALS_MAX];
+    /* Until then, a new connection may replace one that was closed to wake its
+     * producer. */
+    _Atomic int64_t reconnects_until_ms;
     pthread_mutex_t lock;
     struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */
 };
@@ -155,11 +162,39 @@ static bool handover_may_hang(const struct api_request *r)
            controller_is_clustered(r->api->options.controller);
 }
 
-static bool handover_has_new_election(const struct conn *conn, void *arg)
+static bool handover_wake(const struct conn *conn, void *arg)
+{
+    struct handover *handover = arg;
+
+    (void)conn;
+    handover->reconnects_until_ms = handover_now_ms() + RECONNECT_MS;
+    return true;
+}
+
+static bool handover_wake_after_election(const struct conn *conn, void *arg)
 {
     const struct handover *handover = arg;
 
-    return conn_stamp(conn) != handover->elections.count;
+    return conn_stamp(conn) != handover->elections.count &&
+           handover_wake(conn, arg);
+}
+
+static bool handover_wake_again(const struct conn *conn, void *arg)
+{
+    (void)arg;
+    return conn_is_unused(conn);
+}
+
+/* The producer ignores the first close if it has no other connection, or has
+ * just lost one. But that close makes it open one, so the second close works.
+ * The new connection does not tell whose it is. */
+void handover_note_connection(struct api_request *r)
+{
+    if (handover_may_hang(r) &&
+        handover_now_ms() < r->api->handover->reconnects_until_ms) {
+        conn_close_later(r->request->conn, OFFSETS_MS, handover_wake_again,
+                         NULL);
+    }
 }
 
 /* An entry of handover->arrivals. It is valid until the next election. */
@@ -181,7 +216,7 @@ void handover_note_offsets(struct api_request *r, int64_t producer_id)
 }
 
 /* Without this connection, the producer looks for its transaction's coordinator
- * until there is one. So one close is enough, however long the election is. */
+ * until there is one. So a long election needs no further closes. */
 void handover_expect_offsets(struct api_request *r, int64_t producer_id)
 {
     struct handover *handover = r->api->handover;
@@ -194,7 +229,8 @@ void handover_expect_offsets(struct api_request *r, int64_t producer_id)
                 handover_arrival(handover, producer_id);
 
         conn_close_later(conn, OFFSETS_MS,
-                         may_be_stale ? NULL : handover_has_new_election,
+                         may_be_stale ? handover_wake
+                                      : handover_wake_after_election,
                          handover);
     }
 }

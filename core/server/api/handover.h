@@ -35,6 +35,9 @@ bool handover_take_rejoin(struct api_request *r);
  * closes the connection if the producer may have cached a former coordinator,
  * or as soon as an election begins. */
 void handover_expect_offsets(struct api_request *r, int64_t producer_id);
+/* After ApiVersions. A connection that follows such a close is closed too if it
+ * stays unused for 2 s. */
+void handover_note_connection(struct api_request *r);
 /* After a successful TxnOffsetCommit: the producer has cached this broker. */
 void handover_note_offsets(struct api_request *r, int64_t producer_id);
 /* Replaces api_answer_end() for a FindCoordinator that has found the
