@@ -1,9 +1,25 @@
 """The fixtures of the cluster tests."""
 import contextlib
+import fcntl
+import pathlib
+import tempfile
 
 import pytest
 
 from cluster import Cluster
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item):
+    """A test with the marker `alone` waits for the running tests, and keeps
+    new ones waiting. No time-out runs meanwhile."""
+    folder = pathlib.Path(tempfile.gettempdir())  # of this run
+    mode = fcntl.LOCK_EX if item.get_closest_marker("alone") else fcntl.LOCK_SH
+    with (folder / "running.lock").open("a") as running:
+        with (folder / "next.lock").open("a") as waiting:
+            fcntl.flock(waiting, fcntl.LOCK_EX)
+            fcntl.flock(running, mode)
+        return (yield)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -106,6 +106,7 @@ def test_a_disk_that_hangs_behind_a_queue_loses_its_leadership(new_cluster):
 
 
 @pytest.mark.slow
+@pytest.mark.alone
 @pytest.mark.timeout(1100)
 def test_ten_thousand_partitions_cause_no_election(cluster):
     write_twice_without_election(cluster, 10_000)
