@@ -19,6 +19,8 @@
  *                  torn    a write ends half-way, then SIGKILL
  *                  short   a write ends half-way and says so
  *                  eio, enospc, edquot  the call fails so, and does nothing
+ *                  late    a write seems to work, and the next sync or close of
+ *                          its descriptor fails, as on a network file system
  *                  slow    it takes FAULT_MS longer, as on a busy disk
  *   FAULT_LOG      a file for a line a call: BEGIN END (nanoseconds) NUMBER
  *                  (0: did not count) CALL OFFSET BYTES RESULT WHERE, where
@@ -56,12 +58,13 @@ enum how {
     HOW_EIO,
     HOW_ENOSPC,
     HOW_EDQUOT,
+    HOW_LATE,
     HOW_SLOW,
 };
 
 static const char *const kind_names[] = {"write", "sync", "truncate", "rename"};
-static const char *const how_names[] = {"",    "kill",   "torn",   "short",
-                                        "eio", "enospc", "edquot", "slow"};
+static const char *const how_names[] = {
+    "", "kill", "torn", "short", "eio", "enospc", "edquot", "late", "slow"};
 static const int how_errors[] = {
     [HOW_EIO] = EIO, [HOW_ENOSPC] = ENOSPC, [HOW_EDQUOT] = EDQUOT};
 
@@ -80,6 +83,7 @@ static struct {
 
 static atomic_long calls;
 static atomic_bool armed;
+static atomic_int late_fd = -1;
 
 /* One call that is about to be made. */
 struct call {
@@ -316,6 +320,9 @@ static ssize_t write_parts(int fd, const struct iovec *parts, int count,
     if (stops(&call)) {
         return finish(&call, -1);
     }
+    if (call.how == HOW_LATE) {
+        late_fd = fd;
+    }
     if (call.how == HOW_TORN || call.how == HOW_SHORT) {
         long written = write_half(fd, parts, count, position, bytes);
         finish(&call, written);
@@ -360,6 +367,23 @@ ssize_t pwritev64(int fd, const struct iovec *parts, int count,
     return pwritev(fd, parts, count, position);
 }
 
+/* Reports a late error once. */
+static bool fails_late(int fd)
+{
+    if (fd < 0 || !atomic_compare_exchange_strong(&late_fd, &fd, -1)) {
+        return false;
+    }
+    errno = EIO;
+    return true;
+}
+
+int close(int fd)
+{
+    bool fails = fails_late(fd);
+    int result = (int)syscall(SYS_close, fd);
+    return fails ? -1 : result;
+}
+
 /* fsync and fdatasync, by the number of the system call. */
 static int sync_file(int fd, long number, const char *name)
 {
@@ -368,7 +392,8 @@ static int sync_file(int fd, long number, const char *name)
     }
     struct call call;
     begin(&call, KIND_SYNC, name, fd, 0, 0);
-    return (int)finish(&call, stops(&call) ? -1 : syscall(number, fd));
+    return (int)finish(
+        &call, stops(&call) || fails_late(fd) ? -1 : syscall(number, fd));
 }
 
 int fsync(int fd)

@@ -109,12 +109,13 @@ class Node:
     def spawn(self, before=(), journal=False, **env):
         """Starts it and does not wait; `before` is a strace to start it
         under. FAULT_... and FULL_... are for the shims; with a journal,
-        power_cut() can tell what was on the disk."""
+        power_cut() can tell what was on the disk. The journal may be the Disk
+        of the last power_cut(), whose unsynced changes then stay at risk."""
         assert not self.alive()
         self.starts += 1
         if journal:
             self.journal.unlink(missing_ok=True)
-            self.before = power.Disk(self.disk)
+            self.before = power.Disk(self.disk) if journal is True else journal
             env = {"POWER_ROOT": self.before.root,
                    "POWER_JOURNAL": self.journal, **env}
         if before:

@@ -98,3 +98,33 @@ def test_no_broker_starts_in_an_unfinished_restore(changed, tmp_path, how,
             if done.returncode == 0:
                 assert n > 1
                 return
+
+
+@pytest.mark.parametrize("verb", ["backup", "restore"])
+@pytest.mark.parametrize("file", ["0.log", "/meta.db"])
+def test_a_write_that_fails_only_at_close_fails_the_command(changed, tmp_path,
+                                                            verb, file):
+    node, _ = changed
+    target, log = tmp_path / "target", tmp_path / "calls"
+    args = ((target, "--data", node.data) if verb == "backup" else
+            (tmp_path / "first", "--data", target))
+
+    def attempt(n, status):
+        shutil.rmtree(target, ignore_errors=True)
+        return run(verb, *args, status=status, FAULT_PATHS=file, FAULT_AT=n,
+                   FAULT_CALLS="write", FAULT_HOW="late", FAULT_LOG=log)
+
+    attempt(0, 0)
+    writes = [line.split()[2] for line in log.read_text().splitlines()
+              if " write " in line and line.endswith(file)]
+    for n in writes[0], writes[-1]:
+        said = attempt(n, 1).stderr
+        assert str(target) in said and str(node.data) not in said
+
+
+def test_a_full_backup_volume_is_not_blamed_on_the_broker(changed, tmp_path):
+    node, _ = changed
+    said = run("backup", tmp_path / "full", "--data", node.data, status=1,
+               FAULT_PATHS="/new/meta.db", FAULT_AT=1, FAULT_TIMES=1000,
+               FAULT_HOW="enospc").stderr
+    assert str(tmp_path / "full") in said and str(node.data) not in said

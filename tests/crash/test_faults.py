@@ -9,8 +9,10 @@ import itertools
 
 import pytest
 
+import backups
+import power
 from ask import new_producer, read_all, send
-from calls import create
+from calls import ask, create
 from load import Idempotent, Load, TOPICS
 from node import FILES, Closed, Node
 from short_run import EVERY, ShortRun
@@ -42,6 +44,36 @@ def test_each_that_fails_ends_the_process(each, file, calls):
         assert status > 0 or status == 0 and any(
             part in run.where() for part in PASSED_OVER), run.node.told()
         run.live_on("nothing")
+
+
+@pytest.mark.parametrize("file", FILES)
+def test_a_restart_does_not_trust_the_pages_of_a_failed_sync(each, file):
+    """Linux keeps them readable, and never writes them."""
+    for run, _ in each(file, "eio", "sync"):
+        node = run.node
+        node.start(journal=node.power_cut())
+        run.load.finish(node)
+        node.stop()
+        node.restore(node.power_cut().left("nothing"))
+        node.start()
+        run.load.check(node)
+        backups.run("cluster", "verify", "--data", node.data)
+
+
+def test_a_start_writes_the_wal_of_sqlite_again(node):
+    """After a failed sync, the disk may have only its older pages. A power cut
+    behind the next checkpoint would put them over newer ones."""
+    with node.start().connect() as connection:
+        create(connection, "t")
+    ask(node.data / "admin.sock", {"verb": "sync"})
+    node.kill()
+    wal = node.data / "meta.db-wal"
+    written = wal.read_bytes()
+    disk = power.Disk(node.disk)
+    file = disk.by_inode[wal.stat().st_ino]
+    file.certain.clear()
+    node.start(journal=disk).power_cut()
+    assert written and file.after(len(file.changes)).startswith(written)
 
 
 def serves_or_ended(run):

@@ -70,10 +70,12 @@ static enum err fault_open(struct disk *disk, const char *path,
     return ERR_NONE;
 }
 
-static void fault_close(struct file *file)
+static enum err fault_close(struct file *file, struct why *why)
 {
-    file_close(fault_inner(file));
+    enum err err = file_close_written(fault_inner(file), ERR_NONE, why);
+
     mem_free(container_of(file, struct fault_file, file));
+    return err;
 }
 
 static enum err fault_read(struct file *file, uint64_t position, void *into,

@@ -416,7 +416,7 @@ static enum err sim_open(struct disk *disk, const char *path,
     return err;
 }
 
-static void sim_close(struct file *file)
+static enum err sim_close(struct file *file, struct why *why)
 {
     struct simfile *handle = container_of(file, struct simfile, file);
     struct simdisk *sim = simdisk_of(file->disk);
@@ -427,6 +427,8 @@ static void sim_close(struct file *file)
     pthread_mutex_unlock(&sim->lock);
     mem_free(file->path);
     mem_free(handle);
+    (void)why;
+    return ERR_NONE;
 }
 
 /* Locks, and gives the inode; NULL, unlocked, when the handle is of a life

@@ -107,12 +107,14 @@ static enum err real_open(struct disk *disk, const char *path,
     return ERR_NONE;
 }
 
-/* What close() has to say comes too late: file_sync() is where it counts. */
-static void real_close(struct file *file)
+static enum err real_close(struct file *file, struct why *why)
 {
-    close(file->fd);
+    enum err err =
+        close(file->fd) == 0 ? ERR_NONE : real_failed("write", file->path, why);
+
     mem_free(file->path);
     mem_free(file);
+    return err;
 }
 
 /* O_DIRECT wants position, size and memory aligned. False: the read was refused

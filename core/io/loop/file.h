@@ -45,7 +45,7 @@ typedef void (*disk_list_cb)(void *arg, const char *name, bool is_folder);
 struct disk_ops {
     enum err (*open)(struct disk *disk, const char *path, enum file_mode mode,
                      struct file **out, struct why *why);
-    void (*close)(struct file *file);
+    enum err (*close)(struct file *file, struct why *why);
     enum err (*read)(struct file *file, uint64_t position, void *into,
                      size_t bytes, size_t *got, struct why *why);
     enum err (*write)(struct file *file, uint64_t position,
@@ -107,6 +107,10 @@ MUST_USE enum err file_open(struct disk *disk, const char *path,
                             struct why *why);
 /* file: NULL is accepted. */
 void file_close(struct file *file);
+/* Closes a file that was written and not synced: a network file system may
+ * report a failed write only now. Gives err, or else the error of the close. */
+MUST_USE enum err file_close_written(struct file *file, enum err err,
+                                     struct why *why);
 /* Reads up to bytes; *got is less only at the end of the file. */
 MUST_USE enum err file_read(struct file *file, uint64_t position, void *into,
                             size_t bytes, size_t *got, struct why *why);
@@ -126,6 +130,11 @@ MUST_USE enum err file_write(struct file *file, uint64_t position,
                              struct why *why);
 /* fdatasync(). A failure is final: the caller ends the process. */
 MUST_USE enum err file_sync(struct file *file, struct why *why);
+/* Writes the bytes from position on again, so that the next sync covers them.
+ * After a failed sync, Linux keeps such pages readable but never writes them,
+ * even for a later process. */
+MUST_USE enum err file_rewrite(struct file *file, uint64_t position,
+                               struct why *why);
 /* Makes it shorter, or longer with zeroes. Not synced. */
 MUST_USE enum err file_truncate(struct file *file, uint64_t bytes,
                                 struct why *why);

@@ -267,6 +267,22 @@ static int db_wal_pages(uint64_t bytes)
     return (int)MIN(MAX(pages, DB_WAL_PAGES_MIN), DB_WAL_PAGES_MAX);
 }
 
+/* After a failed sync, the disk may have only the older pages of the WAL. A
+ * power cut behind the next checkpoint would put them over newer ones. */
+static enum err db_rewrite_wal(const struct db *db, struct why *why)
+{
+    char *path = mem_printf("%s-wal", db->path);
+    struct file *file = NULL;
+    enum err err = ERR_NONE;
+
+    if (disk_exists(disk_real(), path)) {
+        err = file_open(disk_real(), path, FILE_WRITE, &file, why);
+        err = err ? err : file_rewrite(file, 0, why);
+    }
+    mem_free(path);
+    return file_close_written(file, err, why);
+}
+
 enum err db_open(struct env *env, const struct db_options *options,
                  struct db **out, struct why *why)
 {
@@ -293,6 +309,7 @@ enum err db_open(struct env *env, const struct db_options *options,
         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
     err = rc == SQLITE_OK ? db_configure(db, why)
                           : db_error(db, rc, "could not open", why);
+    err = err ? err : db_rewrite_wal(db, why);
     if (err != ERR_NONE) {
         db_free(db);
         return err;

@@ -22,9 +22,17 @@ enum err db_copy_file(struct disk *disk, const char *from, const char *to,
     if (err != ERR_NONE) {
         return err;
     }
-    sql = sqlite3_mprintf("pragma synchronous = off; vacuum into %Q", to);
+    /* SQLite ignores the errors of close(), so only its sync reports them. */
+    sql = sqlite3_mprintf("pragma synchronous = normal; vacuum into %Q", to);
     must(sql != NULL);
     err = db_exec(reader, sql, why);
+    if (err == ERR_FULL ||
+        sqlite3_extended_errcode(reader->sql) == SQLITE_IOERR_WRITE ||
+        sqlite3_extended_errcode(reader->sql) == SQLITE_IOERR_FSYNC) {
+        (void)why_set(why, err, "could not write \"%s\": %s", to,
+                      err == ERR_FULL ? "its volume is full; free some space"
+                                      : sqlite3_errmsg(reader->sql));
+    }
     sqlite3_free(sql);
     db_abandon(reader);
     return err;

@@ -510,7 +510,7 @@ static enum err small_files_write(struct disk *disk, const char *path,
     if (!err && how == SMALL_FILES_SYNCED) {
         err = file_sync(file, why);
     }
-    file_close(file);
+    err = file_close_written(file, err, why);
     return err || how == SMALL_FILES_STAGED
                ? err
                : small_files_commit(disk, path, why);

@@ -7,8 +7,8 @@
  *    says; cut or report. A missing segment gets an empty file.
  * 3. Mend the end: a log shorter than the point goes on at the point.
  * 4. The producers' state.
- * 5. What was read above the point is synced, the point stored: from here on
- *    the whole log counts as flushed. */
+ * 5. Write the bytes above the point again, sync them, and store the point.
+ * From here on the whole log counts as flushed. */
 #include "storage/log/log_folder.h"
 #include "storage/log/log_rebuild.h"
 
@@ -321,7 +321,10 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
         /* So that the next start need not make them again. */
         err = log_rebuild_full(&r->b, segment_spill(segment, why), why);
     }
-    /* The next start takes a sealed one's as they are. */
+    if (!err && segment_bytes(segment) > plan.sure) {
+        err = segment_rewrite(segment, plan.sure, why);
+    }
+    /* The next start trusts the indexes of a sealed segment. */
     if (!err &&
         (is_sealed || r->b.ended || segment_bytes(segment) > plan.sure)) {
         r->b.changed = true;

@@ -222,6 +222,20 @@ enum err segment_write(struct segment *segment, const struct iovec *parts,
     return err;
 }
 
+enum err segment_rewrite(struct segment *segment, uint64_t position,
+                         struct why *why)
+{
+    struct lazy_handle *handle = NULL;
+    enum err err = lazy_file_take(&segment->log, FILE_WRITE, &handle, why);
+
+    if (!err) {
+        err = file_rewrite(handle->file, position, why);
+        lazy_file_wrote(&segment->log);
+    }
+    lazy_handle_unref(handle);
+    return err;
+}
+
 void segment_make_room(struct segment *segment, uint64_t bytes)
 {
     uint64_t end = segment_bytes(segment);

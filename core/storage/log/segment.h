@@ -119,6 +119,9 @@ MUST_USE enum err segment_forget_indexes(struct segment *segment,
                                          struct why *why);
 /* Index entries that are in memory only go to their files. */
 MUST_USE enum err segment_spill(struct segment *segment, struct why *why);
+/* file_rewrite() for the .log. */
+MUST_USE enum err segment_rewrite(struct segment *segment, uint64_t position,
+                                  struct why *why);
 /* Any thread: what was written is on the disk. */
 MUST_USE enum err segment_sync(struct segment *segment, bool indexes,
                                struct why *why);

@@ -282,7 +282,7 @@ static enum err redo_write(struct redo *redo, struct redo_log *log,
     if (file != NULL) {
         err = file_write(file, record->point.position - part.iov_len, &part, 1,
                          why);
-        file_close(file);
+        err = file_close_written(file, err, why);
         log->is_unsynced = true;
         redo->written_bytes += part.iov_len;
     }

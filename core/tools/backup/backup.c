@@ -124,7 +124,7 @@ static enum err backup_copy_meta(struct backup *b, struct state *state,
     err = err ? err : reread_sum(to, &b->run.meta_bytes, &b->run.meta_crc, why);
     err = err ? err : db_read_state(to, state, why);
     if (err) {
-        (void)why_wrap(why, err, "could not copy meta.db to \"%s\"", to);
+        (void)why_wrap(why, err, "could not copy the metadata");
     }
     return err;
 }

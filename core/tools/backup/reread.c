@@ -67,10 +67,11 @@ static enum err reread_block(struct reread_cursor *r,
     }
     err = backup_walk(&r->walk, str_sub(r->block, bytes), segment->end, why);
     if (err && (err != ERR_TORN || r->walk.bytes == 0)) {
-        return why_wrap(
-            why, ERR_DAMAGED,
-            "\"%s\" is damaged at byte %" PRId64 ", offset %" PRId64,
-            r->file->path, r->position + (int64_t)r->walk.bytes, r->walk.end);
+        return why_wrap(why, ERR_DAMAGED,
+                        "\"%s\" is damaged at byte %" PRId64
+                        ", offset %" PRId64,
+                        r->file->path, r->position + (int64_t)r->walk.bytes,
+                        MAX(r->walk.end, segment->base));
     }
     r->crc = crc32c(r->crc, r->block, r->walk.bytes);
     r->position += (int64_t)r->walk.bytes;
@@ -97,7 +98,9 @@ enum err reread_next(struct reread_cursor *r, uint8_t **batches, size_t *bytes,
     if (r->file == NULL) {
         r->position = 0;
         r->crc = 0;
-        r->walk = (struct backup_walk){.end = segment->base, .last_epoch = -1};
+        /* DeleteRecords can leave the start inside the first batch. */
+        r->walk = (struct backup_walk){
+            .end = r->segment == 0 ? 0 : segment->base, .last_epoch = -1};
         err = reread_open(r->store, r->partition, segment, &r->file, why);
     }
     err = err ? err : reread_block(r, segment, why);

@@ -23,6 +23,8 @@ struct restorer {
     const struct report *report;
     struct loops *loops;
     struct env *env;
+    struct disk disk;           /* the real one, without syncs */
+    _Atomic enum err close_err; /* disk threads close files too */
     struct env_timer turn;
     int64_t done_bytes;
     int64_t total_bytes;
@@ -55,6 +57,18 @@ static enum err restorer_skip_folder_sync(struct disk *disk, const char *path,
     (void)path;
     (void)why;
     return ERR_NONE;
+}
+
+/* Without a sync, only this call may report that a write has failed. */
+static enum err restorer_close_file(struct file *file, struct why *why)
+{
+    struct restorer *r = container_of(file->disk, struct restorer, disk);
+    enum err err = disk_real()->ops->close(file, why);
+
+    if (err) {
+        r->close_err = err;
+    }
+    return err;
 }
 
 static void restorer_note(struct restorer *r, enum err err,
@@ -271,11 +285,11 @@ enum err restore_logs(const struct store *store, const struct state *state,
                       struct why *why)
 {
     struct disk_ops ops = *disk_real()->ops;
-    struct disk unsynced = {&ops};
     struct restorer r = {.store = store,
                          .state = state,
                          .folder = folder,
                          .report = report,
+                         .disk = {&ops},
                          .turn.fire = restorer_turn,
                          .total_bytes = manifest_bytes(&store->finished),
                          .why = why};
@@ -284,11 +298,16 @@ enum err restore_logs(const struct store *store, const struct state *state,
     if (err) {
         return err;
     }
+    ops.close = restorer_close_file;
     ops.sync = restorer_skip_sync;
     ops.sync_folder = restorer_skip_folder_sync;
     r.env = loop_env(loops_at(r.loops, 0));
-    r.env->disk = &unsynced;
+    r.env->disk = &r.disk;
     loops_run(r.loops, restorer_start, &r);
     loops_close(r.loops);
+    if (!r.err && r.close_err) {
+        return why_set(why, r.close_err, "could not write to \"%s\": %s",
+                       folder, err_text(r.close_err));
+    }
     return r.err;
 }

@@ -220,7 +220,7 @@ enum err store_append(const struct store *store, struct manifest_partition *p,
     store_segment_path(store, p, segment.base, path);
     err = err ? err : file_open(disk_real(), path, FILE_WRITE, &file, why);
     err = err ? err : file_write(file, (uint64_t)segment.bytes, &part, 1, why);
-    file_close(file);
+    err = file_close_written(file, err, why);
     if (err) {
         return err;
     }

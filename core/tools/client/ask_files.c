@@ -41,11 +41,10 @@ static enum err ask_files_download(const char *place, const char *to,
     }
     err = ask(place, STR_LIT("{\"verb\":\"meta.read\"}"), ask_files_write,
               &download, why);
-    file_close(download.file);
     if (!err && download.err) {
-        return why_set(why, download.err, "%s", download.why.text);
+        err = why_set(why, download.err, "%s", download.why.text);
     }
-    return err;
+    return file_close_written(download.file, err, why);
 }
 
 enum err ask_copy_meta(const char *place, const char *to, struct why *why)

@@ -81,13 +81,15 @@ static enum err remote_load(struct remote_file *f, uint64_t position,
         remote_take_block, f, why);
 }
 
-static void remote_close(struct file *file)
+static enum err remote_close(struct file *file, struct why *why)
 {
     struct remote_file *f = container_of(file, struct remote_file, file);
 
+    (void)why;
     arena_reset(&f->arena);
     mem_free(file->path);
     mem_free(f);
+    return ERR_NONE;
 }
 
 static enum err remote_open(struct disk *disk, const char *path,
@@ -104,7 +106,7 @@ static enum err remote_open(struct disk *disk, const char *path,
         err = why_set(why, ERR_NOT_FOUND, "the leader has no \"%s\"", path);
     }
     if (err) {
-        remote_close(&f->file);
+        file_close(&f->file);
     } else {
         *out = &f->file;
     }

@@ -83,14 +83,14 @@ static char **spy_find(const char *path, size_t length)
     return NULL;
 }
 
-static void spy_close(struct file *file)
+static enum err spy_close(struct file *file, struct why *why)
 {
     char **open = spy_find(file->path, strlen(file->path));
 
     assert_non_null(open);
     mem_free(*open);
     *open = NULL;
-    spy.disk->close(file);
+    return spy.disk->close(file, why);
 }
 
 static enum err spy_remove(struct disk *disk, const char *path, struct why *why)
