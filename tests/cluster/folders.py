@@ -37,6 +37,13 @@ def said(node):
     return node.log.read_text(errors="replace")
 
 
+def problem_texts(node, kind):
+    """The problems of this kind that `cluster status` lists."""
+    status = node.cli("cluster", "status", "--json", status=None).stdout
+    return [row["text"] for row in map(json.loads, status.splitlines())
+            if row.get("problem") == kind]
+
+
 def remedy(node):
     """The commands that the broker printed when it last refused to run."""
     refusal = said(node).rpartition("tidemark: ")[2]

@@ -182,6 +182,9 @@ def test_a_running_broker_is_rolled_back_and_all_crash(cluster, role, before):
 def test_records_that_a_rolled_back_leader_has_replaced_are_kept(cluster):
     complete = roll_back_and_crash(cluster, "leader", [b"old"])
     tail = next(complete.data.glob("log/t-0/*.log")).read_bytes()[-30:]
+    node = cluster.leader("t")  # it would wait for the complete replica
+    node.cli("topic", "alter", "t", "--config", "min.insync.replicas=1",
+             "--server", node.bootstrap)
     cluster.produce("t", [b"other"])
     cluster.start()
     # It defends the record instead, if it has stored its high watermark.

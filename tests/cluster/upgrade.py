@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 
+import backups
 import clients
 import lanes
 import letters
@@ -19,6 +20,7 @@ from node import PROGRAM
 from sifting import write_plugins
 from test_commands import rows, status
 from test_consumer_protocol import group_on, wait_committed, with_plugin
+from test_fresh_copies import trim
 from test_lanes_clients import Producing
 from test_levels import LIMIT, level, stored_levels, wait_holds
 from test_membership import commit_until_the_log_is_cut
@@ -450,6 +452,18 @@ def test_a_released_broker_works_with_two_secrets_of_others(new_cluster, tls):
     until("only broker 3 is left", lambda: test_secret.problems(cluster[1]) == {
         "broker 3 does not use the new secret yet"})
     assert values(cluster, topic) == [b"v", b"v"]
+
+
+@only_if(not IS_BELOW_8)
+def test_a_released_backup_of_a_trimmed_topic_is_restored(new_cluster,
+                                                          tmp_path):
+    cluster = released(new_cluster(1)).start()
+    sent = [b"%d" % i for i in range(100)]
+    cluster.produce(cluster.create("t"), sent)
+    trim(cluster, "t", 0, 42)
+    cluster[1].cli("backup", tmp_path)
+    with backups.restored(tmp_path) as copy:
+        assert backups.read(copy, "t") == list(enumerate(sent))[42:]
 
 
 def test_a_folder_of_the_released_program_is_recovered(new_cluster):

@@ -32,6 +32,7 @@ enum bug {
     BUG_SETTLED,
     BUG_ELIGIBLE,
     BUG_UNDEFENDED,
+    BUG_UNCONFIRMED,
     BUG_COUNT,
 };
 
@@ -62,6 +63,7 @@ struct node {
     int64_t broker_epoch;
     int64_t last_session;
     enum election_loss loss; /* what the controller has yet to hear */
+    bool saw_all_in_sync;    /* at its last stop */
     int64_t reset_at_ms;     /* its link fails then; 0: it is sound */
     /* Faults last until these times. */
     int64_t down_ms;

@@ -165,8 +165,12 @@ static void node_check_cut(const struct node *node, struct replica_step step,
         expect(step.keeps && step.keep_from <= MAX(step.offset, node->start),
                node, "does not save committed records");
     } else {
-        expect(w.may_fork || update->is_unproven || !step.keeps, node,
-               "saves records for nothing");
+        expect(step.keeps || !node->core.defends ||
+                   MAX(step.offset, node->start) >= node->flushed,
+               node, "does not save synced records");
+        expect(w.is_rolled_back || update->is_unproven ||
+                   node->core.is_unproven || step.is_uncommitted,
+               node, "warns of a cut for nothing");
     }
 }
 
@@ -257,6 +261,9 @@ static void node_start(struct node *node)
     node->known = w.last;
     node_open(node);
     node->core.is_unproven = node->loss != ELECTION_LOST_NOTHING;
+    node->core.is_unconfirmed =
+        node->core.is_unproven && w.bug != BUG_UNCONFIRMED;
+    node->core.saw_all_in_sync = node->saw_all_in_sync;
     node->loss = ELECTION_LOST_NOTHING;
 }
 
@@ -272,6 +279,9 @@ static void node_stop(struct node *node, enum election_loss loss)
     node_assign(node, NULL);
     node->flushed = node->end;
     node->loss = loss;
+    node->saw_all_in_sync =
+        !w.is_async && node->known->partition.isr_count ==
+                           node->known->partition.replicas_count;
     node->known = NULL;
 }
 
@@ -279,7 +289,7 @@ static void node_produce(struct node *node)
 {
     if (now_ms() < node->full_ms) {
         isr_core_fault(&node->core);
-    } else if (node->end < RECORDS_MAX) {
+    } else if (node->end < RECORDS_MAX && !node->core.is_unconfirmed) {
         log_add(node, (struct entry){node->core.leader_epoch, ++w.last_value});
     }
 }

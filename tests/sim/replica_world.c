@@ -21,7 +21,9 @@
  *
  * No conflict may be reported until then. Afterwards copies are rolled back:
  * 7. one old copy in a calm cluster loses nothing, and needs no operator;
- * 8. with any old copies and faults, no follower cuts committed records without
+ * 8. nor does one copy that silently loses its last records when all crash,
+ *    whichever followers lag, and in whichever order the nodes return;
+ * 9. with any old copies and faults, no follower cuts committed records without
  *    saving them and without a cause, and an operator ends every conflict.
  *
  * A run that begins with seed 1 also fails unless it finds each planted bug. */
@@ -52,6 +54,7 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_SETTLED] = "settled",       /* a settled leader counts as reconciled */
     [BUG_ELIGIBLE] = "eligible",     /* so does one that is alone in its ISR */
     [BUG_UNDEFENDED] = "undefended", /* followers hide their high watermark */
+    [BUG_UNCONFIRMED] = "unconfirmed", /* a crashed leader compares no log */
 };
 
 static bool has_lost_records(const struct node *node)
@@ -337,12 +340,39 @@ static void check_equal(void)
     }
 }
 
+/* As with a damaged write-ahead file, which holds no first batch of an epoch.
+ */
+static void crash_all_and_lose_a_tail(void)
+{
+    struct node *victim = &w.nodes[below(w.count)];
+    struct node *lagging = &w.nodes[below(w.count)];
+    int64_t end_ms = now_ms() + 200 + below(4 * LAG_MS);
+    int64_t lowest;
+
+    (below(2) == 0 ? fault_isolate : fault_stall)(lagging, end_ms);
+    while (now_ms() < end_ms) {
+        step(true);
+    }
+    w.is_rolled_back = true;
+    for (int32_t i = 0; i < w.count; i++) {
+        node_stop(&w.nodes[i], ELECTION_LOST_UNFLUSHED);
+        w.nodes[i].down_ms = now_ms() + below(1500);
+    }
+    lowest = MAX(epochs_last_start(&victim->epochs) + 1, victim->start);
+    log_cut(victim, MAX(victim->end - 1 - below(30), lowest));
+    say("node %d silently ends at %lld", victim->id, (long long)victim->end);
+}
+
 static void roll_back_one(void)
 {
     struct node *leader = &w.nodes[MAX(w.last->partition.leader, 0)];
+    bool crashes =
+        !w.is_async && w.last->partition.min_insync > 1 && below(2) == 0;
 
-    w.is_rolled_back = true;
-    if (below(3) == 0) {
+    w.is_rolled_back = !crashes;
+    if (crashes) {
+        crash_all_and_lose_a_tail();
+    } else if (below(3) == 0) {
         restore_machine(leader);
     } else {
         restore_folder(leader);

@@ -335,7 +335,7 @@ static void copy_compact(struct copy *copy)
     struct compact_rules rules = {
         .wall_ms = w.now_ms,
         .delete_retention_ms = 1,
-        .keeps_markers =
+        .keeps_expired =
             w.roles[copy->partition].isr != ALL_BROKERS && w.bug != BUG_ABSENT};
     struct txn_ledger written = {0};
     struct arena arena = {0};

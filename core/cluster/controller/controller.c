@@ -419,6 +419,7 @@ static void controller_close_done(void *arg)
     arena_reset(&controller->claims_arena);
     brokers_unref(controller->news.brokers);
     mem_free(controller->members);
+    mem_free(controller->clocks.peers);
     arena_reset(&controller->boot.opening);
     arena_reset(&controller->remedy_arena);
     mem_free(controller->meta_path);

@@ -283,6 +283,27 @@ int32_t controller_node_id(const struct controller *controller);
 bool controller_was_clean(const struct controller *controller);
 /* Whether this run began with an old copy of the data folder. Control loop. */
 bool controller_had_old_folder(const struct controller *controller);
+/* Whether log/ is known to be that of this broker's last run. Control loop. */
+bool controller_had_own_logs(const struct controller *controller);
+/* Whether the last run saw all replicas of the partition in sync, with flush =
+ * "commit". False once the logs are open. Control loop. */
+bool controller_saw_all_in_sync(const struct controller *controller,
+                                const struct topic *topic, int32_t index);
+
+#define CONTROLLER_CLOCK_REMEDY                                                \
+    "correct the wrong clock, and run NTP on all brokers"
+/* Says how this broker's clock differs from the others; null: it does not.
+ * Control loop. */
+struct str controller_clock_problem(const struct controller *controller,
+                                    struct arena *arena);
+/* The time by which things expire: wall_ms, or an earlier time that half of the
+ * brokers have. Any loop. */
+int64_t controller_deletion_time(const struct controller *controller,
+                                 int64_t wall_ms);
+/* For LogAppendTime: wall_ms, or a later time that half of the brokers have. So
+ * no new record looks old to retention. Any loop. */
+int64_t controller_append_time(const struct controller *controller,
+                               int64_t wall_ms);
 /* The folder that holds the partitions' folders. Any loop. */
 const char *controller_log_folder(const struct controller *controller);
 

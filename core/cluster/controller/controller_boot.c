@@ -258,6 +258,7 @@ static void controller_boot_finish(struct controller *controller)
 static void controller_boot_logs_opened(struct controller *controller,
                                         const struct controller_report *report)
 {
+    controller_missing_forget(controller);
     controller->report = *report;
     controller->boot.has_logs = true;
     controller->boot.has_logs_ms = env_now_ms(controller->env);
@@ -282,9 +283,9 @@ void controller_boot_next(struct controller *controller)
         if (controller_leader_id(controller) >= 0) {
             controller_boot_register(controller);
         }
-    } else if (!controller->is_stopping) {
+    } else if (!controller->is_stopping &&
+               !controller_clocks_are_due(controller)) {
         controller->opened = true;
-        controller_missing_forget(controller);
         spread_listen(controller);
         controller->replicas->start(controller->replicas,
                                     controller_boot_logs_opened);

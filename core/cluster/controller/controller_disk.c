@@ -79,16 +79,15 @@ enum err controller_disk_load(struct controller *controller, struct why *why)
         controller->env, controller->options.data_folder);
     facts->known_disk_id = registered != NULL ? registered->disk_id : -1;
     owner = quorum_node_id(facts->record.member);
-    if (facts->has_record && registered == NULL &&
-        owner != controller->options.node_id) {
-        return why_set(why, ERR_INVALID,
-                       "\"%s\" belongs to the node with node.id=%d, this one "
-                       "has node.id=%d: set it back, or choose another data "
-                       "folder with --set node.data_dir=PATH",
-                       controller->log_folder, owner,
-                       controller->options.node_id);
+    if (!facts->has_record || owner == controller->options.node_id) {
+        return ERR_NONE;
     }
-    return ERR_NONE;
+    return why_set(
+        why, ERR_INVALID,
+        "\"%s\" belongs to the node with node.id=%d, this one has node.id=%d: "
+        "set it back, mount this broker's own volume there, or choose another "
+        "data folder with --set node.data_dir=PATH",
+        controller->log_folder, owner, controller->options.node_id);
 }
 
 void controller_disk_note_quorum(struct controller *controller)
@@ -164,6 +163,9 @@ void controller_disk_register(struct controller *controller,
     verdict = disk_judge(facts, registered, disk_new_id(controller));
     if (!controller->disk.is_judged) {
         controller->disk.is_judged = true;
+        controller->disk.was_registered =
+            facts->has_record && registered != NULL &&
+            registered->disk_id == verdict.disk_id && !verdict.is_old;
         disk_tell(controller, registered, verdict);
     }
     record =
@@ -241,4 +243,9 @@ void controller_disk_note_end(struct controller *controller, int64_t end)
 bool controller_had_old_folder(const struct controller *controller)
 {
     return controller->disk.was_old;
+}
+
+bool controller_had_own_logs(const struct controller *controller)
+{
+    return controller->disk.was_registered;
 }

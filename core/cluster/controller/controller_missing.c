@@ -124,21 +124,19 @@ static bool missing_was_async(const struct controller *controller,
     return then.flush == TOPIC_FLUSH_ASYNC;
 }
 
-/* Whether the other replicas have synced all committed records. They may have
- * left the ISR since, as after a crash of all brokers, but this broker has not
- * seen that. Journals are not compared, so a topic with lanes does not count.
- */
-static bool missing_is_copied(const struct controller *controller,
-                              const struct state *state,
-                              const struct topic *topic, int32_t index)
+/* Then the other replicas have synced all committed records. They may have left
+ * the ISR since, as after a crash of all brokers. */
+bool controller_saw_all_in_sync(const struct controller *controller,
+                                const struct topic *topic, int32_t index)
 {
+    const struct state *state = meta_state(controller->meta);
     const struct topic *last =
         map_find(&controller->disk.last_topics, missing_key(topic));
     const struct topic_partition *now = &topic->partitions[index];
     const struct topic_partition *then;
 
     if (state->schema_version < STATE_SCHEMA_OF_FEATURES || last == NULL ||
-        index >= last->partitions_count || topic_has_lanes(topic) ||
+        index >= last->partitions_count ||
         missing_was_async(controller, state, topic)) {
         return false;
     }
@@ -203,7 +201,9 @@ missing_of_topic(struct controller_change *change, const struct state *state,
              missing_has_file(controller, topic, i, NAMES_JOURNAL) &&
              !missing_has_file(controller, lanes, i, NAMES_POINT))) {
             found.lost[found.lost_count++] = i;
-            if (missing_is_copied(controller, state, topic, i)) {
+            /* Journals are not compared in the election. */
+            if (!topic_has_lanes(topic) &&
+                controller_saw_all_in_sync(controller, topic, i)) {
                 found.copied[found.copied_count++] = i;
             }
         } else if (lacks_log || lacks_journal) {

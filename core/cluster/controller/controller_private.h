@@ -4,6 +4,7 @@
 #define CLUSTER_CONTROLLER_PRIVATE_H
 
 #include "cluster/controller/catch_up.h"
+#include "cluster/controller/clocks_core.h"
 #include "cluster/controller/controller.h"
 #include "cluster/controller/forward.h"
 #include "cluster/controller/liveness.h"
@@ -26,10 +27,26 @@ struct controller_disk {
     bool is_stored; /* this run has written log/.disk */
     bool is_judged;
     bool was_old;
+    bool was_registered; /* log/.disk had the registered disk and run */
     bool is_in_doubt; /* the controller counts on entries that the log lacks */
     int64_t doubt_ms; /* since when */
-    /* Until the logs open: the topics as the last run knew them, by id. */
+    /* Until the logs are open: the topics as the last run knew them, by id. */
     struct map last_topics;
+};
+
+struct controller_peer_clock {
+    int32_t node;
+    int64_t offset_ms; /* its wall clock minus this machine's monotonic one */
+};
+
+struct controller_clocks {
+    struct controller_peer_clock *peers;
+    uint32_t count;
+    bool has_heard; /* a heartbeat, even one without a clock */
+    struct clocks_verdict verdict;
+    /* Of the verdict, for other loops; 0: there is none yet. */
+    _Atomic int64_t median_ms;
+    _Atomic int64_t late_median_ms;
 };
 
 struct controller_stop {
@@ -91,6 +108,7 @@ struct controller {
     struct uuid incarnation; /* of this start */
     struct controller_boot boot;
     struct controller_disk disk;
+    struct controller_clocks clocks;
     struct controller_stop stop;
     struct controller_news news;
     struct seal_fetch seal_fetch;
@@ -155,6 +173,17 @@ void controller_boot_next(struct controller *controller);
 /* This broker's registration, for the entry that its term begins with; null
  * when it is to come later, or is there. */
 struct str controller_boot_opening(struct controller *controller);
+
+/* controller_clocks.c */
+
+/* Notes the clock in a heartbeat. */
+void controller_clocks_hear(struct controller *controller, int32_t from,
+                            const struct control_heartbeat *beat);
+/* Compares the clocks, and acts on the result. Call it with each tick. */
+void controller_clocks_review(struct controller *controller);
+/* Whether the first heartbeat is on its way. The logs open after it, so that a
+ * wrong clock deletes nothing. */
+bool controller_clocks_are_due(const struct controller *controller);
 
 /* controller_disk.c */
 

@@ -175,6 +175,7 @@ static void liveness_take(struct liveness *liveness, int32_t from,
 
     node->echo_ms = beat->sent_ms;
     node->has_room = beat->has_room;
+    controller_clocks_hear(controller, from, beat);
     if (beat->echo_ms > env_now_ms(controller->env)) {
         return; /* it echoes a clock from before this machine's reboot */
     }
@@ -224,6 +225,7 @@ static void liveness_send(struct liveness *liveness,
         .program_version = str_of(own.version),
         .incarnation = controller->incarnation,
         .sent_ms = env_now_ms(controller->env),
+        .wall_ms = loops_machine_wall_ms(),
         .is_stuck = liveness->core.is_stuck,
         .has_room = liveness->room_ms == env_now_ms(controller->env),
         .applied = quorum->committed_end - 1,
@@ -328,6 +330,7 @@ void liveness_tick(struct liveness *liveness)
     liveness_core_tick(&liveness->core, quorum_applied(controller->quorum),
                        liveness->wanted, env_now_ms(controller->env));
     liveness_send(liveness, &quorum);
+    controller_clocks_review(controller);
     liveness_tell(liveness);
     liveness_review(liveness);
 }

@@ -5,7 +5,8 @@
 #include "cluster/replica/replica_core.h"
 
 /* The controller may decline, and one replica may have the longer log while
- * another has the longer journal. */
+ * another has the longer journal. An unconfirmed leader has no limit: it would
+ * cut records that may be committed. Each turn copies one of the two logs. */
 enum { CONFLICT_HANDOVERS_MAX = 2 };
 
 /* Only this leader commits in its epoch, so it has forgotten doing so. */
@@ -103,16 +104,61 @@ static bool conflict_core_is_shorter(const struct copy_request_report *report,
                             report->last_epoch_start >= log->end)));
 }
 
+/* Whether the follower is known to have all committed records. A restart of all
+ * brokers takes the first ones out of ISR and ELR, although they lack nothing.
+ * Both must have seen that, because one may have missed the last change of the
+ * ISR. */
+static bool conflict_core_can_confirm(const struct replica_core *core,
+                                      const struct replica_follower *follower,
+                                      const struct copy_request_report *report,
+                                      const struct replica_ends *log)
+{
+    return follower->is_in_elr ||
+           (core->saw_all_in_sync && report->saw_all_in_sync &&
+            report->durable_end >= core->high_watermark &&
+            (report->end_offset > 0 || log->end == 0));
+}
+
+/* Whether the follower should lead instead. An eligible one needs no proof that
+ * it has the leader's whole log. */
+static bool conflict_core_prefers(const struct replica_core *core,
+                                  const struct replica_follower *follower,
+                                  const struct copy_request_report *report,
+                                  const struct replica_ends *log)
+{
+    if (core->is_unconfirmed && follower->is_in_elr) {
+        return report->durable_end > log->end &&
+               (log->end == log->start ||
+                report->last_epoch >= epochs_of(log->epochs, log->end - 1));
+    }
+    return !report->awaits_repair &&
+           (!core->has_journal || follower->is_in_sync ||
+            follower->is_in_elr) &&
+           (!core->is_unconfirmed ||
+            conflict_core_can_confirm(core, follower, report, log)) &&
+           conflict_core_is_shorter(report, log);
+}
+
+/* Whether an unconfirmed leader must leave this follower as it is. */
+static bool conflict_core_must_wait(const struct replica_core *core,
+                                    const struct replica_follower *follower,
+                                    const struct copy_request_report *report,
+                                    const struct replica_ends *log)
+{
+    return core->is_unconfirmed && !follower->is_in_elr &&
+           (!conflict_core_can_confirm(core, follower, report, log) ||
+            report->end_offset > log->end);
+}
+
 static void conflict_core_hand_over_maybe(
     struct replica_core *core, struct replica_follower *follower,
     const struct copy_request_report *report, const struct replica_ends *log)
 {
-    if (core->is_unproven && core->handovers < CONFLICT_HANDOVERS_MAX &&
-        report->can_lead && !report->awaits_repair &&
-        !follower->is_conflicting &&
-        (!core->has_journal || follower->is_in_sync || follower->is_in_elr) &&
+    if ((core->is_unconfirmed ||
+         (core->is_unproven && core->handovers < CONFLICT_HANDOVERS_MAX)) &&
+        report->can_lead && !follower->is_conflicting &&
         !conflict_core_is_stale(core) &&
-        conflict_core_is_shorter(report, log)) {
+        conflict_core_prefers(core, follower, report, log)) {
         core->handovers++;
         follower->handover =
             (struct replica_conflict){.kind = CONFLICT_SHORTER,
@@ -148,11 +194,13 @@ enum conflict_verdict conflict_core_judge(
     if (conflict->kind == CONFLICT_NONE) {
         conflict_core_hand_over_maybe(core, follower, report, log);
     }
-    if (conflict_core_is_stale(core)) {
+    if (conflict_core_is_stale(core) ||
+        conflict_core_must_wait(core, follower, report, log)) {
         return CONFLICT_REFUSE;
     }
     if (log->has_gap ? !follower->is_conflicting
-                     : conflict->kind == CONFLICT_FORK && core->is_async) {
+                     : conflict->kind == CONFLICT_FORK && core->is_async &&
+                           !report->is_synced) {
         *conflict = (struct replica_conflict){0};
         return CONFLICT_OVERRULE;
     }

@@ -222,7 +222,6 @@ static void feed_begin(struct feed *feed, struct copy *copy,
         replica_verify(copy->replica, report->end_offset);
     }
     ends.has_gap = feed_has_gap(copy->replica->log, &ends, report);
-    copy->replica->core.is_async = !copy->replica->flush_commit;
     if (replica_core_accept(&copy->replica->core, feed->feeder->follower,
                             report, &ends, &refusal)) {
         feed->copy = copy;

@@ -75,6 +75,17 @@ static void follower_import(struct copy *copy)
     fetcher_queue(copy);
 }
 
+static void follower_mark_outdated(struct copy *copy)
+{
+    enum err err = log_miss_tombstones(copy->replica->log, copy->cut.offset);
+
+    if (err) {
+        follower_fail(copy, err);
+    } else {
+        fetcher_retry(copy);
+    }
+}
+
 static void follower_shorten(struct copy *copy)
 {
     char name[COPY_NAME_BYTES];
@@ -99,7 +110,9 @@ static void follower_save(struct copy *copy)
 {
     enum err err = follower_keep_step(copy);
 
-    if (err) {
+    if (err && copy->cut.is_uncommitted) { /* they are not worth a wait */
+        follower_shorten(copy);
+    } else if (err) {
         follower_fail(copy, err);
     } else {
         follower_queue_cut(copy, copy->cut);
@@ -119,6 +132,8 @@ void follower_cut_next(struct env_timer *timer)
     copy = container_of(node, struct copy, due);
     if (copy->cut.kind == STEP_IMPORT) {
         follower_import(copy);
+    } else if (copy->cut.kind == STEP_OUTDATED) {
+        follower_mark_outdated(copy);
     } else if (copy->cut.keeps) {
         follower_save(copy);
     } else {
@@ -208,7 +223,8 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
 
     if (step.kind == STEP_RETRY) {
         fetcher_retry(copy);
-    } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
+    } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART ||
+               step.kind == STEP_OUTDATED) {
         follower_queue_cut(copy, step);
     } else if (step.kind == STEP_IMPORT) {
         mem_free(copy->producers);

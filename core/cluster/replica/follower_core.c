@@ -51,6 +51,7 @@ static void follower_core_defend(struct replica_core *core,
         return;
     }
     core->session.defended_end = end;
+    report->is_synced = !core->is_async;
     report->committed_end = end;
     report->committed_epoch = follower_core_epoch_before(log, end);
     epochs_end(log->epochs, report->committed_epoch - 1, log->end, &before,
@@ -88,6 +89,7 @@ struct copy_request_report follower_core_begin(struct replica_core *core,
                                              .broker_epoch = broker_epoch,
                                              .next_offset = log->end};
     report = follower_core_describe(core, log, REPORT_BEGIN);
+    report.saw_all_in_sync = core->saw_all_in_sync;
     follower_core_defend(core, log, &report);
     follower_core_offer(core, log, &report);
     return report;
@@ -131,11 +133,11 @@ follower_core_diverge(const struct copy_reply_update *update,
     /* Records below the start were committed, so only an unclean election
      * makes them wrong; the leader's log ends below the start then. */
     step.offset = MAX(step.offset, log->start);
-    step.keeps = update->is_unproven && step.offset < log->durable;
+    step.is_uncommitted = !update->is_unproven;
     return step;
 }
 
-/* Refuses a cut of defended records, and has other committed records saved. A
+/* Refuses a cut of defended records, and has other durable records saved. A
  * restart above them only deletes what the leader has deleted, unless they were
  * in conflict. */
 static struct replica_step follower_core_guard(const struct replica_core *core,
@@ -154,7 +156,10 @@ static struct replica_step follower_core_guard(const struct replica_core *core,
                follower_core_is_overruled(core, log)) {
         from = MAX(core->conflict_from, log->start);
     }
-    step.keeps = core->defends && (step.keeps || from < core->high_watermark);
+    step.keeps =
+        core->defends && from < MAX(log->durable, core->high_watermark);
+    step.is_uncommitted = step.is_uncommitted && !core->is_unproven &&
+                          from >= core->high_watermark;
     step.keep_from = from;
     return step;
 }
@@ -175,7 +180,15 @@ struct replica_step follower_core_take(struct replica_core *core,
     if (core->has_doubt) {
         follower_core_end_session(core);
         return (struct replica_step){.kind = STEP_TRUNCATE,
-                                     .offset = core->doubt_from};
+                                     .offset = core->doubt_from,
+                                     .keeps = core->doubt_from < log->durable,
+                                     .keep_from = core->doubt_from};
+    }
+    if (core->defends && core->is_compacted &&
+        update->purged_end > MAX(log->end, log->purged)) {
+        follower_core_end_session(core);
+        return (struct replica_step){.kind = STEP_OUTDATED,
+                                     .offset = update->purged_end};
     }
     if (update->kind == UPDATE_RECORDS &&
         update->offset == session->next_offset) {
@@ -196,7 +209,8 @@ struct replica_step follower_core_take(struct replica_core *core,
         return follower_core_guard(
             core,
             (struct replica_step){.kind = STEP_RESTART,
-                                  .offset = update->offset},
+                                  .offset = update->offset,
+                                  .is_uncommitted = !update->is_unproven},
             log, defended_end);
     }
     if (update->kind == UPDATE_PRODUCERS && log->lacks_producers &&

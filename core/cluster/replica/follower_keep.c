@@ -1,7 +1,10 @@
-/* follower_keep.c - saves committed records in a *.cut file before a cut.
+/* follower_keep.c - saves records in a file before a cut.
  *
  * It copies and syncs one piece a turn, so that the loop keeps serving. A crash
- * leaves the log whole, and a file that the next attempt does not reuse. */
+ * leaves the log whole, and a file that the next attempt does not reuse.
+ *
+ * Most failovers cut uncommitted records. Their file is not synced, so that the
+ * follower is back sooner, and it expires. */
 #include "cluster/replica/copy.h"
 
 #include "base/mem.h"
@@ -12,6 +15,7 @@ enum { KEEP_PIECE_BYTES = 4 << 20 };
 struct follower_keep {
     char path[NAMES_PATH_BYTES];
     struct file *file;
+    bool syncs;
     uint64_t bytes;
     int64_t next_offset;
     struct log_cursor cursor;
@@ -40,7 +44,13 @@ static enum err keep_begin(struct copy *copy)
     enum err err;
 
     keep->next_offset = copy->cut.keep_from;
-    log_cut_path(log, keep->next_offset, keep->path);
+    keep->syncs = !copy->cut.is_uncommitted;
+    if (copy->cut.is_uncommitted) {
+        log_uncommitted_path(log, keep->path);
+        replica_want_retention(copy->replica);
+    } else {
+        log_cut_path(log, keep->next_offset, keep->path);
+    }
     folder = disk_parent(keep->path);
     err = disk_free_bytes(disk, folder) <
                   log_readable_bytes(log, keep->next_offset, UINT64_MAX)
@@ -71,7 +81,7 @@ static enum err keep_write(struct follower_keep *keep,
         part.iov_len += (size_t)header.bytes;
     }
     err = err ? err : file_write(keep->file, keep->bytes, &part, 1, NULL);
-    err = err ? err : file_sync(keep->file, NULL);
+    err = err || !keep->syncs ? err : file_sync(keep->file, NULL);
     keep->bytes += part.iov_len;
     mem_free(part.iov_base);
     return err;
@@ -101,9 +111,9 @@ static enum err keep_piece(struct follower_keep *keep, struct log *log)
     return err;
 }
 
-static enum err keep_finish(struct copy *copy)
+static enum err keep_sync_and_warn(const struct copy *copy)
 {
-    struct follower_keep *keep = copy->keep;
+    const struct follower_keep *keep = copy->keep;
     enum err err = disk_sync_parent(copy->copies->env->disk, keep->path, NULL);
 
     if (err) {
@@ -120,11 +130,20 @@ static enum err keep_finish(struct copy *copy)
               : "the last records before a crash",
           (long long)copy->cut.keep_from, (long long)keep->next_offset - 1,
           keep->path);
-    file_close(keep->file);
-    mem_free(keep);
-    copy->keep = NULL;
-    copy->cut.keeps = false;
     return ERR_NONE;
+}
+
+static enum err keep_finish(struct copy *copy)
+{
+    enum err err = copy->keep->syncs ? keep_sync_and_warn(copy) : ERR_NONE;
+
+    if (!err) {
+        file_close(copy->keep->file);
+        mem_free(copy->keep);
+        copy->keep = NULL;
+        copy->cut.keeps = false;
+    }
+    return err;
 }
 
 enum err follower_keep_step(struct copy *copy)

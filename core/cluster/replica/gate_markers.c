@@ -62,6 +62,10 @@ void gate_markers_write(struct replica *replica, const struct gate_txn *txn,
     struct open_txns open = {0};
     struct gate_markers_job *job;
 
+    if (replica->core.is_unconfirmed) { /* the gate tries again in a second */
+        gates_marked(&replica->gates->core, txn->producer_id, ticket, -1);
+        return;
+    }
     log_open_txns(replica->log, txn->producer_id, &open);
     if (open.count == 0) {
         /* A follower may have records of the transaction that this log lacks.

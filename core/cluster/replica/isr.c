@@ -205,7 +205,16 @@ static void review_copy(struct copy *copy, const struct brokers *brokers)
     struct replica_core *core = &copy->replica->core;
     struct replica_ends ends = replica_ends(copy->replica);
     bool has_stall = false;
+    char name[COPY_NAME_BYTES];
 
+    if (core->is_unconfirmed) {
+        trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
+                    "partition \"%s\" takes no writes until it has compared "
+                    "its log with a replica that was in sync before the crash: "
+                    "see `tidemark cluster status`",
+                    copy_name(copy, name));
+        return;
+    }
     for (int32_t i = 0; i < core->followers_count; i++) {
         struct replica_follower *follower = &core->followers[i];
         enum isr_stall stall = isr_core_review(

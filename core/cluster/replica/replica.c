@@ -68,6 +68,13 @@ static void replica_lead_alone(struct replica *replica, int32_t leader_epoch)
     replica_take_role(replica, &alone);
 }
 
+static void replica_note_config(struct replica *replica,
+                                const struct log_config *config)
+{
+    replica->core.is_async = !config->flush_commit;
+    replica->core.is_compacted = config->compact;
+}
+
 enum err replica_open(const struct replica_options *options,
                       struct replica **out, struct log_recovery *report,
                       struct why *why)
@@ -84,6 +91,7 @@ enum err replica_open(const struct replica_options *options,
                                       .wal = options->wal,
                                       .parent = options->parent,
                                       .clean = options->clean,
+                                      .has_copies = options->has_copies,
                                       .failed = replica_log_failed,
                                       .failed_arg = replica,
                                       .damage_changed = replica_damage_changed,
@@ -106,6 +114,10 @@ enum err replica_open(const struct replica_options *options,
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     replica->core.is_unproven = !options->clean && !options->is_new;
+    replica->core.is_unconfirmed =
+        replica->core.is_unproven && options->has_copies;
+    replica->core.saw_all_in_sync = options->saw_all_in_sync;
+    replica_note_config(replica, &options->config);
     if (options->leader_epoch >= 0) {
         replica_lead_alone(replica, options->leader_epoch);
     }
@@ -154,6 +166,7 @@ void replica_configure(struct replica *replica, const struct log_config *config)
         log_flush(replica->log); /* the last records may not be synced */
     }
     replica->flush_commit = config->flush_commit;
+    replica_note_config(replica, config);
     replica_advance(replica);
     replica_want_retention(replica);
 }

@@ -45,6 +45,8 @@ struct replica_options {
     struct disk_names *parent; /* as in struct log_options */
     bool clean;                /* the last stop was clean */
     bool is_new;               /* its topic was created during this run */
+    bool has_copies;           /* as in struct log_options */
+    bool saw_all_in_sync;      /* see controller_saw_all_in_sync() */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
@@ -93,6 +95,9 @@ bool replica_leads(const struct replica *replica);
  * This takes one round trip to the followers, but it does not happen while the
  * partition has too few in-sync replicas. */
 bool replica_is_settled(const struct replica *replica);
+/* Any loop. Whether it has crashed, and has yet to compare its log with another
+ * eligible replica. As a leader it takes no write until then. */
+bool replica_is_unconfirmed(const struct replica *replica);
 
 /* Any loop, within a turn. Whether it leads in this epoch, and every replica
  * that could succeed it has cut the records that it lacks. Then no such record

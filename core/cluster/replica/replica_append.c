@@ -226,7 +226,8 @@ static enum err replica_append_check(const struct replica_append *append)
     if (!replica_leads(replica)) {
         return replica_refusal(replica);
     }
-    if (append->acks == -1 && !replica_core_has_enough(&replica->core)) {
+    if (replica->core.is_unconfirmed ||
+        (append->acks == -1 && !replica_core_has_enough(&replica->core))) {
         return ERR_NOT_ENOUGH_REPLICAS;
     }
     if (replica->copy != NULL && append->bytes > COPY_BATCH_BYTES_MAX) {

@@ -126,6 +126,14 @@ static void replica_core_note_losses(struct replica_core *core,
     core->is_in_sync = broker_ids_have(p->isr, p->isr_count, core->node);
     core->forced_epoch = core->is_in_sync || is_in_elr ? 0 : p->forced_epoch;
     core->conflict_from = p->conflict_to > 0 ? p->conflict_from : -1;
+    /* A crash takes it out of the ISR. So it shares an ISR only after a
+     * comparison, and without a right to lead it needs one anyway. */
+    if (core->is_in_sync ? p->isr_count > 1 || p->elr_count == 0 : !is_in_elr) {
+        core->is_unconfirmed = false;
+    }
+    if (core->is_in_sync && !core->is_unconfirmed) {
+        core->saw_all_in_sync = false;
+    }
 }
 
 bool replica_core_assign(struct replica_core *core,
@@ -337,6 +345,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
         refusal->offset = report->end_offset;
     }
     if (follower->has_session) {
+        core->is_unconfirmed = false;
         follower->has_matched = true;
         follower->unmatched_ms = 0;
         follower->awaits_repair = report->awaits_repair;
@@ -394,6 +403,8 @@ struct copy_reply_update replica_core_send(const struct replica_core *core,
                                        .start_offset = log->start,
                                        .high_watermark = core->high_watermark};
 
+    /* The file has no checksum, and a right value is never above this. */
+    update.purged_end = log->purged <= core->high_watermark ? log->purged : 0;
     follower->sent_end = next_offset;
     follower->sent_start = log->start;
     follower->sent_watermark = core->high_watermark;

@@ -21,6 +21,10 @@
  * has its whole log and more. Other followers save what they cut for it. A
  * topic that was created after the start has no older copy, and is proven.
  *
+ * Such a replica is also *unconfirmed* while another one is eligible and the
+ * two logs have not been compared. As a leader it then takes no write and no
+ * other follower, which would replace records that it has silently lost.
+ *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
  *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
@@ -34,7 +38,7 @@
  * 5. Once a leader is *reconciled*, the log of every replica that could succeed
  *    it is a prefix of its own, for the rest of its epoch.
  * 6. A follower cuts below its high watermark only after an operator's election
- *    or with flush = "async", and then saves those records first.
+ *    or with flush = "async". It saves all durable records before it cuts them.
  *
  * Time passes only in isr_core_tick(), so a leader that was paused does not
  * blame its followers. Pure. Source: KIP-101, KIP-279, KIP-497, KIP-903. */
@@ -70,6 +74,7 @@ struct replica_ends {
     int64_t start;
     int64_t durable;
     int64_t end;
+    int64_t purged; /* see log_purged_end() */
     const struct epochs *epochs;
     bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */
@@ -161,9 +166,10 @@ struct replica_core {
     /* The caller sets it: in this epoch, followers that do not match the leader
      * within the lag leave the ISR, even if the partition is idle. */
     bool must_reconcile;
-    bool is_async;    /* the caller sets these three; flush = "async" */
-    bool has_journal; /* it is a lane, or the journal of one */
-    bool defends;     /* the feature level is 8 or higher */
+    bool is_async;     /* the caller sets these four; flush = "async" */
+    bool is_compacted; /* by this broker's own config */
+    bool has_journal;  /* it is a lane, or the journal of one */
+    bool defends;      /* the feature level is 8 or higher */
     /* It may hold records that an operator's election has given up. */
     int32_t forced_epoch;  /* 0: it does not */
     int64_t conflict_from; /* of the partition's last conflict; -1: none */
@@ -172,7 +178,11 @@ struct replica_core {
     bool has_doubt;
     int64_t doubt_from;
     bool is_in_sync;
-    bool is_unproven;  /* the caller sets it after a crash */
+    bool is_unproven;    /* the caller sets it after a crash */
+    bool is_unconfirmed; /* the same, from feature level 8 on */
+    /* The caller sets it: all replicas were in sync at the end of its last run.
+     * It is cleared when the replica is in sync again. */
+    bool saw_all_in_sync;
     int32_t handovers; /* to a longer log, that it has asked for */
     struct replica_session session;
 };
@@ -317,9 +327,11 @@ struct replica_step {
         STEP_TRUNCATE, /* at offset */
         STEP_RESTART,  /* empty, at offset */
         STEP_IMPORT,   /* the producer state in the update */
+        STEP_OUTDATED, /* it will not get the tombstones below offset */
     } kind;
     int64_t offset;
     bool keeps; /* before the cut, it saves the records from keep_from on */
+    bool is_uncommitted; /* they are, and no crash puts that in doubt */
     int64_t keep_from;
 };
 

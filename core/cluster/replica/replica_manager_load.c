@@ -29,6 +29,8 @@ struct opening {
     int32_t partition;
     bool takes_role;
     bool is_new;
+    bool has_copies;
+    bool saw_all_in_sync;
     struct local_gates gates;
     uint64_t txn_commands; /* of the manager, when the gates were listed */
     char *folder;
@@ -138,6 +140,8 @@ static void load_run(struct call *call)
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
         .is_new = part->is_new,
+        .has_copies = part->has_copies,
+        .saw_all_in_sync = part->saw_all_in_sync,
         .failed = options->failed,
         .failed_arg = options->arg,
         .damage_changed = replica_manager_note_damage,
@@ -243,6 +247,7 @@ static void load_done(struct call *call)
 static void load_start(struct local_topic *local, int32_t partition)
 {
     struct opening *part = MEM_NEW(struct opening);
+    const struct controller *controller = local->manager->controller;
     struct loops *loops = local->manager->options.loops;
     uint32_t first = bytes_get_u32(local->topic->id.bytes);
 
@@ -254,6 +259,11 @@ static void load_start(struct local_topic *local, int32_t partition)
     part->partition = partition;
     part->takes_role = replica_manager_takes_role(local, partition);
     part->is_new = !local->is_from_start;
+    part->has_copies = local->topic->partitions[partition].replicas_count > 1 &&
+                       controller_state(controller)->schema_version >=
+                           STATE_SCHEMA_OF_FEATURES;
+    part->saw_all_in_sync =
+        controller_saw_all_in_sync(controller, local->topic, partition);
     part->gates = replica_manager_list_gates(local, partition);
     part->txn_commands = local->manager->txn_commands;
     part->folder = replica_manager_folder(local, partition);

@@ -67,8 +67,15 @@ static bool strays_is_overruled(const struct replica_manager *manager,
     return is_overruled;
 }
 
+static bool strays_has_whole_leader(const struct topic_partition *p)
+{
+    return p->leader >= 0 &&
+           !broker_ids_have(p->damaged, p->damaged_count, p->leader);
+}
+
 /* A single node never removes a partition of a topic that exists. Nor does a
- * node that came without metadata: it may be from before a recovery. */
+ * node that came without metadata, as it may be from before a recovery; or with
+ * an unknown volume, which may be another broker's. */
 static enum stray_fate strays_judge_known(const struct replica_manager *manager,
                                           const struct topic *topic,
                                           const char *folder)
@@ -82,6 +89,8 @@ static enum stray_fate strays_judge_known(const struct replica_manager *manager,
         return STRAY_KEEP;
     }
     return manager->began_empty ||
+                   !controller_had_own_logs(manager->controller) ||
+                   !strays_has_whole_leader(&topic->partitions[index]) ||
                    strays_is_overruled(manager, folder,
                                        &topic->partitions[index])
                ? STRAY_UNIQUE
@@ -150,6 +159,9 @@ static void strays_look_at(void *arg, const char *name, bool is_folder)
               "cluster lacks: set aside as %s",
               from, to);
         manager->report.strays++;
+    } else if (strays->err == ERR_NONE) {
+        trace(TRACE_INFO, "removed %s: the partition was deleted or moved away",
+              from);
     }
     mem_free(from);
     mem_free(to);

@@ -60,6 +60,7 @@ struct replica {
     _Atomic int32_t leader_epoch;
     _Atomic bool leads;
     _Atomic bool is_settled;
+    _Atomic bool is_unconfirmed;
     _Atomic int32_t reconciled_epoch; /* -1: it is not a reconciled leader */
     _Atomic bool is_reconcile_sent;   /* and has not arrived */
     struct mail reconcile;

@@ -17,6 +17,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .start = replica_shared_start(replica),
         .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
         .end = end,
+        .purged = log_purged_end(replica->log),
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
         .lacks_producers = log_lacks_producers(replica->log) ||
@@ -37,6 +38,9 @@ static void replica_publish(struct replica *replica)
     if (is_settled != replica_is_settled(replica)) {
         atomic_store(&replica->is_settled, is_settled);
         is_news = true;
+    }
+    if (core->is_unconfirmed != replica_is_unconfirmed(replica)) {
+        atomic_store(&replica->is_unconfirmed, core->is_unconfirmed);
     }
     if (reconciled_epoch != atomic_load(&replica->reconciled_epoch)) {
         atomic_store(&replica->reconciled_epoch, reconciled_epoch);
@@ -211,9 +215,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
     }
-    log_allow_dropping_markers(replica->log, partition != NULL &&
-                                                 partition->isr_count ==
-                                                     partition->replicas_count);
+    log_allow_purging(replica->log,
+                      partition != NULL &&
+                          partition->isr_count == partition->replicas_count);
     /* Most changes of a topic concern only a few of its partitions. */
     if (partition == NULL || replica->core.role == REPLICA_IDLE ||
         partition->leader_epoch != replica->core.leader_epoch ||
@@ -230,6 +234,11 @@ bool replica_leads(const struct replica *replica)
 bool replica_is_settled(const struct replica *replica)
 {
     return atomic_load(&replica->is_settled);
+}
+
+bool replica_is_unconfirmed(const struct replica *replica)
+{
+    return atomic_load(&replica->is_unconfirmed);
 }
 
 void replica_deliver_reconcile(struct mail *mail)

@@ -31,10 +31,11 @@
 #include "io/loop/view_work.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/random.h>
 #include <time.h>
 
-enum { SOON_ROUNDS_MAX = 16 };
+enum { SOON_ROUNDS_MAX = 16, WALL_JITTER_MS = 500 };
 
 static struct loop *loop_of(struct env *env)
 {
@@ -49,13 +50,41 @@ static int64_t loop_now_ms(struct env *env)
     return (int64_t)uv_now(&loop_of(env)->uv);
 }
 
-static int64_t loop_wall_ms(struct env *env)
+static int64_t loop_clock_ms(clockid_t clock)
 {
     struct timespec now;
 
-    (void)env;
-    clock_gettime(CLOCK_REALTIME, &now);
+    clock_gettime(clock, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int64_t loops_machine_wall_ms(void)
+{
+    return loop_clock_ms(CLOCK_REALTIME);
+}
+
+void loops_set_cluster_wall(struct loops *loops, int64_t wall_ms)
+{
+    int64_t offset_ms =
+        wall_ms == 0 ? 0 : wall_ms - loop_clock_ms(CLOCK_MONOTONIC_COARSE);
+
+    /* The varying delay of heartbeats must not make the time jump about. */
+    if (llabs(offset_ms - loops->cluster_offset_ms) > WALL_JITTER_MS) {
+        loops->cluster_offset_ms = offset_ms;
+    }
+}
+
+static int64_t loop_wall_ms(struct env *env)
+{
+    int64_t offset_ms =
+        container_of(env, struct loop, env)->loops->cluster_offset_ms;
+    int64_t own_ms = loops_machine_wall_ms();
+    int64_t cluster_ms =
+        offset_ms == 0 ? own_ms
+                       : offset_ms + loop_clock_ms(CLOCK_MONOTONIC_COARSE);
+
+    return llabs(own_ms - cluster_ms) > LOOPS_WALL_TOLERANCE_MS ? cluster_ms
+                                                                : own_ms;
 }
 
 /* The kernel's; before its pool is ready it waits. */

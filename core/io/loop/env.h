@@ -104,7 +104,8 @@ static inline int64_t env_now_ms(struct env *env)
     return env->ops->now_ms(env);
 }
 
-/* Milliseconds since 1970, from the machine's clock, read now. Any thread. */
+/* Milliseconds since 1970, read now: the machine's clock, unless the cluster
+ * contradicts it (loops_set_cluster_wall()). Any thread. */
 static inline int64_t env_wall_ms(struct env *env)
 {
     return env->ops->wall_ms(env);

@@ -35,6 +35,18 @@ void loops_run(struct loops *loops, void (*start)(void *arg), void *arg);
 void loops_stop(struct loops *loops);
 /* After loops_run() has returned, or in its place. loops: NULL is accepted. */
 void loops_close(struct loops *loops);
+
+/* Less than any difference of time zones, so that such a mistake does not lie
+ * on the limit. */
+enum { LOOPS_WALL_TOLERANCE_MS = 600000 };
+
+/* Milliseconds since 1970 by this machine's clock, right or wrong. */
+int64_t loops_machine_wall_ms(void);
+/* The time of the cluster's majority is wall_ms now; 0: it is unknown. It runs
+ * on with the monotonic clock. env_wall_ms() gives it whenever this machine's
+ * clock differs by more than the tolerance. Any thread. */
+void loops_set_cluster_wall(struct loops *loops, int64_t wall_ms);
+
 /* What loops_open() was given. */
 unsigned loops_count(const struct loops *loops);
 /* index: below loops_count(). */

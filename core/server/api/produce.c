@@ -66,6 +66,7 @@ static struct validate_rules produce_rules(const struct produce *p,
                                            const struct topic_settings *topic)
 {
     int64_t largest = topic->max_message_bytes;
+    int64_t now_ms = p->r->request->begun_wall_ms;
     int level = COMPRESS_LEVEL_DEFAULT;
 
     if (topic->compression_type == TOPIC_COMPRESSION_GZIP &&
@@ -76,6 +77,9 @@ static struct validate_rules produce_rules(const struct produce *p,
     } else if (topic->compression_type == TOPIC_COMPRESSION_ZSTD) {
         level = (int)topic->zstd_level;
     }
+    if (topic->timestamp_type == TOPIC_LOG_APPEND_TIME) {
+        now_ms = controller_append_time(p->r->api->options.controller, now_ms);
+    }
     return (struct validate_rules){
         .produce_version = p->r->version,
         .batch_bytes_max = (int32_t)largest,
@@ -84,7 +88,7 @@ static struct validate_rules produce_rules(const struct produce *p,
                         UNPACKED_BYTES_MAX),
         .needs_keys = (topic->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0,
         .log_append_time = topic->timestamp_type == TOPIC_LOG_APPEND_TIME,
-        .now_ms = p->r->request->begun_wall_ms,
+        .now_ms = now_ms,
         .before_ms_max = topic->timestamp_before_ms_max,
         .after_ms_max = topic->timestamp_after_ms_max,
         .codec = (int)topic->compression_type,

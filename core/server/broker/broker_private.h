@@ -81,6 +81,7 @@ struct server {
     uint64_t descriptors;    /* that the process may have open; 0: unknown */
     uint16_t *ports;         /* that each listener has got; 0: not bound */
     bool ready;
+    bool has_unconfirmed; /* a replica, when the logs were closed */
 };
 
 /* The value for admin_options.verbs. */

@@ -39,7 +39,10 @@ static void broker_stopped(void *arg)
     plugin_errors_free(server->plugin_errors);
     must(server->starts >
          0); /* invariant 3: it was ready, so it has a number */
-    err = folder_mark_clean(server->folder, server->starts, &why);
+    /* A clean stop must not hide the crash before it from the next start. */
+    err = server->has_unconfirmed
+              ? ERR_NONE
+              : folder_mark_clean(server->folder, server->starts, &why);
     if (file_err_passes(err)) {
         trace(TRACE_WARN, "the next start reads more than it must: %s",
               why.text);
@@ -84,9 +87,30 @@ static void broker_close_controller(struct server *server)
     controller_close(server->controller, broker_controller_closed, server);
 }
 
+static bool broker_has_unconfirmed(const struct server *server)
+{
+    const struct topics *topics = &controller_state(server->controller)->topics;
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            const struct replica *replica =
+                replicas_find(server->replicas, topic->id, i);
+
+            if (replica != NULL && replica_is_unconfirmed(replica)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void broker_repair_closed(void *arg)
 {
-    broker_close_controller(arg);
+    struct server *server = arg;
+
+    server->has_unconfirmed = broker_has_unconfirmed(server);
+    broker_close_controller(server);
 }
 
 static void broker_plugins_stopped(void *arg)

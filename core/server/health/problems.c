@@ -15,6 +15,8 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_lost_seal_key,
     problems_find_slow_transactions,
     problems_find_many_transactional_ids,
+    problems_find_unconfirmed_leaders,
+    problems_find_wrong_clock,
 };
 
 static const struct {
@@ -24,6 +26,7 @@ static const struct {
     [PROBLEM_LOST] = {"lost", true},
     [PROBLEM_CONFLICT] = {"conflict", true},
     [PROBLEM_METADATA] = {"metadata", true},
+    [PROBLEM_UNCONFIRMED] = {"unconfirmed", true},
     [PROBLEM_DAMAGED] = {"damaged", false},
     [PROBLEM_PLUGIN] = {"plugin", false},
     [PROBLEM_FOLDER] = {"folder", false},
@@ -32,6 +35,7 @@ static const struct {
     [PROBLEM_CERTIFICATE] = {"certificate", false},
     [PROBLEM_SEAL_KEY] = {"seal_key", false},
     [PROBLEM_TRANSACTION] = {"transaction", false},
+    [PROBLEM_CLOCK] = {"clock", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

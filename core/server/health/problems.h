@@ -36,6 +36,7 @@ enum problem_kind {
     PROBLEM_LOST,        /* no copy has these offsets */
     PROBLEM_CONFLICT,    /* copies have different records at these offsets */
     PROBLEM_METADATA,    /* meta.db or quorum/ is damaged */
+    PROBLEM_UNCONFIRMED, /* after a crash, a leader awaits another replica */
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
@@ -44,6 +45,7 @@ enum problem_kind {
     PROBLEM_CERTIFICATE, /* a certificate expires, or cannot be used */
     PROBLEM_SEAL_KEY,    /* seal.key is missing or damaged */
     PROBLEM_TRANSACTION, /* one holds consumers back; too many ids */
+    PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_KINDS,
 };
 
@@ -94,5 +96,7 @@ void problems_find_certificates(struct problems *problems);
 void problems_find_lost_seal_key(struct problems *problems);
 void problems_find_slow_transactions(struct problems *problems);
 void problems_find_many_transactional_ids(struct problems *problems);
+void problems_find_unconfirmed_leaders(struct problems *problems);
+void problems_find_wrong_clock(struct problems *problems);
 
 #endif

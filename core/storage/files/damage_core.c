@@ -77,8 +77,9 @@ static void damage_erase(struct damage_list *list, uint32_t at)
 /* Merges the range at this place with the next one. */
 static void damage_merge(struct damage_list *list, uint32_t at)
 {
-    if (list->ranges[at + 1].cause == LOG_DAMAGE_STALE) {
-        list->ranges[at].cause = LOG_DAMAGE_STALE;
+    if (damage_cause_is_stale(list->ranges[at + 1].cause) &&
+        list->ranges[at].cause != LOG_DAMAGE_OUTDATED) {
+        list->ranges[at].cause = list->ranges[at + 1].cause;
     } else if (list->ranges[at].cause == LOG_DAMAGE_SKIPPED &&
                list->ranges[at + 1].cause != LOG_DAMAGE_SKIPPED) {
         /* Other replicas have the further offsets, and must keep them. */
@@ -175,7 +176,7 @@ bool damage_find(const struct damage_list *list, int64_t from, int64_t to,
 enum log_damage_cause damage_cause_of_rest(enum log_damage_cause cause,
                                            bool is_at_start, bool is_empty)
 {
-    if (cause == LOG_DAMAGE_STALE || cause == LOG_DAMAGE_OUTVOTED) {
+    if (damage_cause_is_stale(cause) || cause == LOG_DAMAGE_OUTVOTED) {
         return cause;
     }
     if (cause == LOG_DAMAGE_OLDEST || cause == LOG_DAMAGE_SKIPPED) {
@@ -194,6 +195,7 @@ const char *damage_cause_text(enum log_damage_cause cause)
         [LOG_DAMAGE_SKIPPED] = "the oldest segment files are missing",
         [LOG_DAMAGE_UNREADABLE] = "the disk cannot read a segment file",
         [LOG_DAMAGE_STALE] = "a compacted segment is an older version",
+        [LOG_DAMAGE_OUTDATED] = "the replica has missed the deletion of keys",
         [LOG_DAMAGE_OUTVOTED] = "other copies have other batches"};
 
     return texts[cause];

@@ -19,8 +19,16 @@ enum log_damage_cause {
     LOG_DAMAGE_STALE,
     LOG_DAMAGE_OUTVOTED, /* other copies have other batches */
     LOG_DAMAGE_SKIPPED,  /* was OLDEST; newer replicas begin behind it */
+    /* Like STALE, but no file disproves it: see log_miss_tombstones(). */
+    LOG_DAMAGE_OUTDATED,
     LOG_DAMAGE_CAUSES,
 };
+
+/* Whether the good batches of such a range may hold deleted keys. */
+static inline bool damage_cause_is_stale(enum log_damage_cause cause)
+{
+    return cause == LOG_DAMAGE_STALE || cause == LOG_DAMAGE_OUTDATED;
+}
 
 /* This copy lacks good batches for the offsets [from, to). The range may span
  * segments; base, position and cause describe its beginning. */

@@ -58,7 +58,8 @@ enum err compact_note(struct compact_rules *rules, const uint8_t *batch,
 bool compact_is_past_horizon(const struct compact_rules *rules,
                              const struct batch_header *h)
 {
-    return (h->attributes & BATCH_DELETE_HORIZON) != 0 &&
+    return !rules->keeps_expired &&
+           (h->attributes & BATCH_DELETE_HORIZON) != 0 &&
            rules->wall_ms >= h->base_timestamp;
 }
 
@@ -75,7 +76,7 @@ static bool compact_keeps(const struct compact_rules *rules,
         return true;
     }
     if (compact_is_control(h)) {
-        return rules->keeps_markers || !compact_is_past_horizon(rules, h);
+        return !compact_is_past_horizon(rules, h);
     }
     if (record->key.ptr == NULL ||
         compact_map_find(&rules->map, record->key) > offset) {

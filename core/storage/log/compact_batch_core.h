@@ -31,7 +31,7 @@ struct compact_rules {
     int64_t last_offset; /* the batch that ends here keeps a record */
     int64_t wall_ms;
     int64_t delete_retention_ms;
-    bool keeps_markers; /* a copy may have their records, but not them */
+    bool keeps_expired; /* another copy may lack tombstones and markers */
     /* The caller sets these for each batch: */
     bool is_aborted;
     bool ends_batches; /* a marker whose transaction still has batches */

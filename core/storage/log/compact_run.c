@@ -75,7 +75,7 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
     run->rules = (struct compact_rules){.mapped_from = from,
                                         .mapped_end = from,
                                         .wall_ms = wall_ms,
-                                        .keeps_markers = !log->may_drop_markers,
+                                        .keeps_expired = log->keeps_expired,
                                         .delete_retention_ms =
                                             config->delete_retention_ms};
     compact_map_init(&run->rules.map, config->compact_keys_max > 0
@@ -486,8 +486,7 @@ enum err compact_run_swap(struct compact_run *run, struct why *why)
     enum err err = ERR_NONE;
 
     if (!run->decided) {
-        err = small_files_raise_purged(run->log->env->disk, run->log->folder,
-                                       run->purged_end, why);
+        err = log_raise_purged(run->log, run->purged_end, why);
     }
     err = err ? err : compact_swap(&swap, &run->decided, why);
     run->swapped = !err;

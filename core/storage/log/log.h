@@ -85,7 +85,10 @@ struct log_options {
     struct wal *wal;
     /* Shared by the logs in one parent folder. Borrowed; may be NULL. */
     struct disk_names *parent;
-    bool clean;     /* the last stop was clean: trust the indexes */
+    bool clean; /* the last stop was clean: trust the indexes */
+    /* Other copies can repair it. So missing segments are damage, even where
+     * an older version or Kafka may have removed them. */
+    bool has_copies;
     bool no_epochs; /* the owner knows them itself: no file of them is kept */
     /* A disk failure from which the log cannot go on: ends the process. */
     void (*failed)(void *arg, const struct why *why);
@@ -312,6 +315,23 @@ void log_epoch_end(struct log *log, int32_t leader_epoch, int32_t *found_epoch,
 /* Any loop. The epoch that offset was written in; -1: unknown. */
 int32_t log_epoch_of(struct log *log, int64_t offset);
 
+/* Owner loop. Compaction removes expired tombstones and markers only while this
+ * is allowed, which it is at first. Forbid it while a replica is out of sync.
+ * That replica would keep a deleted key, or give a transaction's records the
+ * outcome of the producer's next transaction. */
+void log_allow_purging(struct log *log, bool is_allowed);
+/* Any thread. The log may lack tombstones and markers below this offset. */
+int64_t log_purged_end(const struct log *log);
+/* Owner loop; blocks. The leader has purged up to an offset behind this log's
+ * end. Stores that offset, and lists all batches as LOG_DAMAGE_OUTDATED, so
+ * that a repair replaces them. Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
+MUST_USE enum err log_miss_tombstones(struct log *log, int64_t purged_end);
+
+/* Owner loop. A name for uncommitted records that are cut. */
+void log_uncommitted_path(struct log *log, char path[NAMES_PATH_BYTES]);
+/* Owner loop. Removes such files after a day, or when space is short. Gives
+ * whether any remain. */
+bool log_expire_uncommitted(struct log *log, int64_t wall_ms);
 /* A free name for bytes that are cut: <base>.cut, <base>.1.cut and so on. */
 void log_cut_path(const struct log *log, int64_t base,
                   char path[NAMES_PATH_BYTES]);

@@ -430,9 +430,9 @@ void log_compact(struct log *log, int64_t retention_wall_ms)
     }
 }
 
-void log_allow_dropping_markers(struct log *log, bool is_allowed)
+void log_allow_purging(struct log *log, bool is_allowed)
 {
-    log->may_drop_markers = is_allowed;
+    log->keeps_expired = !is_allowed;
 }
 
 void log_compact_resume(struct log *log, bool is_changed)

@@ -127,6 +127,10 @@ static void log_folder_name(void *arg, const char *name, bool is_folder)
         folder->has_damage = true;
     } else if (strcmp(name, NAMES_CLEAN) == 0) {
         folder->was_compacted = true;
+    } else if (strcmp(name, NAMES_PURGED) == 0) {
+        folder->was_purged = true;
+    } else if (names_ends_with(name, NAMES_UNCOMMITTED)) {
+        folder->log->has_uncommitted = true;
     } else if (names_ends_with(name, NAMES_DELETED) ||
                names_ends_with(name, ".tmp")) {
         log_folder_remove_name(folder, name);
@@ -279,7 +283,7 @@ static enum err log_folder_load_lists(struct log_folder *folder,
         log->listed.clean_end = folder->mark >= 0 ? folder->list.clean_end : -1;
     }
     folder->may_have_gaps = (log->config.compact || folder->was_compacted) &&
-                            folder->list.entries == NULL;
+                            folder->list.entries == NULL && !folder->has_copies;
     err = err == ERR_CORRUPT ? ERR_NONE : err;
     if (!err && folder->has_damage) {
         folder->damage = MEM_NEW(struct damage_list);
@@ -312,6 +316,12 @@ enum err log_folder_load(struct log_folder *folder, struct why *why)
     err = err ? err : log_folder_load_lists(folder, why);
     if (!err) {
         err = small_files_load_point(log->env->disk, log->folder, point, why);
+    }
+    if (!err && (folder->was_compacted || folder->was_purged)) {
+        int64_t end = 0;
+
+        err = small_files_load_purged(log->env->disk, log->folder, &end, why);
+        atomic_store(&log->purged_end, end);
     }
     if (folder->mark >= 0) {
         small_files_raise_point(point, &folder->list,

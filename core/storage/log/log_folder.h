@@ -20,13 +20,15 @@ struct log_folder {
     struct damage_list *damage; /* as stored; NULL: none */
     struct epochs doubted;      /* if doubts_epochs: those of the file */
     bool doubts_epochs;         /* the point has another checksum for them */
+    bool has_copies;            /* as in struct log_options */
     bool reads_all;             /* the list of damage cannot be read */
     bool may_have_gaps;         /* compacted, and nothing records its gaps */
     bool clean; /* before log_folder_load(): the node's last stop was; then: the
                    indexes of the point's segment are as a stop sealed them */
-    bool has_list; /* these three files are there */
+    bool has_list; /* these four files are there */
     bool has_damage;
     bool was_compacted;
+    bool was_purged;
     bool has_aborts;        /* some segment has a .txnindex */
     bool changed;           /* something is to be synced */
     bool is_half_compacted; /* a segment was to take the place of others */

@@ -92,7 +92,7 @@ struct log_listed {
     int64_t clean_end;            /* of the last compaction; -1: none */
     bool is_stale;
     _Atomic int64_t asked_start; /* of the last log_store_start() */
-    pthread_mutex_t start_lock;  /* guards start, and log_save_start() */
+    pthread_mutex_t start_lock;  /* guards start, log-start and purged */
     int64_t start;               /* in the name of the mark; -1: no mark */
 };
 
@@ -169,16 +169,18 @@ struct log {
     int remove_tries;
     struct env_timer close_timer;
     bool flush_timer_set;
-    bool epochs_changed;   /* and not yet handed to a flush */
-    bool roll_failed;      /* and that was told */
-    bool state_removed;    /* by the last log_replay(): wants a sync */
-    bool has_no_state;     /* it found none, and the log starts above 0 */
-    bool replayed_damage;  /* since it was opened: stored states may be wrong */
-    bool doubts_state;     /* see log_doubts_producers() */
-    bool may_drop_markers; /* see log_allow_dropping_markers() */
+    bool epochs_changed;  /* and not yet handed to a flush */
+    bool roll_failed;     /* and that was told */
+    bool state_removed;   /* by the last log_replay(): wants a sync */
+    bool has_no_state;    /* it found none, and the log starts above 0 */
+    bool replayed_damage; /* since it was opened: stored states may be wrong */
+    bool doubts_state;    /* see log_doubts_producers() */
+    bool keeps_expired;   /* see log_allow_purging() */
+    bool has_uncommitted; /* see log_uncommitted_path() */
     bool removing;
     bool broken;
     _Atomic int pins;
+    _Atomic int64_t purged_end;
     void (*closed)(void *arg);
     void *closed_arg;
 };
@@ -477,5 +479,9 @@ void log_remove_folder(struct log *log);
 void log_close_step(struct log *log);
 /* Frees it and tells who asked for that. */
 void log_free_done(struct log *log);
+
+/* log_purged.c. Any thread; durable on return. */
+MUST_USE enum err log_raise_purged(struct log *log, int64_t offset,
+                                   struct why *why);
 
 #endif

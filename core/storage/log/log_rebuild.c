@@ -458,6 +458,7 @@ static void log_rebuild_disprove(const struct log_rebuild_pass *pass)
 
     if (r->stored == NULL ||
         !damage_find(r->stored, h->base_offset, r->expected, &range) ||
+        range.cause == LOG_DAMAGE_OUTDATED ||
         (range.cause == LOG_DAMAGE_STALE &&
          range.position == pass->found->bytes)) {
         return;

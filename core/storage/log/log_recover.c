@@ -464,8 +464,9 @@ static enum err log_recover_end(struct log_recover *r,
     return err;
 }
 
-/* Fills in the oldest segment and the newest one, if they are missing. Only a
- * mark tells missing oldest segments from those that retention has deleted. */
+/* Fills in the oldest segment and the newest one, if they are missing. The
+ * mark tells missing oldest segments from those that retention has deleted. If
+ * it is gone too, a log with copies goes by the list. */
 static enum err log_recover_fill(struct log_recover *r,
                                  const struct log_options *options,
                                  struct why *why)
@@ -473,13 +474,16 @@ static enum err log_recover_fill(struct log_recover *r,
     struct log_folder *folder = &r->folder;
     int64_t start = MAX(folder->start, options->start_offset);
     int64_t first = folder->count > 0 ? folder->found[0].base : INT64_MAX;
-    const struct recover_listed *entry =
-        recover_list_find(&folder->list, start);
+    const struct recover_listed *entry;
     enum err err = ERR_NONE;
 
     if (folder->mark < 0 && folder->count > 0) {
-        start = MAX(start, first);
+        bool has_list = folder->has_copies && folder->list.count > 0;
+
+        start = MAX(start, has_list ? MIN(folder->list.entries[0].base, first)
+                                    : first);
     }
+    entry = recover_list_find(&folder->list, start);
     if (folder->point.offset <= start) {
         return ERR_NONE;
     }
@@ -621,9 +625,11 @@ static enum err log_recover_store(struct log_recover *r, const char *sibling,
 enum err log_recover(struct log *log, const struct log_options *options,
                      struct log_recovery *report, struct why *why)
 {
-    struct log_recover r = {
-        .b = {.log = log, .report = report},
-        .folder = {.log = log, .mark = -1, .clean = options->clean}};
+    struct log_recover r = {.b = {.log = log, .report = report},
+                            .folder = {.log = log,
+                                       .mark = -1,
+                                       .clean = options->clean,
+                                       .has_copies = options->has_copies}};
     struct why own = {""};
     enum err err;
 

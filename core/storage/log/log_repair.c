@@ -439,6 +439,20 @@ static bool log_repair_can_skip(const struct log_repair_job *job,
             own.from <= piece->from && own.to >= piece->to);
 }
 
+/* Whether the other copy may still have values whose tombstones this log has
+ * missed. No wider range helps, because the log may end before them. */
+static bool log_repair_is_premature(const struct log_repair_job *job,
+                                    const struct log_piece *piece)
+{
+    struct log_damage own;
+
+    return !job->repair->is_last_resort &&
+           MAX(piece->compacted_end, piece->purged_end) <
+               job->run->own.purged_end &&
+           log_damage_in(job->log, piece->from, piece->to, &own) &&
+           own.cause == LOG_DAMAGE_OUTDATED;
+}
+
 static enum err log_repair_check(struct log_repair_job *job,
                                  const struct log_piece *piece)
 {
@@ -452,6 +466,9 @@ static enum err log_repair_check(struct log_repair_job *job,
     }
     if (has_batches && job->has_first && log_repair_is_overtaken(job, piece)) {
         return why_set(&job->why, ERR_BUSY, "the copy was compacted meanwhile");
+    }
+    if (has_batches && log_repair_is_premature(job, piece)) {
+        return why_set(&job->why, ERR_DAMAGED, "the copy is not compacted yet");
     }
     if (!has_batches && job->run->is_widened &&
         !log_repair_can_skip(job, piece)) {

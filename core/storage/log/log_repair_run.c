@@ -383,9 +383,9 @@ static bool repair_run_overrules(const struct repair_run *run, int64_t last)
 
     return last >= piece->from && last < piece->to &&
            (run->is_widened ||
-            (last < piece->compacted_end &&
+            (last < MAX(piece->compacted_end, piece->purged_end) &&
              log_damage_in(run->log, last, last + 1, &damage) &&
-             damage.cause == LOG_DAMAGE_STALE));
+             damage_cause_is_stale(damage.cause)));
 }
 
 /* Copies the batch that was read, unless the pieces replace it. */
@@ -611,8 +611,7 @@ static enum err repair_run_store_level(struct repair_run *run, struct why *why)
     enum err err = ERR_NONE;
 
     if (run->source.purged_end > from) {
-        err = small_files_raise_purged(disk, folder,
-                                       MIN(run->source.purged_end, to), why);
+        err = log_raise_purged(run->log, MIN(run->source.purged_end, to), why);
     }
     if (!err && !run->accepts_loss && clean_end < run->own.clean_end) {
         err = small_files_save_clean(disk, folder, clean_end, why);

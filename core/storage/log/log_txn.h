@@ -68,11 +68,6 @@ struct log_hidden log_find_hidden(struct log *log, int64_t end,
                                   struct log_hidden known, int32_t batches_max);
 /* Any loop. No batch from this offset on is a marker or was aborted. */
 int64_t log_markers_end(const struct log *log);
-/* Owner loop. Compaction removes markers only while this is allowed, which it
- * is not at first. Allow it while all replicas are in sync: an absent one may
- * have a transaction's records without its marker, and would give them the
- * outcome of the producer's next transaction. */
-void log_allow_dropping_markers(struct log *log, bool is_allowed);
 
 struct segment;
 

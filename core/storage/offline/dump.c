@@ -360,7 +360,8 @@ static void dump_disprove(struct dump *d, int64_t offset)
     if (d->was_compacted) {
         (void)damage_find(&d->stored, offset, d->expected, &range);
     }
-    if (range.cause != LOG_DAMAGE_STALE || range.position == 0) {
+    if (!damage_cause_is_stale(range.cause) ||
+        (range.cause == LOG_DAMAGE_STALE && range.position == 0)) {
         (void)damage_remove(&d->stored, range.from, range.to);
     }
 }

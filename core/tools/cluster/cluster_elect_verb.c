@@ -2,6 +2,7 @@
  *
  * This is the only way to a leader that may lack acknowledged records. */
 #include "tools/cli/print.h"
+#include "tools/client/ask.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 
@@ -28,6 +29,43 @@ static bool elect_is_damaged(const struct cluster_verb *job,
     return broker_ids_have(p->is->damaged, p->is->damaged_count, id) ||
            (journal != NULL &&
             broker_ids_have(journal->damaged, journal->damaged_count, id));
+}
+
+struct elect_search {
+    const struct cluster_partition *p;
+    bool is_unconfirmed;
+};
+
+static void elect_take_problem(void *arg, const struct jsontree *row,
+                               struct str line)
+{
+    struct elect_search *search = arg;
+
+    (void)line;
+    search->is_unconfirmed |=
+        str_eq(jsontree_member(row, "problem")->text, STR_LIT("unconfirmed")) &&
+        str_eq(jsontree_member(row, "topic")->text, search->p->topic->name) &&
+        jsontree_number(row, "partition") == search->p->index;
+}
+
+/* Finds out whether the election overrules other replicas although there is a
+ * leader: in a conflict, or for a leader that waits for them after a crash. */
+static enum err elect_must_force(struct cluster_verb *job,
+                                 const struct cluster_partition *p, int32_t id,
+                                 bool *out)
+{
+    struct elect_search search = {.p = p};
+    enum err err = ERR_NONE;
+
+    if (p->is->leader == id && p->is->isr_count == 1) {
+        err =
+            ask(job->view.folder,
+                JSON_PRINT(&job->view.arena, JSON_WORD("verb", "live.problems"),
+                           JSON_NUMBER("broker", id)),
+                elect_take_problem, &search, &job->cli.why);
+    }
+    *out = search.is_unconfirmed || elect_has_conflict(job, p);
+    return err;
 }
 
 static enum err elect_check(struct cluster_verb *job,
@@ -76,7 +114,7 @@ static void elect_explain(const struct cluster_verb *job,
                 p->topic->name.ptr, p->index, id);
         return;
     }
-    if (p->is->leader >= 0) {
+    if (p->is->leader >= 0 && p->is->leader != id) {
         fprintf(stderr, "Broker %d is in sync: no record is lost.\n", id);
         return;
     }
@@ -92,14 +130,14 @@ static void elect_explain(const struct cluster_verb *job,
 }
 
 static enum err elect_send(struct cluster_verb *job,
-                           const struct cluster_partition *p, int32_t id)
+                           const struct cluster_partition *p, int32_t id,
+                           bool is_forced)
 {
     struct cluster_batch batch = {
         .job = job,
-        .head = JSON_GROUP(
-            JSON_WORD("verb", "cluster.elect"),
-            JSON_BOOL("unclean", p->is->leader < 0),
-            JSON_IF(elect_has_conflict(job, p), JSON_BOOL("forced", true)))};
+        .head = JSON_GROUP(JSON_WORD("verb", "cluster.elect"),
+                           JSON_BOOL("unclean", p->is->leader < 0),
+                           JSON_IF(is_forced, JSON_BOOL("forced", true)))};
     enum err err;
 
     cluster_batch_add(&batch, p, JSON_NUMBER("leader", id));
@@ -118,6 +156,7 @@ static enum err elect_run(struct cluster_verb *job, int64_t partition,
 {
     const char *topic = job->cli.args->operands[0];
     const struct cluster_partition *p;
+    bool is_forced = false;
     enum err err = cluster_view_read(&job->view, &job->cli.why);
 
     if (err) {
@@ -129,18 +168,20 @@ static enum err elect_run(struct cluster_verb *job, int64_t partition,
                                          &job->cli.why);
     }
     err = elect_check(job, p, id);
-    if (!err && (p->is->leader != id || elect_has_conflict(job, p))) {
+    err = err ? err : elect_must_force(job, p, id, &is_forced);
+    if (!err && (p->is->leader != id || is_forced)) {
         elect_explain(job, p, id);
         if (!cluster_agree(&job->cli, "change the leader?")) {
             return ERR_NONE;
         }
-        err = elect_send(job, p, id);
+        /* The awaited broker may have returned during the question. */
+        err = elect_must_force(job, p, id, &is_forced);
+        err = err ? err : elect_send(job, p, id, is_forced);
     }
     if (!err && job->is_json) {
         JSON_ROW(stdout, JSON_WORD("topic", topic),
                  JSON_NUMBER("partition", p->index), JSON_NUMBER("leader", id),
-                 JSON_BOOL("unclean",
-                           p->is->leader < 0 || elect_has_conflict(job, p)));
+                 JSON_BOOL("unclean", p->is->leader < 0 || is_forced));
     } else if (!err) {
         printf("Broker %d leads %s-%d.\n", id, topic, p->index);
     }

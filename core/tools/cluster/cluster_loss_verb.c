@@ -147,6 +147,11 @@ static enum err loss_explain(const struct loss *loss, bool is_forced)
         "Consumers will skip these offsets, and a file that is put back later "
         "will not restore them.\n",
         stderr);
+    if (is_forced) {
+        fputs("If these are the partition's oldest offsets, replicas that are "
+              "down will delete them too.\n",
+              stderr);
+    }
     if (transactions_count(&loss->job->view.state.transactions) > 0) {
         fputs("If the outcome of a transaction is lost too, read_committed "
               "consumers may also skip committed records outside these "

@@ -163,10 +163,13 @@ static void a_follower_above_the_leaders_end_does_not_restart(void **unused)
     proposes(CONFLICT_STALE, 20, 30);
 }
 
-static void uncommitted_records_are_cut_as_ever(void **unused)
+static void uncommitted_records_are_cut_and_saved(void **unused)
 {
     follower.core.high_watermark = 20;
-    cuts(STEP_TRUNCATE, 20, -1);
+    cuts(STEP_TRUNCATE, 20, 20);
+    assert_true(begin().is_uncommitted);
+    follower.core.is_unproven = true;
+    assert_false(begin().is_uncommitted);
 }
 
 static void below_level_8_the_follower_obeys(void **unused)
@@ -187,7 +190,7 @@ static void an_operators_election_covers_only_older_records(void **unused)
 
 static void an_async_fork_is_cut_and_saved(void **unused)
 {
-    leader.core.is_async = true;
+    leader.core.is_async = follower.core.is_async = true;
     commit(25);
     cuts(STEP_TRUNCATE, 20, 20);
 }
@@ -248,6 +251,21 @@ static void the_longer_log_may_end_in_a_later_epoch(void **unused)
     proposes(CONFLICT_SHORTER, 20, 30);
 }
 
+static void
+an_unconfirmed_leader_never_cuts_a_longer_eligible_log(void **unused)
+{
+    follower.core.high_watermark = 15;
+    leader.core.is_unproven = leader.core.is_unconfirmed = true;
+    leader.log.start = 10;
+    partition.isr_count = partition.elr_count = 1;
+    partition.elr = &ids[1];
+    for (int declined = 0; declined < 5; declined++) {
+        assign();
+        assert_int_equal(begin().kind, STEP_RETRY);
+        proposes(CONFLICT_SHORTER, 20, 30);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -258,7 +276,8 @@ int main(void)
         TEST(a_fork_of_an_earlier_registration_blocks_no_change),
         TEST(a_known_fork_outlasts_a_raised_start),
         TEST(a_follower_above_the_leaders_end_does_not_restart),
-        TEST(uncommitted_records_are_cut_as_ever),
+        TEST(uncommitted_records_are_cut_and_saved),
+        TEST(an_unconfirmed_leader_never_cuts_a_longer_eligible_log),
         TEST(below_level_8_the_follower_obeys),
         TEST(an_operators_election_covers_only_older_records),
         TEST(an_async_fork_is_cut_and_saved),

@@ -91,17 +91,17 @@ static void markers_and_tombstones_expire(void **state)
     struct one_log one;
 
     begin(&one, "1aa 1+ 1aX 1! 1a- 1+ 1bb 1+ | 0zz");
-    log_allow_dropping_markers(one.log, true);
+    log_allow_purging(one.log, true);
     compact(&one, "");
     assert_string_equal(stored(&one), "+!r+r+r");
     simclock_run_for_ms(&one.clock, HOUR_MS);
     compact(&one, "| 0zy");
     assert_string_equal(stored(&one), "+r+rr");
     simclock_run_for_ms(&one.clock, HOUR_MS);
-    log_allow_dropping_markers(one.log, false);
+    log_allow_purging(one.log, false);
     compact(&one, "| 0zx");
     assert_string_equal(stored(&one), "+r+rr");
-    log_allow_dropping_markers(one.log, true);
+    log_allow_purging(one.log, true);
     compact(&one, "| 0zw");
     assert_string_equal(stored(&one), "r+rr");
     txn_assert_reads(&one, "bxw");
@@ -114,7 +114,7 @@ static void the_last_header_of_a_producer_stays_with_its_marker(void **state)
     struct one_log one;
 
     begin(&one, "1aa 1+ 1bX 1! 0cc | 0zz");
-    log_allow_dropping_markers(one.log, true);
+    log_allow_purging(one.log, true);
     compact(&one, "");
     simclock_run_for_ms(&one.clock, HOUR_MS);
     compact(&one, "| 0zy");

@@ -1,0 +1,127 @@
+"""One broker's wrong clock deletes nothing, and is reported."""
+import struct
+import time
+
+import calls
+import pytest
+import records
+from folders import problem_texts, said
+from placing import create_on
+
+from cluster import until
+
+DAY = 86400
+OFTEN = {"storage.retention_check": "50ms"}
+
+
+def set_clock(node, seconds):
+    with (node.folder / "clock").open("r+b") as file:
+        file.write(struct.pack("q", seconds))
+
+
+def spawn(node, seconds):
+    (node.folder / "clock").touch()
+    set_clock(node, seconds)
+    node.spawn(CLOCK_FILE=node.folder / "clock")
+
+
+def start(new_cluster, *shifts):
+    cluster = new_cluster(**OFTEN)
+    for node, seconds in zip(cluster, shifts, strict=True):
+        spawn(node, seconds)
+    cluster.wait_brokers()
+    return cluster
+
+
+def wait_for_retention(cluster):
+    """Until each running broker has deleted a record that is really old."""
+    for node in cluster.running():
+        topic = f"old-{time.time_ns()}"
+        create_on(node, topic, [node.id])
+        cluster.produce(topic, [b"old"], timestamp=1000)
+        until("retention has run", lambda n=node, t=topic: not n.on_disk(t))
+
+
+def test_a_new_machine_that_is_ahead_deletes_nothing(new_cluster):
+    cluster = start(new_cluster, 0, 0, 0)
+    one, two, _ = cluster
+    create_on(one, "t", [1, 2, 3])
+    cluster.produce("t", [b"a"])
+    one.lose_disk()
+    spawn(one, 40 * DAY)
+    cluster.wait_brokers()
+    cluster.wait_in_sync("t")
+    one.cli("cluster", "elect", "t", "--partition", 0, "--broker", 1, "--yes")
+    cluster.produce("t", [b"b"])
+    wait_for_retention(cluster)
+    assert [len(node.on_disk("t")) for node in cluster] == [2, 2, 2]
+    text, = problem_texts(two, "clock")
+    assert "the clock of broker 1 is 40d ahead of" in text
+    assert "the clock of broker 1 is" in two.cli(
+        "doctor", "--server", two.bootstrap, status=None).stdout
+    assert "NTP" in said(one)
+    set_clock(one, 0)
+    until("the problem is gone", lambda: not problem_texts(two, "clock"))
+
+
+def test_a_leader_that_falls_behind_stamps_the_true_time(new_cluster):
+    cluster = start(new_cluster, 0, 0, 0)
+    create_on(cluster[1], "stamped", [1, 2, 3],
+              **{"message.timestamp.type": "LogAppendTime"})
+    create_on(cluster[1], "plain", [1, 2, 3])
+    cluster.wait_in_sync()
+    set_clock(cluster[1], -40 * DAY)
+    answer = cluster.at_leader("stamped", 0, lambda c: calls.produce(
+        c, "stamped", records.batch([b"a"])))
+    assert abs(answer["LogAppendTimeMs"] / 1000 - time.time()) < DAY
+    cluster.produce("plain", [b"not from the future"])
+    wait_for_retention(cluster)
+    assert all(node.on_disk("stamped") for node in cluster)
+
+
+def test_of_two_clocks_the_earlier_one_counts(new_cluster):
+    cluster = start(new_cluster, 0, 0, 0)
+    one, two, three = cluster
+    create_on(one, "t", [1, 2, 3])
+    cluster.produce("t", [b"a"])
+    for node in three, two, one:
+        node.stop()
+    (one.data / "wall-clock").unlink(missing_ok=True)
+    spawn(one, 40 * DAY)
+    cluster.start(two)
+    wait_for_retention(cluster)
+    assert one.on_disk("t") and two.on_disk("t")
+    texts = problem_texts(two, "clock")
+    assert len(texts) == 2 and all("the earlier time" in t for t in texts)
+
+
+@pytest.mark.slow
+def test_of_two_clocks_the_later_one_stamps_records(new_cluster):
+    cluster = start(new_cluster, 0, 0, 0)
+    one, _, three = cluster
+    create_on(one, "t", [1], **{"message.timestamp.type": "LogAppendTime"})
+    three.stop()
+    one.stop()
+    spawn(one, -40 * DAY)
+    cluster.wait_brokers()
+    answer = cluster.at_leader("t", 0, lambda c: calls.produce(
+        c, "t", records.batch([b"a"])))
+    assert abs(answer["LogAppendTimeMs"] / 1000 - time.time()) < DAY
+
+
+@pytest.mark.slow
+def test_a_clock_that_is_minutes_ahead_deletes_nothing(new_cluster):
+    cluster = start(new_cluster, 540, 0, 0)
+    create_on(cluster[1], "t", [1, 2, 3], **{"retention.ms": 480_000})
+    cluster.produce("t", [b"a"])
+    wait_for_retention(cluster)
+    assert all(node.on_disk("t") for node in cluster)
+
+
+@pytest.mark.slow
+def test_minutes_are_reported_and_seconds_are_not(new_cluster):
+    cluster = start(new_cluster, -300, 0, 20)
+    until("only broker 1 is named", lambda: [
+        text.split(" is ")[0] for text in problem_texts(cluster[3], "clock")
+    ] == ["the clock of broker 1"])
+    cluster[3].cli("cluster", "status")

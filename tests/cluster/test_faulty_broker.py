@@ -1,0 +1,245 @@
+"""One broker's files or config destroy no record on the other replicas."""
+import calls
+import pytest
+import records
+from folders import create_on as create_alone
+from folders import said, values, wait_equal
+from lanes import TOPIC
+from placing import create_on, moves, reassign
+from test_conflicts import conflicts, fork, roll_back, save
+from test_fresh_copies import BY_NUMBER
+from test_gaps import elect
+from test_repair import (
+    ALL,
+    MIB,
+    fill,
+    problems,
+    restart,
+    segments,
+    wait_whole,
+)
+from test_unconfirmed import write_error
+
+from cluster import until
+
+OFTEN = {"storage.retention_check": "50ms"}
+COMPACTED = {"cleanup.policy": "compact", "segment.bytes": MIB,
+             "min.cleanable.dirty.ratio": 0.01, "delete.retention.ms": 0}
+
+
+def delete(node, *patterns):
+    for pattern in patterns:
+        for path in node.data.glob(f"log/t-0/{pattern}"):
+            path.unlink()
+
+
+@pytest.mark.parametrize("broker", [1, pytest.param(2, marks=pytest.mark.slow)])
+def test_the_oldest_segment_is_deleted_with_its_mark(cluster, broker):
+    fill(cluster, "t")
+    restart(cluster, lambda: delete(cluster[broker], "0" * 20 + ".*"))
+    wait_whole(cluster, "t")
+    assert cluster.read("t") == ALL
+    assert "the oldest segment files are missing" in said(cluster[broker])
+
+
+@pytest.mark.slow
+def test_a_compacted_segment_is_deleted_with_the_list(cluster):
+    fill(cluster, "t", **{"cleanup.policy": "compact"})
+    name = segments(cluster[1], "t")[1].stem
+    restart(cluster, lambda: delete(cluster[1], f"{name}.*", "segments"))
+    assert cluster.read("t") == ALL
+    wait_whole(cluster, "t")
+
+
+@pytest.mark.slow
+def test_a_forced_loss_warns_that_absent_replicas_delete_too(cluster):
+    fill(cluster, "t")
+    one, two, three = cluster
+    for node in three, two, one:
+        node.stop()
+    for node in one, two:
+        segments(node, "t")[0].unlink()
+    cluster.start(one, two)
+    until("both have noticed", lambda: len(problems(one, "damaged")) == 2)
+    assert "replicas that are down will delete them too" in one.cli(
+        "cluster", "accept-loss", "t", "--force", "--yes").stderr
+    wait_whole(cluster.start(), "t")
+    assert three.on_disk("t")[0][0] == 100
+
+
+def swap_volumes(one, two):
+    (one.data / "log").rename(one.folder / "log")
+    (two.data / "log").rename(one.data / "log")
+    (one.folder / "log").rename(two.data / "log")
+
+
+def stop_and_swap(cluster):
+    for node in cluster:
+        cluster.produce(create_alone(cluster, f"t{node.id}", node), [b"only"])
+    cluster[1].stop()
+    cluster[2].stop()
+    swap_volumes(cluster[1], cluster[2])
+    return cluster
+
+
+def test_the_volume_of_another_broker_is_refused(cluster):
+    one, two, _ = stop_and_swap(cluster)
+    for node, owner in (one, 2), (two, 1):
+        node.spawn()
+        assert node.ended(60) == 1
+        assert f"belongs to the node with node.id={owner}" in node.told()
+    swap_volumes(one, two)
+    cluster.start()
+    assert values(cluster, "t1") == values(cluster, "t2") == [b"only"]
+
+
+@pytest.mark.slow
+def test_a_volume_of_unknown_origin_is_not_emptied(cluster):
+    one, two, _ = stop_and_swap(cluster)
+    for node in one, two:
+        (node.data / "log/.disk").unlink()
+    cluster.start()
+    for node, topic in (one, "t2"), (two, "t1"):
+        kept, = node.data.glob(f"log/{topic}-0.*-stray/*.log")
+        assert b"only" in kept.read_bytes()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_offline", [False, True])
+def test_a_moved_replica_goes_only_while_there_is_a_leader(cluster, is_offline):
+    one, two, three = cluster
+    create_on(one, "t", [1, 2])
+    cluster.produce("t", [b"a"])
+    two.stop()
+    assert reassign(one, "t", [1]) == 0
+    until("the move is complete", lambda: not moves(three))
+    if is_offline:
+        one.stop()
+    cluster.start(two)
+    assert bool(list(two.data.glob("log/t-0*"))) == is_offline
+    assert ("set aside" if is_offline else "moved away") in said(two)
+
+
+def stored_values(node, key):
+    return [value for batch in records.on_disk(node.data / "log", "t")
+            for _, found, value in batch.records() if found == key]
+
+
+def compact_until(cluster, what, is_done):
+    def write():
+        cluster.produce("t", [bytes(600_000)], key=b"filler")
+        return is_done()
+    until(what, write)
+
+
+def start_with_a_key(new_cluster):
+    cluster = new_cluster(**OFTEN).start()
+    create_on(cluster[1], "t", [1, 2, 3], **COMPACTED)
+    cluster.produce("t", [b"secret"], key=b"gone")
+    cluster.produce("t", [b"stays"], key=b"kept")
+    wait_equal(cluster, "t")
+    return cluster
+
+
+def purge(cluster):
+    compact_until(cluster, "the key is gone", lambda: not any(
+        stored_values(node, b"gone") for node in cluster))
+
+
+def test_a_tombstone_waits_for_a_broker_that_is_down(new_cluster):
+    cluster = start_with_a_key(new_cluster)
+    one, _, three = cluster
+    three.stop()
+    cluster.produce("t", [None], key=b"gone")
+    for _ in range(3):  # the second run would drop it
+        cluster.produce("t", [b"old", b"new"], key=b"probe")
+        compact_until(cluster, "a compaction has run",
+                      lambda: stored_values(one, b"probe") == [b"new"])
+    assert stored_values(one, b"gone") == [None]
+    purge(cluster.start())
+    assert "damage" not in said(three)
+
+
+@pytest.mark.parametrize("broker", [3, pytest.param(1, marks=pytest.mark.slow)])
+def test_a_restored_folder_brings_no_deleted_key_back(new_cluster, broker):
+    cluster = start_with_a_key(new_cluster)
+    node = cluster[broker]
+    save(node, "t-0")
+    cluster.produce("t", [None], key=b"gone")
+    purge(cluster)
+    restart(cluster, lambda: roll_back(node, "t-0"))
+    cluster.wait_in_sync("t", copies=3)
+    until("the key is gone", lambda: not stored_values(node, b"gone"))
+    assert stored_values(node, b"kept") == [b"stays"]
+    assert "has missed the deletion of keys" in said(node)
+    until("the repair has ended", lambda: not problems(node, "damaged"))
+    node.cli("cluster", "verify")
+
+
+@pytest.mark.slow
+def test_a_new_replica_of_a_purged_log_is_not_damaged(new_cluster):
+    cluster = start_with_a_key(new_cluster)
+    for n in range(5):  # more than one update
+        cluster.produce("t", [bytes(600_000)], key=b"%d" % n)
+    cluster.produce("t", [None], key=b"gone")
+    purge(cluster)
+    cluster[3].lose_disk()
+    cluster.start().wait_in_sync("t", copies=3)
+    elect(cluster, 3)
+    assert values(cluster, "t")[0] == b"stays"
+    assert "damage" not in said(cluster[3])
+
+
+def test_a_default_of_compact_spares_the_journals(new_cluster):
+    cluster = new_cluster(1, config="""
+topics = { probe = {}, orders = { partitions = 2, partitioner = "by-number",
+  config = { ["cleanup.policy"] = "delete" } } }
+defaults = { config = { ["cleanup.policy"] = "compact",
+  ["segment.ms"] = 1000, ["min.cleanable.dirty.ratio"] = 0 } }""", **OFTEN)
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    logs = cluster.start()[1].data / "log"
+    with cluster[1].connect() as connection:
+        producer = calls.producer_id(connection)
+    sequences = iter(range(0, 1 << 30, 2))
+    runs = set()
+
+    def has_compacted_thrice():
+        cluster.produce(TOPIC, [b"a", b"b"], key=[b"0", b"1"],
+                        producer=(producer, 0, next(sequences)))
+        cluster.produce("probe", [b"a"], key=b"k")
+        runs.add((logs / "probe-0/compacted").read_text())
+        return len(runs) > 2
+
+    until("the other topic is compacted", has_compacted_thrice)
+    assert cluster[1].on_disk(f"__lanes.{TOPIC}")
+    assert not list(logs.glob("__lanes.*/compacted"))
+
+
+@pytest.mark.slow
+def test_a_leader_with_async_overrules_no_follower_that_syncs(new_cluster):
+    cluster = new_cluster()
+    for broker in 1, 2:
+        cluster[broker].settings["storage.flush"] = "async"
+    before = fork(cluster.start())
+    until("broker 3 is judged", lambda: conflicts(cluster[1]) or len(
+        cluster.partition("t")["IsrNodes"]) == 3)
+    assert cluster[3].on_disk("t") == before
+
+
+@pytest.mark.slow
+def test_uncommitted_records_are_kept_for_a_day(new_cluster):
+    cluster = new_cluster(**OFTEN).start()
+    one, two, _ = cluster
+    create_on(one, "t", [1, 2], **{"min.insync.replicas": 2})
+    cluster.produce("t", [b"a"])
+    two.stop()
+    assert write_error(one, "t") == 0
+    one.stop()
+    assert cluster.start(two).leader("t") is two
+    cluster.start().wait_in_sync("t")
+    kept, = one.data.glob("log/t-0/*.uncommitted")
+    assert b"new" in kept.read_bytes() and "are dropped" not in said(one)
+    old = kept.with_stem(f"{int(kept.stem) - 25 * 3600_000:020}")
+    restart(cluster, old.touch, one)
+    until("the old file is gone", lambda: not old.exists())
+    assert kept.exists()
