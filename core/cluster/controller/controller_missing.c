@@ -124,8 +124,8 @@ static bool missing_was_async(const struct controller *controller,
     return then.flush == TOPIC_FLUSH_ASYNC;
 }
 
-/* Then the other replicas have synced all committed records. They may have left
- * the ISR since, as after a crash of all brokers. */
+/* A full ISR means that the other replicas have synced all committed records.
+ * They may have left it since, as after a crash of all brokers. */
 bool controller_saw_all_in_sync(const struct controller *controller,
                                 const struct topic *topic, int32_t index)
 {

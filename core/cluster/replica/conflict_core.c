@@ -104,19 +104,17 @@ static bool conflict_core_is_shorter(const struct copy_request_report *report,
                             report->last_epoch_start >= log->end)));
 }
 
-/* Whether the follower is known to have all committed records. A restart of all
- * brokers takes the first ones out of ISR and ELR, although they lack nothing.
- * Both must have seen that, because one may have missed the last change of the
- * ISR. */
+/* Whether a follower outside the ELR has all committed records. After a crash
+ * of all brokers, the first ones to restart leave ISR and ELR although they
+ * lack nothing. Leader and follower must both have seen a full ISR, because
+ * either may have missed its last change. */
 static bool conflict_core_can_confirm(const struct replica_core *core,
-                                      const struct replica_follower *follower,
                                       const struct copy_request_report *report,
                                       const struct replica_ends *log)
 {
-    return follower->is_in_elr ||
-           (core->saw_all_in_sync && report->saw_all_in_sync &&
-            report->durable_end >= core->high_watermark &&
-            (report->end_offset > 0 || log->end == 0));
+    return core->saw_all_in_sync && report->saw_all_in_sync &&
+           report->durable_end >= core->high_watermark &&
+           (report->end_offset > 0 || log->end == 0);
 }
 
 /* Whether the follower should lead instead. An eligible one needs no proof that
@@ -135,7 +133,7 @@ static bool conflict_core_prefers(const struct replica_core *core,
            (!core->has_journal || follower->is_in_sync ||
             follower->is_in_elr) &&
            (!core->is_unconfirmed ||
-            conflict_core_can_confirm(core, follower, report, log)) &&
+            conflict_core_can_confirm(core, report, log)) &&
            conflict_core_is_shorter(report, log);
 }
 
@@ -146,7 +144,7 @@ static bool conflict_core_must_wait(const struct replica_core *core,
                                     const struct replica_ends *log)
 {
     return core->is_unconfirmed && !follower->is_in_elr &&
-           (!conflict_core_can_confirm(core, follower, report, log) ||
+           (!conflict_core_can_confirm(core, report, log) ||
             report->end_offset > log->end);
 }
 

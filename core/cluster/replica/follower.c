@@ -110,7 +110,7 @@ static void follower_save(struct copy *copy)
 {
     enum err err = follower_keep_step(copy);
 
-    if (err && copy->cut.is_uncommitted) { /* they are not worth a wait */
+    if (err && copy->cut.is_uncommitted) { /* a full disk must not block it */
         follower_shorten(copy);
     } else if (err) {
         follower_fail(copy, err);

@@ -29,7 +29,6 @@ static struct replica *replica_new(const struct replica_options *options)
     atomic_init(&replica->leader_epoch, -1);
     atomic_init(&replica->reconciled_epoch, -1);
     replica->reconcile.deliver = replica_deliver_reconcile;
-    replica->flush_commit = options->config.flush_commit;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;
     replica->traffic = options->traffic;
@@ -162,10 +161,9 @@ void replica_configure(struct replica *replica, const struct log_config *config)
     must(loop_is_current(replica->loop));
     must(atomic_load(&replica->open));
     log_configure(replica->log, config);
-    if (config->flush_commit && !replica->flush_commit) {
+    if (config->flush_commit && replica->core.is_async) {
         log_flush(replica->log); /* the last records may not be synced */
     }
-    replica->flush_commit = config->flush_commit;
     replica_note_config(replica, config);
     replica_advance(replica);
     replica_want_retention(replica);

@@ -80,7 +80,7 @@ static bool replica_append_wait(struct replica_append *append)
     int64_t end = append->log_append.last_offset + 1;
     enum err err = ERR_NONE;
 
-    if ((append->on_disk || (append->acks != 0 && replica->flush_commit)) &&
+    if ((append->on_disk || (append->acks != 0 && !replica->core.is_async)) &&
         watch_wait(log_flushed_watch(replica->log), &append->waiter, end)) {
         return true;
     }
@@ -180,13 +180,13 @@ static void replica_append_written(struct log_append *log_append, enum err err)
     }
     /* The first append of a write may have moved the high watermark over all
      * of them. */
-    if ((!replica->flush_commit || replica->copy != NULL) &&
+    if ((replica->core.is_async || replica->copy != NULL) &&
         replica->core.high_watermark <= log_append->last_offset) {
         replica_advance(replica);
     }
     replica_want_retention(replica);
     append->waiter.wake = replica_append_woken;
-    if (append->on_disk && !replica->flush_commit) {
+    if (append->on_disk && replica->core.is_async) {
         log_flush(replica->log);
     }
     if (replica_append_wait(append)) {

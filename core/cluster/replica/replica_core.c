@@ -126,8 +126,9 @@ static void replica_core_note_losses(struct replica_core *core,
     core->is_in_sync = broker_ids_have(p->isr, p->isr_count, core->node);
     core->forced_epoch = core->is_in_sync || is_in_elr ? 0 : p->forced_epoch;
     core->conflict_from = p->conflict_to > 0 ? p->conflict_from : -1;
-    /* A crash takes it out of the ISR. So it shares an ISR only after a
-     * comparison, and without a right to lead it needs one anyway. */
+    /* A crash takes a replica out of the ISR, so it shares an ISR again only
+     * after a comparison of logs. The only eligible replica has none to compare
+     * with. One that is not eligible must match a leader first. */
     if (core->is_in_sync ? p->isr_count > 1 || p->elr_count == 0 : !is_in_elr) {
         core->is_unconfirmed = false;
     }
@@ -403,7 +404,7 @@ struct copy_reply_update replica_core_send(const struct replica_core *core,
                                        .start_offset = log->start,
                                        .high_watermark = core->high_watermark};
 
-    /* The file has no checksum, and a right value is never above this. */
+    /* "purged" has no checksum. A value above the watermark may be damage. */
     update.purged_end = log->purged <= core->high_watermark ? log->purged : 0;
     follower->sent_end = next_offset;
     follower->sent_start = log->start;

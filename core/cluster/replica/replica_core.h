@@ -21,9 +21,9 @@
  * has its whole log and more. Other followers save what they cut for it. A
  * topic that was created after the start has no older copy, and is proven.
  *
- * Such a replica is also *unconfirmed* while another one is eligible and the
- * two logs have not been compared. As a leader it then takes no write and no
- * other follower, which would replace records that it has silently lost.
+ * An unproven replica is also *unconfirmed* while another one is eligible and
+ * the two logs have not been compared. As a leader it then takes no write and
+ * no other follower, which would replace records that it has silently lost.
  *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
@@ -331,7 +331,7 @@ struct replica_step {
     } kind;
     int64_t offset;
     bool keeps; /* before the cut, it saves the records from keep_from on */
-    bool is_uncommitted; /* they are, and no crash puts that in doubt */
+    bool is_uncommitted; /* those records were certainly never committed */
     int64_t keep_from;
 };
 

@@ -77,7 +77,6 @@ struct replica {
     void (*damage_changed)(void *arg);
     void *damage_arg;
     struct watch committed; /* the high watermark */
-    bool flush_commit;
     bool removing;
     int64_t retention_check_ms;
     struct wall *wall;

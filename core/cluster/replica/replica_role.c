@@ -15,7 +15,7 @@ struct replica_ends replica_ends(const struct replica *replica)
 
     return (struct replica_ends){
         .start = replica_shared_start(replica),
-        .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
+        .durable = replica->core.is_async ? end : log_flushed_end(replica->log),
         .end = end,
         .purged = log_purged_end(replica->log),
         .epochs = log_epochs(replica->log),

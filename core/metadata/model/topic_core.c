@@ -178,8 +178,8 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->lanes_id = parts->lanes_id;
     topic->is_lanes = topic_name_is_lanes(parts->name);
     topic->settings = *parts->defaults;
-    if (topic
-            ->is_lanes) { /* compaction would drop receipts: they have no key */
+    /* Compaction would drop a journal's receipts, which have no key. */
+    if (topic->is_lanes) {
         topic->settings.cleanup_policy = TOPIC_CLEANUP_DELETE;
     }
     topic_override_settings(topic, &topic->settings);

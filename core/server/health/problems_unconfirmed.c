@@ -17,8 +17,8 @@ static void unconfirmed_add(struct problems *problems,
             .text = arena_printf(
                 problems->arena,
                 "%s-%d takes no writes and cannot move: broker %d leads it "
-                "after a crash, "
-                "and waits to compare its log with that of broker %d",
+                "after a crash, and waits to compare its log with that of "
+                "broker %d",
                 topic->name.ptr, index, self, awaited),
             .remedy = arena_printf(
                 problems->arena,

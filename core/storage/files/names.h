@@ -26,19 +26,20 @@ enum {
 #define NAMES_MARK  ".start.tmp"
 #define NAMES_STRAY "-stray" /* a folder of a topic that is not known */
 
-#define NAMES_POINT       "flushed-point"
-#define NAMES_START       "log-start"
-#define NAMES_STATE       "producer-state"
-#define NAMES_CLEAN       "compacted"
-#define NAMES_DAMAGE      "damage"
-#define NAMES_UNCOMMITTED ".uncommitted"
-#define NAMES_PURGED      "purged"
-#define NAMES_SEGMENTS    "segments"
-#define NAMES_JOURNAL     "has-journal" /* see replica/replica_folder.c */
-#define NAMES_LOST        "lost-folder" /* see replica/replica_manager_lost.c */
-#define NAMES_EMPTIED     "emptied"     /* the same */
-#define NAMES_METADATA    "partition.metadata"
-#define NAMES_EPOCHS      "leader-epoch-checkpoint"
+#define NAMES_UNCOMMITTED ".uncommitted" /* behind a time, not an offset */
+
+#define NAMES_POINT    "flushed-point"
+#define NAMES_START    "log-start"
+#define NAMES_STATE    "producer-state"
+#define NAMES_CLEAN    "compacted"
+#define NAMES_DAMAGE   "damage"
+#define NAMES_PURGED   "purged"
+#define NAMES_SEGMENTS "segments"
+#define NAMES_JOURNAL  "has-journal" /* see replica/replica_folder.c */
+#define NAMES_LOST     "lost-folder" /* see replica/replica_manager_lost.c */
+#define NAMES_EMPTIED  "emptied"     /* the same */
+#define NAMES_METADATA "partition.metadata"
+#define NAMES_EPOCHS   "leader-epoch-checkpoint"
 
 /* <folder>/<base><suffix> */
 void names_path(char path[NAMES_PATH_BYTES], const char *folder, int64_t base,

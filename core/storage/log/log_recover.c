@@ -8,7 +8,7 @@
  * 3. Mend the end: a log shorter than the point goes on at the point.
  * 4. The producers' state.
  * 5. Write the bytes above the point again, sync them, and store the point.
- * From here on the whole log counts as flushed. */
+ *    From here on the whole log counts as flushed. */
 #include "storage/log/log_folder.h"
 #include "storage/log/log_rebuild.h"
 
