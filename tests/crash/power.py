@@ -107,10 +107,6 @@ class Folder(Pending):
             else:
                 state.pop(name, None)
 
-    def give_up(self, mark):
-        """Names stay pending: a file system that cannot write its journal
-        takes no further change."""
-
     def some(self, chance):
         """The first so many changes of names."""
         return self.after(chance.randint(0, len(self.changes)))

@@ -47,8 +47,11 @@ def test_each_that_fails_ends_the_process(each, file, calls):
 
 
 @pytest.mark.parametrize("file", FILES)
-def test_a_restart_does_not_trust_the_pages_of_a_failed_sync(each, file):
-    """Linux keeps them readable, and never writes them."""
+def test_a_restart_does_not_trust_the_pages_of_a_failed_sync(each, file,
+                                                             monkeypatch):
+    """Linux keeps them readable, and never writes them. It does not lose names
+    in that way: a file system whose journal fails takes no further change."""
+    monkeypatch.setattr(power.Folder, "give_up", lambda *_: None)
     for run, _ in each(file, "eio", "sync"):
         node = run.node
         node.start(journal=node.power_cut())

@@ -19,7 +19,10 @@ pytestmark = pytest.mark.ours
 FIRST_SEED = int(os.environ.get("SEED", "1"))
 CODEC = """return { api = 1, samples = { "x" },
   encode = function(value) return "TAG" .. value end,
-  decode = function(stored) return (assert(stored:match "^TAG(.*)")) end }"""
+  decode = function(stored)
+    assert(stored:sub(1, #"TAG") == "TAG")
+    return stored:sub(#"TAG" + 1)
+  end }"""
 CONFIG = """topics = {
   plain = { config = { ["segment.bytes"] = 1048576 } },
   table = { config = { ["cleanup.policy"] = "compact,delete",
@@ -99,6 +102,8 @@ class History:
         where = self.connection, *self.chance.choice(PARTITIONS)
         trim(*where, self.chance.randint(offset_at(*where, -2),
                                          offset_at(*where, -1)))
+        if "routed" in where:  # it may refuse the transaction's next records
+            self.end_transaction()
 
     def replace_codec(self):
         (self.node.folder / "plugins" / "codec.lua").write_text(
