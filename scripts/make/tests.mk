@@ -37,7 +37,8 @@ $(OUT)/unit/%: $(OBJ)/tests/unit/%.o $(OBJ)/tests/lib/only.o
 	$(call link,-lcmocka $(QUICK_LINKER))
 
 # The other programs, and the libraries that tests preload into a broker.
-PROGRAMS := $(filter-out $(OUT)/lib/% $(OUT)/unit/% %_shim,$(call tests,*/*))
+# Sanitizers cannot follow the stacks and heaps of cluster_world.
+PROGRAMS := $(filter-out $(OUT)/lib/% $(OUT)/unit/% %_shim $(if $(SAN),%/cluster_world),$(call tests,*/*))
 FUZZERS := $(filter $(OUT)/fuzz/%,$(PROGRAMS))
 SHIMS := $(addsuffix .so,$(call tests,*/*_shim))
 $(PROGRAMS): $(OUT)/linked
@@ -47,6 +48,23 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 	$(call link)
 $(OUT)/%_shim.so: tests/%_shim.c
 	$(call say,ld $@) $(CC) $(filter-out -fsanitize%,$(CFLAGS:-fPIE=-fPIC)) -shared -o $@ $< -ldl
+
+# The world of whole brokers; see tests/sim/README.md.
+SIM_SYSTEM := $(call object,$(wildcard tests/sim/system/*.c))
+SIM_CLUSTER := $(call object,$(wildcard tests/sim/cluster/*.c))
+SIM_BUGS := tests/sim/cluster/bugs.lua
+SIM_PLANTED := $(patsubst %.c,$(OBJ)/planted/%.o,$(shell $(LUA) $(SIM_BUGS) 2> /dev/null))
+$(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | build/gen/base/errors.h build/gen/wire.mk
+$(OBJ)/planted/%.c: core/%.c $(SIM_BUGS)
+	@mkdir -p $(@D) && $(LUA) $(SIM_BUGS) $*.c > $@
+$(OBJ)/planted/%.o: $(OBJ)/planted/%.c
+	$(call compile)
+$(OBJ)/planted/program.o: tests/sim/system/link $(SIM_SYSTEM) $(SIM_PLANTED) \
+    $(call object,$(wildcard core/*.c)) $(ARCHIVES) $(OUT)/linked
+	$(call say,ld $@) $< $@ '$(SIM_SYSTEM)' $(filter-out $(SIM_SYSTEM),$(filter %.o %.a,$^)) \
+	    $(filter %.a,$(call archives,$(call libs,$(LUA_PKG) libuv sqlite3 jansson $(if $(RAFT),,raft)))) $(RAFT)
+$(OUT)/sim/cluster_world: $(SIM_SYSTEM) $(SIM_CLUSTER) $(OBJ)/planted/program.o
+$(OUT)/sim/cluster_world: private LDFLAGS += -no-pie
 
 # The benchmarks' clients, which link librdkafka.
 LOADS := $(addprefix $(OUT)/bench/,load latency transactions)

@@ -37,7 +37,9 @@ struct siminode {
     unsigned refs;    /* names in both pictures, changes, handles */
     unsigned names;   /* in the live picture */
     unsigned handles;
+    uint64_t number;
     bool is_folder;
+    bool has_failed_sync;
     struct simbytes live;
     struct simbytes safe;
     struct list changes;
@@ -79,6 +81,7 @@ struct simdisk {
     uint64_t limit_bytes;
     int64_t wall_ms;
     uint64_t sync_count;
+    uint64_t inode_count;
     uint64_t seed;
 };
 
@@ -138,6 +141,7 @@ static struct siminode *siminode_new(struct simdisk *sim, bool is_folder)
 {
     struct siminode *inode = MEM_NEW(struct siminode);
 
+    inode->number = ++sim->inode_count;
     inode->is_folder = is_folder;
     inode->modified_ms = sim->wall_ms;
     list_init(&inode->changes);
@@ -805,16 +809,15 @@ static enum err sim_modified_ms(struct disk *disk, const char *path,
 static uint64_t sim_free_bytes(struct disk *disk, const char *path)
 {
     struct simdisk *sim = simdisk_of(disk);
-    uint64_t left = 0;
-    uint64_t used;
+    uint64_t left;
 
     (void)path;
     pthread_mutex_lock(&sim->lock);
-    used = simdisk_used(sim);
-    if (sim->limit_bytes == UINT64_MAX) {
-        left = UINT64_MAX;
-    } else if (used < sim->limit_bytes) {
-        left = sim->limit_bytes - used;
+    left = sim->limit_bytes;
+    if (left != UINT64_MAX) {
+        uint64_t used = simdisk_used(sim);
+
+        left -= MIN(used, left);
     }
     pthread_mutex_unlock(&sim->lock);
     return left;
@@ -949,7 +952,7 @@ static void crash_file(struct simdisk *sim, struct siminode *inode,
     uint64_t kept;
     bool is_cut = false;
 
-    if (list_is_empty(&inode->changes)) {
+    if (list_is_empty(&inode->changes) && !inode->has_failed_sync) {
         return;
     }
     list_each(node, &inode->changes)
@@ -1176,6 +1179,59 @@ bool simdisk_rot(struct simdisk *sim, const char *path, uint64_t position,
     }
     pthread_mutex_unlock(&sim->lock);
     return is_there;
+}
+
+void simdisk_fail_sync(struct file *file)
+{
+    struct siminode *inode = sim_enter(file, "sync", NULL);
+
+    must(inode != NULL);
+    list_each(node, &inode->changes)
+    {
+        struct simchange *change = container_of(node, struct simchange, node);
+
+        if (change->data == NULL) {
+            simbytes_apply(&inode->safe, change);
+        }
+    }
+    simbytes_resize(&inode->safe, inode->live.len);
+    siminode_drop_changes(inode);
+    inode->has_failed_sync = true;
+    sim_leave(file, ERR_NONE);
+}
+
+static struct stat siminode_stat(const struct siminode *inode)
+{
+    return (struct stat){.st_dev = 1,
+                         .st_ino = inode->number,
+                         .st_mode =
+                             inode->is_folder ? S_IFDIR | 0700 : S_IFREG | 0600,
+                         .st_nlink = inode->names,
+                         .st_size = (off_t)inode->live.len,
+                         .st_mtim = {inode->modified_ms / 1000,
+                                     inode->modified_ms % 1000 * 1000000}};
+}
+
+bool simdisk_stat(struct simdisk *sim, const char *path, struct stat *out)
+{
+    struct siminode *inode;
+
+    pthread_mutex_lock(&sim->lock);
+    inode = simdisk_find(sim, path);
+    if (inode != NULL) {
+        *out = siminode_stat(inode);
+    }
+    pthread_mutex_unlock(&sim->lock);
+    return inode != NULL;
+}
+
+void simdisk_stat_file(struct file *file, struct stat *out)
+{
+    struct siminode *inode = sim_enter(file, "look at", NULL);
+
+    must(inode != NULL);
+    *out = siminode_stat(inode);
+    sim_leave(file, ERR_NONE);
 }
 
 uint64_t simdisk_sync_count(struct simdisk *sim)

@@ -18,6 +18,7 @@
 #define LIB_SIMDISK_H
 
 #include "io/loop/file.h"
+#include <sys/stat.h>
 
 struct simdisk;
 
@@ -43,6 +44,12 @@ void simdisk_wall_ms(struct simdisk *sim, int64_t wall_ms);
  * when there is no such file or byte. */
 bool simdisk_rot(struct simdisk *sim, const char *path, uint64_t position,
                  uint8_t mask);
+/* Does what Linux does when a sync fails: the unsynced bytes stay readable
+ * until the next crash, but no later sync writes them. */
+void simdisk_fail_sync(struct file *file);
+/* As stat() and fstat(). False: there is no such path. */
+bool simdisk_stat(struct simdisk *sim, const char *path, struct stat *out);
+void simdisk_stat_file(struct file *file, struct stat *out);
 /* Syncs of files and folders since the start: for "how often". */
 uint64_t simdisk_sync_count(struct simdisk *sim);
 

@@ -1,0 +1,471 @@
+/* faults.c - the kinds of faults, and the rounds in which they come.
+ *
+ * Crashes, cuts and failing disks hit any broker. In each round, only one
+ * broker gets wrong files, a wrong clock or a wrong config: the suspect. Two
+ * brokers have each acknowledged record, so one good copy always remains. */
+#include "sim/cluster/world.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+enum { ROUND_FAULTS = 25, PAUSE_MS = 2500, DOWN_MS = 8000, KINDS_PERCENT = 30 };
+
+static struct node *suspect;
+static struct partition *target; /* of most harm to files */
+static struct disk *snapshot;    /* of the suspect's log/ */
+static struct arena scratch;     /* of one fault */
+
+static int any_time_ms(void)
+{
+    return random_below(chance(50) ? DOWN_MS : DOWN_MS / 10);
+}
+
+static struct partition *any_partition(void)
+{
+    return &world.partitions[random_below(world.partition_count)];
+}
+
+/* ---- processes ---- */
+
+static void stop_node(struct node *node)
+{
+    say("FAULT: broker %d is stopped", node->id);
+    node_stop(node, SIGTERM, any_time_ms());
+}
+
+static void kill_node(struct node *node)
+{
+    say("FAULT: broker %d is killed", node->id);
+    node_stop(node, SIGKILL, any_time_ms());
+}
+
+static void cut_power(struct node *node)
+{
+    say("FAULT: broker %d loses its power", node->id);
+    machine_cut_power(node->program.machine);
+    node->down_until_ms = now_ms() + any_time_ms();
+}
+
+static void take_down(struct node *node)
+{
+    static void (*const ways[])(struct node *) = {stop_node, kill_node,
+                                                  cut_power};
+
+    ANY_OF(ways)(node);
+}
+
+static void take_all_down(struct node *first)
+{
+    take_down(first);
+    each_node(node)
+    {
+        take_down(node);
+    }
+}
+
+static void cut_all_power(struct node *any)
+{
+    each_node(node)
+    {
+        cut_power(node);
+    }
+}
+
+static void pause_node(struct node *node)
+{
+    int ms = any_time_ms();
+
+    say("FAULT: broker %d stands still for %d ms", node->id, ms);
+    node->program.machine->paused_until_ms = now_ms() + ms;
+}
+
+/* ---- the network, and disks that keep their data ---- */
+
+static void mend_links(void)
+{
+    for (int id = 0; id < MACHINES_MAX; id++) {
+        memset(sys.machines[id].is_cut, 0, sizeof(sys.machines[id].is_cut));
+    }
+}
+
+static void cut_links(struct node *node)
+{
+    bool is_total = chance(50);
+
+    say("FAULT: all links work again");
+    mend_links();
+    for (int id = chance(70) ? 1 : MACHINES_MAX; id <= world.node_count; id++) {
+        if (id != node->id && (is_total || chance(50))) {
+            bool is_one_way = !is_total && chance(30);
+
+            say("FAULT: the link %d %s %d is cut", node->id,
+                is_one_way ? "->" : "<->", id);
+            sys.machines[node->id].is_cut[id] = true;
+            sys.machines[id].is_cut[node->id] = !is_one_way;
+        }
+    }
+}
+
+static void slow_disk(struct node *node)
+{
+    static const int times_ms[] = {1, 1, 5, 30, 200};
+    int ms = ANY_OF(times_ms);
+
+    say("FAULT: the syncs of broker %d take up to %d ms", node->id, ms);
+    node->program.machine->sync_us = ms * 1000;
+}
+
+static void fail_sync(struct node *node)
+{
+    static const char *const suffixes[] = {".log", ".log", ".wal", "-wal", ""};
+
+    node->program.machine->failing_sync = ANY_OF(suffixes);
+    say("FAULT: broker %d will fail to sync *%s", node->id,
+        node->program.machine->failing_sync);
+}
+
+static void free_disks(void)
+{
+    each_node(node)
+    {
+        simdisk_limit(node->program.machine->disk, UINT64_MAX);
+    }
+}
+
+static void fill_disk(struct node *node)
+{
+    struct simdisk *disk = node->program.machine->disk;
+    int left = random_below(chance(50) ? 1 << 20 : 4096);
+
+    say("FAULT: only the disk of broker %d is full, with %d bytes left",
+        node->id, left);
+    free_disks();
+    simdisk_limit(disk, simdisk_used_bytes(disk) + (uint64_t)left);
+}
+
+/* ---- operators ---- */
+
+static void trim(struct node *any)
+{
+    struct partition *p = chance(50) ? target : any_partition();
+    int offset = random_below(p->acknowledged_end + 1);
+
+    if (!p->topic->is_compacted) {
+        say("FAULT: %s is trimmed to offset %d", p->name, offset);
+        client_trim(p, offset);
+    }
+}
+
+static void move(struct node *first)
+{
+    struct partition *p = chance(50) ? target : any_partition();
+    int32_t replicas[MACHINES_MAX] = {0};
+
+    for (int i = 0; i < p->topic->replicas; i++) {
+        replicas[i] = (first->id - 1 + i) % world.node_count + 1;
+    }
+    say("FAULT: %s moves to the brokers from %d on", p->name, first->id);
+    client_move(p, replicas);
+}
+
+static void elect(struct node *any)
+{
+    struct partition *p = chance(50) ? target : any_partition();
+
+    say("FAULT: the preferred leader of %s is elected", p->name);
+    client_elect(p);
+}
+
+static void exchange_volumes(struct node *one, struct node *other)
+{
+    struct simdisk *spare = simdisk_open();
+
+    say("FAULT: brokers %d and %d exchange log/", one->id, other->id);
+    node_stop(one, SIGTERM, DAY_MS);
+    node_stop(other, SIGTERM, 0);
+    one->down_until_ms = 0;
+    free_disks();
+    folder_copy(node_disk(one), simdisk_disk(spare), "/data/log");
+    folder_copy(node_disk(other), node_disk(one), "/data/log");
+    folder_copy(simdisk_disk(spare), node_disk(other), "/data/log");
+    simdisk_close(spare);
+}
+
+static void swap_volumes(struct node *one)
+{
+    struct node *other = &world.nodes[one->id % world.node_count + 1];
+
+    if (disk_exists(node_disk(one), "/data/log/.disk") &&
+        disk_exists(node_disk(other), "/data/log/.disk")) {
+        exchange_volumes(one, other);
+        sleep_ms(random_below(PAUSE_MS));
+        exchange_volumes(one, other);
+    }
+}
+
+/* ---- the suspect ---- */
+
+static void set_clock(struct node *any)
+{
+    static const int minutes[] = {0, 2, 5, 30, 120, 40 * 1440};
+    int skew = ANY_OF(minutes);
+
+    skew = chance(60) ? skew : -skew;
+    say("FAULT: the clock of broker %d is off by %d min", suspect->id, skew);
+    suspect->program.machine->skew_ms = skew * INT64_C(60000);
+}
+
+static void set_defaults(struct node *any)
+{
+    static const char *const settings[] = {
+        "defaults.config['retention.ms'] = 1000",
+        "defaults.config['retention.bytes'] = 1",
+        "defaults.config['cleanup.policy'] = 'compact'",
+        "defaults.config['min.insync.replicas'] = 1",
+        "storage.flush = 'async'"};
+
+    suspect->wrong_setting = ANY_OF(settings);
+    say("FAULT: broker %d gets %s", suspect->id, suspect->wrong_setting);
+    take_down(suspect);
+}
+
+/* Gives the suspect's disk, while the broker is down. */
+static struct disk *begin_harm(void)
+{
+    if (suspect->program.process != NULL) {
+        take_down(suspect);
+    }
+    suspect->is_harmed = true;
+    return node_disk(suspect);
+}
+
+static void flip_bit(const char *path, int position)
+{
+    say("FAULT: broker %d has a flipped bit in %s at %d", suspect->id, path,
+        position);
+    suspect->is_harmed = true;
+    simdisk_rot(suspect->program.machine->disk, path, (uint64_t)position,
+                (uint8_t)(1 << random_below(8)));
+}
+
+/* Write-ahead files end with many zeros, where harm would change nothing. */
+static int any_position(const char *path)
+{
+    struct str content = folder_read(node_disk(suspect), path, &scratch);
+
+    while (content.len > 0 && content.ptr[content.len - 1] == 0) {
+        content.len--;
+    }
+    return random_below((int64_t)content.len + 1);
+}
+
+static void remove_file(const char *path)
+{
+    say("FAULT: broker %d loses %s", suspect->id, path);
+    must(!disk_remove(node_disk(suspect), path, NULL));
+}
+
+static void shorten_file(const char *path, int bytes)
+{
+    struct file *file;
+
+    say("FAULT: broker %d keeps %d bytes of %s", suspect->id, bytes, path);
+    must(!file_open(node_disk(suspect), path, FILE_WRITE, &file, NULL));
+    must(!file_truncate(file, (uint64_t)bytes, NULL));
+    file_close(file);
+}
+
+static void harm_any_file(const char *folder, const char *suffix)
+{
+    struct paths files = folder_files(begin_harm(), folder, suffix, &scratch);
+    const char *path =
+        files.count == 0 ? NULL : files.items[random_below(files.count)];
+
+    if (path != NULL && chance(33)) {
+        remove_file(path);
+    } else if (path != NULL) {
+        int position = any_position(path);
+
+        (chance(50) ? flip_bit : shorten_file)(path, position);
+    }
+    folder_sync_all(node_disk(suspect));
+}
+
+static void harm_file(struct node *any)
+{
+    harm_any_file(target->folder, chance(50) ? ".log" : "");
+}
+
+static void harm_wal(struct node *any)
+{
+    (chance(50) ? cut_all_power : cut_power)(suspect);
+    harm_any_file("/data/log", ".wal");
+}
+
+static void rot(struct node *any)
+{
+    struct paths files = folder_files(node_disk(suspect), target->folder,
+                                      chance(50) ? ".log" : "", &scratch);
+
+    if (files.count > 0) {
+        const char *path = files.items[random_below(files.count)];
+
+        flip_bit(path, any_position(path));
+    }
+}
+
+/* As `rm BASE.*` or `rm *.SUFFIX`, most often for the oldest segment. */
+static void remove_by_pattern(struct node *any)
+{
+    struct paths files =
+        folder_files(begin_harm(), target->folder, "", &scratch);
+    bool is_prefix = chance(70);
+    const char *model;
+    size_t stem;
+
+    if (files.count == 0) {
+        return;
+    }
+    model = files.items[chance(40) ? 0 : random_below(files.count)];
+    stem = strcspn(model, ".");
+    for (int i = 0; i < files.count; i++) {
+        const char *path = files.items[i];
+
+        if (is_prefix ? strncmp(path, model, stem) == 0
+                      : strcmp(path + strcspn(path, "."), model + stem) == 0) {
+            remove_file(path);
+        }
+    }
+    folder_sync_all(node_disk(suspect));
+}
+
+static void roll_back(struct node *any)
+{
+    if (!disk_exists(snapshot, target->folder) || chance(30)) {
+        say("FAULT: %s of broker %d is saved", target->name, suspect->id);
+        folder_copy(node_disk(suspect), snapshot, target->folder);
+    } else {
+        struct disk *disk = begin_harm();
+
+        say("FAULT: %s of broker %d is rolled back", target->name, suspect->id);
+        free_disks();
+        folder_copy(snapshot, disk, target->folder);
+    }
+}
+
+static void remove_folder(const char *folder)
+{
+    folder_remove(begin_harm(), folder);
+    say("FAULT: broker %d loses %s", suspect->id, folder);
+    folder_sync_all(node_disk(suspect));
+}
+
+static void lose_folder(struct node *any)
+{
+    remove_folder(target->folder);
+}
+
+static void lose_disk(struct node *any)
+{
+    remove_folder(chance(50) ? "/data" : "/data/log");
+}
+
+/* ---- the rounds ---- */
+
+static const struct kind {
+    const char *name;
+    void (*inject)(struct node *any);
+    bool harms_all_partitions;
+} kinds[] = {
+    {"stop", stop_node, false},
+    {"kill", kill_node, false},
+    {"power", cut_power, false},
+    {"restart-all", take_all_down, false},
+    {"blackout", cut_all_power, false},
+    {"pause", pause_node, false},
+    {"links", cut_links, false},
+    {"slow", slow_disk, false},
+    {"sync", fail_sync, false},
+    {"full", fill_disk, false},
+    {"trim", trim, false},
+    {"move", move, false},
+    {"elect", elect, false},
+    {"swap", swap_volumes, false},
+    {"clock", set_clock, false},
+    {"defaults", set_defaults, false},
+    {"file", harm_file, false},
+    {"rot", rot, false},
+    {"pattern", remove_by_pattern, false},
+    {"rollback", roll_back, false},
+    {"folder", lose_folder, false},
+    {"wal", harm_wal, true},
+    {"disk", lose_disk, true},
+};
+
+static const struct kind *chosen[ARRAY_COUNT(kinds)];
+static int chosen_count;
+
+bool faults_choose(const char *left_out)
+{
+    bool spares_disks = true;
+
+    while (chosen_count == 0) {
+        for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+            if (chance(KINDS_PERCENT) && !strstr(left_out, kinds[i].name)) {
+                say("this seed has the fault %s", kinds[i].name);
+                chosen[chosen_count++] = &kinds[i];
+                spares_disks &= !kinds[i].harms_all_partitions;
+            }
+        }
+    }
+    return spares_disks;
+}
+
+static void faults_end(void)
+{
+    say("FAULT: all faults end");
+    mend_links();
+    free_disks();
+    each_node(node)
+    {
+        struct machine *machine = node->program.machine;
+
+        machine->skew_ms = 0;
+        machine->sync_us = 1000;
+        machine->failing_sync = NULL;
+        node->down_until_ms = 0;
+    }
+    if (suspect->wrong_setting != NULL) {
+        suspect->wrong_setting = NULL;
+        node_stop(suspect, SIGTERM, 0);
+    }
+}
+
+void faults_run_round(void)
+{
+    struct simdisk *spare = simdisk_open();
+
+    snapshot = simdisk_disk(spare);
+    do {
+        suspect = any_node();
+        target = any_partition();
+    } while (target->topic->replicas == 1 ||
+             !disk_exists(node_disk(suspect), target->folder));
+    for (int i = 0; i < ROUND_FAULTS; i++) {
+        const struct kind *kind = chosen[random_below(chosen_count)];
+
+        sleep_ms(random_below(chance(70) ? PAUSE_MS : PAUSE_MS / 50));
+        kind->inject(any_node());
+        arena_reset(&scratch);
+        world.fault_count++;
+    }
+    sleep_ms(any_time_ms());
+    faults_end();
+    simdisk_close(spare);
+}
+
+void faults_cut_all_power(void)
+{
+    cut_all_power(NULL);
+    faults_end();
+}

@@ -1,0 +1,173 @@
+/* world.h - what the parts of the cluster's world share. */
+#ifndef SIM_CLUSTER_WORLD_H
+#define SIM_CLUSTER_WORLD_H
+
+#include "base/array.h"
+#include "base/mem.h"
+#include "sim/system/system.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DAY_MS INT64_C(86400000)
+
+enum {
+    PARTITIONS_MAX = 32,
+    KAFKA_PORT = 9092,
+    SEGMENT_MS = 3000,
+    TOMBSTONE_MS = 2000, /* delete.retention.ms */
+};
+
+/* A topic as its owner means it, whatever a broker believes. */
+struct topic_intent {
+    const char *name;
+    int partitions;
+    int replicas;
+    int64_t retention_ms;    /* 0: the default, which outlasts the run */
+    int64_t retention_bytes; /* 0: no limit */
+    bool is_compacted;
+    bool has_append_time;
+};
+
+/* A record that the producer has sent. Its index is its sequence number. */
+struct sent {
+    int64_t time_ms;
+    int64_t bytes_before; /* of all earlier batches */
+    int64_t offset;       /* -1 until it is acknowledged or read */
+    int key;
+    bool is_tombstone;
+    bool is_replaced; /* a later record has its key */
+};
+
+struct partition {
+    const struct topic_intent *topic;
+    int index;
+    char name[32];
+    char folder[64];
+    struct sent *records;
+    int record_count;
+    int64_t sent_bytes;
+    int64_t acknowledged_end;
+    int64_t trim_asked;
+    int64_t trim_done;
+};
+
+/* A record in a file or in an answer. */
+struct found {
+    int id;
+    int64_t offset;
+};
+
+struct found_list {
+    struct found *items;
+    int count;
+    int64_t end; /* behind the last batch */
+};
+
+struct node {
+    struct program program;
+    int id;
+    int64_t down_until_ms;
+    const char *wrong_setting; /* for its next start; NULL: none */
+    bool is_harmed;            /* its files may lack any record */
+};
+
+struct world {
+    int node_count;
+    struct node nodes[MACHINES_MAX]; /* from 1 on */
+    struct partition partitions[PARTITIONS_MAX];
+    int partition_count;
+    int write_pause_ms; /* of each producer */
+    int fault_count;
+};
+
+extern struct world world;
+
+#define each_node(node)                                                        \
+    for (struct node *node = &world.nodes[1];                                  \
+         node <= &world.nodes[world.node_count]; node++)
+#define each_partition(p)                                                      \
+    for (struct partition *p = world.partitions;                               \
+         p < world.partitions + world.partition_count; p++)
+#define ANY_OF(array) ((array)[random_below(ARRAY_COUNT(array))])
+
+static inline bool chance(int percent)
+{
+    return random_below(100) < percent;
+}
+
+static inline struct node *any_node(void)
+{
+    return &world.nodes[1 + random_below(world.node_count)];
+}
+
+static inline struct disk *node_disk(const struct node *node)
+{
+    return simdisk_disk(node->program.machine->disk);
+}
+
+/* cluster_world.c */
+void say(const char *format, ...) PRINTF_LIKE(1, 2); /* adds to the trace */
+_Noreturn void wrong(const char *format, ...) PRINTF_LIKE(1, 2);
+bool world_has_bug(const char *name);
+
+/* nodes.c */
+void nodes_start(void);
+/* Sends the signal, and waits for the end. The node stays down for down_ms. */
+void node_stop(struct node *node, int signal, int64_t down_ms);
+/* Runs a command of `tidemark` on the node's machine, and gives its status.
+ * command_output has its output until the next call. */
+int node_command(struct node *node, const char *format, ...) PRINTF_LIKE(2, 3);
+extern char command_output[];
+
+/* clients.c */
+void clients_start(struct partition *p);
+/* A bit for each broker that has a replica; 0 if nobody answers. */
+unsigned client_replicas(const struct partition *p);
+void client_trim(struct partition *p, int64_t offset);
+void client_elect(const struct partition *p);
+void client_move(const struct partition *p, int32_t *replicas);
+
+/* folders.c */
+struct paths {
+    char **items; /* sorted */
+    int count;
+};
+/* All files below the folder whose names end so. */
+struct paths folder_files(struct disk *disk, const char *folder,
+                          const char *suffix, struct arena *arena);
+struct str folder_read(struct disk *disk, const char *path,
+                       struct arena *arena);
+void folder_remove(struct disk *disk, const char *folder);
+/* Replaces the folder of `to`. */
+void folder_copy(struct disk *from, struct disk *to, const char *folder);
+void folder_sync_all(struct disk *disk);
+
+/* records.c */
+/* Adds the records of all intact batches. */
+void records_parse(struct str bytes, struct found_list *into,
+                   struct arena *arena);
+bool records_have(const struct found_list *list, const struct partition *p,
+                  int id);
+struct found_list records_on_disk(const struct node *node,
+                                  const struct partition *p,
+                                  struct arena *arena);
+
+/* checks.c */
+void checks_open(void);
+/* A client has learnt the record's offset. */
+void check_committed(struct partition *p, struct found found);
+/* A broker says that the list has all records from `from` up to its end. */
+void check_complete(const struct partition *p, int64_t from,
+                    const struct found_list *list, int broker);
+/* Waits until the cluster is healthy, then checks all replicas. */
+void check_cluster(void);
+
+/* faults.c */
+/* Chooses the kinds of this seed. False: they can destroy a whole disk. */
+bool faults_choose(const char *left_out);
+/* Injects faults for a while, then ends them all. */
+void faults_run_round(void);
+void faults_cut_all_power(void);
+
+#endif
