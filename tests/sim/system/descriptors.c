@@ -116,7 +116,7 @@ ssize_t descriptor_writev(int fd, const struct iovec *parts, int count)
 }
 REPLACE(writev, descriptor_writev);
 
-/* Every lock of a file is granted. */
+/* Locks never conflict: only the broker writes to its files. */
 static int descriptor_fcntl(int fd, int command, void *arg)
 {
     struct descriptor *descriptor = descriptor_find(fd, NULL);
@@ -135,8 +135,12 @@ static int descriptor_fcntl(int fd, int command, void *arg)
         return 0;
     case F_GETFD:
     case F_SETFD:
-    case F_SETLK:
         return 0;
+    case F_SETLK:
+        return descriptor->is_read_only &&
+                       ((struct flock *)arg)->l_type == F_WRLCK
+                   ? failure(EBADF)
+                   : 0;
     default:
         return failure(EINVAL);
     }

@@ -149,6 +149,7 @@ static int files_open(const char *path, int flags)
     struct file *file = NULL;
     struct open_file *open;
     struct stat info;
+    int fd;
 
     must((flags & (O_TRUNC | O_APPEND)) == 0);
     if (flags & O_CREAT) {
@@ -162,7 +163,9 @@ static int files_open(const char *path, int flags)
     open = MEM_NEW(struct open_file);
     open->file = file;
     open->path = mem_dupz(path);
-    return descriptor_add(&open->descriptor, &file_ops, false);
+    fd = descriptor_add(&open->descriptor, &file_ops, false);
+    open->descriptor.is_read_only = mode == FILE_READ;
+    return fd;
 }
 REPLACE(open, files_open);
 REPLACE(open64, files_open);

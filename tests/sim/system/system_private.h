@@ -55,6 +55,7 @@ struct descriptor {
     const struct descriptor_ops *ops;
     struct process *process; /* NULL: it has no number */
     bool is_nonblocking;
+    bool is_read_only;
     struct descriptor *epoll; /* that watches it */
     struct list watched;      /* in that epoll's list, or the list itself */
     struct epoll_event interest;
