@@ -92,7 +92,7 @@ static void take_updates(struct world *w)
         step = follower_core_take(&w->follower, &reply.updates[i], &w->log);
         must(step.offset >= (step.kind == STEP_TRUNCATE ? w->log.start : 0));
         advance(w, &w->follower);
-        must(follower_core_wanted_start(&w->follower) <= w->log.durable);
+        must(start_core_wanted(&w->follower, &w->log) <= w->log.durable);
     }
 }
 

@@ -89,9 +89,9 @@ static void node_follow(struct node *node, bool is_tick)
 {
     struct replica_core *core = &node->core;
     struct copy_request_report report;
-    struct replica_ends ends;
+    struct replica_ends ends = log_ends(node);
 
-    log_start_at(node, follower_core_wanted_start(core));
+    log_start_at(node, start_core_wanted(core, &ends));
     ends = log_ends(node);
     if (core->session.number == 0 && is_tick) {
         report = follower_core_begin(core, &ends, node->broker_epoch,

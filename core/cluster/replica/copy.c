@@ -28,6 +28,7 @@ static struct copy *copy_new(struct replica *replica)
     list_init(&copy->feeds);
     list_init(&copy->watched);
     list_init(&copy->asking);
+    list_init(&copy->raising);
     list_init(&copy->short_of_isr);
     list_init(&copy->member);
     list_init(&copy->due);
@@ -42,6 +43,7 @@ static void copy_disconnect(struct copy *copy)
     fetcher_leave(copy);
     list_remove(&copy->watched);
     list_remove(&copy->asking);
+    list_remove(&copy->raising);
     list_remove(&copy->short_of_isr);
 }
 
@@ -89,8 +91,8 @@ void copy_changed(struct copy *copy, const struct replica_ends *ends)
         }
     } else if (core->session.number != 0) {
         fetcher_queue(copy);
-        follower_trim(copy, ends);
     }
+    start_review(copy, ends);
 }
 
 static void copy_note_load(struct copy *copy)

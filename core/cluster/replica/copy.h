@@ -5,6 +5,7 @@
  *   feeder.c       the leader's end of a link: sends updates
  *   feed.c         one session there: reads the log, minds the traffic limit
  *   isr.c          asks the controller for other in-sync replicas
+ *   start.c        asks it for a higher start offset, and deletes below that
  *   fetcher.c      the follower's end of a link: sends reports
  *   follower.c     carries out an update on the follower's log
  *
@@ -47,10 +48,11 @@ struct copies {
     struct map by_partition;
     struct list fetchers;
     struct list feeders;
-    struct list silences;     /* of followers; see feeders_note_wait() */
-    struct list watched;      /* copy.watched: leaders that need the tick */
-    struct list asking;       /* copy.asking: leaders that want another ISR */
-    struct list cutting;      /* copy.due: followers that must cut or import */
+    struct list silences; /* of followers; see feeders_note_wait() */
+    struct list watched;  /* copy.watched: leaders that need the tick */
+    struct list asking;   /* copy.asking: leaders that want another ISR */
+    struct list raising;  /* copy.raising: leaders with a start to propose */
+    struct list cutting;  /* copy.due: followers that must cut or import */
     struct list short_of_isr; /* leaders with a follower outside the ISR */
     struct env_timer review;
     struct env_task send;
@@ -61,12 +63,16 @@ struct copies {
     struct env_timer cut;
     struct controller_change change; /* of ISRs */
     struct env_timer change_pause;
+    struct controller_change raise; /* of starts */
+    struct env_timer raise_pause;
+    int64_t raise_at_ms; /* the next one waits until then */
     struct trace_gate warnings;
     struct throttle_senders throttle_senders;
     struct call stop;
     int64_t last_session;
     bool is_ticking;
     bool is_changing;
+    bool is_raising;
     bool is_gathering; /* change_pause runs */
     bool is_stopping;
 };
@@ -85,10 +91,13 @@ struct replication {
 struct copy {
     struct replica *replica;
     struct copies *copies;
+    struct replica_trim *trim; /* under way; NULL: none */
+    bool has_failed_trim;      /* until retention runs again */
     /* As a leader: */
     struct list feeds;
     struct list watched;
     struct list asking;
+    struct list raising;
     struct list short_of_isr;
     /* As a follower: */
     struct fetcher *fetcher; /* NULL: it does not follow */
@@ -100,15 +109,16 @@ struct copy {
     size_t producers_bytes;
     bool is_repairing; /* that cut is queued, and removes damage */
     bool got_damage; /* from the leader, which is told with the next session */
-    struct replica_trim *trim; /* under way; NULL: none */
-    enum err told_err;         /* the last one that was logged */
+    enum err told_err; /* the last one that was logged */
 };
 
 /* replication.c */
-/* Runs the fetchers, feeders and isr_send() at the end of this turn. */
+/* Runs the fetchers, feeders and proposals at the end of this turn. */
 void replication_send_soon(struct copies *copies);
 /* Calls copy_tick() once, within COPY_TICK_MS. */
 void replication_watch(struct copies *copies, struct copy *copy);
+/* Ends the stop of this loop, unless a command is still in flight. */
+void replication_end_stop_maybe(struct copies *copies);
 
 /* copy.c */
 /* After replica_core_assign(), which gave is_new. Creates replica->copy when it
@@ -161,6 +171,13 @@ void isr_send(struct copies *copies);
 void isr_review_watch(struct copy *copy);
 void isr_review_run(struct env_timer *timer);
 
+/* start.c */
+/* Deletes the records that may go, and queues a leader's proposal. */
+void start_review(struct copy *copy, const struct replica_ends *ends);
+/* Sends the next proposals without the usual pause. */
+void start_hurry(struct copies *copies);
+void start_send(struct copies *copies);
+
 /* fetcher.c */
 /* Begins to follow core.leader. */
 void fetcher_join(struct copy *copy);
@@ -176,8 +193,6 @@ void fetchers_close(struct copies *copies);
 /* follower.c */
 /* Gives whether the update's session goes on. */
 bool follower_take(struct copy *copy, const struct copy_reply_update *update);
-/* Deletes the records that the leader has deleted. */
-void follower_trim(struct copy *copy, const struct replica_ends *ends);
 /* Below feature level 8, brokers cannot ask each other for a damaged range.
  * Then this cuts a damaged log, to fetch it again, if enough others are in
  * sync.

@@ -251,29 +251,3 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
     replica_advance(replica);
     return true;
 }
-
-static void follower_trimmed(struct replica_trim *trim)
-{
-    struct copy *copy = trim->replica->copy;
-    enum err err = trim->err;
-
-    mem_free(trim);
-    copy->trim = NULL;
-    if (err && copy->fetcher != NULL) {
-        follower_fail(copy, err);
-    }
-    replica_advance(copy->replica);
-}
-
-void follower_trim(struct copy *copy, const struct replica_ends *ends)
-{
-    int64_t start = follower_core_wanted_start(&copy->replica->core);
-
-    if (start > ends->start && copy->trim == NULL) {
-        copy->trim = MEM_NEW(struct replica_trim);
-        copy->trim->replica = copy->replica;
-        copy->trim->offset = start;
-        copy->trim->done = follower_trimmed;
-        replica_trim_copy(copy->trim);
-    }
-}

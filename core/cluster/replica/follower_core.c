@@ -16,6 +16,7 @@ follower_core_describe(struct replica_core *core,
     int64_t end = core->has_doubt ? MIN(core->doubt_from, log->end) : log->end;
 
     core->session.reported_start = log->start;
+    core->session.reported_expired = log->expired_end;
     core->session.reported_durable = log->durable;
     core->session.reported_repair = log->awaits_repair;
     return (struct copy_request_report){
@@ -24,6 +25,7 @@ follower_core_describe(struct replica_core *core,
         .broker_epoch = core->session.broker_epoch,
         .session = core->session.number,
         .start_offset = log->start,
+        .expired_end = log->expired_end,
         .durable_end = MIN(log->durable, end),
         .end_offset = end,
         .awaits_repair = log->awaits_repair,
@@ -108,6 +110,7 @@ bool follower_core_report(struct replica_core *core,
 
     if (session->number == 0 ||
         (session->reported_start == log->start &&
+         session->reported_expired == log->expired_end &&
          session->reported_durable == log->durable &&
          session->reported_repair == log->awaits_repair)) {
         return false;
@@ -205,7 +208,8 @@ struct replica_step follower_core_take(struct replica_core *core,
         return follower_core_guard(core, follower_core_diverge(update, log),
                                    log, defended_end);
     }
-    if (update->kind == UPDATE_RESTART && update->offset >= 0) {
+    if (update->kind == UPDATE_RESTART && update->offset >= 0 &&
+        start_core_allows_restart(core, log, update->offset)) {
         return follower_core_guard(
             core,
             (struct replica_step){.kind = STEP_RESTART,
@@ -219,9 +223,4 @@ struct replica_step follower_core_take(struct replica_core *core,
                                      .offset = update->offset};
     }
     return (struct replica_step){.kind = STEP_RETRY};
-}
-
-int64_t follower_core_wanted_start(const struct replica_core *core)
-{
-    return MIN(core->session.leader_start, core->high_watermark);
 }

@@ -102,7 +102,7 @@ static void isr_changed(struct controller_change *change)
     controller_change_end(change);
     copies->is_changing = false;
     if (copies->is_stopping) {
-        call_return(&copies->stop);
+        replication_end_stop_maybe(copies);
         return;
     }
     copies->is_gathering = true;

@@ -143,7 +143,8 @@ static bool isr_core_includes(const struct replica_core *core,
         return follower->has_session && follower->is_eligible &&
                (!follower->awaits_repair || log->awaits_repair ||
                 !replica_core_has_enough(core)) &&
-               follower->keeps_up && follower->start >= log->start &&
+               follower->keeps_up &&
+               follower->start >= start_core_required(core, log) &&
                follower->durable >= core->high_watermark &&
                follower->durable >= core->epoch_start;
     }

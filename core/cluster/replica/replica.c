@@ -79,22 +79,24 @@ enum err replica_open(const struct replica_options *options,
                       struct why *why)
 {
     struct replica *replica = replica_new(options);
-    struct log_options log_options = {.folder = options->folder,
-                                      .topic = options->topic,
-                                      .partition = options->partition,
-                                      .topic_id = options->topic_id,
-                                      .config = options->config,
-                                      .producers =
-                                          &replica->producers.producers,
-                                      .sibling = options->sibling,
-                                      .wal = options->wal,
-                                      .parent = options->parent,
-                                      .clean = options->clean,
-                                      .has_copies = options->has_copies,
-                                      .failed = replica_log_failed,
-                                      .failed_arg = replica,
-                                      .damage_changed = replica_damage_changed,
-                                      .damage_arg = replica};
+    struct log_options log_options = {
+        .folder = options->folder,
+        .topic = options->topic,
+        .partition = options->partition,
+        .topic_id = options->topic_id,
+        .config = options->config,
+        .producers = &replica->producers.producers,
+        .sibling = options->sibling,
+        .wal = options->wal,
+        .parent = options->parent,
+        .clean = options->clean,
+        .has_copies = options->has_copies,
+        .has_agreed_start = topic_start_is_agreed(options->start),
+        .agreed_start = options->start.offset,
+        .failed = replica_log_failed,
+        .failed_arg = replica,
+        .damage_changed = replica_damage_changed,
+        .damage_arg = replica};
     enum err err =
         log_open(replica->env, &log_options, &replica->log, report, why);
 
@@ -112,6 +114,8 @@ enum err replica_open(const struct replica_options *options,
                                   : str_dup(str_of(options->records_marker));
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
+    replica->core.start = options->start;
+    log_hold_expired(replica->log, options->start.is_shared);
     replica->core.is_unproven = !options->clean && !options->is_new;
     replica->core.is_unconfirmed =
         replica->core.is_unproven && options->has_copies;

@@ -11,6 +11,7 @@
 #ifndef REPLICA_REPLICA_H
 #define REPLICA_REPLICA_H
 
+#include "metadata/model/topic_core.h"
 #include "storage/log/log.h"
 #include "cluster/replica/wall.h"
 #include "io/loop/call.h"
@@ -45,8 +46,9 @@ struct replica_options {
     struct disk_names *parent; /* as in struct log_options */
     bool clean;                /* the last stop was clean */
     bool is_new;               /* its topic was created during this run */
-    bool has_copies;           /* as in struct log_options */
-    bool saw_all_in_sync;      /* see controller_saw_all_in_sync() */
+    struct topic_start start;
+    bool has_copies;      /* as in struct log_options */
+    bool saw_all_in_sync; /* see controller_saw_all_in_sync() */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
@@ -216,7 +218,7 @@ bool replica_append_is_written(const struct replica_append *append);
 struct replica_trim {
     struct replica *replica;
     int64_t offset;
-    uint64_t client; /* clients take turns at the disk: see struct work */
+    uint64_t client; /* see struct work; 0: it may wait for a second */
     void (*done)(struct replica_trim *trim); /* on the loop that asked */
     enum err err;                            /* out */
     int64_t start_offset; /* out: the lowest offset that is left */

@@ -104,6 +104,7 @@ static void replica_core_change_role(struct replica_core *core,
     core->role = role;
     core->has_doubt = core->has_doubt && role != REPLICA_LEADER;
     core->epoch_start = log_end;
+    core->ordered_start = role == REPLICA_LEADER ? core->ordered_start : 0;
     core->goal = (struct replica_goal){0};
     core->fault_ms = -1;
     core->is_faulty = false;
@@ -169,6 +170,7 @@ bool replica_core_assign(struct replica_core *core,
     core->leader = partition->leader;
     core->leader_epoch = partition->leader_epoch;
     core->partition_epoch = partition->partition_epoch;
+    core->start = partition->start;
     core->isr_count = partition->isr_count;
     core->min_insync = partition->min_insync;
     replica_core_note_losses(core, partition);
@@ -246,6 +248,9 @@ void replica_core_advance(struct replica_core *core,
 
     safe = MAX(safe, core->high_watermark);
     safe = MAX(safe, log->start);
+    if (core->role == REPLICA_LEADER) {
+        safe = MAX(safe, MIN(core->start.offset, log->durable));
+    }
     core->high_watermark = MIN(safe, log->end);
     core->has_doubt = core->has_doubt && (core->role == REPLICA_LEADER ||
                                           log->end > core->doubt_from);
@@ -351,6 +356,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
         follower->unmatched_ms = 0;
         follower->awaits_repair = report->awaits_repair;
         follower->start = report->start_offset;
+        follower->expired_end = report->expired_end;
         follower->durable = MIN(report->durable_end, report->end_offset);
         follower->sent_end = report->end_offset;
         follower->sent_start = -1;
@@ -377,6 +383,7 @@ bool replica_core_hear(struct replica_core *core, int32_t from,
     }
     has_risen = report->durable_end > follower->durable;
     follower->awaits_repair = report->awaits_repair;
+    follower->expired_end = report->expired_end;
     follower->start = MAX(follower->start, report->start_offset);
     follower->durable = MAX(follower->durable, report->durable_end);
     return has_risen;

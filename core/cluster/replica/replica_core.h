@@ -25,6 +25,11 @@
  * the two logs have not been compared. As a leader it then takes no write and
  * no other follower, which would replace records that it has silently lost.
  *
+ * From feature level 9 on, replicas delete records only below the *agreed
+ * start* in the metadata. Retention deletes nothing by itself: each replica
+ * *votes* for an offset, and the leader proposes the highest one with two
+ * votes. A trim is an *order*, which needs no vote.
+ *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
  *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
@@ -74,7 +79,8 @@ struct replica_ends {
     int64_t start;
     int64_t durable;
     int64_t end;
-    int64_t purged; /* see log_purged_end() */
+    int64_t purged;      /* see log_purged_end() */
+    int64_t expired_end; /* its vote: see log_expired_end() */
     const struct epochs *epochs;
     bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */
@@ -116,6 +122,7 @@ struct replica_follower {
     int64_t broker_epoch;
     int64_t session;
     int64_t start;
+    int64_t expired_end;
     int64_t durable;
     struct replica_goal goal;
     struct replica_conflict conflict; /* as of its last REPORT_BEGIN */
@@ -137,6 +144,7 @@ struct replica_session {
     int64_t leader_start;
     int64_t leader_watermark;
     int64_t reported_start;
+    int64_t reported_expired;
     int64_t reported_durable;
     bool reported_repair;
     int64_t defended_end; /* it refuses a cut below this offset */
@@ -156,6 +164,8 @@ struct replica_core {
     int64_t lag_ms; /* the caller sets it: a follower may lag so long */
     int64_t high_watermark;
     int64_t epoch_start;
+    struct topic_start start;
+    int64_t ordered_start; /* the caller raises it while this replica leads */
     struct replica_goal goal; /* of the leader's own disk */
     int64_t fault_ms;         /* since its first fault; -1: there was none */
     bool is_faulty;
@@ -339,7 +349,20 @@ struct replica_step {
 struct replica_step follower_core_take(struct replica_core *core,
                                        const struct copy_reply_update *update,
                                        const struct replica_ends *log);
-/* The offset below which a follower should delete its records. */
-int64_t follower_core_wanted_start(const struct replica_core *core);
+
+/* ---- The start offset (start_core.c) ---- */
+
+/* False: it does not lead, or the agreed start is high enough. */
+bool start_core_propose(const struct replica_core *core,
+                        const struct replica_ends *log, int64_t *offset);
+/* The offset below which this replica should delete its records now. */
+int64_t start_core_wanted(const struct replica_core *core,
+                          const struct replica_ends *log);
+/* Whether a follower may give up its committed records below offset. */
+bool start_core_allows_restart(const struct replica_core *core,
+                               const struct replica_ends *log, int64_t offset);
+/* A follower joins the ISR only if its log starts here or later. */
+int64_t start_core_required(const struct replica_core *core,
+                            const struct replica_ends *log);
 
 #endif

@@ -140,6 +140,7 @@ static void load_run(struct call *call)
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
         .is_new = part->is_new,
+        .start = part->topic->partitions[part->partition].start,
         .has_copies = part->has_copies,
         .saw_all_in_sync = part->saw_all_in_sync,
         .failed = options->failed,

@@ -89,7 +89,7 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
         .text = arena_printf(
             arena,
             "all records of %s%s-%d before %s are lost%s: %s, and it began "
-            "again at offset 0",
+            "again %s",
             topic->is_lanes ? "the journal of " : "", name, lost->key.index,
             when,
             lost->end_offset > 0
@@ -98,7 +98,10 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
                       .ptr
                 : "",
             is_alone ? "the folder of its only replica was missing"
-                     : "its folder was missing, no replica supplied them"),
+                     : "its folder was missing, no replica supplied them",
+            topic->partitions[lost->key.index].start.offset > 0
+                ? "without them"
+                : "at offset 0"),
         .remedy = arena_printf(
             arena,
             "if you have the former log/%s-%d, %s; otherwise run "
@@ -277,7 +280,8 @@ void replica_manager_review_lost(struct local_topic *local, int32_t partition)
     if (lost == NULL || !lost->is_pending || replica == NULL) {
         return;
     }
-    is_empty = log_end_offset(replica_log(replica)) == 0;
+    is_empty = log_end_offset(replica_log(replica)) <=
+               MAX(p->start.offset, (int64_t)0);
     if (!is_empty || broker_ids_have(p->isr, p->isr_count, self)) {
         lost_decide(local, lost, is_empty && p->leader == self);
     }

@@ -91,7 +91,7 @@ struct replica {
     struct env_timer appends_tick;
     struct list appends; /* in flight */
     struct list trims;   /* the first one is under way */
-    struct list trimmed; /* stored here; they wait for the followers */
+    struct list trimmed; /* they wait until the ISR has deleted the records */
     struct gate_joiner *joiner;
     struct replica_gates *gates; /* NULL: it has led no transaction yet */
     int32_t gates_epoch; /* the leader epoch of the gates; -1: not loaded */
@@ -182,6 +182,8 @@ void replica_check_folder_maybe(struct replica *replica);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);
+/* The start has risen, and segments may be left: runs retention soon. */
+void replica_continue_retention(struct replica *replica, int64_t pause_ms);
 /* The log has grown: retention looks at it within retention_check_ms. */
 void replica_want_retention(struct replica *replica);
 

@@ -66,6 +66,15 @@ static void replica_retain(struct env_timer *timer)
     } else if (due != INT64_MAX) {
         replica_retain_in(replica, MAX(due, replica->retention_check_ms));
     }
+    if (replica->copy != NULL) { /* reports its vote */
+        replica->copy->has_failed_trim = false;
+        replica_advance(replica);
+    }
+}
+
+void replica_continue_retention(struct replica *replica, int64_t pause_ms)
+{
+    replica_retain_in(replica, pause_ms + RETAIN_PAUSE_MS);
 }
 
 void replica_want_retention(struct replica *replica)

@@ -18,6 +18,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .durable = replica->core.is_async ? end : log_flushed_end(replica->log),
         .end = end,
         .purged = log_purged_end(replica->log),
+        .expired_end = log_expired_end(replica->log),
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
         .lacks_producers = log_lacks_producers(replica->log) ||
@@ -174,14 +175,29 @@ void replica_damage_changed(void *arg)
     }
 }
 
+/* A leader that ends below the agreed start would store new records at offsets
+ * that count as deleted. Its files are old, or an operator has elected it. */
+static void replica_skip_to_start(struct replica *replica,
+                                  const struct topic_partition *partition)
+{
+    if (partition != NULL && partition->leader == replica->core.node &&
+        log_next_offset(replica->log) < partition->start.offset &&
+        !log_restart_at(replica->log, partition->start.offset, NULL)) {
+        replica_watch_disk(replica);
+    }
+}
+
 void replica_take_role(struct replica *replica,
                        const struct topic_partition *partition)
 {
     struct replica_core *core = &replica->core;
     bool was_writable = replica_leads(replica) && replica_core_has_enough(core);
-    bool is_new =
-        replica_core_assign(core, partition, log_next_offset(replica->log));
+    bool is_new;
 
+    replica_skip_to_start(replica, partition);
+    is_new =
+        replica_core_assign(core, partition, log_next_offset(replica->log));
+    log_hold_expired(replica->log, core->start.is_shared);
     if (!was_writable) {
         replica->writable_at_ms = env_now_ms(replica->env);
     }
@@ -221,7 +237,8 @@ void replica_assign(struct replica *replica, const struct topic *topic)
     /* Most changes of a topic concern only a few of its partitions. */
     if (partition == NULL || replica->core.role == REPLICA_IDLE ||
         partition->leader_epoch != replica->core.leader_epoch ||
-        partition->partition_epoch != replica->core.partition_epoch) {
+        partition->partition_epoch != replica->core.partition_epoch ||
+        !topic_start_eq(partition->start, replica->core.start)) {
         replica_take_role(replica, partition);
     }
 }

@@ -2,8 +2,9 @@
  *
  * The start is stored on a disk thread, then raised. A leader answers when its
  * in-sync followers have done the same, so that a failover brings no deleted
- * record back. */
-#include "cluster/replica/replica_private.h"
+ * record back. Where the start is shared, a trim is only an order for start.c.
+ */
+#include "cluster/replica/copy.h"
 
 enum { TRIM_WAIT_MS = 15000 };
 
@@ -46,9 +47,11 @@ void replica_trims_answer(struct replica *replica)
         struct replica_trim *trim =
             container_of(replica->trimmed.next, struct replica_trim, node);
 
+        trim->start_offset = replica_shared_start(replica);
         trim->err = replica_refusal(replica);
         if (!trim->err &&
-            !replica_core_all_start_at(&replica->core, trim->offset)) {
+            (trim->start_offset < trim->offset ||
+             !replica_core_all_start_at(&replica->core, trim->offset))) {
             if (env_now_ms(replica->env) < trim->deadline_ms) {
                 return;
             }
@@ -57,6 +60,22 @@ void replica_trims_answer(struct replica *replica)
         list_remove(&trim->node);
         call_return(&trim->call);
     }
+}
+
+static void replica_trim_order(struct replica_trim *trim)
+{
+    struct replica *replica = trim->replica;
+
+    list_push(&replica->trimmed, &trim->node);
+    if (replica_leads(replica)) {
+        replica->core.ordered_start =
+            MAX(replica->core.ordered_start, trim->offset);
+        if (trim->client != 0) {
+            start_hurry(replica->copy->copies);
+        }
+    }
+    replica_trims_answer(replica);
+    replica_advance(replica);
 }
 
 /* On the owner loop: the log begins there, unless it closes. */
@@ -75,9 +94,7 @@ static void replica_trim_stored(struct work *work)
     replica_trim_next(replica);
     log_unpin(replica->log);
     if (!trim->err && trim->deadline_ms > 0 && replica->copy != NULL) {
-        list_push(&replica->trimmed, &trim->node);
-        replica_trims_answer(replica);
-        replica_advance(replica);
+        replica_trim_order(trim);
     } else {
         call_return(&trim->call);
     }
@@ -102,8 +119,15 @@ static void replica_trim_run(struct call *call)
 
     trim->deadline_ms = env_now_ms(trim->replica->env) + TRIM_WAIT_MS;
     trim->err = replica_refusal(trim->replica);
+    if (!trim->err && trim->offset > replica_high_watermark(trim->replica)) {
+        trim->err = why_set(&trim->why, ERR_OFFSET_OUT_OF_RANGE,
+                            "offset %lld is not committed yet",
+                            (long long)trim->offset);
+    }
     if (trim->err) {
         call_return(call);
+    } else if (trim->replica->core.start.is_shared) {
+        replica_trim_order(trim);
     } else {
         replica_trim_queue(call);
     }

@@ -13,6 +13,7 @@ static void copies_send(struct env_task *task)
     feeders_send(copies);
     fetchers_send(copies);
     isr_send(copies);
+    start_send(copies);
 }
 
 void replication_send_soon(struct copies *copies)
@@ -107,6 +108,7 @@ struct replication *replication_open(struct controller *controller,
         list_init(&copies->silences);
         list_init(&copies->watched);
         list_init(&copies->asking);
+        list_init(&copies->raising);
         list_init(&copies->cutting);
     }
     mesh_handle(controller_mesh(controller), MESH_FETCH, &handler);
@@ -124,7 +126,14 @@ static void replication_free(struct env_fence *fence)
     closed(arg);
 }
 
-/* On each loop. If a change of ISRs is under way, its end returns the call. */
+void replication_end_stop_maybe(struct copies *copies)
+{
+    if (!copies->is_changing && !copies->is_raising) {
+        call_return(&copies->stop);
+    }
+}
+
+/* On each loop. */
 static void copies_stop(struct call *call)
 {
     struct copies *copies = container_of(call, struct copies, stop);
@@ -138,9 +147,8 @@ static void copies_stop(struct call *call)
     env_timer_stop(copies->env, &copies->review);
     env_timer_stop(copies->env, &copies->cut);
     env_timer_stop(copies->env, &copies->change_pause);
-    if (!copies->is_changing) {
-        call_return(call);
-    }
+    env_timer_stop(copies->env, &copies->raise_pause);
+    replication_end_stop_maybe(copies);
 }
 
 /* The fence outlasts the mesh's handler and the loops' queued tasks. */

@@ -257,6 +257,10 @@ static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
     if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
         p->awaited = db_read_awaited(row);
     }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS) {
+        p->start.is_shared = sqlite3_column_type(row, 20) != SQLITE_NULL;
+        p->start.offset = sqlite3_column_int64(row, 20);
+    }
     p->min_insync = db_i32(row, 7);
     p->move_bytes_per_second = sqlite3_column_int64(row, 11);
     return db_numbers(arena, db_text(row, 8), &p->elr, &p->elr_count) &&
@@ -687,6 +691,9 @@ static const struct db_table db_tables[] = {
                 {"update partitions set awaits = ?, awaited_broker = ?, "
                  "awaited_disk = ? where topic = ? and partition = ?",
                  ROW_PARTITION_AWAIT},
+                {"update partitions set agreed_start = ? "
+                 "where topic = ? and partition = ?",
+                 ROW_PARTITION_START},
                 {"delete from partitions where topic = ?",
                  ROW_PARTITIONS_DELETE}}},
 

@@ -297,6 +297,21 @@ static bool election_store_ids(const int32_t **items, int32_t *count,
     return differs;
 }
 
+/* The start must be agreed anew when a second replica comes, and when an
+ * operator chooses a history other than the one that it was agreed for. */
+static struct topic_start election_start(const struct round *r,
+                                         const struct topic_partition *p)
+{
+    if (!r->e->shares_start || r->replicas.count == 1) {
+        return (struct topic_start){0};
+    }
+    return p->start.is_shared &&
+                   !(r->is_forced && ids_have(IDS(p, conflicting), r->leader))
+               ? p->start
+               : (struct topic_start){.is_shared = true,
+                                      .offset = TOPIC_START_PENDING};
+}
+
 static void election_store(const struct round *r, const struct claims *claims,
                            int32_t min_insync, struct topic_partition *p)
 {
@@ -307,6 +322,7 @@ static void election_store(const struct round *r, const struct claims *claims,
     if (changed) {
         p->leader_epoch = election_next_epoch(p->leader_epoch);
     }
+    p->start = election_start(r, p);
     changed |= p->min_insync != min_insync || p->move_bytes_per_second != limit;
     changed |=
         election_store_ids(&p->replicas, &p->replicas_count, r->replicas);
@@ -603,6 +619,16 @@ void election_mark_damage(const struct election *e,
     claims->damaged = is_damaged ? ids_plus(&r, claims->damaged, broker)
                                  : ids_minus(&r, claims->damaged, broker);
     election_finish(&r);
+}
+
+enum err election_raise_start(struct topic_partition *of, int32_t leader_epoch,
+                              int64_t offset)
+{
+    if (leader_epoch != of->leader_epoch || !of->start.is_shared) {
+        return ERR_FENCED_LEADER_EPOCH;
+    }
+    of->start.offset = MAX(of->start.offset, offset);
+    return ERR_NONE;
 }
 
 enum err election_force(const struct election *e, int32_t broker_id)

@@ -39,6 +39,7 @@ struct election {
     bool journal_waits;
     bool shrink_waits;   /* the same: see election_awaited() */
     bool notes_forced;   /* the same: it sets forced_epoch */
+    bool shares_start;   /* from feature level 9 on */
     struct arena *arena; /* holds the new lists */
 };
 
@@ -96,6 +97,11 @@ election_alter_isr(const struct election *e, struct topic_partition *of,
 void election_mark_damage(const struct election *e,
                           const struct topic_partition *of, int32_t broker_id,
                           bool is_damaged);
+
+/* Takes the start that the leader of this epoch proposes, unless it is lower.
+ * Errors: ERR_FENCED_LEADER_EPOCH. */
+MUST_USE enum err election_raise_start(struct topic_partition *of,
+                                       int32_t leader_epoch, int64_t offset);
 
 /* Makes a whole in-sync replica the leader. broker_id: -1 for the preferred
  * one. is_unclean: instead, gives a partition without a leader to the named

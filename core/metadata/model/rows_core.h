@@ -82,6 +82,7 @@
     KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \
     KIND(PARTITION_CONFLICT, "partitions conflict", 6)                         \
     KIND(PARTITION_AWAIT, "partitions await", 5)                               \
+    KIND(PARTITION_START, "partitions start", 3)                               \
     KIND(SECURITY_PUT, "security put", 13)                                     \
     KIND(SUPERUSER_PUT, "superusers put", 8)                                   \
     KIND(SUPERUSER_DELETE, "superusers delete", 1)                             \

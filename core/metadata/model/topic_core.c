@@ -320,6 +320,9 @@ static uint64_t topic_partition_fingerprint(uint64_t h,
         fingerprint_int(&h, p->conflict_to);
         fingerprint_int(&h, p->forced_epoch);
     }
+    if (p->start.is_shared) {
+        fingerprint_int(&h, p->start.offset);
+    }
     return h;
 }
 

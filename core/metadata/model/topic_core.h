@@ -28,11 +28,31 @@ struct topic_awaited {
     int64_t disk_id; /* -1: it lost a folder that all other replicas had too */
 };
 
+enum { TOPIC_START_PENDING = -1 };
+
+/* The offset below which the replicas of a partition may delete records. */
+struct topic_start {
+    /* False with one replica, and below feature level 9. The offset is 0 then,
+     * and the leader's own start counts. */
+    bool is_shared;
+    int64_t offset; /* or TOPIC_START_PENDING, until the leader proposes one */
+};
+
+static inline bool topic_start_is_agreed(struct topic_start start)
+{
+    return start.is_shared && start.offset != TOPIC_START_PENDING;
+}
+
+static inline bool topic_start_eq(struct topic_start a, struct topic_start b)
+{
+    return a.is_shared == b.is_shared && a.offset == b.offset;
+}
+
 /* election_core.h has the rules by which it changes. */
 struct topic_partition {
     int32_t leader; /* -1: none, and the ISR is empty */
     int32_t leader_epoch;
-    int32_t partition_epoch; /* grows with every change */
+    int32_t partition_epoch; /* grows with every change but that of start */
     /* With fewer in-sync replicas, acks=all is refused and the high watermark
      * must not advance. Use this number, not the topic's settings. */
     int32_t min_insync;
@@ -63,6 +83,7 @@ struct topic_partition {
      * in sync yet. 0: no limit. */
     int64_t move_bytes_per_second;
     struct topic_awaited awaited;
+    struct topic_start start;
 };
 
 static inline bool topic_partition_is_moving(const struct topic_partition *p)

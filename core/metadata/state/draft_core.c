@@ -44,6 +44,8 @@ struct election draft_election(const struct draft *draft, int32_t index)
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .notes_forced =
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
+        .shares_start =
+            draft->step->state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS,
         .arena = draft->arena};
 }
 
@@ -70,6 +72,12 @@ static void draft_write_row(struct str topic, int32_t index,
     if (p->damaged_count > 0) { /* the row above has reset the column */
         rows_add(rows, ROW_PARTITION_DAMAGE);
         rows_numbers(rows, p->damaged, p->damaged_count);
+        rows_text(rows, topic);
+        rows_i64(rows, index);
+    }
+    if (p->start.is_shared) {
+        rows_add(rows, ROW_PARTITION_START);
+        rows_i64(rows, p->start.offset);
         rows_text(rows, topic);
         rows_i64(rows, index);
     }
@@ -112,7 +120,8 @@ static void draft_commit_topic(struct state_step *step,
 
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         if (partitions[i].partition_epoch !=
-            topic->partitions[i].partition_epoch) {
+                topic->partitions[i].partition_epoch ||
+            !topic_start_eq(partitions[i].start, topic->partitions[i].start)) {
             draft_write_row(topic->name, i, &partitions[i], step->rows);
         }
     }

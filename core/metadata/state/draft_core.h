@@ -26,7 +26,7 @@ struct draft *draft_new(struct state_step *step, const struct topic *topic,
                         struct arena *arena);
 /* The partition at index, for the functions of election_core.h. */
 struct election draft_election(const struct draft *draft, int32_t index);
-/* Puts the partitions whose partition_epoch changed into the state, the rows
+/* Puts the partitions whose epoch or start changed into the state, the rows
  * and the result. Ends the draft. */
 void draft_commit(const struct draft *draft);
 

@@ -53,7 +53,7 @@ static int state_topic_cmp(const void *a, const void *b)
 }
 
 /* The topics with a replica on the broker, without lanes; sorted, and ended by
- * NULL. */
+ * NULL. broker_id: -1 for any. */
 static struct topic **state_topics_on(struct state *state, int32_t broker_id)
 {
     struct topic **found =
@@ -64,7 +64,8 @@ static struct topic **state_topics_on(struct state *state, int32_t broker_id)
     size_t at = 0;
 
     while (topics_next(&state->topics, &at, &topic)) {
-        if (!topic->is_lanes && topic_has_replica_on(topic, broker_id)) {
+        if (!topic->is_lanes &&
+            (broker_id == -1 || topic_has_replica_on(topic, broker_id))) {
             found[count++] = topic;
         }
     }
@@ -174,6 +175,11 @@ static void state_reelect(struct state_step *step, int32_t broker_id,
         draft_commit(draft);
         arena_reset(&arena);
     }
+}
+
+void state_settle_all_topics(struct state_step *step)
+{
+    state_reelect(step, -1, NULL);
 }
 
 static struct broker state_read_broker(struct state_step *step,

@@ -150,6 +150,9 @@ static enum err state_migrate(struct state_step *step,
     rows_add(step->rows, ROW_MIGRATE);
     rows_i64(step->rows, c->schema_version);
     rows_i64(step->rows, c->at_ms);
+    if (c->schema_version == STATE_SCHEMA_OF_AGREEMENTS) {
+        state_settle_all_topics(step);
+    }
     return ERR_NONE;
 }
 

@@ -1,6 +1,6 @@
 /* state_partitions_core.c - applies the commands that list partitions:
- * alter_isr, mark_damage, elect_leaders and reassign. election_core.c has their
- * rules. */
+ * alter_isr, mark_damage, raise_start, elect_leaders and reassign.
+ * election_core.c has their rules. */
 #include "metadata/state/draft_core.h"
 
 /* One such command while it is applied. */
@@ -133,6 +133,27 @@ enum err state_mark_damage(struct state_step *step,
     return ERR_NONE;
 }
 
+enum err state_raise_start(struct state_step *step,
+                           const struct command_raise_start *c)
+{
+    struct batch batch = batch_begin(step, c->partitions_count);
+
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_raise_start_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+
+        batch.outcomes[i].err =
+            draft == NULL
+                ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                : election_raise_start(batch_is_lanes(&batch, p->topic_id)
+                                           ? &draft->journals[p->index]
+                                           : &draft->partitions[p->index],
+                                       p->leader_epoch, p->offset);
+    }
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
 enum err state_elect_leaders(struct state_step *step,
                              const struct command_elect_leaders *c)
 {
@@ -204,10 +225,19 @@ enum err state_reassign(struct state_step *step,
     return ERR_NONE;
 }
 
+/* A new log needs no proposal. p: NULL is accepted. */
+static void state_start_at_zero(struct topic_partition *p)
+{
+    if (p != NULL) {
+        p->start.offset = 0;
+    }
+}
+
 void state_settle_topic(struct state_step *step, int16_t replication_factor)
 {
     struct state *state = step->state;
     const struct topic *topic = step->result->topic_after;
+    const struct topic *before = step->result->topic_before;
     struct draft *draft;
 
     if (state->schema_version < STATE_SCHEMA_OF_REPLICATION) {
@@ -225,6 +255,10 @@ void state_settle_topic(struct state_step *step, int16_t replication_factor)
             draft->journals[i].damaged_count = 0;
         } else {
             election_settle(&e);
+        }
+        if (before == NULL || i >= before->partitions_count) {
+            state_start_at_zero(topic->is_lanes ? NULL : e.partition);
+            state_start_at_zero(e.journal);
         }
     }
     if (!topic->is_lanes) {

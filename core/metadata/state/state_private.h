@@ -32,6 +32,8 @@ bool state_take_producer_ids(struct state_step *step,
  * have changed nothing then. */
 
 /* state_brokers_core.c */
+/* Runs the elections of all partitions, after a change of their rules. */
+void state_settle_all_topics(struct state_step *step);
 enum err state_register_broker(struct state_step *step,
                                const struct command_register_broker *c);
 enum err state_set_throttles(struct state_step *step,
@@ -46,6 +48,8 @@ enum err state_alter_isr(struct state_step *step,
                          const struct command_alter_isr *c);
 enum err state_elect_leaders(struct state_step *step,
                              const struct command_elect_leaders *c);
+enum err state_raise_start(struct state_step *step,
+                           const struct command_raise_start *c);
 enum err state_mark_damage(struct state_step *step,
                            const struct command_mark_damage *c);
 enum err state_reassign(struct state_step *step,

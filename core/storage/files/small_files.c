@@ -136,20 +136,24 @@ enum err small_files_load_point(struct disk *disk, const char *folder,
     return err;
 }
 
+void small_files_move_point(struct small_files_point *point, int64_t base)
+{
+    *point = (struct small_files_point){.offset = base,
+                                        .base = base,
+                                        .first_timestamp = -1,
+                                        .seal = SMALL_FILES_OPEN,
+                                        .visible = point->visible,
+                                        .number = point->number,
+                                        .epochs_crc = point->epochs_crc};
+}
+
 void small_files_raise_point(struct small_files_point *point,
                              const struct recover_list *list, int64_t next_base)
 {
     int64_t end = recover_list_end(list);
 
     if (list->count > 0 && (point->offset < 0 || point->base < end)) {
-        end = next_base == INT64_MAX ? end : next_base;
-        *point = (struct small_files_point){.offset = end,
-                                            .base = end,
-                                            .first_timestamp = -1,
-                                            .seal = SMALL_FILES_OPEN,
-                                            .visible = point->visible,
-                                            .number = point->number,
-                                            .epochs_crc = point->epochs_crc};
+        small_files_move_point(point, next_base == INT64_MAX ? end : next_base);
     }
 }
 

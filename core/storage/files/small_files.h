@@ -64,6 +64,8 @@ MUST_USE enum err small_files_load_point(struct disk *disk, const char *folder,
 void small_files_raise_point(struct small_files_point *point,
                              const struct recover_list *list,
                              int64_t next_base);
+/* Puts the point at the start of this segment. */
+void small_files_move_point(struct small_files_point *point, int64_t base);
 /* Counts point->number up where it succeeds. *file: NULL, or open from the last
  * call; the caller closes it. */
 MUST_USE enum err small_files_save_point(struct disk *disk, const char *folder,

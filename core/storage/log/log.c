@@ -561,6 +561,7 @@ void log_remove(struct log *log, void (*done)(void *arg), void *arg)
 void log_configure(struct log *log, const struct log_config *config)
 {
     log->config = *config;
+    log->expired_end = 0;
 }
 
 struct watch *log_flushed_watch(struct log *log)

@@ -89,6 +89,10 @@ struct log_options {
     /* Other copies can repair it. So missing segments are damage, even where
      * an older version or Kafka may have removed them. */
     bool has_copies;
+    /* The log should have all records from agreed_start on, whatever its own
+     * files say. If it begins later, that is damage. */
+    bool has_agreed_start;
+    int64_t agreed_start;
     bool no_epochs; /* the owner knows them itself: no file of them is kept */
     /* A disk failure from which the log cannot go on: ends the process. */
     void (*failed)(void *arg, const struct why *why);
@@ -360,6 +364,13 @@ MUST_USE enum err log_raise_start(struct log *log, int64_t offset,
  * in ms (INT64_MAX: until something is appended; 0: there was more than one
  * turn takes). retention_wall_ms: the guarded clock. */
 int64_t log_retain(struct log *log, int64_t retention_wall_ms);
+/* Owner loop. While it holds them, retention deletes no expired records, and
+ * only sets log_expired_end(). Raising the start then deletes a few segments,
+ * and log_retain() the others. */
+void log_hold_expired(struct log *log, bool holds);
+/* The start that the last log_retain() wanted; 0: none, or the config is newer.
+ */
+int64_t log_expired_end(const struct log *log);
 /* Owner loop. Compacts the log on disk threads, now if that is due, else when
  * it is due by time. Call it again after appends. */
 void log_compact(struct log *log, int64_t retention_wall_ms);

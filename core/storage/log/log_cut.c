@@ -37,6 +37,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log_set_end(log, mark.offset);
     log->next_offset = mark.offset;
     log->must_roll = false;
+    log->expired_end = 0;
     log_aborts_toggle(log);
     log_publish(log);
     log_damage_trim(log);
@@ -368,6 +369,20 @@ static void log_drop_or_wait(struct log *log, uint32_t count, int64_t wall_ms,
     log_drop_oldest(log, now);
 }
 
+/* Notes that the count oldest segments have expired. Gives how many of them lie
+ * below the start. */
+static uint32_t log_note_expired(struct log *log, uint32_t count,
+                                 int64_t *next_ms)
+{
+    log->expired_end = count == 0 ? 0 : log_segment_end(log, count - 1);
+    while (count > 0 &&
+           log_segment_end(log, count - 1) > log_start_offset(log)) {
+        count--;
+        *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
+    }
+    return count;
+}
+
 /* Asks retain_core which of the oldest may go, and lets them. */
 static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
                                 int64_t *next_ms, struct why *why)
@@ -401,7 +416,10 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
         log_flushed_end(log) < log->end_offset) {
         log_flush(log); /* with flush = "async" perhaps nobody else does */
     }
-    if (retain && count > LOG_RETAIN_TURN) {
+    if (retain && log->holds_expired) {
+        count = log_note_expired(log, count, next_ms);
+    }
+    if ((retain || log->holds_expired) && count > LOG_RETAIN_TURN) {
         count = LOG_RETAIN_TURN;
         *next_ms = 0;
     }
@@ -461,7 +479,8 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
     atomic_store(&log->listed.asked_start,
                  MAX(offset, atomic_load(&log->listed.asked_start)));
     err = log_save_start(log, offset, why);
-    err = err ? err : log_mark_start(log, offset, why);
+    /* A full disk needs the deletion most, and the mark overrules that file. */
+    err = err && err != ERR_FULL ? err : log_mark_start(log, offset, why);
     return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
 }
 
@@ -493,6 +512,17 @@ int64_t log_retain(struct log *log, int64_t retention_wall_ms)
         trace(TRACE_WARN, "retention: %s", why.text);
     }
     return next_ms;
+}
+
+void log_hold_expired(struct log *log, bool holds)
+{
+    log->holds_expired = holds;
+    log->expired_end = holds ? log->expired_end : 0;
+}
+
+int64_t log_expired_end(const struct log *log)
+{
+    return log->expired_end;
 }
 
 bool log_close_idle(struct log *log)

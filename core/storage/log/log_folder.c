@@ -335,6 +335,13 @@ enum err log_folder_load(struct log_folder *folder, struct why *why)
     return err ? err : log_folder_load_epochs(folder, why);
 }
 
+void log_folder_raise_point(struct log_folder *folder, int64_t base)
+{
+    small_files_move_point(&folder->log->loaded, base);
+    folder->point = (struct recover_point){.offset = base, .base = base};
+    folder->clean = false;
+}
+
 void log_folder_fini(struct log_folder *folder)
 {
     mem_free(folder->found);

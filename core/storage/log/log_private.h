@@ -157,6 +157,8 @@ struct log {
     size_t state_bytes;
     /* Old segments wait for a sync that stores their producers' state. */
     bool drop_waits;
+    bool holds_expired; /* see log_hold_expired() */
+    int64_t expired_end;
     bool drop_retains; /* retention wants them gone, at this time: */
     int64_t drop_wall_ms;
     struct list doomed;

@@ -464,9 +464,34 @@ static enum err log_recover_end(struct log_recover *r,
     return err;
 }
 
+/* Takes a start above the agreed one back. A segment above it proves that the
+ * log had the records before it, even if the flushed point is lost too. */
+static enum err log_recover_agreed_start(struct log_recover *r, int64_t agreed,
+                                         struct why *why)
+{
+    struct log_folder *folder = &r->folder;
+    struct log *log = r->b.log;
+    int64_t first = folder->count > 0 ? folder->found[0].base : 0;
+    enum err err = ERR_NONE;
+
+    if (folder->start > agreed) {
+        err = log_save_start(log, agreed, why);
+        err = err ? err : log_mark_start(log, -1, why);
+        folder->start = agreed;
+        folder->mark = -1;
+    } else if (folder->mark < 0) {
+        folder->start = MAX(folder->start, MIN(first, agreed));
+    }
+    if (first > agreed && folder->point.base < first) {
+        log_folder_raise_point(folder, first);
+    }
+    return err;
+}
+
 /* Fills in the oldest segment and the newest one, if they are missing. The
  * mark tells missing oldest segments from those that retention has deleted. If
- * it is gone too, a log with copies goes by the list. */
+ * it is gone too, a log with copies goes by the agreed start, or by the list.
+ */
 static enum err log_recover_fill(struct log_recover *r,
                                  const struct log_options *options,
                                  struct why *why)
@@ -477,7 +502,7 @@ static enum err log_recover_fill(struct log_recover *r,
     const struct recover_listed *entry;
     enum err err = ERR_NONE;
 
-    if (folder->mark < 0 && folder->count > 0) {
+    if (folder->mark < 0 && folder->count > 0 && !options->has_agreed_start) {
         bool has_list = folder->has_copies && folder->list.count > 0;
 
         start = MAX(start, has_list ? MIN(folder->list.entries[0].base, first)
@@ -637,6 +662,9 @@ enum err log_recover(struct log *log, const struct log_options *options,
     err = log_folder_claim(&r.folder, options->topic_id, why);
     err = err ? err : log_folder_list(&r.folder, why);
     err = err ? err : log_folder_load(&r.folder, why);
+    if (!err && options->has_agreed_start) {
+        err = log_recover_agreed_start(&r, options->agreed_start, why);
+    }
     err = err ? err : log_recover_fill(&r, options, why);
     r.b.changed = r.folder.changed;
     r.b.stored = r.folder.damage;

@@ -3,7 +3,12 @@
 #include "sim/cluster/world.h"
 #include "storage/files/names.h"
 
-enum { HEAL_MS = 120000, LOOK_MS = 1000, CLEANUP_MS = 30000 };
+enum {
+    HEAL_MS = 120000,
+    PATIENCE_MS = 20000,
+    LOOK_MS = 1000,
+    CLEANUP_MS = 30000
+};
 
 static bool is_expired(const struct partition *p, const struct sent *record)
 {
@@ -225,9 +230,15 @@ static bool wastes_space(const struct node *node, const struct partition *p,
 static void check_replica(const struct node *node, const struct partition *p)
 {
     struct arena arena = {0};
-    struct found_list list = records_on_disk(node, p, &arena);
     int64_t end_ms = now_ms() + CLEANUP_MS;
+    struct found_list list;
 
+    while (folder_files(node_disk(node), p->folder, ".swap", &arena).count >
+               0 &&
+           now_ms() < end_ms) {
+        sleep_ms(1);
+    }
+    list = records_on_disk(node, p, &arena);
     list.end = INT64_MAX;
     check_complete(p, 0, &list, node->id);
     check_deleted_keys(p, &list, node->id, &arena);
@@ -240,16 +251,43 @@ static void check_replica(const struct node *node, const struct partition *p)
     arena_reset(&arena);
 }
 
+/* A fault may destroy the only copy of a record that was never acknowledged.
+ * The other checks notice if the status advises a loss of any other record. */
+static void follow_advice(void)
+{
+    const char *advice =
+        strstr(command_output, "`tidemark cluster accept-loss");
+
+    if (advice != NULL) {
+        advice = strchr(advice, ' ') + 1;
+        node_command(any_node(), "%.*s --yes --data /data",
+                     (int)strcspn(advice, "`"), advice);
+    }
+}
+
 static bool is_healthy(void)
 {
-    each_node(node)
-    {
-        if (node->program.process == NULL) {
-            return false;
-        }
-    }
     return node_command(any_node(), "cluster status --data /data") == 0 &&
            strstr(command_output, "All copies are in sync") != NULL;
+}
+
+/* Only a verification finds the damage in a file that nobody reads. */
+static void await_health(int64_t end_ms)
+{
+    int64_t patient_until_ms = now_ms() + PATIENCE_MS;
+
+    sleep_ms(LOOK_MS);
+    while (!is_healthy() ||
+           node_command(any_node(), "cluster verify --data /data") != 0 ||
+           !is_healthy()) {
+        if (now_ms() > end_ms) {
+            wrong("the cluster does not become healthy");
+        }
+        if (now_ms() > patient_until_ms) {
+            follow_advice();
+        }
+        sleep_ms(LOOK_MS);
+    }
 }
 
 static void await_writes(int64_t end_ms)
@@ -264,7 +302,6 @@ static void await_writes(int64_t end_ms)
     {
         while (p->acknowledged_end == ends[p - world.partitions]) {
             if (now_ms() > end_ms) {
-                (void)is_healthy(); /* for the trace */
                 wrong("%s takes no writes", p->name);
             }
             sleep_ms(LOOK_MS / 10);
@@ -272,20 +309,12 @@ static void await_writes(int64_t end_ms)
     }
 }
 
-/* Only a verification finds the damage in a file that nobody reads. */
 void check_cluster(void)
 {
     int64_t end_ms = now_ms() + HEAL_MS;
 
+    await_health(end_ms);
     await_writes(end_ms);
-    while (!is_healthy() ||
-           node_command(any_node(), "cluster verify --data /data") != 0 ||
-           !is_healthy()) {
-        if (now_ms() > end_ms) {
-            wrong("the cluster does not become healthy");
-        }
-        sleep_ms(LOOK_MS);
-    }
     each_partition(p)
     {
         unsigned replicas;

@@ -344,7 +344,7 @@ static void roll_back(struct node *any)
     if (!disk_exists(snapshot, target->folder) || chance(30)) {
         say("FAULT: %s of broker %d is saved", target->name, suspect->id);
         folder_copy(node_disk(suspect), snapshot, target->folder);
-    } else {
+    } else if (disk_exists(node_disk(suspect), "/data/meta.db")) {
         struct disk *disk = begin_harm();
 
         say("FAULT: %s of broker %d is rolled back", target->name, suspect->id);
@@ -431,6 +431,7 @@ static void faults_end(void)
         struct machine *machine = node->program.machine;
 
         machine->skew_ms = 0;
+        machine->paused_until_ms = 0;
         machine->sync_us = 1000;
         machine->failing_sync = NULL;
         node->down_until_ms = 0;

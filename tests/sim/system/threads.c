@@ -9,7 +9,12 @@
 #include <string.h>
 #include <ucontext.h>
 
-enum { STACK_BYTES = 1 << 20, WAKE_US_MAX = 100, LOCALS_BYTES_MAX = 2048 };
+enum {
+    STACK_BYTES = 1 << 20,
+    WAKE_US_MAX = 100,
+    PAUSE_LOOK_US = 50000,
+    LOCALS_BYTES_MAX = 2048
+};
 
 /* Lies in the memory of its process. */
 struct thread {
@@ -69,7 +74,7 @@ static void thread_resume(struct simevent *event)
     int64_t paused_until_ms = thread->process->machine->paused_until_ms;
 
     if (paused_until_ms > now_ms()) {
-        thread_run_after(thread, paused_until_ms * 1000);
+        thread_run_after(thread, sys.clock.now_us + PAUSE_LOOK_US);
         return;
     }
     running = thread;
