@@ -63,10 +63,24 @@ static bool conflict_core_may_yield(const struct replica_core *core,
                                     const struct replica_ends *log,
                                     int64_t shared)
 {
-    return core->high_watermark <= shared &&
+    return MIN(core->high_watermark, log->end - log->lost_tail) <= shared &&
            (shared > log->start || shared == 0 || follower->is_in_sync ||
             follower->is_in_elr) &&
            (!core->has_journal || conflict_core_has_successor(core));
+}
+
+/* Whether an eligible follower's last epoch begins in the leader's lost tail,
+ * where the leader knows nothing of it. No repair can then match the two logs.
+ */
+static bool conflict_core_lost_epoch(const struct replica_follower *follower,
+                                     const struct copy_request_report *report,
+                                     const struct replica_ends *log)
+{
+    return (follower->is_in_sync || follower->is_in_elr) && report->can_lead &&
+           !report->awaits_repair &&
+           report->last_epoch_start >= log->end - log->lost_tail &&
+           report->last_epoch_start < log->end &&
+           report->last_epoch > epochs_of(log->epochs, log->end - 1);
 }
 
 static struct replica_conflict conflict_core_find(
@@ -79,6 +93,9 @@ static struct replica_conflict conflict_core_find(
 
     if (conflict_core_is_amnesic(core, report)) {
         conflict.from = MAX(core->high_watermark, core->epoch_start);
+    } else if (conflict_core_lost_epoch(follower, report, log)) {
+        conflict.from = report->last_epoch_start;
+        conflict.to = report->end_offset;
     } else if (report->committed_end <= MAX(shared, log->start)) {
         conflict = (struct replica_conflict){0};
     } else if (!conflict_core_may_yield(core, follower, log, shared)) {

@@ -92,6 +92,7 @@ void copy_changed(struct copy *copy, const struct replica_ends *ends)
     } else if (core->session.number != 0) {
         fetcher_queue(copy);
     }
+    replica_follow_start(copy->replica, ends);
     start_review(copy, ends);
 }
 

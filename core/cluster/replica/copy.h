@@ -98,6 +98,7 @@ struct copy {
     struct list watched;
     struct list asking;
     struct list raising;
+    int64_t proposed_start;
     struct list short_of_isr;
     /* As a follower: */
     struct fetcher *fetcher; /* NULL: it does not follow */
@@ -118,7 +119,12 @@ void replication_send_soon(struct copies *copies);
 /* Calls copy_tick() once, within COPY_TICK_MS. */
 void replication_watch(struct copies *copies, struct copy *copy);
 /* Ends the stop of this loop, unless a command is still in flight. */
-void replication_end_stop_maybe(struct copies *copies);
+static inline void replication_end_stop_maybe(struct copies *copies)
+{
+    if (!copies->is_changing && !copies->is_raising) {
+        call_return(&copies->stop);
+    }
+}
 
 /* copy.c */
 /* After replica_core_assign(), which gave is_new. Creates replica->copy when it
@@ -172,11 +178,10 @@ void isr_review_watch(struct copy *copy);
 void isr_review_run(struct env_timer *timer);
 
 /* start.c */
-/* Deletes the records that may go, and queues a leader's proposal. */
+/* Queues or withdraws a leader's proposal. */
 void start_review(struct copy *copy, const struct replica_ends *ends);
 /* Sends the next proposals without the usual pause. */
 void start_hurry(struct copies *copies);
-void start_send(struct copies *copies);
 
 /* fetcher.c */
 /* Begins to follow core.leader. */

@@ -48,6 +48,7 @@ static void follower_core_defend(struct replica_core *core,
     int64_t end = MIN(core->high_watermark, report->end_offset);
     int32_t before;
 
+    end = MIN(end, log->end - log->lost_tail);
     if (!core->defends || end <= log->start ||
         follower_core_is_overruled(core, log)) {
         return;
@@ -159,8 +160,9 @@ static struct replica_step follower_core_guard(const struct replica_core *core,
                follower_core_is_overruled(core, log)) {
         from = MAX(core->conflict_from, log->start);
     }
-    step.keeps =
-        core->defends && from < MAX(log->durable, core->high_watermark);
+    step.keeps = core->defends &&
+                 from < MAX(log->durable, core->high_watermark) &&
+                 from < log->end - log->lost_tail;
     step.is_uncommitted = step.is_uncommitted && !core->is_unproven &&
                           from >= core->high_watermark;
     step.keep_from = from;
@@ -187,7 +189,7 @@ struct replica_step follower_core_take(struct replica_core *core,
                                      .keeps = core->doubt_from < log->durable,
                                      .keep_from = core->doubt_from};
     }
-    if (core->defends && core->is_compacted &&
+    if (core->defends && (core->is_compacted || core->start.is_shared) &&
         update->purged_end > MAX(log->end, log->purged)) {
         follower_core_end_session(core);
         return (struct replica_step){.kind = STEP_OUTDATED,

@@ -6,9 +6,16 @@
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
 
-/* An idempotent producer that was silent for so long is forgotten (Kafka's
- * producer.id.expiration.ms). */
-enum { PRODUCER_EXPIRATION_MS = 86400000 };
+static void replica_retention_due(struct env_timer *timer)
+{
+    struct replica *replica = container_of(timer, struct replica, retention);
+
+    replica_retain(replica);
+    if (replica->copy != NULL) {
+        replica->copy->has_failed_trim = false;
+        replica_advance(replica); /* reports its vote */
+    }
+}
 
 static struct replica *replica_new(const struct replica_options *options)
 {
@@ -39,6 +46,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->appends_tick.fire = replica_appends_tick;
     replica->loops_count = count;
     replica_retain_init(replica);
+    replica->retention.fire = replica_retention_due;
     watch_init(&replica->committed, 0);
     must(pthread_mutex_init(&replica->hidden_lock, NULL) == 0);
     list_init(&replica->appends);
@@ -49,7 +57,7 @@ static struct replica *replica_new(const struct replica_options *options)
         replica->news[i].mail.deliver = replica_deliver_news;
         list_init(&replica->news[i].waiters);
     }
-    producer_state_init(&replica->producers, PRODUCER_EXPIRATION_MS);
+    producer_state_init(&replica->producers, REPLICA_PRODUCER_EXPIRATION_MS);
     replica->producers.limit = options->producers_max;
     return replica;
 }

@@ -23,6 +23,9 @@ struct replica;
 struct replication;
 struct topic;
 
+/* A replica forgets an idempotent producer that is silent for so long. */
+enum { REPLICA_PRODUCER_EXPIRATION_MS = 86400000 };
+
 struct replica_options {
     /* Connects it to the other copies; borrowed. NULL: there are none. */
     struct replication *replication;

@@ -81,6 +81,9 @@ struct replica_ends {
     int64_t end;
     int64_t purged;      /* see log_purged_end() */
     int64_t expired_end; /* its vote: see log_expired_end() */
+    /* So many offsets at its end are lost. Their epochs may be lost too, and
+     * the last known epoch then seems to reach the end. */
+    int64_t lost_tail;
     const struct epochs *epochs;
     bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */

@@ -39,8 +39,8 @@ void replica_note_skipped(struct replica *replica)
     if (end == 0 && replica->is_only_copy) {
         end = replica_front_end(replica, LOG_DAMAGE_OLDEST);
     }
-    if (replica->core.role ==
-        REPLICA_LEADER) { /* its log may not be trimmed yet */
+    /* A leader's log may not be trimmed yet. */
+    if (replica->core.role == REPLICA_LEADER) {
         end = MAX(end, replica->core.start.offset);
     }
     atomic_store(&replica->skipped_end, end);

@@ -151,6 +151,9 @@ void replica_markers_written(struct replica *replica, enum err err);
 void replica_appends_fail(struct replica *replica, enum err err);
 
 /* replica_trim.c */
+/* Deletes the records that the replicas have agreed to delete. */
+void replica_follow_start(struct replica *replica,
+                          const struct replica_ends *ends);
 /* Answers the trims that need not wait for followers any longer. */
 void replica_trims_answer(struct replica *replica);
 
@@ -182,6 +185,7 @@ void replica_check_folder_maybe(struct replica *replica);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);
+void replica_retain(struct replica *replica);
 /* The start has risen, and segments may be left: runs retention soon. */
 void replica_continue_retention(struct replica *replica, int64_t pause_ms);
 /* The log has grown: retention looks at it within retention_check_ms. */

@@ -47,9 +47,8 @@ static int64_t replica_retention_time(const struct replica *replica)
 /* Deletes old segments, compacts the log and closes idle files. Runs again
  * while a file is open, and once more after somebody asked for the log, since
  * readers open files. */
-static void replica_retain(struct env_timer *timer)
+void replica_retain(struct replica *replica)
 {
-    struct replica *replica = container_of(timer, struct replica, retention);
     int64_t wall_ms = replica_retention_time(replica);
     int64_t due = log_retain(replica->log, wall_ms);
     bool has_uncommitted = log_expire_uncommitted(replica->log, wall_ms);
@@ -65,10 +64,6 @@ static void replica_retain(struct env_timer *timer)
         replica_retain_in(replica, RETAIN_PAUSE_MS);
     } else if (due != INT64_MAX) {
         replica_retain_in(replica, MAX(due, replica->retention_check_ms));
-    }
-    if (replica->copy != NULL) { /* reports its vote */
-        replica->copy->has_failed_trim = false;
-        replica_advance(replica);
     }
 }
 
@@ -96,7 +91,6 @@ static void replica_deliver_read(struct mail *mail)
 void replica_retain_init(struct replica *replica)
 {
     replica->retention_at_ms = INT64_MAX;
-    replica->retention.fire = replica_retain;
     replica->was_read.deliver = replica_deliver_read;
 }
 

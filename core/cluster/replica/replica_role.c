@@ -9,6 +9,17 @@
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
 
+static int64_t replica_lost_tail(const struct replica *replica, int64_t end)
+{
+    struct log_damage damage;
+
+    return replica->awaits_repair &&
+                   log_damage_in(replica->log, end - 1, end, &damage) &&
+                   !damage_cause_is_stale(damage.cause)
+               ? end - damage.from
+               : 0;
+}
+
 struct replica_ends replica_ends(const struct replica *replica)
 {
     int64_t end = log_end_offset(replica->log);
@@ -19,6 +30,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .end = end,
         .purged = log_purged_end(replica->log),
         .expired_end = log_expired_end(replica->log),
+        .lost_tail = replica_lost_tail(replica, end),
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
         .lacks_producers = log_lacks_producers(replica->log) ||

@@ -6,7 +6,9 @@
  */
 #include "cluster/replica/copy.h"
 
-enum { TRIM_WAIT_MS = 15000 };
+#include "base/mem.h"
+
+enum { TRIM_WAIT_MS = 15000, TRIM_RETRY_MS = 1000 };
 
 /* On a disk thread: the start is stored. */
 static void replica_trim_store(struct work *work)
@@ -153,4 +155,51 @@ void replica_trim_copy(struct replica_trim *trim)
     trim->call.run = replica_trim_queue;
     trim->call.done = replica_trim_returned;
     call_start(&trim->call, trim->replica->loop);
+}
+
+static void replica_trim_followed(struct replica_trim *trim)
+{
+    struct replica *replica = trim->replica;
+    char name[COPY_NAME_BYTES];
+
+    replica->copy->trim = NULL;
+    replica->copy->has_failed_trim = trim->err != ERR_NONE;
+    if (replica_is_open(replica)) {
+        if (trim->err) {
+            trace_gated(&replica->copy->copies->warnings,
+                        env_now_ms(replica->env), 2,
+                        "partition \"%s\": cannot delete old records, will "
+                        "retry: %s",
+                        copy_name(replica->copy, name), trim->why.text);
+        }
+        replica_continue_retention(replica, trim->err ? TRIM_RETRY_MS : 0);
+        replica_advance(replica);
+    }
+    mem_free(trim);
+}
+
+void replica_follow_start(struct replica *replica,
+                          const struct replica_ends *ends)
+{
+    const struct replica_core *core = &replica->core;
+    struct copy *copy = replica->copy;
+    int64_t to = start_core_wanted(core, ends);
+    char name[COPY_NAME_BYTES];
+
+    if (to <= ends->start || copy->trim != NULL || copy->has_failed_trim) {
+        return;
+    }
+    /* Below feature level 9, nothing else tells of a leader's wrong start. */
+    if (!core->start.is_shared && core->role == REPLICA_FOLLOWER &&
+        copy_topic(copy) != NULL) {
+        trace(TRACE_INFO,
+              "partition \"%s\": deleting offsets %lld to %lld, because broker "
+              "%d has deleted them",
+              copy_name(copy, name), (long long)ends->start, (long long)to - 1,
+              core->leader);
+    }
+    copy->trim = MEM_NEW(struct replica_trim);
+    *copy->trim = (struct replica_trim){
+        .replica = replica, .offset = to, .done = replica_trim_followed};
+    replica_trim_copy(copy->trim);
 }

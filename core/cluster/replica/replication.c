@@ -13,7 +13,6 @@ static void copies_send(struct env_task *task)
     feeders_send(copies);
     fetchers_send(copies);
     isr_send(copies);
-    start_send(copies);
 }
 
 void replication_send_soon(struct copies *copies)
@@ -124,13 +123,6 @@ static void replication_free(struct env_fence *fence)
 
     mem_free(replication);
     closed(arg);
-}
-
-void replication_end_stop_maybe(struct copies *copies)
-{
-    if (!copies->is_changing && !copies->is_raising) {
-        call_return(&copies->stop);
-    }
 }
 
 /* On each loop. */

@@ -484,6 +484,24 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
     return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
 }
 
+/* After a crash, a start learns the producers from the active segment. Nothing
+ * finds or repairs damage in its deleted batches, so a roll stores their state.
+ */
+static void log_keep_trimmed_producers(struct log *log)
+{
+    struct point_file *state =
+        log_start_offset(log) > log_active(log)->base
+            ? log_state_file(log, NULL, log->end_offset, true)
+            : NULL;
+    struct why why;
+
+    if (state != NULL && state->count > PRODUCER_FILES_EMPTY_BYTES &&
+        segment_bytes(log_active(log)) > 0) {
+        (void)!log_roll(log, &why); /* a full disk must not stop a trim */
+    }
+    point_files_free(state);
+}
+
 enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
 {
     int64_t next_ms;
@@ -494,6 +512,7 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
     must(offset <= log_visible_end(log));
     atomic_store_explicit(&log->view.start, offset, memory_order_release);
     log_damage_trim(log);
+    log_keep_trimmed_producers(log);
     return log_retain_some(log, 0, false, &next_ms, why);
 }
 

@@ -481,7 +481,8 @@ static enum err log_repair_check(struct log_repair_job *job,
 }
 
 /* A copy of a compacted log knows an epoch only from its first remaining batch
- * on. Adds what the piece tells; the source has checked its batches' epochs. */
+ * on, and so does a damaged log that has rebuilt its list. Adds what the piece
+ * tells; the source has checked its batches' epochs. */
 static enum err log_repair_learn_epochs(struct log_repair_job *job,
                                         const struct log_piece *piece)
 {
@@ -492,7 +493,7 @@ static enum err log_repair_learn_epochs(struct log_repair_job *job,
     enum err err;
 
     must(pthread_mutex_lock(&log->epochs_lock) == 0);
-    while (log->config.compact && !batch_header_parse(rest.ptr, rest.len, &h) &&
+    while (!batch_header_parse(rest.ptr, rest.len, &h) &&
            h.base_offset < piece->to) {
         changed |= epochs_insert(&log->epochs, h.leader_epoch,
                                  MAX(h.base_offset, piece->from));

@@ -46,6 +46,7 @@ struct log_states {
     uint32_t capacity;
     char *running; /* the bytes of producer-state, if it is in the list */
     size_t running_bytes;
+    bool is_running_torn; /* as after a power cut, because it is not synced */
 };
 
 bool log_load_producers(const struct log *log, int64_t base,
@@ -140,11 +141,14 @@ static void log_states_add_running(struct log_states *states)
     struct log *log = states->log;
     struct log_stored state = {.kind = STORED_RUNNING};
     char path[NAMES_PATH_BYTES];
+    enum err err;
 
     names_join(path, log->folder, NAMES_STATE);
-    if (small_files_load_state(log->env->disk, path, &state.offset,
-                               &states->running, &states->running_bytes,
-                               NULL)) {
+    err =
+        small_files_load_state(log->env->disk, path, &state.offset,
+                               &states->running, &states->running_bytes, NULL);
+    if (err) {
+        states->is_running_torn = err == ERR_CORRUPT;
         return;
     }
     if (log_state_is_usable(log, state.offset)) {
@@ -474,8 +478,10 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
     log->replayed_damage = log->replayed_damage || log_is_damaged(log);
     log->doubts_state = log->replayed_damage;
     *read_bytes += notes.read_bytes;
-    if (!err && notes.read_bytes > 0 &&
-        !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))) {
+    if (!err &&
+        (states.is_running_torn ||
+         (notes.read_bytes > 0 &&
+          !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))))) {
         /* So that the next start need not read these batches again. */
         err = log_replay_save(
             log, log_state_file(log, NAMES_STATE, log->end_offset, true), why);

@@ -31,6 +31,7 @@ struct files {
     bool had_damage;
     bool had_state; /* it had stored producer-state, and was never cut */
     bool may_lack_state;
+    bool has_unwritten_state; /* a power cut explains that it is missing */
     /* Read: */
     enum err err; /* the files cannot be judged */
     struct epochs epochs;
@@ -203,6 +204,8 @@ static void files_run(struct work *work)
     f->has_bad_state =
         files_is_wrong(f, err) || (err && f->had_state && !f->may_lack_state);
     f->has_state = f->has_state || !err;
+    f->has_unwritten_state = err == ERR_NOT_FOUND && !f->had_state &&
+                             log->loaded.seal != SMALL_FILES_SEALED;
 }
 
 /* ---- on the owner loop ---- */
@@ -233,13 +236,19 @@ void verify_replace_state(struct verify_job *job, int64_t offset)
 {
     for (int is_ours = 0; is_ours < 2; is_ours++) {
         char path[NAMES_PATH_BYTES];
+        bool is_bad = files_state_is_bad(job->log, offset, is_ours, path);
+        bool is_damage =
+            is_bad && (is_ours ||
+                       !verify_is_unwritten(job->log, path, VERIFY_TORN_BYTES));
 
-        if (files_state_is_bad(job->log, offset, is_ours, path) &&
-            disk_remove(job->log->env->disk, path, NULL) == ERR_NONE) {
+        if (!is_bad || disk_remove(job->log->env->disk, path, NULL)) {
+            continue;
+        }
+        if (is_damage) {
             verify_note_rebuilt(job, strrchr(path, '/') + 1,
                                 "it was damaged; " NAMES_STATE " replaces it");
-            files_store_state(job->log);
         }
+        files_store_state(job->log);
     }
 }
 
@@ -486,7 +495,8 @@ static enum err files_mend(struct files *f, struct why *why)
             continue;
         }
         err = files_table[i].rewrite(f, why);
-        if (!err) {
+        if (!err && !(files_table[i].rewrite == files_rewrite_state &&
+                      f->has_unwritten_state)) {
             verify_note_rebuilt(job, files_table[i].name,
                                 "it was missing or wrong");
         }

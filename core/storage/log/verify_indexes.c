@@ -126,6 +126,28 @@ static enum err verify_entries(const struct verify_index *v)
     return err;
 }
 
+bool verify_is_unwritten(const struct log *log, const char *path,
+                         size_t zeros_min)
+{
+    static const char zeros[VERIFY_TORN_BYTES];
+    char *bytes = NULL;
+    size_t count = 0;
+    bool is_unwritten;
+
+    if (disk_read_all(log->env->disk, path, INT32_MAX, &bytes, &count, NULL)) {
+        return false;
+    }
+    is_unwritten = count % sizeof(zeros) == 0;
+    for (size_t at = 0; at < count; at += sizeof(zeros)) {
+        size_t length = MIN(sizeof(zeros), count - at);
+
+        is_unwritten |=
+            memmem(bytes + at, length, zeros, MIN(zeros_min, length)) != NULL;
+    }
+    mem_free(bytes);
+    return is_unwritten;
+}
+
 /* Sets *reason if the index is wrong. The active segment's may grow meanwhile,
  * and needs no file until it has an entry. */
 static enum err verify_index_file(struct verify_index *v, const char *path,
@@ -151,6 +173,8 @@ static enum err verify_index_file(struct verify_index *v, const char *path,
         *reason = "has a wrong size";
     } else if (verify_entries(v)) {
         *reason = "does not match the batches";
+        job->has_unwritten_index =
+            verify_is_unwritten(job->log, path, sizeof(int64_t));
     }
     return ERR_NONE;
 }

@@ -53,6 +53,7 @@ struct verify_job {
     uint64_t position;   /* behind the last of them */
     bool has_bad_state;  /* a file of producers, named after the segment */
     bool has_bad_aborts; /* its .txnindex */
+    bool has_unwritten_index;
 };
 
 /* Owner loop. Calls done() and frees the job. */
@@ -64,6 +65,14 @@ bool verify_is_current(const struct verify_job *job);
 /* Owner loop. Logs and counts a file that was rebuilt. */
 void verify_note_rebuilt(struct verify_job *job, const char *name,
                          const char *reason);
+
+enum { VERIFY_TORN_BYTES = 512 };
+
+/* Whether a bad file looks as a power cut leaves one that was not synced: it
+ * ends with a sector, or has a hole of so many zeros. That is not a fault
+ * of the disk, so it gets no warning. */
+bool verify_is_unwritten(const struct log *log, const char *path,
+                         size_t zeros_min);
 
 /* verify_batches.c, on a disk thread. Each may set job->fault. */
 /* Opens the .log by name. *out: NULL if it has a fault. */

@@ -290,7 +290,9 @@ static void rebuild_tell(struct verify_job *job, const char *suffix,
 
     (void)snprintf(name, sizeof(name), "%020lld%s",
                    (long long)job->segment->base, suffix);
-    verify_note_rebuilt(job, name, reason);
+    if (!job->has_unwritten_index) {
+        verify_note_rebuilt(job, name, reason);
+    }
 }
 
 /* An append has listed the deleted segment as missing, and now it is back. */
