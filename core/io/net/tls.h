@@ -28,6 +28,7 @@ struct tls_expiry {
     /* From then on its renewal is overdue: 14 days before the end, or the last
      * sixth of a shorter life. */
     int64_t due_ms;
+    int64_t begin_ms; /* it is not valid before that */
 };
 
 struct tls;

@@ -153,6 +153,45 @@ enum err tls_ca_create(const char *cluster_id, int64_t now_ms,
     return ca_make(&order, arena, out, why);
 }
 
+/* The time is part of its name, because some clients find an issuer by name. */
+enum err tls_ca_add_next(const char *cluster_id, int64_t now_ms,
+                         struct arena *arena, struct tls_pair *ca,
+                         struct why *why)
+{
+    struct tls_pair next = {0};
+    enum err err = tls_ca_create(
+        arena_printf(arena, "%s %lld", cluster_id, (long long)now_ms).ptr,
+        now_ms, arena, &next, why);
+
+    if (!err) {
+        ca->certificate = arena_printf(
+            arena, "%.*s%s", STR_ARG(ca->certificate), next.certificate.ptr);
+        ca->key = arena_printf(arena, "%.*s%s", STR_ARG(ca->key), next.key.ptr);
+    }
+    return err;
+}
+
+static struct str ca_skip_first(struct str pem)
+{
+    const struct str begin = STR_LIT("\n-----BEGIN ");
+    const char *at =
+        pem.len == 0 ? NULL : memmem(pem.ptr, pem.len, begin.ptr, begin.len);
+
+    return at == NULL ? STR_LIT("")
+                      : str_sub(at + 1, pem.len - (size_t)(at + 1 - pem.ptr));
+}
+
+bool tls_ca_has_next(struct str certificates)
+{
+    return ca_skip_first(certificates).len > 0;
+}
+
+struct tls_pair tls_ca_next(struct tls_pair ca)
+{
+    return (struct tls_pair){ca_skip_first(ca.certificate),
+                             ca_skip_first(ca.key)};
+}
+
 /* ",DNS:name" or ",IP:address"; "" for anything else. */
 static const char *ca_host_entry(const char *host, struct arena *arena)
 {

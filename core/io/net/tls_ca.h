@@ -21,6 +21,15 @@ MUST_USE enum err tls_ca_create(const char *cluster_id, int64_t now_ms,
                                 struct arena *arena, struct tls_pair *out,
                                 struct why *why);
 
+/* While a CA is being replaced, both texts have the next CA behind it. Only the
+ * first one issues certificates. Errors: as tls_ca_create(). */
+MUST_USE enum err tls_ca_add_next(const char *cluster_id, int64_t now_ms,
+                                  struct arena *arena, struct tls_pair *ca,
+                                  struct why *why);
+bool tls_ca_has_next(struct str certificates);
+/* Slices of ca; empty if it has no next CA. */
+struct tls_pair tls_ca_next(struct tls_pair ca);
+
 /* Issues a server's certificate for host names and IP addresses. It skips names
  * that a certificate cannot hold. Errors: ERR_INVALID (the CA is damaged). */
 MUST_USE enum err tls_ca_issue(const struct tls_pair *ca,

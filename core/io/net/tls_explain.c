@@ -108,7 +108,8 @@ static void explain_for_client(const struct tls *tls, struct why *why)
     } else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED ||
                verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
         why_set(why, ERR_CLOSED,
-                "its %s: renew it, or correct this machine's clock",
+                "its %s: renew it, or correct this machine's clock; `tidemark "
+                "cluster status` on the broker's machine says how",
                 X509_verify_cert_error_string(verdict));
     } else if (verdict != X509_V_OK) {
         why_set(why, ERR_CLOSED,

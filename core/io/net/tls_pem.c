@@ -164,15 +164,16 @@ static int64_t pem_time_ms(const ASN1_TIME *time)
 
 struct tls_expiry tls_pem_expiry(const STACK_OF(X509) * certificates)
 {
-    struct tls_expiry first = {INT64_MAX, INT64_MAX};
+    struct tls_expiry first = {INT64_MAX, INT64_MAX, 0};
 
     for (int i = 0; i < sk_X509_num(certificates); i++) {
         const X509 *certificate = sk_X509_value(certificates, i);
         int64_t end_ms = pem_time_ms(X509_get0_notAfter(certificate));
-        int64_t life_ms =
-            end_ms - pem_time_ms(X509_get0_notBefore(certificate));
+        int64_t begin_ms = pem_time_ms(X509_get0_notBefore(certificate));
+        int64_t life_ms = end_ms - begin_ms;
         int64_t due_ms = end_ms - MIN(MAX(life_ms / 6, 0), (int64_t)PEM_DUE_MS);
 
+        first.begin_ms = MAX(first.begin_ms, begin_ms);
         first.end_ms = MIN(first.end_ms, end_ms);
         first.due_ms = MIN(first.due_ms, due_ms);
     }

@@ -213,6 +213,10 @@ enum err tls_server_set_ca(struct tls_server *server, const struct tls_pair *ca,
         return ERR_INVALID;
     }
     pthread_mutex_lock(&server->lock);
+    for (size_t i = 0; i < ISSUED_MAX; i++) {
+        SSL_CTX_free(server->issued[i].context);
+        server->issued[i] = (struct server_issued){0};
+    }
     server->ca_expiry = tls_pem_expiry(certificates);
     server->ca.certificate = arena_str(arena, ca->certificate);
     server->ca.key = arena_str(arena, ca->key);

@@ -21,7 +21,7 @@ MUST_USE enum err tls_server_new(const struct tls_config *config,
 /* Its connections may outlive it. server: NULL is accepted. */
 void tls_server_free(struct tls_server *server);
 
-/* Gives a server without config->cert its CA, once. Its certificates name the
+/* Gives a server without config->cert a CA. Its certificates name the
  * hosts, and the address that the client connected to. All is copied.
  * Errors: ERR_INVALID (the CA is damaged). */
 MUST_USE enum err tls_server_set_ca(struct tls_server *server,

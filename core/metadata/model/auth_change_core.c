@@ -102,6 +102,7 @@ enum err auth_change_check(const struct auth_change *change, struct why *why)
     case AUTH_SET_QUOTA:
         return auth_check_quota(&change->quota, why);
     case AUTH_SET_CA:
+    case AUTH_REPLACE_CA:
         err =
             auth_check_bytes("the CA's certificate", change->certificate, why);
         return err ? err
@@ -151,6 +152,7 @@ static struct str auth_subject_text(const struct auth_change *c,
             auth_entity_text("user", c->quota.user, arena).ptr,
             auth_entity_text("client id", c->quota.client_id, arena).ptr);
     case AUTH_SET_CA:
+    case AUTH_REPLACE_CA:
         return STR_LIT("the CA");
     case AUTH_FORGET_SEALED:
         break;
@@ -185,6 +187,7 @@ struct str auth_change_text(const struct auth_change *change,
             auth_rate_text("consume", change->quota.consume, arena));
     case AUTH_SET_PASSWORD:
     case AUTH_SET_CA:
+    case AUTH_REPLACE_CA:
         return arena_printf(arena, "set %s", subject);
     case AUTH_ADD_SUPERUSER:
     case AUTH_ADD_USER:
@@ -222,6 +225,7 @@ static bool auth_has_subject(const struct auth *auth,
     case AUTH_SET_QUOTA:
         return auth_find(auth, AUTH_QUOTAS, &c->quota) != NULL;
     case AUTH_SET_CA:
+    case AUTH_REPLACE_CA:
         return !str_is_null(auth->ca_certificate);
     case AUTH_FORGET_SEALED:
         break;
@@ -464,7 +468,10 @@ static enum err auth_set_quota(struct auth_step *step)
 
 static enum err auth_apply_ca(struct auth_step *step)
 {
-    step->effect.has_changed = str_is_null(step->draft->ca_certificate);
+    step->effect.has_changed =
+        step->change->kind == AUTH_SET_CA
+            ? str_is_null(step->draft->ca_certificate)
+            : !str_eq(step->draft->ca_certificate, step->change->certificate);
     if (step->effect.has_changed) {
         auth_set_ca(step->draft, step->change->certificate,
                     step->change->secret);
@@ -520,6 +527,7 @@ static enum err auth_dispatch(struct auth_step *step)
     case AUTH_SET_QUOTA:
         return auth_set_quota(step);
     case AUTH_SET_CA:
+    case AUTH_REPLACE_CA:
         return auth_apply_ca(step);
     case AUTH_FORGET_SEALED:
         break;

@@ -31,6 +31,7 @@ enum auth_change_kind {
     AUTH_SET_CA = 13,
     /* Drops all passwords and the CA, after seal.key was lost for good. */
     AUTH_FORGET_SEALED = 14,
+    AUTH_REPLACE_CA = 15, /* certificate, secret; from feature level 9 on */
 };
 
 enum { AUTH_RATE_KEEP = -1 };

@@ -74,7 +74,7 @@ enum err seal_change(const struct seal_key *key, struct auth_change *change,
                      struct arena *arena, struct why *why)
 {
     enum auth_mechanism mechanism = change->password.mechanism;
-    bool is_ca = change->kind == AUTH_SET_CA;
+    bool is_ca = change->kind != AUTH_SET_PASSWORD;
     size_t bytes = change->secret.len + CIPHER_EXTRA_BYTES;
     uint8_t *sealed = arena_raw(arena, bytes);
     enum err err = seal_check_key(key, why);

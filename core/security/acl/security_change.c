@@ -9,7 +9,8 @@
 
 static bool security_change_has_secret(const struct auth_change *change)
 {
-    return change->kind == AUTH_SET_PASSWORD || change->kind == AUTH_SET_CA;
+    return change->kind == AUTH_SET_PASSWORD || change->kind == AUTH_SET_CA ||
+           change->kind == AUTH_REPLACE_CA;
 }
 
 static struct command_change_security_change

@@ -157,6 +157,10 @@ const struct admin_verb admin_security_verbs[] = {
      "login.",
      security_verb_listeners, ADMIN_HERE,
      ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
+    {"security.renew_ca",
+     "Adds a new CA to ca.crt. With \"finish\", the brokers use it and drop "
+     "the old one.",
+     security_renew_ca, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"security.seal", "Tells for each broker whether it has lost seal.key.",
      security_verb_seal, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER},
     {"user.list",

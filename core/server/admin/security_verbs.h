@@ -14,4 +14,7 @@ void security_list_acls(struct admin_call *call);
 void security_list_quotas(struct admin_call *call);
 void security_check_acl(struct admin_call *call);
 
+/* In ca_verb.c. */
+void security_renew_ca(struct admin_call *call);
+
 #endif

@@ -16,13 +16,15 @@
 
 enum { CA_RETRY_MS = 2000, KEY_RETRY_MS = 250, HOST_BYTES = 256 };
 
-/* The search for the CA; freed when it has ended. */
+/* Finds the CA, and follows its changes until the broker stops. */
 struct broker_ca {
     struct server *server;
     void (*ready)(struct server *server); /* NULL: it has been called */
     struct security_change change;
     struct auth_change set_ca;
     struct env_timer retry;
+    struct controller_watch watch;
+    char *in_use; /* the certificate; NULL: none yet */
     bool is_proposing;
     bool has_complained; /* about a missing seal.key */
 };
@@ -161,8 +163,13 @@ void broker_tls_stop(struct server *server)
 {
     struct broker_ca *ca = server->ca;
 
-    if (ca != NULL && !ca->is_proposing) {
+    if (ca == NULL) {
+        return;
+    }
+    controller_unwatch(&ca->watch);
+    if (!ca->is_proposing) {
         env_timer_stop(broker_tls_env(server), &ca->retry);
+        mem_free(ca->in_use);
         mem_free(ca);
         server->ca = NULL;
     }
@@ -179,9 +186,9 @@ static void broker_tls_found(struct broker_ca *ca)
     if (has_key || !ca->has_complained) {
         broker_tls_use_ca(server, image);
     }
-    if (has_key) {
-        broker_tls_stop(server);
-    } else {
+    mem_free(ca->in_use);
+    ca->in_use = has_key ? str_dup(image->auth->ca_certificate) : NULL;
+    if (!has_key) {
         ca->has_complained = true;
         env_timer_set(broker_tls_env(server), &ca->retry, KEY_RETRY_MS);
     }
@@ -253,6 +260,27 @@ static void broker_tls_try(struct env_timer *timer)
     }
 }
 
+static void broker_tls_review(struct controller_watch *watch)
+{
+    struct broker_ca *ca = container_of(watch, struct broker_ca, watch);
+    struct str stored =
+        controller_image(ca->server->controller)->auth->ca_certificate;
+
+    if (ca->in_use != NULL && !str_is_null(stored) &&
+        !str_eq(stored, str_of(ca->in_use))) {
+        trace(TRACE_INFO, "the cluster's CA has changed: writing ca.crt");
+        broker_tls_found(ca);
+    }
+}
+
+static void broker_tls_applied(struct controller_watch *watch,
+                               const struct state_result *result)
+{
+    if (result->auth_changed) {
+        broker_tls_review(watch);
+    }
+}
+
 void broker_tls_start(struct server *server,
                       void (*ready)(struct server *server))
 {
@@ -261,8 +289,12 @@ void broker_tls_start(struct server *server,
         return;
     }
     server->ca = MEM_NEW(struct broker_ca);
-    *server->ca = (struct broker_ca){
-        .server = server, .ready = ready, .retry = {.fire = broker_tls_try}};
+    *server->ca = (struct broker_ca){.server = server,
+                                     .ready = ready,
+                                     .retry = {.fire = broker_tls_try},
+                                     .watch = {.applied = broker_tls_applied,
+                                               .installed = broker_tls_review}};
+    controller_watch(server->controller, &server->ca->watch);
     broker_tls_try(&server->ca->retry);
 }
 

@@ -23,21 +23,24 @@ static void certificates_add(struct problems *problems,
 
 static void certificates_add_due(struct problems *problems,
                                  const struct settings_listener *listener,
-                                 const struct tls_server_state *state)
+                                 const struct tls_server_state *state,
+                                 bool is_early)
 {
     struct arena *arena = problems->arena;
-    time_t end = (time_t)(state->expiry.end_ms / 1000);
+    time_t limit =
+        (is_early ? state->expiry.begin_ms : state->expiry.end_ms) / 1000;
     char date[32] = "";
     struct tm tm;
 
-    strftime(date, sizeof(date), "%Y-%m-%d %H:%M UTC", gmtime_r(&end, &tm));
+    strftime(date, sizeof(date), "%Y-%m-%d %H:%M UTC", gmtime_r(&limit, &tm));
     certificates_add(
         problems, listener,
-        arena_printf(arena, "has a %s that is valid only until %s",
-                     listener->tls->cert == NULL ? "CA" : "certificate", date)
+        arena_printf(arena, "has a %s that is valid only %s %s",
+                     listener->tls->cert == NULL ? "CA" : "certificate",
+                     is_early ? "from" : "until", date)
             .ptr,
         listener->tls->cert == NULL
-            ? "give the listener a certificate of your own"
+            ? "check the clocks, then run `tidemark cluster renew-ca`"
             : arena_printf(arena,
                            "replace \"%s\" and its key; this needs no restart",
                            listener->tls->cert)
@@ -65,7 +68,16 @@ void problems_find_certificates(struct problems *problems)
                              "cluster's CA",
                              "the broker's log says why");
         } else if (state.is_due) {
-            certificates_add_due(problems, listener, &state);
+            certificates_add_due(problems, listener, &state, false);
+        } else if (state.expiry.begin_ms > env_wall_ms(env)) {
+            certificates_add_due(problems, listener, &state, true);
+        }
+        if (listener->tls->cert == NULL &&
+            tls_ca_has_next(
+                controller_state(options->controller)->auth->ca_certificate)) {
+            certificates_add(problems, listener, "still uses the old CA",
+                             "give all clients the new ca.crt, then run "
+                             "`tidemark cluster renew-ca --finish`");
         }
         if (state.broken.text[0] != '\0') {
             certificates_add(problems, listener,

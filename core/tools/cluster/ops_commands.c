@@ -125,6 +125,13 @@ static const struct args_option cluster_loss_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option cluster_ca_options[] = {
+    {"finish", NULL, "use the new CA, and drop the old one"},
+    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_command ops_table[] = {
     {.name = "console",
      .about = "Opens the web console of a broker on this machine. Prints a "
@@ -293,6 +300,13 @@ static const struct args_command ops_table[] = {
      .example = "tidemark cluster accept-loss orders --partition 0",
      OPTIONS(cluster_loss_options),
      .run = cluster_verb_accept_loss},
+    {.name = "cluster renew-ca",
+     .about = "Replaces the CA of tls = \"auto\". Adds a new CA to ca.crt; the "
+              "brokers use it\nafter a second run with --finish. Passwords and "
+              "open connections stay.",
+     .example = "tidemark cluster renew-ca",
+     OPTIONS(cluster_ca_options),
+     .run = cluster_verb_renew_ca},
 };
 
 const struct args_group ops_commands = {ops_table, ARRAY_COUNT(ops_table)};

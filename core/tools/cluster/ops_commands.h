@@ -16,6 +16,7 @@ int cluster_verb_balance(const struct args *args);
 int cluster_verb_elect(const struct args *args);
 int cluster_verb_recover(const struct args *args);
 int cluster_verb_verify(const struct args *args);
+int cluster_verb_renew_ca(const struct args *args);
 int cluster_verb_accept_loss(const struct args *args);
 int console_verb(const struct args *args);
 int doctor_verb(const struct args *args);
