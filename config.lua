@@ -62,7 +62,8 @@ limits = {
   connections = 10000,
 }
 
--- For topics without a value of their own.
+-- For topics without a value of their own. `tidemark apply` changes them for the
+-- whole cluster.
 defaults = {
   partitions = 1,
   -- config = { ["retention.ms"] = "7d" },

@@ -3,3 +3,13 @@
 -- The offset below which replicas may delete records. Null: the partition has
 -- one replica, which decides alone. -1: its leader has yet to propose one.
 alter table partitions add column agreed_start integer;
+
+-- The defaults of the cluster, in layers. `resource` is a broker's id in the
+-- layer 'broker', the value in the layer 'applied', and otherwise empty.
+create table cluster_configs (
+    layer    text not null,
+    resource text not null,
+    name     text not null,
+    value    text not null,
+    primary key (layer, resource, name)
+) without rowid;

@@ -3,16 +3,17 @@ import calls
 import pytest
 import records
 from folders import create_on as create_alone
-from folders import said, values, wait_equal
+from folders import problem_texts, said, values, wait_equal
 from lanes import TOPIC
 from placing import create_on, moves, reassign
 from test_conflicts import conflicts, fork, roll_back, save
-from test_fresh_copies import BY_NUMBER
+from test_fresh_copies import BY_NUMBER, trim
 from test_gaps import elect
 from test_repair import (
     ALL,
     MIB,
     fill,
+    overwrite,
     problems,
     restart,
     segments,
@@ -121,7 +122,9 @@ def test_a_moved_replica_goes_only_while_there_is_a_leader(cluster, is_offline):
 
 
 def stored_values(node, key):
-    return [value for batch in records.on_disk(node.data / "log", "t")
+    batches, = until("no compaction replaces a file meanwhile",
+                     lambda: [records.on_disk(node.data / "log", "t")])
+    return [value for batch in batches
             for _, found, value in batch.records() if found == key]
 
 
@@ -160,13 +163,18 @@ def test_a_tombstone_waits_for_a_broker_that_is_down(new_cluster):
     assert "damage" not in said(three)
 
 
-@pytest.mark.parametrize("broker", [3, pytest.param(1, marks=pytest.mark.slow)])
-def test_a_restored_folder_brings_no_deleted_key_back(new_cluster, broker):
+@pytest.mark.parametrize(("broker", "policy"), [
+    (3, "compact"), pytest.param(1, "compact", marks=pytest.mark.slow),
+    pytest.param(3, "delete", marks=pytest.mark.slow)])
+def test_a_restored_folder_brings_no_deleted_key_back(
+        new_cluster, broker, policy):
     cluster = start_with_a_key(new_cluster)
     node = cluster[broker]
     save(node, "t-0")
     cluster.produce("t", [None], key=b"gone")
     purge(cluster)
+    node.cli("topic", "alter", "t", "--config", f"cleanup.policy={policy}",
+             "--server", node.bootstrap)
     restart(cluster, lambda: roll_back(node, "t-0"))
     cluster.wait_in_sync("t", copies=3)
     until("the key is gone", lambda: not stored_values(node, b"gone"))
@@ -217,7 +225,7 @@ defaults = { config = { ["cleanup.policy"] = "compact",
 
 @pytest.mark.slow
 def test_a_leader_with_async_overrules_no_follower_that_syncs(new_cluster):
-    cluster = new_cluster()
+    cluster = new_cluster(**{"cluster.max_feature_level": 8})  # own defaults
     for broker in 1, 2:
         cluster[broker].settings["storage.flush"] = "async"
     before = fork(cluster.start())
@@ -243,3 +251,60 @@ def test_uncommitted_records_are_kept_for_a_day(new_cluster):
     restart(cluster, old.touch, one)
     until("the old file is gone", lambda: not old.exists())
     assert kept.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("later", [[b"b"], [b"b", b"c"]])
+def test_an_epoch_is_lost_with_its_first_batch(cluster, later):
+    create_on(cluster[1], "t", [1, 2, 3])
+    cluster.produce("t", [b"a"])
+    segment, = segments(cluster[1], "t")
+    second = segment.stat().st_size
+    for value in later:  # each in its own epoch
+        restart(cluster, lambda: None)
+        cluster.wait_in_sync("t")
+        cluster.produce("t", [value])
+    wait_equal(cluster, "t")
+
+    def damage():
+        delete(cluster[1], "leader-epoch-checkpoint")
+        for position in range(second + 8, second + 17):  # length to magic
+            overwrite(segment, position, 0x55)
+
+    restart(cluster, damage)
+    cluster.wait_in_sync("t")
+    assert values(cluster, "t") == [b"a", *later]
+    wait_whole(cluster, "t")
+
+
+def test_damage_in_deleted_records_doubles_no_retry(new_cluster):
+    node, = cluster = new_cluster(1).start()
+    with node.connect() as connection:
+        producer = calls.producer_id(connection), 0, 0
+    cluster.produce(cluster.create("t"), [b"once"], producer=producer)
+    cluster.produce("t", [b"other"])
+    trim(cluster, "t", 0, 1)
+    until("the producers are stored",
+          lambda: list(node.data.glob("log/t-0/*.snapshot")))
+    cluster.produce("t", [b"synced"])
+    node.kill()
+    for position in range(8, 61):  # its header
+        overwrite(segments(node, "t")[0], position, 0x55)
+    assert cluster.start().produce("t", [b"once"], producer=producer) == 0
+
+
+@pytest.mark.slow
+def test_a_new_address_is_named_with_its_remedy(cluster):
+    one, two, three = cluster
+    three.stop()
+    old, three.place.peers = three.place.peers, cluster.network.address()
+    cluster.configure()  # the others have not read it yet
+    three.spawn()
+    text, *_ = until("it is noticed", lambda: problem_texts(one, "address"))
+    assert old in text and three.place.peers in text
+    assert "empty folder" not in one.cli(
+        "cluster", "status", status=None).stdout
+    one.reload()
+    two.reload()
+    cluster.wait_brokers()
+    assert not problem_texts(one, "address")

@@ -81,10 +81,11 @@ def test_a_controller_that_differs_stops_and_the_remedy_works(cluster):
     assert odd.ended(60) > 0
     assert f"differs from that of 2 other brokers\n{REMEDY}" in odd.told()
     assert len(cluster.running()) == 2
-    cluster.produce("t", [b"after"])
+    # Both replicas of "t" have crashed, so it may wait for the other one.
+    cluster.produce(cluster.create("other"), [b"meanwhile"])
 
     follow_remedy(odd)
-    cluster.start()
+    cluster.start().produce("t", [b"after"])
     cluster.wait_in_sync("t", copies=3)
     assert equal_tables(cluster)["topic_configs"] == []
     assert {value for _, value in cluster.read("t")} == {b"before", b"after"}

@@ -61,7 +61,8 @@ def test_a_declared_minimum_survives_more_replicas(cluster, tmp_path):
 
 
 def test_brokers_with_different_defaults_are_named(new_cluster, tmp_path):
-    cluster = new_cluster()
+    """From level 9 on, all use the same ones: see test_defaults.py."""
+    cluster = new_cluster(**{"cluster.max_feature_level": 8})
     cluster[3].settings["log.retention.ms"] = 86400000
     cluster.start()
     config = tmp_path / "topics.lua"

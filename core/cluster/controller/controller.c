@@ -336,6 +336,7 @@ static enum err controller_open_quorum(struct controller *controller,
     }
     controller->quorum = membership_quorum(controller->membership);
     controller_disk_note_quorum(controller);
+    controller_news_start(controller);
     if (options.peers_count > 0) {
         controller_missing_begin(controller);
         controller_peers_start(controller);
@@ -418,6 +419,7 @@ static void controller_close_done(void *arg)
     map_fini(&controller->claims);
     arena_reset(&controller->claims_arena);
     brokers_unref(controller->news.brokers);
+    cluster_configs_unref(controller->news.configs);
     mem_free(controller->members);
     mem_free(controller->clocks.peers);
     arena_reset(&controller->boot.opening);

@@ -54,6 +54,8 @@ struct controller_options {
     const struct broker_listener *listeners;
     int32_t listeners_count;
     struct topic_settings topic_defaults;
+    const struct topic_override *defaults; /* its report of them; borrowed */
+    int32_t defaults_count;
     int64_t partitions_max;    /* of all topics together */
     int32_t max_feature_level; /* it holds the cluster there; 0: no limit */
     uint64_t reserve_bytes;    /* of the disk: what grows is refused below it */
@@ -167,6 +169,16 @@ struct controller_barrier {
  * which concurrent calls share. On a single node it ends at once, perhaps
  * inside this call. Any loop. */
 void controller_catch_up(struct controller_barrier *barrier);
+
+#define CONTROLLER_DEFAULTS_REMEDY                                             \
+    "write the right values into each broker's config and restart it, or set " \
+    "them with `tidemark apply`"
+/* How this broker's own defaults differ from the cluster's; null: they do not.
+ */
+struct str controller_defaults_problem(const struct controller *controller,
+                                       struct arena *arena);
+/* Logs the defaults of this broker's config that are not in force. */
+void controller_defaults_warn(const struct controller *controller);
 
 /* A change of the metadata. Caller's memory, in use until done;
  * controller_change_end() then gives back what the result holds. */
@@ -329,5 +341,9 @@ struct controller_quorum {
 
 /* Control loop only. */
 struct controller_quorum controller_quorum(const struct controller *controller);
+/* The peer address with which the node last joined, until the end of the turn;
+ * NULL: it is not a member. Control loop only. */
+const char *controller_member_address(const struct controller *controller,
+                                      int32_t node_id);
 
 #endif

@@ -13,6 +13,7 @@
 #include "cluster/controller/controller_private.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/spread.h"
+#include "metadata/model/defaults_core.h"
 
 /* How long the brokers of a new cluster wait for each other to register. */
 enum { GATHER_MS = 5000 };
@@ -203,6 +204,19 @@ static void controller_boot_register(struct controller *controller)
     controller_change(change);
 }
 
+static void controller_boot_report(struct controller *controller)
+{
+    struct controller_change *change = &controller->boot.registration;
+
+    if (change->done == NULL && controller_leader_id(controller) >= 0) {
+        *change = (struct controller_change){.controller = controller,
+                                             .done = controller_boot_done};
+        change->command =
+            controller_defaults_report(controller, &change->arena);
+        controller_change(change);
+    }
+}
+
 /* Whether this broker registered as a single node, with a host that is useless
  * to the clients of the peers that it has now. */
 static bool controller_boot_has_other_host(const struct controller *controller)
@@ -222,12 +236,14 @@ static bool controller_boot_has_other_host(const struct controller *controller)
     return differs;
 }
 
-/* Whether all members have registered, so that the first topics are spread over
- * all of them, and this broker has heard from the controller. A feature level
- * that is about to rise is awaited too, so a new cluster serves at its own. */
+/* Whether all members have registered and reported, so that the first topics
+ * are spread over all of them and get the majority's defaults, and this broker
+ * has heard from the controller. A feature level that is about to rise is
+ * awaited too, so a new cluster serves at its own. */
 static bool controller_boot_has_gathered(const struct controller *controller)
 {
     struct controller_quorum quorum = controller_quorum(controller);
+    const struct state *state = meta_state(controller->meta);
 
     if (controller->is_stopping ||
         env_now_ms(controller->env) - controller->boot.has_logs_ms >=
@@ -235,8 +251,12 @@ static bool controller_boot_has_gathered(const struct controller *controller)
         return true;
     }
     for (int32_t i = 0; i < quorum.members_count; i++) {
-        if (brokers_find(meta_state(controller->meta)->brokers,
-                         quorum.members[i].node_id) == NULL) {
+        int32_t id = quorum.members[i].node_id;
+
+        if (brokers_find(state->brokers, id) == NULL ||
+            (controller->is_clustered &&
+             state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS &&
+             !defaults_has_report(state->configs, id))) {
             return false;
         }
     }
@@ -273,6 +293,9 @@ void controller_boot_next(struct controller *controller)
     if (controller_term(controller) != 0 &&
         controller_boot_has_duties(controller)) {
         controller_boot_do_duty(controller);
+    } else if (controller->broker_epoch >= 0 &&
+               controller_defaults_are_due(controller)) {
+        controller_boot_report(controller);
     } else if (controller->opened) {
         controller_disk_review(controller);
         if (controller_boot_has_other_host(controller)) {

@@ -3,6 +3,7 @@
 #include "cluster/controller/controller_private.h"
 
 #include "base/trace.h"
+#include "metadata/model/defaults_core.h"
 
 enum {
     WAITING_FIRST_MS = 2000, /* a usual election is over by then */
@@ -94,6 +95,32 @@ static void controller_news_remember(struct controller_watch *watch)
 
     brokers_unref(controller->news.brokers);
     controller->news.brokers = brokers == NULL ? NULL : brokers_ref(brokers);
+    cluster_configs_unref(controller->news.configs);
+    controller->news.configs =
+        cluster_configs_ref(controller_state(controller)->configs);
+}
+
+static void controller_news_defaults(const struct controller *controller,
+                                     const struct state_result *result)
+{
+    struct arena arena = {0};
+    struct str name;
+
+    for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
+        struct str before =
+            defaults_in_force(controller->news.configs, name, &arena);
+        struct str now = defaults_in_force(
+            controller_state(controller)->configs, name, &arena);
+
+        if (!str_is_null(before) && !str_is_null(now) && !str_eq(before, now)) {
+            trace(TRACE_INFO, "the default %s changes from %.*s to %.*s%s",
+                  name.ptr, STR_ARG(before), STR_ARG(now),
+                  result->type == COMMAND_ALTER_DEFAULTS
+                      ? ""
+                      : ", as the brokers' configs say");
+        }
+    }
+    arena_reset(&arena);
 }
 
 static void controller_news_applied(struct controller_watch *watch,
@@ -102,16 +129,20 @@ static void controller_news_applied(struct controller_watch *watch,
     struct controller *controller =
         container_of(watch, struct controller, news.watch);
     const struct brokers *now = controller_state(controller)->brokers;
+    bool tells = controller->opened && controller->is_clustered;
 
-    if (result->type == COMMAND_MIGRATE && controller->opened) {
+    if (result->type == COMMAND_MIGRATE && tells) {
         trace(TRACE_INFO, "the cluster's feature level is now %d",
               controller_state(controller)->schema_version);
     }
-    if (!result->brokers_changed) {
+    if (result->defaults_changed && controller->broker_epoch >= 0) {
+        controller_news_defaults(controller, result);
+    }
+    if (!result->brokers_changed && !result->defaults_changed) {
         return;
     }
     /* Before its registration, a node replays old events. */
-    for (int32_t i = 0; controller->opened && i < now->count; i++) {
+    for (int32_t i = 0; tells && i < now->count; i++) {
         controller_news_broker(
             brokers_find(controller->news.brokers, now->items[i].id),
             &now->items[i], result);
@@ -125,7 +156,7 @@ static void controller_news_role(struct controller_watch *watch)
         container_of(watch, struct controller, news.watch);
     int32_t leader = controller_leader_id(controller);
 
-    if (leader >= 0) {
+    if (leader >= 0 && controller->is_clustered) {
         trace(TRACE_INFO, "broker %d%s is the controller, in term %d", leader,
               controller_term(controller) != 0 ? " (this one)" : "",
               quorum_term(controller->quorum));

@@ -173,7 +173,6 @@ void controller_peers_start(struct controller *controller)
                             .kind = CONTROLLER_SEAL_KEY};
     controller->is_clustered = true;
     controller->tick.fire = controller_peers_tick;
-    controller_news_start(controller);
     liveness_review(controller->liveness);
     mesh_handle(controller->mesh, MESH_CONTROL,
                 &(struct mesh_handler){.message = controller_peers_message,
@@ -189,4 +188,18 @@ void controller_peers_stop(struct controller *controller)
     mesh_call_end(&controller->seal_fetch.call);
     env_timer_stop(controller->env, &controller->tick);
     controller->tick.fire = NULL;
+}
+
+const char *controller_member_address(const struct controller *controller,
+                                      int32_t node_id)
+{
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(controller->quorum, members);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (quorum_node_id(members[i].id) == node_id) {
+            return members[i].address;
+        }
+    }
+    return NULL;
 }

@@ -17,7 +17,8 @@ struct controller_boot {
     struct controller_change duty;
     struct controller_change registration;
     struct arena
-        opening; /* the command that a single node's term begins with */
+        opening;       /* the command that a single node's term begins with */
+    bool has_reported; /* the metadata has the defaults of this run */
     bool has_logs;
     int64_t has_logs_ms; /* since when */
 };
@@ -60,8 +61,9 @@ struct controller_stop {
 
 struct controller_news {
     struct controller_watch watch;
-    struct brokers *brokers; /* before the last command */
-    int64_t waiting_ms;      /* then it says why the start waits */
+    struct brokers *brokers;         /* before the last command */
+    struct cluster_configs *configs; /* the same */
+    int64_t waiting_ms;              /* then it says why the start waits */
 };
 
 struct controller {
@@ -184,6 +186,12 @@ void controller_clocks_review(struct controller *controller);
 /* Whether the first heartbeat is on its way. The logs open after it, so that a
  * wrong clock deletes nothing. */
 bool controller_clocks_are_due(const struct controller *controller);
+
+/* controller_defaults.c */
+/* Whether this broker has yet to report the defaults of its config file. */
+bool controller_defaults_are_due(struct controller *controller);
+struct command controller_defaults_report(const struct controller *controller,
+                                          struct arena *arena);
 
 /* controller_disk.c */
 

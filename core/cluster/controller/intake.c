@@ -52,6 +52,10 @@ static struct intake_subject intake_subject(const struct command *command)
         return (struct intake_subject){command->alter_topic.topic_id,
                                        command->type};
     }
+    if (command->type == COMMAND_ALTER_DEFAULTS) {
+        return (struct intake_subject){intake_name_id(STR_LIT("")),
+                                       command->type};
+    }
     if (command->type == COMMAND_ATTACH_PLUGIN) {
         return (struct intake_subject){command->attach_plugin.topic_id,
                                        command->type};

@@ -103,11 +103,10 @@ static enum err topic_alter_plugins(const struct topic *topic,
                    (int)(in->name.len - prefix), in->name.ptr + prefix);
 }
 
-/* The new value of one config; null: its default. */
-static enum err topic_alter_value(const struct topic *topic,
-                                  const struct topic_alter_config *in,
-                                  const struct topic_config_change *how,
-                                  struct str *out, struct why *why)
+enum err topic_alter_value(const struct topic *topic,
+                           const struct topic_alter_config *in,
+                           const struct topic_config_change *how,
+                           struct str *out, struct why *why)
 {
     enum err err;
 

@@ -47,4 +47,10 @@ struct topic_alter {
  *     operation, no value), ERR_INVALID_CONFIG. */
 void topic_alter_start(struct topic_alter *alter, struct env *env);
 
+/* Checks one change, and gives the config's new value; null: its default. */
+MUST_USE enum err topic_alter_value(const struct topic *topic,
+                                    const struct topic_alter_config *in,
+                                    const struct topic_config_change *how,
+                                    struct str *out, struct why *why);
+
 #endif

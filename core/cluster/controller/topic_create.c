@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/must.h"
 #include "metadata/model/placement_core.h"
+#include "metadata/model/defaults_core.h"
 
 static enum err topic_create_bound(const struct topic_create *create,
                                    int32_t partitions, struct why *why)
@@ -240,6 +241,17 @@ static enum err topic_create_settle(struct topic_create *create,
     return topic_settings_check(&create->settings, why);
 }
 
+static int64_t topic_create_default(const struct state *state, const char *name,
+                                    int64_t own, struct arena *arena)
+{
+    int64_t value;
+
+    return str_to_i64(defaults_in_force(state->configs, str_of(name), arena),
+                      &value)
+               ? value
+               : own;
+}
+
 /* On the control loop. */
 static enum err topic_create_prepare(struct controller_change *change,
                                      const struct state *state, struct why *why)
@@ -251,6 +263,11 @@ static enum err topic_create_prepare(struct controller_change *change,
     enum err err = topic_name_check(spec->name, why);
 
     change->command.type = COMMAND_CREATE_TOPIC;
+    create->defaults.partitions = (int32_t)topic_create_default(
+        state, DEFAULT_PARTITIONS, create->defaults.partitions, &change->arena);
+    create->defaults.replication_factor = (int16_t)topic_create_default(
+        state, DEFAULT_REPLICAS, create->defaults.replication_factor,
+        &change->arena);
     if (err == ERR_NONE && topic_name_is_reserved(spec->name)) {
         err = why_set(why, ERR_INVALID_TOPIC_EXCEPTION,
                       "the name \"%.*s\" is reserved", STR_ARG(spec->name));

@@ -60,6 +60,11 @@ struct step {
     struct str error; /* null: it succeeded */
 };
 
+static inline bool step_sets_defaults(const struct step *step)
+{
+    return step->kind == STEP_CONFIGS && step->topic.len == 0;
+}
+
 static inline bool step_sets_view(const struct step *step)
 {
     return step->kind == STEP_LINEUP && step->to.lineup.view != NULL;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/controller/topic_copies.h"
 #include "plugin/attach/plugin_manager.h"
+#include "cluster/controller/defaults_alter.h"
 
 /* A step under way. */
 struct steps_change {
@@ -124,7 +125,11 @@ static void steps_change_configs(struct steps_change *own)
     own->step->to.alter.is_by_key = steps_change_is_by_key(own);
     own->alter = (struct topic_alter){.change = steps_change_base(own),
                                       .spec = &own->step->to.alter};
-    topic_alter_start(&own->alter, own->env);
+    if (step_sets_defaults(own->step)) {
+        defaults_alter_start(&own->alter, own->env);
+    } else {
+        topic_alter_start(&own->alter, own->env);
+    }
 }
 
 static void steps_change_partitions(struct steps_change *own)

@@ -1,5 +1,6 @@
 /* steps_expect.c - see steps_expect.h. */
 #include "config/apply/steps_expect.h"
+#include "metadata/model/defaults_core.h"
 
 static enum err expect_refuse(const struct step *step, struct str found,
                               struct why *why)
@@ -95,6 +96,23 @@ static struct str expect_same(const struct step *step,
     return STR_NULL;
 }
 
+static enum err expect_defaults(const struct step *step,
+                                const struct state *state, struct why *why)
+{
+    for (int32_t i = 0; i < step->to.alter.configs_count; i++) {
+        struct str name = step->to.alter.configs[i].name;
+
+        if (!str_eq(defaults_in(state->configs, LAYER_DYNAMIC, name),
+                    step->from.configs[i])) {
+            return why_set(why, ERR_INVALID_REQUEST,
+                           "the default of %.*s has changed since the plan; "
+                           "run `tidemark apply` again",
+                           STR_ARG(name));
+        }
+    }
+    return ERR_NONE;
+}
+
 enum err steps_expect(void *arg, const struct state *state, struct why *why)
 {
     const struct step *step = arg;
@@ -103,6 +121,9 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
     struct str found;
     enum err err = ERR_NONE;
 
+    if (step_sets_defaults(step)) {
+        return expect_defaults(step, state, why);
+    }
     if (step->kind == STEP_LINEUP &&
         step->from.lineup !=
             lineup_index(topics_find_lineup(&state->topics, step->topic))) {

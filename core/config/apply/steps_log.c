@@ -117,10 +117,11 @@ static struct str log_author(const struct author *by, struct arena *arena)
         text = arena_printf(arena, "%.*s on %.*s", STR_ARG(text),
                             STR_ARG(by->address));
     }
-    return str_is_null(by->file)
-               ? text
-               : arena_printf(arena, "%.*s, %.*s:%d", STR_ARG(text),
-                              STR_ARG(by->file), by->line);
+    return str_is_null(by->file) ? text
+           : by->line == 0 ? arena_printf(arena, "%.*s, %.*s", STR_ARG(text),
+                                          STR_ARG(by->file))
+                           : arena_printf(arena, "%.*s, %.*s:%d", STR_ARG(text),
+                                          STR_ARG(by->file), by->line);
 }
 
 void steps_log(const struct step *step)
@@ -128,7 +129,7 @@ void steps_log(const struct step *step)
     struct arena arena = {0};
     struct str subject =
         step->topic.len == 0
-            ? STR_LIT("groups")
+            ? str_of(step_sets_defaults(step) ? "defaults" : "groups")
             : arena_printf(&arena, "%s \"%.*s\"", step_noun(step),
                            STR_ARG(step->topic));
     struct str change = log_change(step, &arena);

@@ -48,6 +48,18 @@ static void steps_guard_view(struct step *step, const struct step *failed,
     }
 }
 
+static void steps_guard_defaults(struct step *step, const struct step *failed)
+{
+    if (step_sets_defaults(step) || step_sets_defaults(failed)) {
+        step->err = ERR_INVALID;
+        step->error =
+            step_sets_defaults(step)
+                ? STR_LIT("left out, because the configs of a topic were not "
+                          "changed")
+                : STR_LIT("left out, because the defaults were not changed");
+    }
+}
+
 /* A steps_change_cb. */
 static void steps_changed(void *arg, enum err err, struct str error)
 {
@@ -66,6 +78,7 @@ static void steps_changed(void *arg, enum err err, struct str error)
     for (struct steps_follower *at = item->followers; at; at = at->next) {
         if (err != ERR_NONE && at->item->step->err == ERR_NONE) {
             steps_guard_view(at->item->step, item->step, queue->arena);
+            steps_guard_defaults(at->item->step, item->step);
         }
         steps_release(at->item);
     }
@@ -223,6 +236,42 @@ static void steps_order_view(struct steps_item *item, const struct map *topics,
     }
 }
 
+/* Whether the step makes its topic take one of the changing defaults. */
+static bool steps_resets_to(const struct topic_alter_spec *step,
+                            const struct topic_alter_spec *defaults)
+{
+    for (int32_t i = 0; i < step->configs_count; i++) {
+        for (int32_t j = 0; j < defaults->configs_count; j++) {
+            if (step->configs[i].operation == TOPIC_ALTER_DELETE &&
+                str_eq(step->configs[i].name, defaults->configs[j].name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* No topic may run for a moment with a retention that the plan did not show. So
+ * topics get their own values before the defaults change, and lose them after.
+ */
+static void steps_order_defaults(struct steps_item *items, size_t count,
+                                 struct steps_item *defaults)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct step *step = items[i].step;
+        bool is_configs =
+            step->kind == STEP_CONFIGS && !step_sets_defaults(step);
+
+        if (step->kind == STEP_CREATE ||
+            (is_configs &&
+             steps_resets_to(&step->to.alter, &defaults->step->to.alter))) {
+            steps_follow(&items[i], defaults);
+        } else if (is_configs) {
+            steps_follow(defaults, &items[i]);
+        }
+    }
+}
+
 void steps_queue_start(struct steps_queue *queue)
 {
     struct steps_item *items =
@@ -230,6 +279,7 @@ void steps_queue_start(struct steps_queue *queue)
     struct map topics = {0};
     struct map plugins = {0};
     struct map lineups = {0};
+    struct steps_item *defaults = NULL;
 
     list_init(&queue->ready);
     for (size_t i = 0; i < queue->count; i++) {
@@ -239,7 +289,12 @@ void steps_queue_start(struct steps_queue *queue)
         steps_order_one(&items[i], &topics, &plugins);
         if (queue->steps[i].kind == STEP_LINEUP) {
             (void)map_put(&lineups, queue->steps[i].topic, &items[i]);
+        } else if (step_sets_defaults(&queue->steps[i])) {
+            defaults = &items[i];
         }
+    }
+    if (defaults != NULL) {
+        steps_order_defaults(items, queue->count, defaults);
     }
     steps_order_dead_letters(items, queue->count);
     for (size_t i = 0; i < queue->count; i++) {

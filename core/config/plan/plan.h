@@ -72,6 +72,10 @@ struct plan_loss {
     int32_t unknown_partitions; /* without a leader that answers */
     struct plan_unread *groups; /* the most records first */
     size_t groups_count;
+    /* Of defaults: the loss of each topic. The fields above are their sum. */
+    struct plan_loss *parts;
+    size_t parts_count;
+    struct str part_names; /* of their topics, between blanks: " a b " */
 };
 
 /* A setting of the file that brokers do not run with. */
@@ -96,7 +100,7 @@ struct plan_matches {
 
 struct plan_item {
     enum plan_kind kind;
-    struct str topic;     /* empty: the item is about the assignors */
+    struct str topic;     /* empty: it is about the assignors or defaults */
     struct uuid topic_id; /* zero: the topic does not exist */
     /* What the file declares; NULL: it does not mention the topic. */
     const struct settings_topic *wanted;
@@ -108,6 +112,8 @@ struct plan_item {
     const char *part;
     struct plan_config *configs; /* of the part "config" */
     size_t configs_count;
+    struct str *reached; /* the topics that take a changed default; sorted */
+    size_t reached_count;
     int32_t from; /* partitions, or copies, that there are ... */
     int32_t to;   /* ... and that there shall be; also of PLAN_CREATE */
     /* The plugin that the topic has; NULL: it has none. */
@@ -134,14 +140,14 @@ struct plan_item {
     bool is_early;
 
     /* What a look at the files of the broker has found. */
-    int64_t bytes;        /* of the topic's records; -1: not known */
-    int64_t last_read_ms; /* when a group last read it; 0: not known */
-    int32_t groups;       /* that have committed offsets */
-    int32_t keys;         /* of the latest records ... */
-    int32_t keys_moved;   /* ... and those that would change partitions */
-    int32_t keys_failed;  /* ... or for which only the new plugin fails */
-    bool has_unkeyed;     /* plugins place records without a key too */
-    const struct plan_loss *loss;       /* NULL: it deletes no records */
+    int64_t bytes;          /* of the topic's records; -1: not known */
+    int64_t last_read_ms;   /* when a group last read it; 0: not known */
+    int32_t groups;         /* that have committed offsets */
+    int32_t keys;           /* of the latest records ... */
+    int32_t keys_moved;     /* ... and those that would change partitions */
+    int32_t keys_failed;    /* ... or for which only the new plugin fails */
+    bool has_unkeyed;       /* plugins place records without a key too */
+    struct plan_loss *loss; /* NULL: it deletes no records */
     const struct plan_matches *matches; /* NULL: the source has no records */
     const struct str *warnings;         /* about views */
     size_t warnings_count;
@@ -156,6 +162,12 @@ struct plan_item {
 static inline bool plan_item_is_view(const struct plan_item *item)
 {
     return !str_is_null(item->view_of);
+}
+
+static inline bool plan_item_is_defaults(const struct plan_item *item)
+{
+    return item->topic.len == 0 &&
+           (item->kind == PLAN_CONFIGS || item->configs != NULL);
 }
 
 /* The subject of the item in messages. */

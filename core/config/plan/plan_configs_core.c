@@ -21,18 +21,27 @@ static struct str plan_config_text(struct plan_work *work, struct str name,
 
 /* The value of a config that nobody has set, for a topic with so many replicas.
  */
-static struct str plan_config_initial(struct plan_work *work, int32_t replicas,
-                                      struct str name)
+static struct str plan_config_initial(struct plan_work *work,
+                                      struct topic_settings defaults,
+                                      int32_t replicas, struct str name)
 {
-    struct topic_settings settings = work->defaults;
+    topic_settings_settle(&defaults, replicas);
+    return topic_config_text(topic_config_find(name), &defaults, work->arena);
+}
 
-    topic_settings_settle(&settings, replicas);
-    return topic_config_text(topic_config_find(name), &settings, work->arena);
+/* Whether a declared value must be the topic's own even if it equals the
+ * default: a client may change that default, which would delete records. */
+static bool plan_must_store(const struct plan_work *work, struct str name)
+{
+    return !work->input->is_for_broker &&
+           work->input->state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS &&
+           (str_eq(name, STR_LIT("retention.ms")) ||
+            str_eq(name, STR_LIT("retention.bytes")) ||
+            str_eq(name, STR_LIT("cleanup.policy")));
 }
 
 /* Whether the topic has another value than the declared one; then *out says
- * so. Where nobody has set a value, the default counts: to set the same one
- * would change nothing. */
+ * so. Where nobody has set a value, the default counts. */
 static bool plan_config_differs(struct plan_work *work,
                                 const struct topic *topic, int32_t replicas,
                                 const struct settings_config *wanted,
@@ -51,8 +60,11 @@ static bool plan_config_differs(struct plan_work *work,
     if (!str_is_null(from)) {
         return !str_eq(plan_config_text(work, name, from), out->to);
     }
-    out->initial = plan_config_initial(work, replicas, name);
-    return !str_eq(out->initial, out->to);
+    out->initial = plan_config_initial(
+        work, work->input->state->topics.defaults, replicas, name);
+    return plan_must_store(work, name) ||
+           !str_eq(plan_config_initial(work, work->defaults, replicas, name),
+                   out->to);
 }
 
 /* Whether the topic has a value that the file takes back; then *out says so. */
@@ -67,10 +79,11 @@ static bool plan_reset_differs(struct plan_work *work,
     if (str_is_null(from)) {
         return false;
     }
-    *out = (struct plan_config){.name = name,
-                                .from = from,
-                                .to = plan_config_initial(work, replicas, name),
-                                .is_reset = true};
+    *out = (struct plan_config){
+        .name = name,
+        .from = from,
+        .to = plan_config_initial(work, work->defaults, replicas, name),
+        .is_reset = true};
     return true;
 }
 
@@ -159,6 +172,31 @@ static enum err plan_settle(struct plan_work *work,
     return topic_settings_check(after, why);
 }
 
+/* A topic gets its own values before the defaults change, and loses them after.
+ * Its one step cannot do both. */
+static enum err plan_check_order(const struct plan_work *work,
+                                 const struct plan_config *configs,
+                                 size_t count, struct why *why)
+{
+    struct str names[2] = {STR_NULL, STR_NULL}; /* by is_reset */
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t j = 0; j < work->new_defaults_count; j++) {
+            if (str_eq(configs[i].name, work->new_defaults[j].name)) {
+                names[configs[i].is_reset] = configs[i].name;
+            }
+        }
+    }
+    if (str_is_null(names[false]) || str_is_null(names[true])) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_INVALID,
+                   "%.*s must be set before the defaults change, and %.*s "
+                   "reset after that: keep its present value for this apply, "
+                   "and reset it with the next",
+                   STR_ARG(names[false]), STR_ARG(names[true]));
+}
+
 bool plan_compare_configs(struct plan_work *work,
                           const struct settings_topic *wanted,
                           const struct topic *topic,
@@ -176,7 +214,8 @@ bool plan_compare_configs(struct plan_work *work,
         *after = topic->settings;
     }
     if ((topic == NULL || count > 0) &&
-        plan_settle(work, wanted, topic, after, &why) != ERR_NONE) {
+        (plan_settle(work, wanted, topic, after, &why) ||
+         plan_check_order(work, configs, count, &why))) {
         plan_add(work, PLAN_ERROR, wanted, topic, "config")->why =
             arena_printf(work->arena, "%s", why.text);
         return false;

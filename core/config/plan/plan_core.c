@@ -143,9 +143,8 @@ static bool plan_check_create(struct plan_work *work,
 static void plan_create(struct plan_work *work,
                         const struct settings_topic *wanted)
 {
-    int32_t partitions = wanted->partitions >= 0
-                             ? wanted->partitions
-                             : work->input->settings->defaults.partitions;
+    int32_t partitions =
+        wanted->partitions >= 0 ? wanted->partitions : work->default_partitions;
     struct topic_settings after = work->defaults;
 
     if (!work->input->is_for_broker &&
@@ -296,6 +295,9 @@ static int plan_rank(const struct plan_item *item)
         !item->is_early) {
         return 2 * PLAN_DELETE - 1;
     }
+    if (item->kind == PLAN_CONFIGS && plan_item_is_defaults(item)) {
+        return 2 * PLAN_CONFIGS + 1;
+    }
     return item->is_early ? 2 * PLAN_CONFIGS - 1 : 2 * (int)item->kind;
 }
 
@@ -367,7 +369,7 @@ static bool plan_is_stray(const struct plan_input *input,
                           const struct plan_item *item)
 {
     return input->settings->strict && item->kind == PLAN_UNMANAGED &&
-           !uuid_is_zero(item->topic_id);
+           (!uuid_is_zero(item->topic_id) || plan_item_is_defaults(item));
 }
 
 /* A topic stays as long as one of its views does. kept: a blocked deletion of a
@@ -386,6 +388,28 @@ static void plan_guard_source(struct map *kept, struct plan_item *item)
     }
 }
 
+/* The losses were counted for the new defaults and the new configs together. So
+ * if one of these changes is blocked, all are. */
+static void plan_guard_defaults(struct plan_work *work)
+{
+    const char *needs = NULL;
+    bool has_defaults = false;
+
+    for (size_t i = 0; i < work->count; i++) {
+        const struct plan_item *item = &work->items[i];
+
+        if (item->kind == PLAN_CONFIGS) {
+            has_defaults |= plan_item_is_defaults(item);
+            needs = needs != NULL ? needs : item->needs;
+        }
+    }
+    for (size_t i = 0; has_defaults && i < work->count; i++) {
+        if (work->items[i].kind == PLAN_CONFIGS) {
+            work->items[i].needs = needs;
+        }
+    }
+}
+
 void plan_compare(const struct plan_input *input,
                   const struct topic_settings *defaults, struct plan *plan)
 {
@@ -393,9 +417,11 @@ void plan_compare(const struct plan_input *input,
         .input = input,
         .arena = &plan->arena,
         .defaults = *defaults,
+        .default_partitions = input->settings->defaults.partitions,
         .partitions = topics_partitions_count(&input->state->topics)};
     struct map kept = {0};
 
+    plan_compare_defaults(&work);
     for (size_t i = 0; i < input->settings->topic_count; i++) {
         plan_compare_topic(&work, &input->settings->topics[i]);
     }
@@ -414,6 +440,9 @@ void plan_compare(const struct plan_input *input,
     for (size_t i = 0; i < work.count; i++) {
         plan_guard(input, &work.items[i]);
         plan_guard_source(&kept, &work.items[i]);
+    }
+    plan_guard_defaults(&work);
+    for (size_t i = 0; i < work.count; i++) {
         if (work.items[i].needs != NULL) {
             plan->blocked++;
             plan->blocked_losses += work.items[i].loss != NULL;

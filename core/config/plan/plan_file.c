@@ -188,19 +188,23 @@ static void file_write_steps(struct json *body, const struct plan *plan)
 
         if (plan_step_write(item, memtext_open(&step))) {
             jsonwrite_new_line(&steps);
-            JSON_ADD(&steps,
-                     JSON_OBJECT(
-                         NULL, JSON_NUMBER("kind", item->kind),
-                         JSON_TEXT("topic", item->topic),
-                         JSON_TEXT("view_of", item->view_of),
-                         JSON_WORD("part", item->part),
-                         JSON_WORD("file", wanted == NULL ? item->lineup->file
-                                                          : wanted->file),
-                         JSON_NUMBER("line", wanted == NULL ? item->lineup->line
-                                                            : wanted->line),
-                         JSON_IF(item->loss != NULL,
-                                 JSON_NUMBER("deletes", item->loss->records)),
-                         JSON_TEXT("step", memtext_get(&step))));
+            JSON_ADD(
+                &steps,
+                JSON_OBJECT(
+                    NULL, JSON_NUMBER("kind", item->kind),
+                    JSON_TEXT("topic", item->topic),
+                    JSON_TEXT("view_of", item->view_of),
+                    JSON_WORD("part", item->part),
+                    JSON_WORD("file", wanted == NULL ? item->lineup->file
+                                                     : wanted->file),
+                    JSON_NUMBER("line", wanted == NULL ? item->lineup->line
+                                                       : wanted->line),
+                    JSON_IF(item->loss != NULL,
+                            JSON_NUMBER("deletes", item->loss->records)),
+                    JSON_IF(item->loss != NULL &&
+                                !str_is_null(item->loss->part_names),
+                            JSON_TEXT("deletes_in", item->loss->part_names)),
+                    JSON_TEXT("step", memtext_get(&step))));
         }
         memtext_free(&step);
     }
@@ -311,13 +315,17 @@ static void file_write_excerpt_of_step(struct json *steps,
         }
         JSON_ADD(&bare, JSON_TREE(NULL, tree));
     }
-    JSON_ADD(steps,
-             JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
-                         JSON_WORD("file", ""), JSON_TEXT("topic", item->topic),
-                         JSON_TEXT("view_of", item->view_of),
-                         JSON_IF(item->loss != NULL,
-                                 JSON_NUMBER("deletes", item->loss->records)),
-                         JSON_TEXT("step", memtext_get(&step))));
+    JSON_ADD(
+        steps,
+        JSON_OBJECT(
+            NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
+            JSON_TEXT("topic", item->topic),
+            JSON_TEXT("view_of", item->view_of),
+            JSON_IF(item->loss != NULL,
+                    JSON_NUMBER("deletes", item->loss->records)),
+            JSON_IF(item->loss != NULL && !str_is_null(item->loss->part_names),
+                    JSON_TEXT("deletes_in", item->loss->part_names)),
+            JSON_TEXT("step", memtext_get(&step))));
     memtext_free(&step);
     arena_reset(&arena);
 }
@@ -376,6 +384,8 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
         struct plan_loss *loss = ARENA_NEW(arena, struct plan_loss);
 
         loss->records = jsontree_number(step, "deletes");
+        loss->part_names =
+            arena_str(arena, jsontree_member(step, "deletes_in")->text);
         out->loss = loss;
     }
     wanted->name = out->topic.ptr;
@@ -383,9 +393,9 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
     wanted->line = (int)jsontree_number(step, "line");
     lineup->file = wanted->file;
     lineup->line = wanted->line;
-    out->wanted = out->topic.len > 0 ? wanted : NULL;
+    out->wanted = out->topic.len > 0 || kind == PLAN_CONFIGS ? wanted : NULL;
     return kind >= 0 && kind <= PLAN_DELETE && !str_is_null(out->topic) &&
-           (out->topic.len > 0 || kind == PLAN_LINEUP) &&
+           (out->wanted != NULL || kind == PLAN_LINEUP) &&
            wanted->file != NULL && !str_is_null(out->saved_step);
 }
 

@@ -30,6 +30,7 @@ static struct str history_key(struct str topic, struct str name,
     return bytes < HISTORY_KEY_BYTES ? str_sub(into, (size_t)bytes) : STR_NULL;
 }
 
+/* topic: NULL for a default, which the file now declares. */
 static void history_want(struct history *history, const struct topic *topic,
                          struct str name, const struct plan_origin **origin)
 {
@@ -38,9 +39,13 @@ static void history_want(struct history *history, const struct topic *topic,
     char key[HISTORY_KEY_BYTES];
 
     value->origin = origin;
-    value->is_by_file = str_eq(name, STR_LIT("partitions")) &&
-                        str_eq(topic->source, STR_LIT("config.lua"));
-    (void)map_put(&history->values, history_key(topic->name, name, key), value);
+    value->is_by_file =
+        topic == NULL || (str_eq(name, STR_LIT("partitions")) &&
+                          str_eq(topic->source, STR_LIT("config.lua")));
+    (void)map_put(
+        &history->values,
+        history_key(topic == NULL ? STR_LIT("") : topic->name, name, key),
+        value);
 }
 
 static struct plan_origin *history_keep(struct arena *arena,
@@ -111,10 +116,12 @@ void plan_look_at_history(struct plan_look *look, struct plan_item *items,
         const struct topic *topic =
             topics_find(&look->state.topics, item->topic);
 
-        if (topic == NULL || item->kind == PLAN_UNMANAGED) {
+        if ((topic == NULL && !plan_item_is_defaults(item)) ||
+            item->kind == PLAN_UNMANAGED) {
             continue;
         }
-        if (item->attached != NULL && item->attached == topic->partitioner) {
+        if (topic != NULL && item->attached != NULL &&
+            item->attached == topic->partitioner) {
             history_find_attacher(look, item, arena);
         }
         for (size_t j = 0; j < item->configs_count; j++) {

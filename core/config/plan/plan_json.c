@@ -77,7 +77,8 @@ static void json_numbers(struct json *object, const struct plan_item *item)
                 JSON_NUMBER("keys_failed", item->keys_failed)));
 }
 
-static void json_loss(struct json *object, const struct plan_loss *loss)
+static void json_loss(struct json *object, const char *name,
+                      const struct plan_loss *loss)
 {
     struct json deletes;
     struct json unread;
@@ -85,11 +86,11 @@ static void json_loss(struct json *object, const struct plan_loss *loss)
     if (loss == NULL) {
         return;
     }
-    deletes = jsonwrite_object(object, "deletes");
+    deletes = jsonwrite_object(object, name);
     JSON_ADD(&deletes, JSON_NUMBER("records", loss->records),
              JSON_NUMBER("at_once", loss->records_at_once),
              JSON_BOOL("exact", !loss->may_be_fewer && !loss->may_be_more),
-             JSON_OPTIONAL(JSON_TEXT("topic", loss->topic)));
+             JSON_IF(loss->parts_count == 0, JSON_TEXT("topic", loss->topic)));
     unread = jsonwrite_array(&deletes, "unread");
     for (size_t i = 0; i < loss->groups_count; i++) {
         JSON_ADD(&unread,
@@ -97,6 +98,14 @@ static void json_loss(struct json *object, const struct plan_loss *loss)
                              JSON_NUMBER("records", loss->groups[i].records)));
     }
     jsonwrite_end(&unread);
+    if (loss->parts_count > 0) {
+        struct json topics = jsonwrite_array(&deletes, "topics");
+
+        for (size_t i = 0; i < loss->parts_count; i++) {
+            json_loss(&topics, NULL, &loss->parts[i]);
+        }
+        jsonwrite_end(&topics);
+    }
     jsonwrite_end(&deletes);
 }
 
@@ -164,7 +173,11 @@ void plan_json_write(const struct plan_item *item, FILE *out)
                  JSON_TEXTS("warnings", item->warnings, item->warnings_count));
     }
     json_numbers(&object, item);
-    json_loss(&object, item->loss);
+    if (item->reached_count > 0) {
+        JSON_ADD(&object,
+                 JSON_TEXTS("topics", item->reached, item->reached_count));
+    }
+    json_loss(&object, "deletes", item->loss);
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
         (item->kind == PLAN_VIEW && item->plugins_count > 0)) {
         JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT(

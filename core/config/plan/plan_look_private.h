@@ -82,6 +82,8 @@ bool plan_loss_is_possible(const struct topic_settings *before,
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
+/* Sorts the parts of a loss, and adds them up. */
+void plan_loss_sum(struct plan_loss *all, struct arena *arena);
 
 /* plan_keys.c: counts the keys that used->growth and used->partitioner would
  * move. So many topics share the limits of reading. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "storage/offline/peek.h"
 #include "storage/files/small_files.h"
+#include "base/memtext.h"
 
 #include <stdlib.h>
 
@@ -375,6 +376,19 @@ static int loss_order_groups(const void *a, const void *b)
     return str_cmp(left->group_id, right->group_id);
 }
 
+static void loss_attach(struct plan_item *item, struct plan_loss *loss,
+                        struct arena *arena)
+{
+    if (!plan_item_is_defaults(item)) {
+        item->loss = loss;
+        return;
+    }
+    if (item->loss == NULL) {
+        item->loss = ARENA_NEW(arena, struct plan_loss);
+    }
+    *ARRAY_PUSH_LEAN(arena, item->loss->parts, item->loss->parts_count) = *loss;
+}
+
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena)
@@ -410,6 +424,34 @@ void plan_loss_count(const struct plan_look *look,
         loss->groups_count--;
     }
     if (loss->records > 0 || loss->may_be_more) {
-        used->cleanup->loss = loss;
+        loss_attach(used->cleanup, loss, arena);
     }
+}
+
+static int loss_order_topics(const void *a, const void *b)
+{
+    return str_cmp(((const struct plan_loss *)a)->topic,
+                   ((const struct plan_loss *)b)->topic);
+}
+
+void plan_loss_sum(struct plan_loss *all, struct arena *arena)
+{
+    struct memtext names;
+    FILE *out = memtext_open(&names);
+
+    qsort(all->parts, all->parts_count, sizeof(*all->parts), loss_order_topics);
+    for (size_t i = 0; i < all->parts_count; i++) {
+        fprintf(out, " %s", all->parts[i].topic.ptr);
+        all->records += all->parts[i].records;
+        all->records_at_once += all->parts[i].records_at_once;
+        all->may_be_fewer |= all->parts[i].may_be_fewer;
+        all->may_be_more |= all->parts[i].may_be_more;
+    }
+    fputc(' ', out);
+    all->part_names = arena_str(arena, memtext_get(&names));
+    memtext_free(&names);
+    all->topic = all->parts_count == 1 ? all->parts[0].topic
+                                       : arena_printf(arena, "%s and %zu more",
+                                                      all->parts[0].topic.ptr,
+                                                      all->parts_count - 1);
 }

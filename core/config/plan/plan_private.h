@@ -17,8 +17,11 @@ struct plan_work {
     size_t count;
     size_t capacity;
     struct topic_settings defaults; /* of topics that say nothing else */
-    struct map digests;             /* of plugins, by the address of files */
-    int64_t partitions;             /* that the cluster would have */
+    int32_t default_partitions;
+    const struct plan_config *new_defaults;
+    size_t new_defaults_count;
+    struct map digests; /* of plugins, by the address of files */
+    int64_t partitions; /* that the cluster would have */
 };
 
 /* Adds an item about a topic, or about a part of it. wanted, topic: may be
@@ -26,6 +29,10 @@ struct plan_work {
 struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
                            const struct settings_topic *wanted,
                            const struct topic *topic, const char *part);
+
+/* plan_defaults_core.c: differences in the cluster's defaults. Call it first.
+ */
+void plan_compare_defaults(struct plan_work *work);
 
 /* plan_configs_core.c: differences in configs. after: gets what the configs of
  * the topic come to once they are applied; topic: NULL: it does not exist.

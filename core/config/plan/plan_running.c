@@ -1,11 +1,13 @@
 /* plan_running.c - the settings that the brokers run with.
  *
- * Apply changes no setting of a broker. So the plan computes with the running
- * values, and lists those of the file that are not in force. */
+ * Apply changes no setting of a broker except the defaults. So the plan
+ * computes with the running values, and lists those of the file that are not in
+ * force. */
 #include "config/plan/plan_look_private.h"
 
 #include "plugin/lua/value.h"
 #include "config/settings/settings_running.h"
+#include "metadata/model/defaults_core.h"
 
 #include <stdlib.h>
 
@@ -41,6 +43,20 @@ static void running_take(void *arg, const struct jsontree *row)
     reader->end = &copy->next;
 }
 
+/* A broker's --set overrides its file, so apply must not store the file's
+ * value. */
+static void running_undeclare(struct settings *settings, struct str row_name)
+{
+    struct settings_configs *declared = &settings->defaults.declared.configs;
+    const struct settings_config *config =
+        settings_find_config(declared, settings_running_default(row_name));
+
+    if (config != NULL) {
+        declared->items[config - declared->items] =
+            declared->items[--declared->count];
+    }
+}
+
 enum err plan_running_read(struct plan_look *look, struct settings *settings,
                            struct topic_settings *defaults, struct why *why)
 {
@@ -55,6 +71,10 @@ enum err plan_running_read(struct plan_look *look, struct settings *settings,
             !str_eq(row->source, STR_LIT("default"))) {
             settings_running_take_default(defaults, row->name, row->value);
             settings_running_inherit(settings, row->name, row->value);
+        }
+        if (row->broker_id == look->broker_id &&
+            str_eq(row->source, STR_LIT("--set"))) {
+            running_undeclare(settings, row->name);
         }
     }
     return err;
@@ -145,6 +165,9 @@ static bool running_is_disputed(const struct plan_look *look,
                                 const struct plan_running *row,
                                 const struct settings_difference *difference)
 {
+    if (defaults_are_agreed(look->state.configs)) {
+        return false;
+    }
     for (const struct plan_running *at = look->running;
          at != NULL && difference->is_of_topics; at = at->next) {
         if (str_eq(at->name, row->name) && !str_eq(at->value, row->value)) {
@@ -162,6 +185,11 @@ static bool running_counts(const struct plan_look *look,
         (str_eq(row->name, STR_LIT("cluster.peers")) &&
          running_has_peers(look))) {
         return false;
+    }
+    if (look->state.schema_version >= STATE_SCHEMA_OF_AGREEMENTS &&
+        settings_find_config(&look->settings->defaults.declared.configs,
+                             settings_running_default(row->name)) != NULL) {
+        return false; /* apply stores it */
     }
     if (difference->is_of_node && row->broker_id != running_find_node(look)) {
         return false;

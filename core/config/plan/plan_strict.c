@@ -3,6 +3,8 @@
  * config_history tells whether a file or a client set a value. A value that is
  * older than the history counts as a client's, and stays. */
 #include "config/plan/plan_strict.h"
+#include "metadata/model/defaults_core.h"
+#include "base/array.h"
 
 enum { STRICT_KEY_BYTES = 512 };
 
@@ -112,6 +114,27 @@ static void strict_detach_plugins(struct settings *settings,
     }
 }
 
+/* Resets the defaults that an apply has set, and that the file now lacks. */
+static void strict_reset_defaults(struct settings *settings,
+                                  const struct cluster_configs *configs)
+{
+    struct settings_topic *declared = &settings->defaults.declared;
+    size_t capacity = declared->resets.count;
+    struct str name;
+
+    for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
+        struct str value = defaults_in(configs, LAYER_DYNAMIC, name);
+        struct cluster_config applied = {LAYER_APPLIED, value, name, value};
+
+        if (!str_is_null(cluster_configs_find(configs, &applied)) &&
+            !settings_mentions_config(declared, name)) {
+            ARRAY_PUSH(&settings->arena, declared->resets.items,
+                       declared->resets.count, capacity)
+                ->name = name.ptr;
+        }
+    }
+}
+
 enum err plan_strict_complete(struct settings *settings,
                               const struct plan_look *look, struct why *why)
 {
@@ -131,6 +154,7 @@ enum err plan_strict_complete(struct settings *settings,
             strict_detach_plugins(settings, wanted, topic);
         }
     }
+    strict_reset_defaults(settings, look->state.configs);
     if (settings->assignors == NULL &&
         lineup_count(state_assignors(&look->state)) > 0) {
         settings->assignors =

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-enum { PLAN_GROUPS_SHOWN = 10 };
+enum { PLAN_GROUPS_SHOWN = 10, PLAN_TOPICS_SHOWN = 10 };
 
 /* Where the lines of an item go. */
 struct plan_teller {
@@ -36,7 +36,8 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
         .note = str_of(note == NULL ? "" : note)};
 
     if (item->topic.len == 0) {
-        line.what = STR_LIT("group assignors");
+        line.what = str_of(plan_item_is_defaults(item) ? "defaults"
+                                                       : "group assignors");
     }
     if (!str_is_null(item->failure)) {
         line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
@@ -156,6 +157,23 @@ static void plan_tell_configs(const struct plan_teller *to)
                      c->is_reset ? " by default" : "",
                      STR_ARG(plan_origin_text(to->item, c->origin, arena))));
     }
+}
+
+static void plan_tell_reached(const struct plan_teller *to)
+{
+    size_t count = to->item->reached_count;
+    size_t shown = MIN(count, (size_t)PLAN_TOPICS_SHOWN);
+    struct str text = arena_printf(to->arena, "this changes the topic%s",
+                                   count == 1 ? "" : "s");
+
+    for (size_t i = 0; i < shown; i++) {
+        text = arena_printf(to->arena, "%s%s %s", text.ptr, i == 0 ? "" : ",",
+                            to->item->reached[i].ptr);
+    }
+    plan_say(to, '~',
+             shown == count ? text
+                            : arena_printf(to->arena, "%s and %zu more",
+                                           text.ptr, count - shown));
 }
 
 static void plan_tell_create(const struct plan_teller *to)
@@ -320,9 +338,9 @@ const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
                      .ptr;
 }
 
-static void plan_tell_loss(const struct plan_teller *to)
+static void plan_tell_loss(const struct plan_teller *to,
+                           const struct plan_loss *loss)
 {
-    const struct plan_loss *loss = to->item->loss;
     struct arena *arena = to->arena;
     bool is_own = str_eq(loss->topic, to->item->topic);
     struct str text = arena_printf(
@@ -439,8 +457,14 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
     const struct plan_teller to = {item, arena, each, arg};
 
     plan_tell_change(&to);
-    if (item->loss != NULL) {
-        plan_tell_loss(&to);
+    if (item->reached_count > 0) {
+        plan_tell_reached(&to);
+    }
+    if (item->loss != NULL && item->loss->parts_count == 0) {
+        plan_tell_loss(&to, item->loss);
+    }
+    for (size_t i = 0; item->loss != NULL && i < item->loss->parts_count; i++) {
+        plan_tell_loss(&to, &item->loss->parts[i]);
     }
 }
 

@@ -11,9 +11,10 @@
 
 struct usage {
     struct plan_look *look;
-    struct map topics; /* struct look_topic, by name */
-    struct map disks;  /* of other brokers, by id */
-    size_t views;      /* items whose matches are counted */
+    struct map topics;          /* struct look_topic, by name */
+    struct map disks;           /* of other brokers, by id */
+    struct plan_item *defaults; /* NULL: they do not change */
+    size_t views;               /* items whose matches are counted */
     struct arena arena;
 };
 
@@ -46,17 +47,48 @@ static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
     }
 }
 
+/* item: the topic's own change of configs, or else that of the defaults. The
+ * comparison has checked the values. */
 static void usage_add_configs(struct usage *usage, struct plan_item *item,
                               const struct topic *topic)
 {
+    const struct plan_item *defaults = usage->defaults;
     struct topic_settings after = topic->settings;
 
-    for (size_t i = 0; i < item->configs_count; i++) {
-        /* The comparison has checked the values. */
+    for (size_t i = 0; defaults != NULL && i < defaults->configs_count; i++) {
+        if (topic_config_find(defaults->configs[i].name) != NULL) {
+            (void)!topic_config_set(&after, defaults->configs[i].name,
+                                    defaults->configs[i].to, NULL);
+        }
+    }
+    topic_override_settings(topic, &after);
+    for (size_t i = 0; item != defaults && i < item->configs_count; i++) {
         (void)!topic_config_set(&after, item->configs[i].name,
                                 item->configs[i].to, NULL);
     }
     usage_add_cleanup(usage, item, topic, &after);
+}
+
+/* Adds the topics that only the defaults change. */
+static void usage_add_defaults(struct usage *usage, struct plan_item *items,
+                               size_t count)
+{
+    struct map changed = {0};
+    struct topic *topic;
+
+    for (size_t i = 0; i < count; i++) {
+        if (items[i].kind == PLAN_CONFIGS) {
+            (void)map_put(&changed, items[i].topic, &items[i]);
+        }
+    }
+    usage->defaults = map_find(&changed, STR_LIT(""));
+    for (size_t at = 0; usage->defaults != NULL &&
+                        topics_next(&usage->look->state.topics, &at, &topic);) {
+        if (!topic->is_lanes && map_find(&changed, topic->name) == NULL) {
+            usage_add_configs(usage, usage->defaults, topic);
+        }
+    }
+    map_fini(&changed);
 }
 
 /* dead_letter.retention becomes the retention.ms of NAME.dlq. */
@@ -301,13 +333,20 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
 {
     struct usage usage = {.look = look};
 
-    for (size_t i = 0; i < count && look->asker != NULL; i++) {
+    if (look->asker == NULL) {
+        return;
+    }
+    usage_add_defaults(&usage, items, count);
+    for (size_t i = 0; i < count; i++) {
         usage_add_item(&usage, &items[i]);
     }
     if (map_count(&usage.topics) > 0) {
         usage_ask_partitions(&usage);
         usage_find_committers(&usage);
         usage_read_records(&usage, arena);
+    }
+    if (usage.defaults != NULL && usage.defaults->loss != NULL) {
+        plan_loss_sum(usage.defaults->loss, arena);
     }
     if (usage.views > 0) {
         usage_count_matches(&usage, items, count, arena);

@@ -291,6 +291,7 @@ enum err settings_load(const struct settings_input *input,
         settings_resolve_paths(work);
         if (!input->only_finds_broker) {
             settings_keep_origins(work);
+            settings_gather_defaults(work);
         }
     }
     *out = settings;

@@ -233,6 +233,10 @@ struct settings {
          * storage.segment_age and storage.flush say stands here, as
          * "segment.bytes", "segment.ms" and "tidemark.flush". */
         struct settings_configs configs;
+        /* These two also have auto_create, and the names of defaults_core.h. */
+        struct settings_topic declared; /* all given values, for a plan */
+        struct topic_override *report;  /* for the controller */
+        int32_t report_count;
     } defaults;
 
     struct {

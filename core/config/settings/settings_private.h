@@ -350,4 +350,7 @@ void settings_sort_topics(struct settings_topic *topics, size_t count);
 /* settings_views.c; after the topics. */
 void settings_check_views(struct settings_work *work);
 
+/* settings_defaults.c: after settings_keep_origins(). */
+void settings_gather_defaults(struct settings_work *work);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/units.h"
 #include "config/settings/settings_private.h"
+#include "metadata/model/defaults_core.h"
 
 static const struct setting *running_find_setting(struct str name)
 {
@@ -28,6 +29,18 @@ static const struct topic_config *running_find_config(struct str name)
     }
     return topic_config_find(
         str_sub(name.ptr + head.len, name.len - head.len - 2));
+}
+
+struct str settings_running_default(struct str name)
+{
+    const struct topic_config *config = running_find_config(name);
+    const struct setting *setting = running_find_setting(name);
+
+    if (config != NULL) {
+        return str_of(config->name);
+    }
+    return setting == NULL ? STR_NULL
+                           : defaults_find_broker_name(str_of(setting->kafka));
 }
 
 /* The number with its unit, if the type has one. */

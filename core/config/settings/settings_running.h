@@ -26,6 +26,9 @@ bool settings_running_differs(const struct settings *settings, struct str name,
 void settings_running_inherit(struct settings *settings, struct str name,
                               struct str value);
 
+/* The row's name in defaults_core.h; null: it is not such a default. */
+struct str settings_running_default(struct str name);
+
 /* Sets the default of a topic config, if the row is one. */
 void settings_running_take_default(struct topic_settings *defaults,
                                    struct str name, struct str value);

@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/must.h"
 #include "metadata/model/topics_private.h"
+#include "metadata/model/defaults_core.h"
 
 struct str db_text(sqlite3_stmt *row, int column)
 {
@@ -203,6 +204,22 @@ static enum err db_load_throttle(struct db_loader *loader, sqlite3_stmt *row)
     broker.throttles[rate] = sqlite3_column_int64(row, 2);
     loader->state->brokers = brokers_with(before, &broker);
     brokers_unref(before);
+    return ERR_NONE;
+}
+
+static enum err db_load_cluster_config(struct db_loader *loader,
+                                       sqlite3_stmt *row)
+{
+    struct state *state = loader->state;
+    struct cluster_config config = {config_layer_find(db_text(row, 0)),
+                                    db_text(row, 1), db_text(row, 2),
+                                    db_text(row, 3)};
+
+    if (config.layer == LAYER_COUNT) {
+        return db_damaged(loader, "cluster_configs", config.name);
+    }
+    cluster_configs_put(&state->configs, &config);
+    defaults_override(state->configs, &state->topics.defaults);
     return ERR_NONE;
 }
 
@@ -633,6 +650,16 @@ static const struct db_table db_tables[] = {
      .read = "select broker_id, name, value from broker_configs",
      .each = db_load_throttle,
      .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* cluster_configs: before topics. */
+    {.writes = {{"insert or replace into cluster_configs values (?, ?, ?, ?)",
+                 ROW_CLUSTER_CONFIG_PUT},
+                {"delete from cluster_configs "
+                 "where layer = ? and resource = ? and name = ?",
+                 ROW_CLUSTER_CONFIG_DELETE}},
+     .read = "select layer, resource, name, value from cluster_configs",
+     .each = db_load_cluster_config,
+     .since = STATE_SCHEMA_OF_AGREEMENTS},
 
     /* topic_incarnations: before topics. */
     {.writes = {{"insert or replace into topic_incarnations values (?, ?)",

@@ -224,7 +224,7 @@ static void meta_installed(struct db_copy *copy)
 void meta_install(struct meta *meta, struct meta_install *install)
 {
     install->meta = meta;
-    install->state = meta_new_state(&meta->state->topics.defaults);
+    install->state = meta_new_state(&meta->state->topics.own_defaults);
     install->copy = (struct db_copy){
         .path = install->path, .index = install->index, .done = meta_installed};
     db_copy_in(meta->db, &install->copy, install->state);

@@ -83,6 +83,8 @@
     KIND(PARTITION_CONFLICT, "partitions conflict", 6)                         \
     KIND(PARTITION_AWAIT, "partitions await", 5)                               \
     KIND(PARTITION_START, "partitions start", 3)                               \
+    KIND(CLUSTER_CONFIG_PUT, "cluster_configs put", 4)                         \
+    KIND(CLUSTER_CONFIG_DELETE, "cluster_configs delete", 3)                   \
     KIND(SECURITY_PUT, "security put", 13)                                     \
     KIND(SUPERUSER_PUT, "superusers put", 8)                                   \
     KIND(SUPERUSER_DELETE, "superusers delete", 1)                             \

@@ -128,6 +128,43 @@ enum err topics_alter(struct topics *topics, uint64_t index,
     return err;
 }
 
+/* Only a running partitioner tells whether it keeps a key in one partition. */
+static enum err topics_check_inherited(const struct topic *topic,
+                                       struct topic_settings settings,
+                                       struct why *why)
+{
+    topic_override_settings(topic, &settings);
+    if (topic_has_partitioner(topic) &&
+        (settings.cleanup_policy & ~topic->settings.cleanup_policy &
+         TOPIC_CLEANUP_COMPACT) != 0) {
+        return why_set(
+            why, ERR_INVALID_CONFIG,
+            "it has a partitioner, so set its own cleanup.policy first");
+    }
+    /* A contradiction that a config file has made must not block other changes.
+     */
+    return topic_settings_check(&topic->settings, NULL)
+               ? ERR_NONE
+               : topic_settings_check(&settings, why);
+}
+
+enum err topics_check_defaults(const struct topics *topics,
+                               const struct topic_settings *defaults,
+                               struct why *why)
+{
+    enum err err = topic_settings_check(defaults, why);
+    struct topic *topic;
+
+    for (size_t at = 0; !err && topics_next(topics, &at, &topic);) {
+        if (!topic->is_lanes && topics_check_inherited(topic, *defaults, why)) {
+            err = why_wrap(why, ERR_INVALID_CONFIG,
+                           "these defaults do not fit topic \"%s\"",
+                           topic->name.ptr);
+        }
+    }
+    return err;
+}
+
 /* Whether these partitions can be added. */
 static enum err
 topics_check_growth(const struct topic *topic,

@@ -7,7 +7,8 @@
 
 void topics_init(struct topics *topics, const struct topic_settings *defaults)
 {
-    *topics = (struct topics){.defaults = *defaults, .history_next = 1};
+    *topics = (struct topics){
+        .defaults = *defaults, .own_defaults = *defaults, .history_next = 1};
 }
 
 void topics_fini(struct topics *topics)

@@ -26,8 +26,9 @@ struct topics {
     struct map by_id;   /* without views */
     struct map views;   /* by id */
     struct map lineups; /* by the name of the topic, which need not exist */
-    struct map incarnations; /* of int64_t; likewise */
-    struct topic_settings defaults;
+    struct map incarnations;            /* of int64_t; likewise */
+    struct topic_settings defaults;     /* in force: see defaults_core.h */
+    struct topic_settings own_defaults; /* of this node's config file */
     int64_t partitions_count;
     int64_t history_next;
 };
@@ -35,6 +36,12 @@ struct topics {
 /* defaults: what topics get that do not say otherwise; copied. */
 void topics_init(struct topics *topics, const struct topic_settings *defaults);
 void topics_fini(struct topics *topics);
+
+/* Whether these defaults fit each other and all topics.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err topics_check_defaults(const struct topics *topics,
+                                        const struct topic_settings *defaults,
+                                        struct why *why);
 
 /* Whether somebody has set this config of a topic. Under schema 1 the broker
  * itself stored min.insync.replicas=1 for each topic that did not say it: such

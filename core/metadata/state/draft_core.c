@@ -130,7 +130,7 @@ static void draft_commit_topic(struct state_step *step,
         rows_i64(step->rows, replication_factor);
         rows_text(step->rows, topic->name);
     }
-    if (rows_count(step->rows) == rows_before) {
+    if (rows_count(step->rows) == rows_before && !step->has_new_defaults) {
         return;
     }
     parts.partitions = partitions;

@@ -1,6 +1,7 @@
 /* state_brokers_core.c - applies the commands for brokers, and the elections
  * that follow from them. */
 #include "metadata/state/draft_core.h"
+#include "metadata/model/defaults_core.h"
 
 #include <stdlib.h>
 
@@ -182,6 +183,45 @@ void state_settle_all_topics(struct state_step *step)
     state_reelect(step, -1, NULL);
 }
 
+/* Elections and restarts go by these two defaults of a broker. */
+static void state_give_defaults(const struct state *state,
+                                struct broker *broker)
+{
+    struct topic_settings defaults = {
+        .min_insync_replicas = broker->min_insync,
+        .flush = broker->is_async ? TOPIC_FLUSH_ASYNC : TOPIC_FLUSH_COMMIT};
+
+    defaults_override(state->configs, &defaults);
+    broker->min_insync = (int32_t)defaults.min_insync_replicas;
+    broker->is_async = defaults.flush == TOPIC_FLUSH_ASYNC;
+}
+
+/* A broker may have crashed before the change, so it counts as async until its
+ * next start. */
+void state_follow_defaults(struct state_step *step, int32_t starting_id)
+{
+    struct state *state = step->state;
+    struct topic_settings defaults = state->topics.own_defaults;
+
+    for (int32_t i = 0; state->brokers != NULL && i < state->brokers->count;
+         i++) {
+        const struct broker *old = &state->brokers->items[i];
+        struct broker broker = *old;
+
+        state_give_defaults(state, &broker);
+        broker.is_async |= old->is_async && broker.id != starting_id;
+        if (broker.min_insync != old->min_insync ||
+            broker.is_async != old->is_async) {
+            state_put_broker(step, &broker);
+        }
+    }
+    defaults_override(state->configs, &defaults);
+    step->has_new_defaults =
+        memcmp(&defaults, &state->topics.defaults, sizeof(defaults)) != 0;
+    state->topics.defaults = defaults;
+    state_settle_all_topics(step);
+}
+
 static struct broker state_read_broker(struct state_step *step,
                                        const struct command_register_broker *c)
 {
@@ -245,6 +285,7 @@ enum err state_register_broker(struct state_step *step,
     broker.disk_id = c->disk_id;
     broker.min_insync = c->min_insync;
     broker.is_async = c->is_async;
+    state_give_defaults(step->state, &broker);
     state_put_broker(step, &broker);
     for (int32_t i = 0; i < c->missing_count; i++) {
         map_put(&restart.missing,
@@ -338,6 +379,7 @@ static enum err state_unregister_broker(struct state_step *step,
     step->state->brokers = brokers_without(before, broker->id);
     brokers_unref(before);
     step->result->brokers_changed = true;
+    state_forget_report(step, broker->id);
     return ERR_NONE;
 }
 

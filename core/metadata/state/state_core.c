@@ -29,6 +29,7 @@ void state_init(struct state *state, const struct topic_settings *defaults)
 void state_fini(struct state *state)
 {
     brokers_unref(state->brokers);
+    cluster_configs_unref(state->configs);
     topics_fini(&state->topics);
     offsets_fini(&state->offsets);
     groups_fini(&state->groups);
@@ -98,7 +99,8 @@ int64_t state_digest(const struct state *state)
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }
-    return (int64_t)sum;
+    return (int64_t)(sum +
+                     (state->configs == NULL ? 0 : state->configs->digest));
 }
 
 void state_store_digest(const struct state *state, struct rows *rows)

@@ -14,6 +14,7 @@
 
 #include "metadata/model/auth_core.h"
 #include "metadata/model/brokers_core.h"
+#include "metadata/model/cluster_configs_core.h"
 #include "metadata/model/corrections_core.h"
 #include "metadata/model/groups_core.h"
 #include "metadata/model/offsets_core.h"
@@ -47,7 +48,8 @@ struct state {
     int32_t schema_version;                /* 0: before the first migrate */
     char cluster_id[CLUSTER_ID_BYTES + 1]; /* "" : before init_cluster */
     int64_t cluster_created_at_ms;
-    struct brokers *brokers; /* NULL: none yet */
+    struct brokers *brokers;         /* NULL: none yet */
+    struct cluster_configs *configs; /* NULL: none yet */
     struct topics topics;
     struct offsets offsets;
     struct groups groups;
@@ -103,6 +105,7 @@ struct state_result {
     struct topic *lanes_after;  /* have grown with topic_after; NULL: none */
     struct str seal_key;        /* of create_seal_key; in the arena */
     bool auth_changed;
+    bool defaults_changed;
     bool plugins_changed;
     bool brokers_changed;
     bool coordinators_changed;

@@ -15,6 +15,7 @@ struct state_step {
     struct state *state;
     struct rows *rows;
     struct state_result *result;
+    bool has_new_defaults; /* so a draft replaces even an unchanged topic */
 };
 
 /* Adds a topic to result->changes, with references of its own. */
@@ -34,6 +35,9 @@ bool state_take_producer_ids(struct state_step *step,
 /* state_brokers_core.c */
 /* Runs the elections of all partitions, after a change of their rules. */
 void state_settle_all_topics(struct state_step *step);
+/* Gives the brokers and all topics the defaults that are now in force.
+ * starting_id: a broker that has not opened its logs yet; -1: none. */
+void state_follow_defaults(struct state_step *step, int32_t starting_id);
 enum err state_register_broker(struct state_step *step,
                                const struct command_register_broker *c);
 enum err state_set_throttles(struct state_step *step,
@@ -57,6 +61,14 @@ enum err state_reassign(struct state_step *step,
 /* Fits result->topic_after to the brokers as they are now, which its proposer
  * could not know, and stores its replication factor. */
 void state_settle_topic(struct state_step *step, int16_t replication_factor);
+
+/* state_defaults_core.c */
+enum err state_alter_defaults(struct state_step *step,
+                              const struct command_alter_defaults *c);
+enum err state_report_defaults(struct state_step *step,
+                               const struct command_report_defaults *c);
+/* After the broker was unregistered. */
+void state_forget_report(struct state_step *step, int32_t broker_id);
 
 /* state_groups_core.c */
 enum err state_commit_offsets(struct state_step *step,

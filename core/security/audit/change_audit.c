@@ -72,21 +72,35 @@ static const struct topic *change_note_accepted(struct change_note *note,
     return topic != NULL && !topic->is_lanes ? topic : NULL;
 }
 
+static struct str change_config_text(struct change_note *note, struct str name,
+                                     struct str value)
+{
+    return str_is_null(value)
+               ? arena_printf(&note->arena, "unset %.*s", STR_ARG(name))
+               : arena_printf(&note->arena, "set %.*s to %.*s", STR_ARG(name),
+                              STR_ARG(value));
+}
+
 static void change_note_configs(struct change_note *note,
                                 const struct command_alter_topic *c,
                                 struct str topic)
 {
     AUTHOR_COPY(&note->by, &c->by);
     for (int32_t i = 0; i < c->configs_count; i++) {
-        struct str name = c->configs[i].name;
-        struct str value = c->configs[i].value;
-
         change_note(
             note, ACL_ALTER_CONFIGS, ACL_TOPIC, topic,
-            str_is_null(value)
-                ? arena_printf(&note->arena, "unset %.*s", STR_ARG(name))
-                : arena_printf(&note->arena, "set %.*s to %.*s", STR_ARG(name),
-                               STR_ARG(value)));
+            change_config_text(note, c->configs[i].name, c->configs[i].value));
+    }
+}
+
+static void change_note_defaults(struct change_note *note,
+                                 const struct command_alter_defaults *c)
+{
+    AUTHOR_COPY(&note->by, &c->by);
+    for (int32_t i = 0; i < c->configs_count; i++) {
+        change_note(
+            note, ACL_ALTER_CONFIGS, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME),
+            change_config_text(note, c->configs[i].name, c->configs[i].value));
     }
 }
 
@@ -293,6 +307,9 @@ static void change_note_cluster(struct change_note *note,
         break;
     case COMMAND_ELECT_LEADERS:
         change_note_elections(note, &c->elect_leaders);
+        break;
+    case COMMAND_ALTER_DEFAULTS:
+        change_note_defaults(note, &c->alter_defaults);
         break;
     case COMMAND_SET_THROTTLES:
         change_note_throttles(note, &c->set_throttles);

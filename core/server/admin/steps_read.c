@@ -54,7 +54,7 @@ static void read_configs(struct members *members, struct step *step)
     struct topic_alter_config *configs;
     struct str *from;
 
-    step->topic_id = read_id(members, false);
+    step->topic_id = read_id(members, step_sets_defaults(step));
     set = members_kind(members, "set", JSONTREE_OBJECT, "an object");
     configs = arena_array(members->arena, members_count(set), sizeof(*configs));
     from = arena_array(members->arena, members_count(set), sizeof(*from));

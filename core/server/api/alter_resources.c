@@ -1,5 +1,5 @@
-/* alter_resources.c - changes configs of topics and throttles of brokers, and
- * refuses all else. */
+/* alter_resources.c - changes configs of topics, defaults, and throttles of
+ * brokers, and refuses all else. */
 #include "server/api/alter_resources.h"
 
 #include "server/api/alter_throttles.h"
@@ -7,6 +7,8 @@
 #include "server/api/lookup.h"
 #include "plugin/attach/plugin_manager.h"
 #include "plugin/route/route.h"
+#include "metadata/model/defaults_core.h"
+#include "cluster/controller/defaults_alter.h"
 
 enum { RESOURCES_MAX = 10000 }; /* of one request */
 
@@ -50,6 +52,18 @@ alter_resources_refuse_broker(struct api_request *r,
     const struct api_setting *setting =
         configs_find_setting(r->api, config->name);
 
+    if (throttle_config_rate_find(config->name) != THROTTLE_RATES) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            STR_LIT("change throttles and other configs in separate requests"));
+        return;
+    }
+    if (str_eq(config->name, STR_LIT("log.retention.hours")) ||
+        str_eq(config->name, STR_LIT("log.retention.minutes"))) {
+        alter_resources_refuse(item, ERR_INVALID_REQUEST,
+                               STR_LIT("set log.retention.ms instead"));
+        return;
+    }
     if (setting != NULL && setting->path == NULL) {
         alter_resources_refuse(item, ERR_INVALID_REQUEST,
                                arena_printf(r->arena,
@@ -88,14 +102,74 @@ static struct topic_alter *alter_resources_add(struct alter_resources *all,
     return &c->alter;
 }
 
+/* Gives the configs the names of defaults_core.h. False: one is not a default.
+ */
+static bool alter_resources_name_defaults(struct api_request *r,
+                                          struct alter_resource *item)
+{
+    struct topic_alter_spec *spec = &item->spec;
+    struct topic_alter_config *configs =
+        arena_array(r->arena, (size_t)spec->configs_count, sizeof(*configs));
+
+    for (int32_t i = 0; i < spec->configs_count; i++) {
+        configs[i] = spec->configs[i];
+        configs[i].name = defaults_find_broker_name(configs[i].name);
+        if (str_is_null(configs[i].name)) {
+            alter_resources_refuse_broker(r, item, &spec->configs[i]);
+            return false;
+        }
+    }
+    spec->configs = configs;
+    return true;
+}
+
+static bool alter_resources_names_cluster(const struct api_request *r,
+                                          struct str name)
+{
+    const struct api_options *options = &r->api->options;
+    int64_t id;
+
+    return name.len == 0 ||
+           (controller_image(options->controller)->brokers->count == 1 &&
+            str_to_i64(name, &id) && id == options->node_id);
+}
+
+static void alter_resources_defaults(struct alter_resources *all,
+                                     struct alter_resource *item)
+{
+    struct api_request *r = all->r;
+
+    if (item->spec.configs_count > TOPIC_OVERRIDES_MAX) {
+        alter_resources_refuse(item, ERR_INVALID_REQUEST,
+                               STR_LIT("the request has too many configs"));
+        return;
+    }
+    if (!alter_resources_name_defaults(r, item)) {
+        return;
+    }
+    if (!alter_resources_names_cluster(r, item->spec.topic)) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            STR_LIT("all brokers have the same defaults: use --entity-default, "
+                    "or an empty name, instead of a broker's id"));
+        return;
+    }
+    /* In Kafka, the configs of one broker replace no default. */
+    item->spec.replaces = item->spec.replaces && item->spec.topic.len == 0;
+    item->spec.source = "client";
+    item->spec.by = api_author(r);
+    defaults_alter_start(alter_resources_add(all, item),
+                         loop_env(conn_loop(r->request->conn)));
+}
+
 static void alter_resources_broker(struct alter_resources *all,
                                    struct alter_resource *item)
 {
-    const struct topic_alter_config *other =
-        alter_throttles_find_other(&item->spec);
+    const struct topic_alter_spec *spec = &item->spec;
 
-    if (other != NULL) {
-        alter_resources_refuse_broker(all->r, item, other);
+    if (alter_throttles_find_other(spec) != NULL ||
+        (spec->configs_count == 0 && spec->topic.len == 0)) {
+        alter_resources_defaults(all, item);
     } else {
         alter_throttles_start(alter_resources_add(all, item));
     }

@@ -2,10 +2,11 @@
 #include "server/api/configs.h"
 
 #include "server/api/authorize.h"
+#include "metadata/model/defaults_core.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CONFIGS_SYNONYMS_MAX = 3 };
+enum { CONFIGS_SYNONYMS_MAX = 4 };
 
 /* The settings are sorted by name. */
 enum err configs_authorize(struct api_request *r, int8_t type, struct str name,
@@ -112,7 +113,36 @@ static struct str configs_setting_text(const struct configs_ask *ask,
     }
     return setting->type == TOPIC_CONFIG_DOUBLE
                ? configs_java_ratio(str_of(text), arena)
-               : str_of(text);
+               : arena_str(arena, str_of(text));
+}
+
+/* The setting with the cluster's values in place of this broker's. */
+static struct api_setting configs_in_force(const struct api *api,
+                                           const struct api_setting *own)
+{
+    const struct image *image = controller_image(api->options.controller);
+    struct api_setting setting = *own;
+    struct str name = own->default_name;
+    struct str majority;
+
+    if (own->with_acls != NULL &&
+        authorizer_mode(image->auth) != AUTH_MODE_OFF) {
+        setting.value = setting.initial = own->with_acls;
+    }
+    if (str_is_null(name) ||
+        image->feature_level < STATE_SCHEMA_OF_AGREEMENTS) {
+        setting.default_name = STR_NULL;
+        return setting;
+    }
+    setting.dynamic = defaults_in(image->configs, LAYER_DYNAMIC, name).ptr;
+    majority = defaults_in(image->configs, LAYER_MAJORITY, name);
+    if (defaults_are_agreed(image->configs) &&
+        !str_eq(majority, defaults_of_broker(image->configs,
+                                             api->options.node_id, name))) {
+        setting.given = str_is_null(majority) ? NULL : own->name;
+        setting.value = str_is_null(majority) ? own->initial : majority.ptr;
+    }
+    return setting;
 }
 
 static void configs_add_setting(const struct configs_ask *ask,
@@ -120,6 +150,18 @@ static void configs_add_setting(const struct configs_ask *ask,
                                 struct arena *arena,
                                 struct describe_configs_response_resource *out)
 {
+    if (setting->dynamic != NULL) {
+        configs_add(ask, arena,
+                    (struct describe_configs_response_synonym){
+                        .name = str_of(setting->name),
+                        .value = configs_setting_text(ask, setting,
+                                                      setting->dynamic, arena),
+                        .source = CONFIGS_FROM_DYNAMIC_DEFAULT},
+                    out);
+    }
+    if (ask->only_dynamic) {
+        return;
+    }
     if (setting->given != NULL) {
         configs_add(ask, arena,
                     (struct describe_configs_response_synonym){
@@ -178,8 +220,10 @@ static void configs_show_setting(const struct configs_ask *ask,
 {
     describe_configs_response_resource_init(out);
     out->name = str_of(setting->name);
-    out->value = configs_setting_text(ask, setting, setting->value, arena);
-    out->read_only = true;
+    out->value = configs_setting_text(
+        ask, setting,
+        setting->dynamic != NULL ? setting->dynamic : setting->value, arena);
+    out->read_only = str_is_null(setting->default_name);
     out->config_type = (int8_t)setting->type;
     if (ask->documentation) {
         out->documentation = setting->path == NULL
@@ -216,27 +260,21 @@ int32_t configs_show_broker(const struct api *api,
                             struct describe_configs_response_resource **out)
 {
     size_t all = api->options.broker_settings_count;
-    bool has_acls =
-        authorizer_mode(controller_image(api->options.controller)->auth) !=
-        AUTH_MODE_OFF;
     int32_t count = 0;
 
     *out = arena_array(arena, all + THROTTLE_RATES, sizeof(**out));
     for (size_t i = 0; i < all; i++) {
-        const struct api_setting *setting = &api->options.broker_settings[i];
-        struct api_setting secured;
+        struct api_setting setting =
+            configs_in_force(api, &api->options.broker_settings[i]);
 
-        if (!configs_wants(ask, str_of(setting->name))) {
-            continue;
+        if (configs_wants(ask, str_of(setting.name)) &&
+            (setting.dynamic != NULL || !ask->only_dynamic)) {
+            configs_show_setting(ask, &setting, arena, &(*out)[count++]);
         }
-        if (has_acls && setting->with_acls != NULL) {
-            secured = *setting;
-            secured.value = secured.initial = setting->with_acls;
-            setting = &secured;
-        }
-        configs_show_setting(ask, setting, arena, &(*out)[count++]);
     }
-    return count + configs_show_throttles(api, ask, arena, *out + count);
+    return ask->only_dynamic
+               ? count
+               : count + configs_show_throttles(api, ask, arena, *out + count);
 }
 
 /* The value that somebody set for the topic; null: nobody did. */
@@ -308,7 +346,9 @@ static void configs_show_config(const struct api *api,
                     out);
     }
     if (setting != NULL) {
-        configs_add_setting(ask, setting, arena, out);
+        struct api_setting in_force = configs_in_force(api, setting);
+
+        configs_add_setting(ask, &in_force, arena, out);
     } else if (!is_own) {
         out->config_source = CONFIGS_FROM_DEFAULT;
     }

@@ -22,6 +22,7 @@ enum {
     CONFIGS_OF_GROUP = 32,
     CONFIGS_FROM_TOPIC = 1,
     CONFIGS_FROM_DYNAMIC_BROKER = 2,
+    CONFIGS_FROM_DYNAMIC_DEFAULT = 3,
     CONFIGS_FROM_BROKER = 4,
     CONFIGS_FROM_DEFAULT = 5,
 };
@@ -43,12 +44,16 @@ struct api_setting {
     const char *given;     /* "config.lua:12 limits.frame"; NULL: not set */
     const char *about;
     enum topic_config_type type;
+    struct str default_name; /* in defaults_core.h; null: it is not a default */
+    const char
+        *dynamic; /* the value that a client or apply has set; may be NULL */
 };
 
 /* The parts that the client asks for. */
 struct configs_ask {
     const struct str *names;
     int32_t names_count; /* 0, or -1: all of them */
+    bool only_dynamic;   /* of a broker: only the dynamic defaults */
     bool synonyms;
     bool documentation;
     bool is_local; /* the client is on this machine */

@@ -1,10 +1,10 @@
 /* describe_configs.c - the DescribeConfigs request (api key 32).
  *
  * Answers with the configs of topics and the settings of this broker. The name
- * "" stands for defaults of all brokers that clients have set; there are none,
- * because brokers are configured by config.lua. A resource that the request
- * names twice is answered once, which bounds the size of the answer. All groups
- * have the same configs. Loggers and client metrics have none.
+ * "" stands for the defaults that clients or `tidemark apply` have set. A
+ * resource that the request names twice is answered once, which bounds the size
+ * of the answer. All groups have the same configs. Loggers and client metrics
+ * have none.
  *
  * Source: KIP-133, KIP-226 (sources), KIP-569 (types, documentation). */
 #include "server/api/configs.h"
@@ -84,7 +84,7 @@ static void
 describe_configs_broker(struct api_request *r, const struct configs_ask *ask,
                         struct describe_configs_response_result *out)
 {
-    if (out->resource_name.len > 0 && describe_configs_is_self(r, out)) {
+    if (ask->only_dynamic || describe_configs_is_self(r, out)) {
         out->configs_count =
             configs_show_broker(r->api, ask, r->arena, &out->configs);
     }
@@ -100,6 +100,7 @@ describe_configs_answer(struct view_configs *views,
     const struct configs_ask ask = {
         .names = in->configuration_keys,
         .names_count = in->configuration_keys_count,
+        .only_dynamic = in->resource_name.len == 0,
         .synonyms = body->include_synonyms,
         .documentation = body->include_documentation,
         .is_local = conn_is_local(r->request->conn)};

@@ -12,6 +12,7 @@
 #include "server/api/lookup.h"
 #include "cluster/controller/topic_create.h"
 #include "wire/metadata.h"
+#include "metadata/model/defaults_core.h"
 
 /* Topics that one request may make by asking for them; for the others it is
  * asked again. */
@@ -254,10 +255,16 @@ static void metadata_start(struct metadata *m, struct metadata_item *item)
 static bool metadata_may_make(const struct metadata *m)
 {
     const struct api_options *options = &m->r->api->options;
+    struct str stored =
+        defaults_in_force(controller_image(options->controller)->configs,
+                          STR_LIT(DEFAULT_AUTO_CREATE), m->r->arena);
+    bool for_all = str_is_null(stored) ? options->auto_create
+                                       : str_eq(stored, STR_LIT("true"));
+    bool for_local = str_is_null(stored) ? options->auto_create_local
+                                         : str_eq(stored, STR_LIT("loopback"));
 
     return m->body.allow_auto_topic_creation &&
-           (options->auto_create ||
-            (options->auto_create_local && conn_is_local(m->r->request->conn)));
+           (for_all || (for_local && conn_is_local(m->r->request->conn)));
 }
 
 static enum flow_verdict metadata_make(struct flow *flow)

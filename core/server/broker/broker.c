@@ -369,6 +369,7 @@ static void broker_metadata_ready(void *arg,
     server->txn_link = txn_link_open(
         server->controller, server->replica_manager, broker_make_room, server);
     broker_tell_old_partitions(server);
+    controller_defaults_warn(server->controller);
     server->coordinator = coordinator_open(&options);
     broker_open_txn(server);
     server->plugin_errors = plugin_errors_open(server->controller);
@@ -474,6 +475,8 @@ static void broker_start(void *arg)
         .rack = settings->node.rack[0] == '\0' ? STR_NULL
                                                : str_of(settings->node.rack),
         .topic_defaults = settings_topic_defaults(settings),
+        .defaults = settings->defaults.report,
+        .defaults_count = settings->defaults.report_count,
         .partitions_max = settings->limits.partitions,
         .max_feature_level = settings->cluster.max_feature_level,
         .reserve_bytes = folder_reserve_bytes(server->folder),

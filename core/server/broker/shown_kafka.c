@@ -8,6 +8,8 @@
 #include "base/must.h"
 #include "cluster/controller/liveness_core.h"
 #include "metadata/model/placement_core.h"
+#include "metadata/model/defaults_core.h"
+#include "cluster/replica/replica.h"
 
 #include <inttypes.h>
 
@@ -42,6 +44,8 @@ static const struct shown_fixed shown_fixed[] = {
      "The protocols of consumer groups that the broker supports."},
     {"log.cleaner.enable", TOPIC_CONFIG_BOOLEAN, "true", 0,
      "The broker compacts topics with cleanup.policy=compact."},
+    {"log.cleaner.threads", TOPIC_CONFIG_INT, NULL, 1,
+     "The broker compacts one log at a time."},
     {"max.request.partition.size.limit", TOPIC_CONFIG_INT, NULL,
      CONFIGS_PAGE_PARTITIONS_MAX,
      "Most partitions in one answer to DescribeTopicPartitions."},
@@ -49,6 +53,9 @@ static const struct shown_fixed shown_fixed[] = {
      "Committed offsets do not expire: they stay as long as their topic."},
     {"process.roles", TOPIC_CONFIG_LIST, "broker,controller", 0,
      "Each broker can become the controller."},
+    {"producer.id.expiration.ms", TOPIC_CONFIG_INT, NULL,
+     REPLICA_PRODUCER_EXPIRATION_MS,
+     "A partition forgets a producer that is silent for this time."},
     {"remote.log.storage.system.enable", TOPIC_CONFIG_BOOLEAN, "false", 0,
      "Tidemark has no tiered storage."},
     {"sasl.enabled.mechanisms", TOPIC_CONFIG_LIST, "", 0,
@@ -70,7 +77,7 @@ static const struct {
 };
 
 /* Room for the calls of shown_copy() in shown_add_aliases(). */
-enum { SHOWN_ALIASES = 5 };
+enum { SHOWN_ALIASES = 6 };
 
 struct shown_list {
     struct arena *arena;
@@ -134,9 +141,12 @@ static void shown_add_times(struct shown_list *list)
         time->initial =
             shown_in_unit(list, time->initial, shown_times[i].unit_ms);
         time->type = TOPIC_CONFIG_INT;
-        time->about = arena_printf(list->arena, "The value of %s, rounded up.",
-                                   shown_times[i].of)
-                          .ptr;
+        time->path = NULL;
+        time->about =
+            arena_printf(list->arena,
+                         "The value of %s in this broker's config, rounded up.",
+                         shown_times[i].of)
+                .ptr;
     }
 }
 
@@ -192,6 +202,8 @@ static void shown_add_aliases(struct shown_list *list,
     map->about = "The security protocol of each listener.";
     map->type = TOPIC_CONFIG_STRING;
     shown_copy(list, "log.dirs", "log.dir");
+    shown_copy(list, "log.retention.check.interval.ms",
+               "log.cleaner.backoff.ms");
     shown_copy(list, "node.id", "broker.id");
     shown_copy(list, "auto.create.topics.enable", "tidemark.auto_create");
 }
@@ -294,6 +306,8 @@ size_t shown_for_clients(const struct settings *settings,
     shown_correct(&list, settings);
     shown_security(&list, &used);
     for (size_t i = 0; i < list.count; i++) {
+        list.items[i].default_name =
+            defaults_find_broker_name(str_of(list.items[i].name));
         if (list.items[i].given == NULL) {
             list.items[i].initial = list.items[i].value;
         }

@@ -17,6 +17,8 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_many_transactional_ids,
     problems_find_unconfirmed_leaders,
     problems_find_wrong_clock,
+    problems_find_other_defaults,
+    problems_find_moved_brokers,
 };
 
 static const struct {
@@ -36,6 +38,8 @@ static const struct {
     [PROBLEM_SEAL_KEY] = {"seal_key", false},
     [PROBLEM_TRANSACTION] = {"transaction", false},
     [PROBLEM_CLOCK] = {"clock", false},
+    [PROBLEM_DEFAULTS] = {"defaults", false},
+    [PROBLEM_ADDRESS] = {"address", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

@@ -4,6 +4,8 @@
 
 #include "metadata/state/draft_core.h"
 #include "wire/lane_id.h"
+#include "metadata/model/defaults_core.h"
+#include "base/array.h"
 
 #include <stdlib.h>
 
@@ -372,7 +374,8 @@ static void rewrite_partitions(struct rewrite *r,
 
     for (size_t i = 0; i < r->names_count; i++) {
         struct state_result result = {.index = r->state->index};
-        struct state_step step = {r->state, r->rows, &result};
+        struct state_step step = {
+            .state = r->state, .rows = r->rows, .result = &result};
         struct draft *draft = draft_new(
             &step, topics_find(&r->state->topics, r->names[i]), &result.arena);
 
@@ -421,6 +424,30 @@ static enum err rewrite_unregister_others(struct rewrite *r)
                                     BROKER_CHANGE_UNREGISTER);
     }
     return err;
+}
+
+/* Repeats this broker's report without DEFAULT_PARTITIONS, which marks it as
+ * complete. So a start with a plain config keeps the defaults of topics. */
+static enum err rewrite_defaults(struct rewrite *r)
+{
+    struct command_report_defaults report = {.broker_id = r->input->node_id};
+    struct str name;
+
+    if (!defaults_has_report(r->state->configs, report.broker_id)) {
+        return ERR_NONE;
+    }
+    for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
+        struct str value =
+            defaults_of_broker(r->state->configs, report.broker_id, name);
+
+        if (!str_is_null(value) && !str_eq(name, STR_LIT(DEFAULT_PARTITIONS))) {
+            *ARRAY_PUSH_LEAN(r->arena, report.configs, report.configs_count) =
+                (struct command_report_defaults_config){
+                    name, arena_str(r->arena, value)};
+        }
+    }
+    return rewrite_apply(r, &(struct command){.type = COMMAND_REPORT_DEFAULTS,
+                                              .report_defaults = report});
 }
 
 /* --- offsets of groups --- */
@@ -668,6 +695,7 @@ enum err recover_core_apply(struct state *state,
     }
     rewrite_survey(&r);
     err = rewrite_members(&r);
+    err = err ? err : rewrite_defaults(&r);
     err = err ? err : rewrite_transactions(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);

@@ -7,8 +7,9 @@
 #include "wire/describe_configs.h"
 
 enum {
-    CONFIGS_SOURCE_TOPIC = 1,  /* config_source: set for this topic */
-    CONFIGS_SOURCE_BROKER = 4, /* by the settings of the broker */
+    CONFIGS_SOURCE_TOPIC = 1,   /* config_source: set for this topic */
+    CONFIGS_SOURCE_CLUSTER = 3, /* a default that was set at run time */
+    CONFIGS_SOURCE_BROKER = 4,  /* by the settings of the broker */
     CONFIGS_SOURCE_DEFAULT = 5,
 };
 

@@ -99,7 +99,23 @@ static void health_check_quorum(struct health *h)
     }
 }
 
-static void health_check_brokers(struct health *h)
+/* Whether a problem of the kind "address" is about this broker. */
+static bool health_has_moved(struct health *h,
+                             const struct cluster_problem *reported, int32_t id)
+{
+    struct str start = arena_printf(h->arena, "broker %d last started at", id);
+
+    for (; reported != NULL; reported = reported->next) {
+        if (str_eq(start, str_sub(reported->text.ptr,
+                                  MIN(start.len, reported->text.len)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void health_check_brokers(struct health *h,
+                                 const struct cluster_problem *reported)
 {
     const struct brokers *brokers = h->view->state.brokers;
 
@@ -109,10 +125,13 @@ static void health_check_brokers(struct health *h)
         if (brokers->items[i].state == BROKER_FENCED) {
             health_add(
                 h, arena_printf(h->arena, "broker %d is down", id),
-                arena_printf(h->arena,
-                             "start it, with an empty folder if its disk is "
-                             "lost; or remove it: `tidemark cluster leave %d`",
-                             id));
+                health_has_moved(h, reported, id)
+                    ? STR_LIT("start it, and check its address: see below")
+                    : arena_printf(
+                          h->arena,
+                          "start it, with an empty folder if its disk is "
+                          "lost; or remove it: `tidemark cluster leave %d`",
+                          id));
         }
     }
 }
@@ -205,9 +224,10 @@ static void health_check_partitions(struct health *h, enum cluster_health kind,
 const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
 {
     struct health h = {.view = view, .arena = &view->arena, .end = &h.first};
+    struct cluster_problem *reported = cluster_faults_read(view);
 
     health_check_quorum(&h);
-    health_check_brokers(&h);
+    health_check_brokers(&h, reported);
     health_check_partitions(&h, CLUSTER_OFFLINE,
                             "clients can neither read nor write");
     health_check_partitions(&h, CLUSTER_UNDER_MIN_ISR,
@@ -216,6 +236,6 @@ const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
                             view->controller < 0
                                 ? "as last known"
                                 : "clients are served with fewer replicas");
-    *h.end = cluster_faults_read(view);
+    *h.end = reported;
     return h.first;
 }

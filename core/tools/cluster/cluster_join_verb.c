@@ -386,7 +386,8 @@ static enum err leave_run(struct cluster_verb *job, struct party *party)
     if (!err) {
         party_print(
             job, party, "left",
-            "Now shorten cluster.peers in the configs of the other brokers.");
+            "Now shorten cluster.peers in the configs of the other "
+            "brokers.\n`tidemark cluster balance` then evens out the leaders.");
     }
     return err;
 }

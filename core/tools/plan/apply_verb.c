@@ -70,6 +70,7 @@ static void apply_print_error(const struct apply *apply,
                               const struct plan_item *item, struct str error)
 {
     const struct settings_topic *wanted = item->wanted;
+    bool has_name = item->topic.len > 0;
     struct why why;
 
     apply_clear_progress(apply);
@@ -79,10 +80,10 @@ static void apply_print_error(const struct apply *apply,
         (void)cli_failed(&why);
         return;
     }
-    (void)why_set(&why, ERR_INVALID, "%s:%d: %s %.*s%s%s: %.*s",
+    (void)why_set(&why, ERR_INVALID, "%s:%d: %s%s%.*s%s%s: %.*s",
                   wanted->file == NULL ? "--set" : wanted->file, wanted->line,
-                  plan_item_noun(item), STR_ARG(item->topic),
-                  item->part == NULL ? "" : " ",
+                  has_name ? plan_item_noun(item) : "the", has_name ? " " : "",
+                  STR_ARG(item->topic), item->part == NULL ? "" : " ",
                   item->part == NULL ? "" : item->part, STR_ARG(error));
     (void)cli_failed(&why);
 }

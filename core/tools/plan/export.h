@@ -60,7 +60,8 @@ struct export
     size_t reserved_count;
     struct str reserved; /* one of them */
     size_t unread_views; /* left out: Kafka's protocol lacks their plugins */
-    /* The brokers' defaults for topics; only Kafka's protocol gives them. */
+    /* From the state: the cluster's defaults. Else those that its topics show.
+     */
     struct export_configs defaults;
     int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
     struct export_secret *secrets; /* set by export_find_secrets() */

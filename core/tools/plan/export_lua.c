@@ -10,6 +10,7 @@
 #include "base/units.h"
 #include "tools/plan/export_plugins.h"
 #include "tools/plan/literal.h"
+#include "metadata/model/defaults_core.h"
 
 enum { FILE_PARTITIONS_LIMIT = 10000 }; /* limits.partitions_per_topic */
 
@@ -78,6 +79,43 @@ static void file_write_configs(struct file_writer *w,
                     file_comment(w, config->value),
                     file_comment(w, config->why));
         }
+    }
+}
+
+static void file_write_defaults(struct file_writer *w,
+                                const struct export_configs *defaults)
+{
+    struct export_configs configs = {
+        .items =
+            arena_array(&w->arena, defaults->count, sizeof(*configs.items))};
+    struct str auto_create = STR_NULL;
+
+    fputs("\ndefaults = {\n", w->out);
+    for (size_t i = 0; i < defaults->count; i++) {
+        const struct export_config *config = &defaults->items[i];
+
+        if (topic_config_find(config->name) != NULL) {
+            configs.items[configs.count++] = *config;
+        } else if (str_eq(config->name, STR_LIT(DEFAULT_AUTO_CREATE))) {
+            auto_create = config->value;
+        } else {
+            fprintf(w->out, "  %s = %s,\n",
+                    str_eq(config->name, STR_LIT(DEFAULT_PARTITIONS))
+                        ? "partitions"
+                        : "replication_factor",
+                    config->value.ptr);
+        }
+    }
+    if (configs.count > 0) {
+        fputs("  config = {\n", w->out);
+        file_write_configs(w, &configs, "    ");
+        fputs("  },\n", w->out);
+    }
+    fputs("}\n", w->out);
+    if (!str_is_null(auto_create)) {
+        fprintf(w->out, "auto_create = %s\n",
+                str_eq(auto_create, STR_LIT("loopback")) ? "\"loopback\""
+                                                         : auto_create.ptr);
     }
 }
 
@@ -241,9 +279,11 @@ static void file_write_head(struct file_writer *w, const struct export *export)
                 "line.\n-- cluster = { id = \"%s\" }\n",
                 id);
     }
-    if (export->defaults.count > 0) {
+    if (export->defaults.count > 0 && export->state != NULL) {
+        file_write_defaults(w, &export->defaults);
+    } else if (export->defaults.count > 0) {
         fputs("\n-- Its brokers give all topics these defaults. To keep them, "
-              "add them to the\n-- config of each Tidemark broker.\n"
+              "uncomment these lines.\n"
               "-- defaults = { config = {\n",
               w->out);
         file_write_configs(w, &export->defaults, "--   ");

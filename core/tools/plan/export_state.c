@@ -1,5 +1,7 @@
 /* export_state.c - reads a cluster from the metadata of a local broker. */
 #include "tools/plan/export.h"
+#include "metadata/model/defaults_core.h"
+#include "base/array.h"
 
 /* The topic whose dead letters the broker keeps in this one; NULL: none. */
 static const struct topic *export_find_owner(const struct state *state,
@@ -101,6 +103,25 @@ static void export_take_view(struct export *export, const struct topic *view)
     }
 }
 
+static void export_take_defaults(struct export *export)
+{
+    const struct cluster_configs *configs = export->state->configs;
+    struct arena *arena = &export->arena;
+    struct str name;
+
+    for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
+        struct str value = defaults_in_force(configs, name, arena);
+
+        if (!str_is_null(defaults_in(configs, LAYER_DYNAMIC, name)) ||
+            (!str_is_null(value) &&
+             !str_eq(value, defaults_built_in(name, arena)))) {
+            *ARRAY_PUSH_LEAN(arena, export->defaults.items,
+                             export->defaults.count) =
+                (struct export_config){.name = name, .value = value};
+        }
+    }
+}
+
 void export_read_state(struct export *export, const struct state *state)
 {
     struct topic *topic;
@@ -124,6 +145,9 @@ void export_read_state(struct export *export, const struct state *state)
     }
     for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
         export_take_view(export, topic);
+    }
+    if (export->patterns_count == 0) {
+        export_take_defaults(export);
     }
     export_sort(export);
 }

@@ -92,7 +92,7 @@ static void export_verb_warn(const struct export *export)
               "for \"left out\"\n",
               stderr);
     }
-    if (export->defaults.count > 0) {
+    if (export->defaults.count > 0 && export->state == NULL) {
         fputs("warning: the brokers give all topics other defaults than "
               "Tidemark's: see the top of the Lua output\n",
               stderr);

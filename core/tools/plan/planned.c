@@ -93,7 +93,7 @@ static const char *planned_loss_question(const struct plan *plan,
             all.records += loss->records;
             all.may_be_fewer |= loss->may_be_fewer;
             all.may_be_more |= loss->may_be_more;
-            topics++;
+            topics += MAX(loss->parts_count, (size_t)1);
         }
     }
     if (topics > 1) {

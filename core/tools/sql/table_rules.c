@@ -44,6 +44,7 @@ static const struct table_rule table_rules[] = {
     {"users", ACL_DESCRIBE, false},
 
     {"broker_configs", ACL_DESCRIBE_CONFIGS, false},
+    {"cluster_configs", ACL_DESCRIBE_CONFIGS, false},
     {"quotas", ACL_DESCRIBE_CONFIGS, false},
 
     {"audit", ACL_ALTER, false},

@@ -60,6 +60,9 @@ describe_source(const struct describe_configs_response_resource *config)
     bool is_plugin = str_eq(config->name, STR_LIT("tidemark.partitioner")) ||
                      str_eq(config->name, STR_LIT("tidemark.serializers"));
 
+    if (config->config_source == CONFIGS_SOURCE_CLUSTER) {
+        return CONFIGS_SOURCE_BROKER;
+    }
     return is_plugin && config->value.len > 0 ? CONFIGS_SOURCE_TOPIC
                                               : config->config_source;
 }
@@ -174,6 +177,8 @@ describe_config(const struct describe_configs_response_resource *config,
     }
     fputs(config->config_source == CONFIGS_SOURCE_BROKER
               ? ", from the settings of the broker\n"
+          : config->config_source == CONFIGS_SOURCE_CLUSTER
+              ? ", from the defaults of the cluster\n"
               : "\n",
           stdout);
 }

@@ -237,11 +237,13 @@ static void trim_answer(struct trim *trim, int32_t i,
         trim_tell(trim, i, part->low_watermark);
         return;
     }
-    (void)why_set(&trim->cli.why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
-                  STR_ARG(trim->topic->name), part->partition_index,
-                  err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim)
-                                              : err_text(err),
-                  client_remedy(err));
+    (void)why_set(
+        &trim->cli.why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
+        STR_ARG(trim->topic->name), part->partition_index,
+        err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim) : err_text(err),
+        err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_REQUEST_TIMED_OUT
+            ? "; the records may still be deleted later"
+            : client_remedy(err));
     cli_check(&trim->cli, err);
 }
 

@@ -98,10 +98,14 @@ def test_kafka_configs_of_a_broker(bootstrap):
     assert ("socket.request.max.bytes=104857600 sensitive=false synonyms="
             "{DEFAULT_CONFIG:socket.request.max.bytes=104857600}") in shown
     said = configs("--alter", "--entity-name", node, "--add-config",
-                   "num.partitions=5", code=1)
-    assert "num.partitions" in said
-    assert not clients.OURS or (
-        "set defaults.partitions in config.lua" in said)
+                   "socket.request.max.bytes=5000000", code=1)
+    assert "socket.request.max.bytes" in said
+    assert not clients.OURS or " in config.lua" in said
+    default = "log.cleaner.delete.retention.ms"
+    configs("--alter", "--entity-default", "--add-config", f"{default}=90000000")
+    assert f"DYNAMIC_DEFAULT_BROKER_CONFIG:{default}=90000000" in configs(
+        "--describe", "--entity-default")
+    configs("--alter", "--entity-default", "--delete-config", default)
 
 
 def test_console_producer_and_consumer(bootstrap, topic):

@@ -347,15 +347,16 @@ def test_resources_fail_one_by_one(raw, topic, create):
 def test_settings_of_a_broker_are_refused(raw):
     """Apache Kafka can change some while it runs, and these not."""
     node = str(raw.call("Metadata", 9, Topics=[])["Brokers"][0]["NodeId"])
+    setting = "socket.request.max.bytes"
     for name in node, "":
-        (code, text), = alter(raw, (name, [("num.partitions", SET, "5")]),
+        (code, text), = alter(raw, (name, [(setting, SET, "5000000")]),
                               kind=BROKER)
         assert code == INVALID_REQUEST
-        assert "num.partitions" in text
+        assert setting in text
         if OURS:
-            assert "set defaults.partitions in config.lua" in text
+            assert "set limits.frame in config.lua" in text
     assert replace(raw, node, kind=BROKER,
-                   **{"num.partitions": "5"}) == INVALID_REQUEST
+                   **{setting: "5000000"}) == INVALID_REQUEST
 
 
 # ---- partitions ----

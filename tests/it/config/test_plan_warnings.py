@@ -274,18 +274,19 @@ def test_settings_that_the_broker_does_not_run_with_are_named(site):
             "limits = { frame = '1MiB', groups = 50000, memory = '10%' }\n"
             "storage = { retention_check = '1h' }\n")
     site.declare("{ t = {} }\n" + text)
+    site.apply()
     out = site.run("plan")[0]
-    assert ('defaults.config["retention.ms"] = 90d is not in force: the broker '
-            "runs with 7d; a broker reads it from its own config") in out
-    assert out.endswith("Nothing to apply: 3 settings not in force.\n")
+    assert ("limits.frame = 1MiB is not in force: the broker runs with 100MiB; "
+            "a broker reads it from its own config") in out
+    assert out.endswith("Nothing to apply: 2 settings not in force.\n")
     assert [(row["name"], row["running"], row["wanted"], row["why"][:5])
-            for row in rows(site, code=0)][1:] == [
+            for row in rows(site, code=0)] == [
         ("limits.frame", "100MiB", "1MiB", "a bro"),
         ("storage.retention_check", "20ms", "1h", "--set")]
     site.declare("{ t = {} } strict = true\n" + text)
     site.run("plan", code=2)
 
-    # The default of the file is not the one that the topic has.
+    # A declared retention is the topic's own, even if it equals the default.
     site.declare(configs(t={"retention.ms": "90d"}) + "\n" + text)
     site.apply()
     assert site.configs("t") == {"retention.ms": str(90 * DAY_MS)}

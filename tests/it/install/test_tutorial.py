@@ -142,6 +142,13 @@ def test_the_command_lines_of_the_manual_work_one_after_the_other(
 
 
 @pytest.mark.ours
+def test_the_defaults_of_the_manual_are_applied(tmp_path, start_broker):
+    reader = Reader(tmp_path).serve(start_broker, config="")
+    reader.follow(page("core/docs/defaults.md"))
+    assert "2592000000" in reader.run("tidemark topic configs orders")
+
+
+@pytest.mark.ours
 def test_the_declared_topics_of_the_manual_are_applied(tmp_path, start_broker):
     reader = Reader(tmp_path).serve(start_broker, config="")
     reader.follow(page("core/docs/declaring-topics.md"))

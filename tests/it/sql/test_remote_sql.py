@@ -181,6 +181,7 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
 @pytest.mark.parametrize("table, right", [
     ("brokers", "describe"), ("main.acls", "describe"), ("settings", "alter"),
     ("quotas", "describe_configs"), ("broker_configs", "describe_configs"),
+    ("cluster_configs", "describe_configs"),
     ("plugin_files", "alter"), ("audit", "alter"),
     *(pytest.param(t, "alter", marks=pytest.mark.slow) for t in OF_PLUGINS)])
 def test_other_tables_need_a_right_on_the_cluster(shop, table, right):

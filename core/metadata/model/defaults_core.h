@@ -1,0 +1,55 @@
+/* defaults_core.h - the defaults of the cluster: one for each topic config, and
+ * three for the creation of topics.
+ *
+ * A dynamic value comes first, then that of the majority's files, then the
+ * built-in one. A broker's own file counts only until the brokers have *agreed*
+ * for the first time, which needs feature level 9. Pure; any thread. */
+#ifndef META_DEFAULTS_CORE_H
+#define META_DEFAULTS_CORE_H
+
+#include "metadata/model/cluster_configs_core.h"
+#include "metadata/model/topic_config_core.h"
+
+/* Each broker reports this one, even with its built-in value. So it tells
+ * whether a broker has reported, and whether the brokers have agreed. */
+#define DEFAULT_PARTITIONS  "num.partitions"
+#define DEFAULT_REPLICAS    "default.replication.factor"
+#define DEFAULT_AUTO_CREATE "auto.create.topics.enable"
+
+/* The name of each default; null behind the last one. Start with *at = 0. */
+struct str defaults_next(size_t *at);
+/* Whether it is one of the three defaults that are not topic configs. */
+bool defaults_is_of_creation(struct str name);
+/* The name that Kafka's broker configs have for it, such as log.retention.ms.
+ */
+struct str defaults_broker_name(struct str name);
+/* The reverse; null: this broker config is not a default. */
+struct str defaults_find_broker_name(struct str broker_name);
+/* name: of a default. */
+struct str defaults_built_in(struct str name, struct arena *arena);
+/* Checks the value, and replaces it by the spelling that is stored.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err defaults_normalize(struct str name, struct str *value,
+                                     struct arena *arena, struct why *why);
+
+/* These give null if the layer has no value. layer: not LAYER_BROKER. */
+struct str defaults_in(const struct cluster_configs *configs,
+                       enum config_layer layer, struct str name);
+struct str defaults_of_broker(const struct cluster_configs *configs,
+                              int32_t broker_id, struct str name);
+
+/* As cluster_configs_put(). */
+void defaults_put_dynamic(struct cluster_configs **configs, struct str name,
+                          struct str value);
+
+bool defaults_has_report(const struct cluster_configs *configs,
+                         int32_t broker_id);
+bool defaults_are_agreed(const struct cluster_configs *configs);
+/* The value that counts; null: the broker's own file decides. */
+struct str defaults_in_force(const struct cluster_configs *configs,
+                             struct str name, struct arena *arena);
+/* Turns a broker's own defaults into those that count. */
+void defaults_override(const struct cluster_configs *configs,
+                       struct topic_settings *settings);
+
+#endif
