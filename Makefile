@@ -43,7 +43,7 @@ unit: ## the unit tests; T=storage or T=storage/log/segment: these, ONLY=NAME: t
 	$(check_plain_unit)
 	+@test -n "$(UNIT)" || { echo "no unit test '$(T)'"; exit 1; }; broken=0; \
 	$(MAKE) -ks $(UNIT) || broken=1; BROKEN=$$broken tests/lib/unit $(UNIT)
-sim: ## simulated worlds; SEEDS=N each, SEED=N [T=log] tells one as it happens
+sim: ## simulated worlds; SEEDS=N each or MINUTES=N, SEED=N [T=log] tells one as it happens
 golden: ## the wire against bytes of Kafka's own classes
 it: $(BIN) ## real clients against a real broker; SAN=... works
 crash: $(BIN) ## kill -9, failing disks, power cuts; ROUNDS=500; SAN=... works

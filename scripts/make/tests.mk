@@ -53,17 +53,17 @@ $(OUT)/%_shim.so: tests/%_shim.c
 SIM_SYSTEM := $(call object,$(wildcard tests/sim/system/*.c))
 SIM_CLUSTER := $(call object,$(wildcard tests/sim/cluster/*.c))
 SIM_BUGS := tests/sim/cluster/bugs.lua
-SIM_PLANTED := $(patsubst %.c,$(OBJ)/planted/%.o,$(shell $(LUA) $(SIM_BUGS) 2> /dev/null))
+SIM_PLANTED := $(patsubst %.c,$(OBJ)/tests/planted/%.o,$(sort $(shell $(LUA) $(SIM_BUGS) 2> /dev/null)))
 $(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | build/gen/base/errors.h build/gen/wire.mk
-$(OBJ)/planted/%.c: core/%.c $(SIM_BUGS)
+$(OBJ)/tests/planted/%.c: core/%.c $(SIM_BUGS)
 	@mkdir -p $(@D) && $(LUA) $(SIM_BUGS) $*.c > $@
-$(OBJ)/planted/%.o: $(OBJ)/planted/%.c
+$(OBJ)/tests/planted/%.o: $(OBJ)/tests/planted/%.c
 	$(call compile)
-$(OBJ)/planted/program.o: tests/sim/system/link $(SIM_SYSTEM) $(SIM_PLANTED) \
+$(OBJ)/tests/planted/program.o: tests/sim/system/link $(SIM_SYSTEM) $(SIM_PLANTED) \
     $(call object,$(wildcard core/*.c)) $(ARCHIVES) $(OUT)/linked
 	$(call say,ld $@) $< $@ '$(SIM_SYSTEM)' $(filter-out $(SIM_SYSTEM),$(filter %.o %.a,$^)) \
 	    $(filter %.a,$(call archives,$(call libs,$(LUA_PKG) libuv sqlite3 jansson $(if $(RAFT),,raft)))) $(RAFT)
-$(OUT)/sim/cluster_world: $(SIM_SYSTEM) $(SIM_CLUSTER) $(OBJ)/planted/program.o
+$(OUT)/sim/cluster_world: $(SIM_SYSTEM) $(SIM_CLUSTER) $(OBJ)/tests/planted/program.o
 $(OUT)/sim/cluster_world: private LDFLAGS += -no-pie
 
 # The benchmarks' clients, which link librdkafka.

@@ -16,6 +16,7 @@ import pytest
 
 import chaos_check
 import chaos_report
+import chaos_security
 import chaos_sum
 import chaos_topics
 import chaos_views
@@ -108,8 +109,10 @@ class Run:
     def start(self):
         chaos_topics.write_plugins(self.cluster.plugins)
         for node in self.cluster:
+            chaos_security.add_listener(node)
             node.spawn()
         self.wait_recovered()
+        chaos_security.add_user(self.cluster)
         self.producers += start_producers(self.cluster, self.chance)
         self.pipelines += start_pipelines(self.cluster)
         self.group = ReadingGroup(self.cluster)

@@ -15,6 +15,7 @@ import folders
 import injuries
 from chaos_topics import ALL_PARTITIONS, LINEUPS, by_topic, config, topic_of
 from node import Closed
+from test_clocks import DAY, set_clock
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
@@ -81,6 +82,7 @@ class Faults:
                 self.harm_worker()
                 worker_due = now + self.chance.choice(WORKER_INTERVALS)
             time.sleep(0.05)
+        set_clock(self.bad_disk, 0)
         self.end_faults(float("inf"))
         while self.requests:
             self.requests.pop().join()
@@ -88,7 +90,7 @@ class Faults:
 
     def inject(self):
         changes = (self.move, self.elect, self.elect, self.trim,
-                   self.replace_serializers)
+                   self.replace_serializers, self.shift_clock)
         failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
                     self.pause, self.isolate, self.cut, self.cut_one_way,
                     self.cut_one_way, self.slow_disk, self.harm_disk,
@@ -188,6 +190,14 @@ class Faults:
             node = self.chance.choice(nodes)
             self.begin("pause", node.id, [node], node.resume)
             node.pause()
+
+    def shift_clock(self):
+        """Until the round ends. Only one broker's clock is wrong."""
+        seconds = self.chance.choice((-1, 1)) * self.chance.choice(
+            (120, 7200, 40 * DAY))
+        self.counts["wrong clock"] += 1
+        self.note(f"the clock of {self.bad_disk.id} is off by {seconds} s")
+        set_clock(self.bad_disk, seconds)
 
     def harm_worker(self):
         """A paused worker returns as a zombie if it has lost its partitions."""

@@ -5,6 +5,7 @@ import random
 import threading
 import time
 
+import chaos_security
 import records
 import txn
 from chaos_check import Sent, Stored
@@ -35,7 +36,8 @@ class Producer(Worker):
         self.is_paused = True
         self.sending = threading.Lock()
         self.client = WriterProcess(cluster, client, name, self.on_report,
-                                    timeout_ms)
+                                    timeout_ms,
+                                    login=chaos_security.login(cluster))
         super().__init__(name)
 
     def step(self):

@@ -64,6 +64,7 @@ class PoweredBroker(Broker):
         self.player = None  # the thread
         self.pipe = None  # a writing end, which keeps the journal open
         self.error = None  # of the thread
+        (self.folder / "clock").write_bytes(bytes(8))
 
     def spawn(self, before=(), **how):
         if self.check_model() != []:
@@ -80,7 +81,8 @@ class PoweredBroker(Broker):
                                        daemon=True)
         self.player.start()
         super().spawn(before, POWER_ROOT=self.model.root,
-                      POWER_JOURNAL=self.journal, **how)
+                      POWER_JOURNAL=self.journal,
+                      CLOCK_FILE=self.folder / "clock", **how)
 
     def play(self, reading):
         self.error = None

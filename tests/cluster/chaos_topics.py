@@ -5,6 +5,7 @@ import collections
 import dataclasses
 import shutil
 
+import chaos_security
 import chaos_views
 from chaos_check import DROPPED, REJECTED
 from clients import ROOT
@@ -126,7 +127,7 @@ def config(lineup=LINEUPS[0]):
             f'groups = {{ {GROUP} = {{ assignor = "{ASSIGNOR}" }} }}\n'
             'topics = {}\n' +
             "".join(topic.declaration(lineup) for topic in TOPICS.values()) +
-            chaos_views.config(KEYS))
+            chaos_views.config(KEYS) + chaos_security.CONFIG)
 
 
 def write_plugins(folder):

@@ -8,6 +8,7 @@ all reports and exits.
 It has its client's defaults. With a request timeout it never gives a record up.
 """
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -37,10 +38,10 @@ COMMANDS = {
 
 class WriterProcess:
     """Calls on_report(number, error) on a thread of its own; the error of a
-    delivered record is None."""
+    delivered record is None. `login` has settings for confluent-kafka."""
 
     def __init__(self, cluster, client, name, on_report, timeout_ms=None,
-                 bootstrap=None):
+                 bootstrap=None, login=None):
         self.name = name
         self.ready = threading.Event()
         self.log = cluster.folder / f"{name}.log"
@@ -50,7 +51,8 @@ class WriterProcess:
                  bootstrap or ",".join(n.bootstrap for n in cluster.running()),
                  name, *([str(timeout_ms)] if timeout_ms else [])],
                 text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                stderr=log, env={**os.environ, "IT_BUILD": str(clients.BUILD)},
+                stderr=log, env={**os.environ, "IT_BUILD": str(clients.BUILD),
+                                 "WRITER_LOGIN": json.dumps(login or {})},
                 preexec_fn=die_with_parent)
         self.thread = threading.Thread(target=self.listen, args=(on_report,),
                                        daemon=True)

@@ -8,10 +8,13 @@
 #include "sim/cluster/world.h"
 
 #include <stdarg.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
 
-enum { ROUNDS = 2, WARM_UP_MS = 4000 };
+enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 600 };
 
-static const char *const bug_names[] = {"none", "mark"};
+static const char *const bug_names[] = {"none", "mark", "clock", "defaults",
+                                        "swap", "wal",  "sync",  "tombstone"};
 
 static const struct topic_intent topics[] = {
     {.name = "kept", .partitions = 2, .replicas = 3},
@@ -37,6 +40,12 @@ static struct {
     uint32_t trace_crc;
     bool has_ended;
 } run;
+
+/* Shared with the processes of the seeds. */
+static struct {
+    long fault_count;
+    uint32_t last_trace_crc;
+} * totals;
 
 void say(const char *format, ...)
 {
@@ -98,9 +107,9 @@ void wrong(const char *format, ...)
     _exit(SEEDS_WRONG);
 }
 
-bool world_has_bug(const char *name)
+bool world_has_bug(const char *names)
 {
-    return strcmp(name, run.bug) == 0;
+    return strstr(names, run.bug) != NULL;
 }
 
 static void create_topic(const struct topic_intent *topic)
@@ -154,6 +163,7 @@ static void *world_main(void *arg)
 
     world.node_count = ANY_OF(node_counts);
     world.write_pause_ms = ANY_OF(write_pauses_ms);
+    world.holds_level = chance(20);
     checks_open();
     nodes_start();
     sleep_ms(WARM_UP_MS);
@@ -163,6 +173,10 @@ static void *world_main(void *arg)
         }
     }
     sleep_ms(WARM_UP_MS);
+    if (world.holds_level) {
+        faults_run_upgrade();
+        check_cluster();
+    }
     for (int round = 0; round < ROUNDS; round++) {
         faults_run_round();
         check_cluster();
@@ -187,13 +201,50 @@ static void world_run(uint64_t seed, bool is_loud, int bug)
     must(simclock_run_until_set(&sys.clock, &run.has_ended, DAY_MS));
     say("%d faults, %llu steps; the trace's checksum is %08x",
         world.fault_count, (unsigned long long)sys.clock.steps, run.trace_crc);
+    totals->fault_count += world.fault_count;
+    totals->last_trace_crc = run.trace_crc;
     _exit(0);
+}
+
+static uint32_t trace_crc_of(const struct seeds_world *seeds, uint64_t seed)
+{
+    (void)seeds_run(seeds, seed, 0, SEEDS_NOTHING);
+    return totals->last_trace_crc;
+}
+
+static void print_speed(void)
+{
+    struct rusage used;
+
+    must(getrusage(RUSAGE_CHILDREN, &used) == 0);
+    printf("%ld faults, %ld for each minute of CPU time\n", totals->fault_count,
+           totals->fault_count * 60 /
+               (used.ru_utime.tv_sec + used.ru_stime.tv_sec + 1));
 }
 
 int main(int argc, char **argv)
 {
-    static const struct seeds_world seeds = {
-        "cluster_world", bug_names, ARRAY_COUNT(bug_names), 500, world_run};
+    const char *gate = getenv("GATE"); /* has no time to look for the bugs */
+    struct seeds_world seeds = {
+        "cluster_world", bug_names,
+        gate != NULL && *gate != '\0' ? 1 : ARRAY_COUNT(bug_names), BUG_SEEDS,
+        world_run};
+    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
+    uint32_t trace_crc;
+    int status;
 
-    return seeds_main(&seeds, argc, argv);
+    totals = mmap(NULL, sizeof(*totals), PROT_READ | PROT_WRITE,
+                  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    must(totals != MAP_FAILED);
+    if (argc < 3 || strcmp(argv[1], argv[2]) == 0) {
+        return seeds_main(&seeds, argc, argv);
+    }
+    trace_crc = trace_crc_of(&seeds, first);
+    if (trace_crc != trace_crc_of(&seeds, first)) {
+        printf("seed %s gives two different traces\n", argv[1]);
+        return 1;
+    }
+    status = seeds_main(&seeds, argc, argv);
+    print_speed();
+    return status;
 }

@@ -1,5 +1,6 @@
 """writer.py CLIENT BOOTSTRAP NAME [TIMEOUT_MS]: see ../writer_process.py."""
 import functools
+import json
 import logging
 import os
 import sys
@@ -44,6 +45,7 @@ def kafka_python():
 
 def confluent(**settings):
     import confluent_kafka
+    settings |= json.loads(os.environ["WRITER_LOGIN"])
     if timeout:
         settings |= {"request.timeout.ms": timeout[0], "debug": "eos",
                      "delivery.timeout.ms": FOREVER_MS}

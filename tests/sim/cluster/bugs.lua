@@ -4,10 +4,19 @@
 --   bugs.lua         lists the files, below core/
 --   bugs.lua FILE    prints the changed copy
 --
--- A row has the bug's name, a file, a text that occurs once in it, and the
--- replacement. There, & is that text, and BUG is true while the bug is planted.
+-- A row has the names of its bugs, a file, a text that occurs once in it, and the
+-- replacement. There, & is that text, and BUG is true while one of these bugs is planted.
 local changes = {
+  { "mark clock defaults", "metadata/model/election_core.c", "!r->e->shares_start", "BUG || &" },
   { "mark", "storage/log/log_recover.c", "folder->has_copies && folder->list.count > 0", "!BUG && &" },
+  { "clock", "cluster/controller/controller_clocks.c", "beat->wall_ms <= 0", "BUG || &" },
+  { "defaults", "metadata/model/defaults_core.c", "if (defaults_are_agreed(configs)", "& && !BUG" },
+  { "swap", "cluster/controller/controller_disk.c", "owner == controller->options.node_id", "BUG || &" },
+  { "swap", "cluster/replica/replica_manager_strays.c", "manager->began_empty ||", "BUG ? STRAY_REMOVE : &" },
+  { "wal", "cluster/replica/replica.c", "replica->core.is_unconfirmed =", "& !BUG &&" },
+  { "sync", "storage/log/log_recover.c", "segment_rewrite(segment, plan.sure, why)", "BUG ? ERR_NONE : &" },
+  { "tombstone", "storage/log/compact_batch_core.c", "!rules->keeps_expired", "(BUG || &)" },
+  { "tombstone", "cluster/replica/follower_core.c", "update->purged_end > MAX", "!BUG && &" },
 }
 
 local file = arg[1]
@@ -30,4 +39,4 @@ for _, change in ipairs(changes) do
     source = source:sub(1, first - 1) .. replacement .. source:sub(last + 1)
   end
 end
-io.write(('_Bool world_has_bug(const char *name);\n#line 1 "core/%s"\n'):format(file), source)
+io.write(('_Bool world_has_bug(const char *names);\n#line 1 "core/%s"\n'):format(file), source)

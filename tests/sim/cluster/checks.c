@@ -34,6 +34,15 @@ static bool is_needed(const struct partition *p, int id)
     return record->offset >= p->trim_asked && !is_expired(p, record);
 }
 
+/* Crashes and power cuts must not make a healthy disk look damaged. */
+void check_log_line(const char *line)
+{
+    if (!world.has_damage && (strstr(line, "damaged") != NULL ||
+                              strstr(line, "rebuilt \"") != NULL)) {
+        wrong("a false alarm: %s", line);
+    }
+}
+
 /* ---- what clients see ---- */
 
 void check_committed(struct partition *p, struct found found)
@@ -102,19 +111,34 @@ static void removal_begin(struct machine *machine, const char *path)
     }
 }
 
+static void removal_add_files(const struct node *node, const char *folder,
+                              const char *suffix, struct found_list *list)
+{
+    struct arena *arena = &removal.arena;
+    struct paths files = folder_files(node_disk(node), folder, suffix, arena);
+
+    for (int i = 0; i < files.count; i++) {
+        records_parse(folder_read(node_disk(node), files.items[i], arena), list,
+                      arena);
+    }
+}
+
 /* After a power cut, some records are only in the write-ahead log. */
 static struct found_list removal_list_all(const struct node *node)
 {
-    struct arena *arena = &removal.arena;
-    struct found_list list = records_on_disk(node, removal.partition, arena);
-    struct paths files =
-        folder_files(node_disk(node), "/data/log", ".wal", arena);
+    struct found_list list =
+        records_on_disk(node, removal.partition, &removal.arena);
 
-    for (int i = 0; i < files.count; i++) {
-        records_parse(folder_read(node_disk(node), files.items[i], arena),
-                      &list, arena);
-    }
+    removal_add_files(node, "/data/log", ".wal", &list);
     return list;
+}
+
+static bool removal_has_saved(const struct node *node, int id)
+{
+    struct found_list list = {0};
+
+    removal_add_files(node, removal.partition->folder, ".cut", &list);
+    return records_have(&list, removal.partition, id);
 }
 
 /* A replica may drop a record if it has moved away, or is out of sync. Enough
@@ -136,6 +160,9 @@ static void removal_check_others(const struct node *remover, int id,
         }
         if (records_have(&lists[node->id], p, id)) {
             holders++;
+            /* No CRC covers a batch's epoch. If a fault has changed it on the
+             * leader, a follower saves the batch and fetches it again. */
+            excused += node->is_harmed && removal_has_saved(remover, id);
         } else {
             excused += node->is_harmed;
         }
@@ -317,8 +344,13 @@ void check_cluster(void)
     await_writes(end_ms);
     each_partition(p)
     {
+        int64_t start = client_start_offset(p);
         unsigned replicas;
 
+        if (start >= 0 && start < p->trim_done) {
+            wrong("%s: the trimmed offset %lld is back", p->name,
+                  (long long)start);
+        }
         while (__builtin_popcount(replicas = client_replicas(p)) !=
                p->topic->replicas) {
             if (now_ms() > end_ms + HEAL_MS) {

@@ -264,6 +264,23 @@ static int64_t consumer_find_start(struct client *client,
     return start;
 }
 
+/* As with check.crcs. A broker trusts a batch for a second after checking it.
+ */
+static struct str
+consumer_intact_part(const struct fetch_response_partition *answer)
+{
+    struct batch_header header;
+    int32_t end = 0;
+
+    while (end < answer->records.bytes &&
+           batch_parse(answer->records.ptr + end,
+                       (size_t)(answer->records.bytes - end),
+                       &header) == ERR_NONE) {
+        end += header.bytes;
+    }
+    return str_sub(answer->records.ptr, (size_t)end);
+}
+
 /* Gives the next position, or -1 if this one is out of range. */
 static int64_t consumer_fetch(struct client *client, struct partition *p,
                               int64_t position)
@@ -290,9 +307,7 @@ static int64_t consumer_fetch(struct client *client, struct partition *p,
         client_disconnect(client);
         return answer->error_code == ERR_OFFSET_OUT_OF_RANGE ? -1 : position;
     }
-    records_parse(
-        str_sub(answer->records.ptr, (size_t)MAX(answer->records.bytes, 0)),
-        &list, &client->arena);
+    records_parse(consumer_intact_part(answer), &list, &client->arena);
     for (int i = 0; i < list.count; i++) {
         check_committed(p, list.items[i]);
     }
@@ -342,6 +357,15 @@ unsigned client_replicas(const struct partition *p)
     }
     client_disconnect(&admin);
     return replicas;
+}
+
+int64_t client_start_offset(const struct partition *p)
+{
+    int64_t start =
+        client_find_leader(&admin, p) ? consumer_find_start(&admin, p) : -1;
+
+    client_disconnect(&admin);
+    return start;
 }
 
 void client_trim(struct partition *p, int64_t offset)

@@ -372,34 +372,41 @@ static void lose_disk(struct node *any)
 
 /* ---- the rounds ---- */
 
+enum harm {
+    HARM_NONE,
+    HARM_WRITES,  /* some fail */
+    HARM_SUSPECT, /* its clock, its config or one partition */
+    HARM_DISK,    /* any partition of the suspect */
+};
+
 static const struct kind {
     const char *name;
     void (*inject)(struct node *any);
-    bool harms_all_partitions;
+    enum harm harm;
 } kinds[] = {
-    {"stop", stop_node, false},
-    {"kill", kill_node, false},
-    {"power", cut_power, false},
-    {"restart-all", take_all_down, false},
-    {"blackout", cut_all_power, false},
-    {"pause", pause_node, false},
-    {"links", cut_links, false},
-    {"slow", slow_disk, false},
-    {"sync", fail_sync, false},
-    {"full", fill_disk, false},
-    {"trim", trim, false},
-    {"move", move, false},
-    {"elect", elect, false},
-    {"swap", swap_volumes, false},
-    {"clock", set_clock, false},
-    {"defaults", set_defaults, false},
-    {"file", harm_file, false},
-    {"rot", rot, false},
-    {"pattern", remove_by_pattern, false},
-    {"rollback", roll_back, false},
-    {"folder", lose_folder, false},
-    {"wal", harm_wal, true},
-    {"disk", lose_disk, true},
+    {"stop", stop_node, HARM_NONE},
+    {"kill", kill_node, HARM_NONE},
+    {"power", cut_power, HARM_NONE},
+    {"restart-all", take_all_down, HARM_NONE},
+    {"blackout", cut_all_power, HARM_NONE},
+    {"pause", pause_node, HARM_NONE},
+    {"links", cut_links, HARM_NONE},
+    {"slow", slow_disk, HARM_NONE},
+    {"sync", fail_sync, HARM_WRITES},
+    {"full", fill_disk, HARM_WRITES},
+    {"trim", trim, HARM_NONE},
+    {"move", move, HARM_NONE},
+    {"elect", elect, HARM_NONE},
+    {"swap", swap_volumes, HARM_NONE},
+    {"clock", set_clock, HARM_SUSPECT},
+    {"defaults", set_defaults, HARM_SUSPECT},
+    {"file", harm_file, HARM_SUSPECT},
+    {"rot", rot, HARM_SUSPECT},
+    {"pattern", remove_by_pattern, HARM_SUSPECT},
+    {"rollback", roll_back, HARM_SUSPECT},
+    {"folder", lose_folder, HARM_SUSPECT},
+    {"wal", harm_wal, HARM_DISK},
+    {"disk", lose_disk, HARM_DISK},
 };
 
 static const struct kind *chosen[ARRAY_COUNT(kinds)];
@@ -414,7 +421,7 @@ bool faults_choose(const char *left_out)
             if (chance(KINDS_PERCENT) && !strstr(left_out, kinds[i].name)) {
                 say("this seed has the fault %s", kinds[i].name);
                 chosen[chosen_count++] = &kinds[i];
-                spares_disks &= !kinds[i].harms_all_partitions;
+                spares_disks &= kinds[i].harm != HARM_DISK;
             }
         }
     }
@@ -442,27 +449,56 @@ static void faults_end(void)
     }
 }
 
-void faults_run_round(void)
+static void faults_aim(void)
 {
-    struct simdisk *spare = simdisk_open();
-
-    snapshot = simdisk_disk(spare);
     do {
         suspect = any_node();
         target = any_partition();
     } while (target->topic->replicas == 1 ||
              !disk_exists(node_disk(suspect), target->folder));
-    for (int i = 0; i < ROUND_FAULTS; i++) {
+}
+
+static void faults_inject(int count, enum harm worst)
+{
+    for (int i = 0; i < count; i++) {
         const struct kind *kind = chosen[random_below(chosen_count)];
 
         sleep_ms(random_below(chance(70) ? PAUSE_MS : PAUSE_MS / 50));
-        kind->inject(any_node());
-        arena_reset(&scratch);
-        world.fault_count++;
+        if (kind->harm <= worst) {
+            world.has_damage |= kind->harm != HARM_NONE;
+            kind->inject(any_node());
+            arena_reset(&scratch);
+            world.fault_count++;
+        }
     }
+}
+
+void faults_run_round(void)
+{
+    struct simdisk *spare = simdisk_open();
+
+    snapshot = simdisk_disk(spare);
+    faults_aim();
+    faults_inject(ROUND_FAULTS, HARM_DISK);
     sleep_ms(any_time_ms());
     faults_end();
     simdisk_close(spare);
+}
+
+/* The previous level does not survive a suspect. */
+void faults_run_upgrade(void)
+{
+    faults_aim();
+    faults_inject(ROUND_FAULTS / 2, HARM_WRITES);
+    world.holds_level = false;
+    each_node(node)
+    {
+        free_disks();
+        node_stop(node, SIGTERM, 0);
+        sleep_ms(PAUSE_MS);
+        faults_inject(ROUND_FAULTS / 8, HARM_WRITES);
+    }
+    faults_end();
 }
 
 void faults_cut_all_power(void)

@@ -15,6 +15,7 @@ static void node_print(struct program *program, const char *line)
 {
     snprintf(last_line, sizeof(last_line), "%s", line);
     say("  %d| %s", program->machine->id, line);
+    check_log_line(line);
 }
 
 static void node_aborted(struct program *program)
@@ -34,9 +35,10 @@ static void node_write_config(const struct node *node)
         "limits = { loops = %d, connections = 1000 }\n"
         "storage = { retention_check = '1s' }\n"
         "defaults = { config = { ['retention.ms'] = '30d' } }\n"
+        "cluster.max_feature_level = %d\n"
         "%s\n",
         node->id, world.node_count, KAFKA_PORT,
-        chance(70) ? 1 : 2 + random_below(2),
+        chance(70) ? 1 : 2 + random_below(2), world.holds_level ? 8 : 0,
         node->wrong_setting == NULL ? "" : node->wrong_setting);
     enum err err =
         disk_replace(node_disk(node), "/config.lua", text, strlen(text), NULL);

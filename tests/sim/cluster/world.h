@@ -79,6 +79,8 @@ struct world {
     int partition_count;
     int write_pause_ms; /* of each producer */
     int fault_count;
+    bool holds_level; /* brokers start at the previous feature level */
+    bool has_damage;  /* a fault has harmed a file, or a write has failed */
 };
 
 extern struct world world;
@@ -109,7 +111,7 @@ static inline struct disk *node_disk(const struct node *node)
 /* cluster_world.c */
 void say(const char *format, ...) PRINTF_LIKE(1, 2); /* adds to the trace */
 _Noreturn void wrong(const char *format, ...) PRINTF_LIKE(1, 2);
-bool world_has_bug(const char *name);
+bool world_has_bug(const char *names);
 
 /* nodes.c */
 void nodes_start(void);
@@ -124,6 +126,7 @@ extern char command_output[];
 void clients_start(struct partition *p);
 /* A bit for each broker that has a replica; 0 if nobody answers. */
 unsigned client_replicas(const struct partition *p);
+int64_t client_start_offset(const struct partition *p); /* -1: no answer */
 void client_trim(struct partition *p, int64_t offset);
 void client_elect(const struct partition *p);
 void client_move(const struct partition *p, int32_t *replicas);
@@ -155,6 +158,7 @@ struct found_list records_on_disk(const struct node *node,
 
 /* checks.c */
 void checks_open(void);
+void check_log_line(const char *line);
 /* A client has learnt the record's offset. */
 void check_committed(struct partition *p, struct found found);
 /* A broker says that the list has all records from `from` up to its end. */
@@ -168,6 +172,8 @@ void check_cluster(void);
 bool faults_choose(const char *left_out);
 /* Injects faults for a while, then ends them all. */
 void faults_run_round(void);
+/* A round in which the feature level rises. */
+void faults_run_upgrade(void);
 void faults_cut_all_power(void);
 
 #endif
