@@ -32,6 +32,7 @@
 #include "base/trace.h"
 #include "metadata/db/db_private.h"
 #include "metadata/db/schema.h"
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -84,9 +85,13 @@ enum err db_error(struct db *db, int rc, const char *what, struct why *why)
 {
     int number = errno;
     char system[128];
-    const char *text =
-        db->sql == NULL ? sqlite3_errstr(rc) : sqlite3_errmsg(db->sql);
+    char text[512];
 
+    /* Further lines quote a damaged schema, and would look like a remedy. */
+    (void)snprintf(text, sizeof(text), "%s",
+                   db->sql == NULL ? sqlite3_errstr(rc)
+                                   : sqlite3_errmsg(db->sql));
+    text[strcspn(text, "\n")] = '\0';
     if (db_lacks_room(rc, number)) {
         return why_set(why, ERR_FULL, "%s \"%s\": %s", what, db->path,
                        rc == SQLITE_FULL
