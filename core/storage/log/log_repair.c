@@ -480,9 +480,20 @@ static enum err log_repair_check(struct log_repair_job *job,
     return ERR_NONE;
 }
 
-/* A copy of a compacted log knows an epoch only from its first remaining batch
- * on, and so does a damaged log that has rebuilt its list. Adds what the piece
- * tells; the source has checked its batches' epochs. */
+/* Whether another epoch than the listed one may begin at offset. A copy of a
+ * compacted log knows an epoch only from its first remaining batch on. So does
+ * a log that has rebuilt its list while the batches before were damaged. */
+static bool log_repair_may_lack_epoch(struct log *log, int64_t offset)
+{
+    struct log_damage own;
+    int32_t epoch;
+    int64_t end;
+
+    log_epoch_end(log, log_epoch_of(log, offset), &epoch, &end);
+    return log->config.compact || log_damage_in(log, end - 1, end, &own);
+}
+
+/* Adds what the piece tells; the source has checked its batches' epochs. */
 static enum err log_repair_learn_epochs(struct log_repair_job *job,
                                         const struct log_piece *piece)
 {
@@ -492,14 +503,17 @@ static enum err log_repair_learn_epochs(struct log_repair_job *job,
     bool changed = false;
     enum err err;
 
-    must(pthread_mutex_lock(&log->epochs_lock) == 0);
     while (!batch_header_parse(rest.ptr, rest.len, &h) &&
            h.base_offset < piece->to) {
-        changed |= epochs_insert(&log->epochs, h.leader_epoch,
-                                 MAX(h.base_offset, piece->from));
+        int64_t offset = MAX(h.base_offset, piece->from);
+
+        if (log_repair_may_lack_epoch(log, offset)) {
+            must(pthread_mutex_lock(&log->epochs_lock) == 0);
+            changed |= epochs_insert(&log->epochs, h.leader_epoch, offset);
+            must(pthread_mutex_unlock(&log->epochs_lock) == 0);
+        }
         rest = str_sub(rest.ptr + h.bytes, rest.len - (size_t)h.bytes);
     }
-    must(pthread_mutex_unlock(&log->epochs_lock) == 0);
     log->epochs_changed |= changed;
     if (!log->epochs_changed) {
         return ERR_NONE;
