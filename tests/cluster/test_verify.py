@@ -1,4 +1,5 @@
 """`tidemark cluster verify` and the background scan."""
+import base64
 import contextlib
 import json
 import os
@@ -182,8 +183,21 @@ def test_a_broker_that_is_down_is_never_ok(cluster):
     found, _ = verify(cluster[1], status=1)
     assert brief(found)[:2] == [("damaged", [1], 0, 4), ("damaged", [2], 0, 4)]
     assert "waiting for broker 3" in found[0]["text"]
+
+    # The repair is no longer stuck from the moment that the broker is back.
+    one = cluster[1]
+    topic_id = base64.urlsafe_b64encode(
+        one.metadata("t")["Topics"][0]["TopicId"].bytes).decode().rstrip("=")
+    cluster[3].spawn()
+    until("broker 3 is back", lambda: any(
+        len(one.metadata()["Brokers"]) == 3 for _ in range(1000)))
+    copy, _ = calls.ask(one.data / "admin.sock", {
+        "verb": "verify.copies",
+        "copies": [{"topic_id": topic_id, "partition": 0}]})
+    assert not any(damage.get("stuck") for damage in copy["damage"])
+    assert cluster[3].serves(60)
     cluster.start().wait_in_sync()
-    verify(cluster[1])
+    verify(one)
     assert len(cluster.read("t")) == 40
 
 

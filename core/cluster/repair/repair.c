@@ -73,6 +73,12 @@ static bool repair_is_old_level(const struct repair *repair)
     return repair_state(repair)->schema_version < STATE_SCHEMA_OF_FEATURES;
 }
 
+static bool repair_can_ask(const struct repair *repair, int32_t broker)
+{
+    return !repair_is_old_level(repair) &&
+           brokers_is_live(repair_state(repair)->brokers, broker);
+}
+
 static void repair_look(const struct repair *repair, struct repair_key key,
                         struct repair_place *out)
 {
@@ -91,12 +97,19 @@ static struct repair_finding repair_finding(const struct repair_partition *part,
                                             const struct topic *topic,
                                             const struct log_damage *damage)
 {
+    struct repair_verdict verdict = repair_core_verdict(&part->core, damage);
+
+    /* A broker that has come back is asked in the next round. */
+    if (verdict.state == REPAIR_WAITING && !verdict.err &&
+        repair_can_ask(part->repair, verdict.broker)) {
+        verdict.state = REPAIR_UNDER_WAY;
+    }
     return (struct repair_finding){
         .topic = topic,
         .partition = part->key.index,
         .broker = controller_node_id(part->repair->options.controller),
         .damage = *damage,
-        .verdict = repair_core_verdict(&part->core, damage),
+        .verdict = verdict,
         .is_old_level = repair_is_old_level(part->repair)};
 }
 
@@ -241,10 +254,7 @@ static struct repair_step repair_next_step(struct repair_partition *part,
 
         if (id != controller_node_id(repair->options.controller)) {
             sources[view.sources_count++] = (struct repair_source){
-                .broker = id,
-                .can_answer =
-                    !repair_is_old_level(repair) &&
-                    brokers_is_live(repair_state(repair)->brokers, id)};
+                .broker = id, .can_answer = repair_can_ask(repair, id)};
         }
     }
     if (part->acceptance != NULL && !part->has_consent) {
