@@ -35,15 +35,18 @@ static bool problems_write_row(struct admin_call *call)
         return false;
     }
     problems->first = p->next;
-    ADMIN_ROW(call, JSON_WORD("problem", problem_kind_name(p->kind)),
-              JSON_TEXT("topic", p->topic),
-              JSON_NUMBER_OR_NULL("partition",
-                                  str_is_null(p->topic) ? -1 : p->partition),
-              JSON_NUMBER_OR_NULL("first_offset", has_offsets ? p->from : -1),
-              JSON_NUMBER_OR_NULL("last_offset", has_offsets ? p->to - 1 : -1),
-              JSON_TEXT("text", p->text), JSON_TEXT("remedy", p->remedy),
-              JSON_NUMBER("of_kind", problems->counts[p->kind]),
-              JSON_BOOL("fatal", problem_kind_is_fatal(p->kind)));
+    ADMIN_ROW(
+        call, JSON_WORD("problem", problem_kind_name(p->kind)),
+        JSON_TEXT("topic", p->topic),
+        JSON_NUMBER_OR_NULL("partition",
+                            str_is_null(p->topic) ? -1 : p->partition),
+        JSON_NUMBER_OR_NULL("first_offset", has_offsets ? p->from : -1),
+        JSON_NUMBER_OR_NULL("last_offset", has_offsets ? p->to - 1 : -1),
+        JSON_TEXT("text", p->text), JSON_TEXT("remedy", p->remedy),
+        JSON_OPTIONAL(JSON_NUMBER_OR_NULL(
+            "moved_broker", p->kind == PROBLEM_ADDRESS ? p->moved_broker : -1)),
+        JSON_NUMBER("of_kind", problems->counts[p->kind]),
+        JSON_BOOL("fatal", problem_kind_is_fatal(p->kind)));
     return true;
 }
 

@@ -39,17 +39,19 @@ static void faults_take(void *arg, const struct jsontree *row, struct str text)
     struct faults *faults = arg;
 
     (void)text;
-    faults_add(faults,
-               (struct cluster_problem){
-                   .text = faults_text(faults, row, "text"),
-                   .remedy = faults_text(faults, row, "remedy"),
-                   .kind = faults_text(faults, row, "problem"),
-                   .topic = faults_text(faults, row, "topic"),
-                   .partition = (int32_t)jsontree_number(row, "partition"),
-                   .broker = faults->broker,
-                   .first_offset = jsontree_number(row, "first_offset"),
-                   .last_offset = jsontree_number(row, "last_offset"),
-                   .is_fatal = jsontree_member(row, "fatal")->whole != 0});
+    faults_add(
+        faults,
+        (struct cluster_problem){
+            .text = faults_text(faults, row, "text"),
+            .remedy = faults_text(faults, row, "remedy"),
+            .kind = faults_text(faults, row, "problem"),
+            .topic = faults_text(faults, row, "topic"),
+            .partition = (int32_t)jsontree_number(row, "partition"),
+            .broker = faults->broker,
+            .moved_broker = (int32_t)jsontree_number(row, "moved_broker"),
+            .first_offset = jsontree_number(row, "first_offset"),
+            .last_offset = jsontree_number(row, "last_offset"),
+            .is_fatal = jsontree_member(row, "fatal")->whole != 0});
 }
 
 /* An older version has no such verb; the status names it with the levels. */

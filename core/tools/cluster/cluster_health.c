@@ -99,15 +99,11 @@ static void health_check_quorum(struct health *h)
     }
 }
 
-/* Whether a problem of the kind "address" is about this broker. */
-static bool health_has_moved(struct health *h,
-                             const struct cluster_problem *reported, int32_t id)
+static bool health_has_moved(const struct cluster_problem *reported, int32_t id)
 {
-    struct str start = arena_printf(h->arena, "broker %d last started at", id);
-
     for (; reported != NULL; reported = reported->next) {
-        if (str_eq(start, str_sub(reported->text.ptr,
-                                  MIN(start.len, reported->text.len)))) {
+        if (str_eq(reported->kind, STR_LIT("address")) &&
+            reported->moved_broker == id) {
             return true;
         }
     }
@@ -125,7 +121,7 @@ static void health_check_brokers(struct health *h,
         if (brokers->items[i].state == BROKER_FENCED) {
             health_add(
                 h, arena_printf(h->arena, "broker %d is down", id),
-                health_has_moved(h, reported, id)
+                health_has_moved(reported, id)
                     ? STR_LIT("start it, and check its address: see below")
                     : arena_printf(
                           h->arena,
