@@ -36,8 +36,8 @@ bool controller_defaults_are_due(struct controller *controller)
             return true;
         }
     }
-    controller->boot.has_reported = true;
-    return false;
+    controller->boot.has_reported = defaults_has_report(state->configs, self);
+    return !controller->boot.has_reported;
 }
 
 struct command controller_defaults_report(const struct controller *controller,
@@ -46,6 +46,7 @@ struct command controller_defaults_report(const struct controller *controller,
     const struct controller_options *options = &controller->options;
     struct command_report_defaults report = {
         .broker_id = options->node_id,
+        .is_complete = true,
         .at_ms = env_wall_ms(controller->env),
         .configs = arena_array(arena, (size_t)options->defaults_count,
                                sizeof(*report.configs)),

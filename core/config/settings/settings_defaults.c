@@ -73,8 +73,7 @@ void settings_gather_defaults(struct settings_work *work)
             continue;
         }
         defaults_declare(settings, name, value);
-        if (str_eq(name, STR_LIT(DEFAULT_PARTITIONS)) ||
-            settings_find_config(&settings->defaults.declared.configs, name) !=
+        if (settings_find_config(&settings->defaults.declared.configs, name) !=
                 NULL ||
             !str_eq(value, defaults_built_in(name, &settings->arena))) {
             *ARRAY_PUSH_LEAN(&settings->arena, settings->defaults.report,

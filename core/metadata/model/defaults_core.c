@@ -153,13 +153,13 @@ bool defaults_has_report(const struct cluster_configs *configs,
                          int32_t broker_id)
 {
     return !str_is_null(
-        defaults_of_broker(configs, broker_id, STR_LIT(DEFAULT_PARTITIONS)));
+        defaults_of_broker(configs, broker_id, STR_LIT(DEFAULTS_COMPLETE)));
 }
 
 bool defaults_are_agreed(const struct cluster_configs *configs)
 {
     return !str_is_null(
-        defaults_in(configs, LAYER_MAJORITY, STR_LIT(DEFAULT_PARTITIONS)));
+        defaults_in(configs, LAYER_MAJORITY, STR_LIT(DEFAULTS_COMPLETE)));
 }
 
 struct str defaults_in_force(const struct cluster_configs *configs,

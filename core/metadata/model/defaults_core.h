@@ -10,8 +10,9 @@
 #include "metadata/model/cluster_configs_core.h"
 #include "metadata/model/topic_config_core.h"
 
-/* Each broker reports this one, even with its built-in value. So it tells
- * whether a broker has reported, and whether the brokers have agreed. */
+/* Not a default: it marks a broker's complete report, and their agreement. */
+#define DEFAULTS_COMPLETE "complete"
+
 #define DEFAULT_PARTITIONS  "num.partitions"
 #define DEFAULT_REPLICAS    "default.replication.factor"
 #define DEFAULT_AUTO_CREATE "auto.create.topics.enable"

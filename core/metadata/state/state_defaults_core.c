@@ -174,7 +174,7 @@ static size_t tally_all(struct state *state, struct tally **out)
 }
 
 /* Whether the reporting broker has just changed its value to the tally's. After
- * a restore or a recovery, the only broker's old report lacks its mark. Its
+ * a restore or a recovery, the only broker's old report is incomplete. Its
  * file may be a new one then, so a missing line is not an edit. */
 static bool edit_votes_for(const struct edit *edit, const struct tally *tally)
 {
@@ -280,6 +280,10 @@ enum err state_report_defaults(struct state_step *step,
     edit_remove_report(&edit);
     for (int32_t i = 0; i < c->configs_count; i++) {
         edit_put(&edit, LAYER_BROKER, c->configs[i].name, c->configs[i].value);
+    }
+    if (c->is_complete) {
+        edit_put(&edit, LAYER_BROKER, STR_LIT(DEFAULTS_COMPLETE),
+                 STR_LIT("true"));
     }
     edit_agree(&edit);
     edit_end(&edit);

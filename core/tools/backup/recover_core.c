@@ -426,8 +426,8 @@ static enum err rewrite_unregister_others(struct rewrite *r)
     return err;
 }
 
-/* Repeats this broker's report without DEFAULT_PARTITIONS, which marks it as
- * complete. So a start with a plain config keeps the defaults of topics. */
+/* Repeats this broker's report as an incomplete one. So a start with a plain
+ * config keeps the defaults of topics. */
 static enum err rewrite_defaults(struct rewrite *r)
 {
     struct command_report_defaults report = {.broker_id = r->input->node_id};
@@ -440,7 +440,7 @@ static enum err rewrite_defaults(struct rewrite *r)
         struct str value =
             defaults_of_broker(r->state->configs, report.broker_id, name);
 
-        if (!str_is_null(value) && !str_eq(name, STR_LIT(DEFAULT_PARTITIONS))) {
+        if (!str_is_null(value)) {
             *ARRAY_PUSH_LEAN(r->arena, report.configs, report.configs_count) =
                 (struct command_report_defaults_config){
                     name, arena_str(r->arena, value)};

@@ -24,7 +24,8 @@ static const char *report(struct world *w, int32_t id, const char *retention)
         world_do(w, (struct command){.type = COMMAND_REPORT_DEFAULTS,
                                      .report_defaults = {.broker_id = id,
                                                          .configs = configs,
-                                                         .configs_count = 2}}),
+                                                         .configs_count = 2,
+                                                         .is_complete = true}}),
         ERR_NONE);
     value = defaults_in_force(w->state.configs, configs[1].name, &w->arena);
     return str_is_null(value) ? "" : arena_str(&w->arena, value).ptr;

@@ -233,11 +233,14 @@ static void what_cannot_have_a_plugin_is_told_what_to_do(void **state)
 /* All topics are compacted here. */
 static void a_compacted_topic_takes_plugins_that_go_by_key(void **state)
 {
+    struct topic_override policy = {STR_LIT("cleanup.policy"),
+                                    STR_LIT("compact")};
     struct one_attach a;
     struct node node;
 
     node_init(&node, 2);
-    node.options.topic_defaults.cleanup_policy = TOPIC_CLEANUP_COMPACT;
+    node.options.defaults = &policy;
+    node.options.defaults_count = 1;
     node_boot(&node);
     assert_int_equal(create(&node, 0, "t", 1, NULL), ERR_NONE);
     expect_refusal(&node, "t", ERR_INVALID_CONFIG, "deterministic = \"key\"");
