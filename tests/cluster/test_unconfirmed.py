@@ -101,8 +101,10 @@ def test_a_marker_waits_too(cluster):
 def test_an_operator_goes_on_without_the_other_replica(cluster):
     lose_a_record(cluster)
     remedy = "cluster elect t --partition 0 --broker 1"
-    assert remedy in " ".join(
+    status = " ".join(
         cluster[3].cli("cluster", "status", status=1).stdout.split())
+    assert remedy in status
+    assert "cluster leave" not in status
     assert "start broker 2 instead" in cluster[3].cli(
         *remedy.split(), "--yes").stderr
     assert cluster.produce("t", [b"c"]) == 1

@@ -43,8 +43,8 @@ static bool problems_write_row(struct admin_call *call)
         JSON_NUMBER_OR_NULL("first_offset", has_offsets ? p->from : -1),
         JSON_NUMBER_OR_NULL("last_offset", has_offsets ? p->to - 1 : -1),
         JSON_TEXT("text", p->text), JSON_TEXT("remedy", p->remedy),
-        JSON_OPTIONAL(JSON_NUMBER_OR_NULL(
-            "moved_broker", p->kind == PROBLEM_ADDRESS ? p->moved_broker : -1)),
+        JSON_IF(p->kind == PROBLEM_ADDRESS || p->kind == PROBLEM_UNCONFIRMED,
+                JSON_NUMBER("other_broker", p->other_broker)),
         JSON_NUMBER("of_kind", problems->counts[p->kind]),
         JSON_BOOL("fatal", problem_kind_is_fatal(p->kind)));
     return true;

@@ -58,7 +58,7 @@ struct problem {
     int32_t partition; /* with a topic */
     int64_t from;      /* the offsets [from, to); both 0: none */
     int64_t to;
-    int32_t moved_broker; /* of PROBLEM_ADDRESS */
+    int32_t other_broker; /* that has moved, or that a leader waits for */
     /* A sentence without a full stop. Equal texts of several brokers are shown
      * once, so name the broker where it matters. */
     struct str text;

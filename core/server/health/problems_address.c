@@ -23,7 +23,7 @@ void problems_find_moved_brokers(struct problems *problems)
             problems,
             &(struct problem){
                 .kind = PROBLEM_ADDRESS,
-                .moved_broker = id,
+                .other_broker = id,
                 .text = arena_printf(
                     problems->arena,
                     "broker %d last started at %s, but broker %d looks for it "

@@ -12,6 +12,7 @@ static void unconfirmed_add(struct problems *problems,
         problems,
         &(struct problem){
             .kind = PROBLEM_UNCONFIRMED,
+            .other_broker = awaited,
             .topic = topic->name,
             .partition = index,
             .text = arena_printf(

@@ -48,7 +48,7 @@ static void faults_take(void *arg, const struct jsontree *row, struct str text)
             .topic = faults_text(faults, row, "topic"),
             .partition = (int32_t)jsontree_number(row, "partition"),
             .broker = faults->broker,
-            .moved_broker = (int32_t)jsontree_number(row, "moved_broker"),
+            .other_broker = (int32_t)jsontree_number(row, "other_broker"),
             .first_offset = jsontree_number(row, "first_offset"),
             .last_offset = jsontree_number(row, "last_offset"),
             .is_fatal = jsontree_member(row, "fatal")->whole != 0});

@@ -12,7 +12,7 @@ struct cluster_problem {
     struct str topic; /* null: it concerns no partition */
     int32_t partition;
     int32_t broker;       /* the first one that reported it */
-    int32_t moved_broker; /* of the kind "address" */
+    int32_t other_broker; /* of the kinds "address" and "unconfirmed" */
     int64_t first_offset; /* -1: none */
     int64_t last_offset;
     bool is_fatal; /* records are in danger until an operator acts */

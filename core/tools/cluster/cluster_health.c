@@ -99,15 +99,30 @@ static void health_check_quorum(struct health *h)
     }
 }
 
-static bool health_has_moved(const struct cluster_problem *reported, int32_t id)
+/* An empty folder would harm a broker that has only moved. A broker that a
+ * leader waits for cannot leave. */
+static struct str health_down_remedy(struct health *h,
+                                     const struct cluster_problem *reported,
+                                     int32_t id)
 {
+    bool is_awaited = false;
+
     for (; reported != NULL; reported = reported->next) {
-        if (str_eq(reported->kind, STR_LIT("address")) &&
-            reported->moved_broker == id) {
-            return true;
+        if (reported->other_broker != id) {
+            continue;
         }
+        if (str_eq(reported->kind, STR_LIT("address"))) {
+            return STR_LIT("start it, and check its address: see below");
+        }
+        is_awaited |= str_eq(reported->kind, STR_LIT("unconfirmed"));
     }
-    return false;
+    return arena_printf(
+        h->arena, "start it, with an empty folder if its disk is lost; %s",
+        is_awaited
+            ? "partitions wait for it: see below"
+            : arena_printf(h->arena,
+                           "or remove it: `tidemark cluster leave %d`", id)
+                  .ptr);
 }
 
 static void health_check_brokers(struct health *h,
@@ -119,15 +134,8 @@ static void health_check_brokers(struct health *h,
         int32_t id = brokers->items[i].id;
 
         if (brokers->items[i].state == BROKER_FENCED) {
-            health_add(
-                h, arena_printf(h->arena, "broker %d is down", id),
-                health_has_moved(reported, id)
-                    ? STR_LIT("start it, and check its address: see below")
-                    : arena_printf(
-                          h->arena,
-                          "start it, with an empty folder if its disk is "
-                          "lost; or remove it: `tidemark cluster leave %d`",
-                          id));
+            health_add(h, arena_printf(h->arena, "broker %d is down", id),
+                       health_down_remedy(h, reported, id));
         }
     }
 }
