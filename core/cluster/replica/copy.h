@@ -5,7 +5,7 @@
  *   feeder.c       the leader's end of a link: sends updates
  *   feed.c         one session there: reads the log, minds the traffic limit
  *   isr.c          asks the controller for other in-sync replicas
- *   start.c        asks it for a higher start offset, and deletes below that
+ *   start.c        asks it for a higher start offset
  *   fetcher.c      the follower's end of a link: sends reports
  *   follower.c     carries out an update on the follower's log
  *
@@ -114,7 +114,7 @@ struct copy {
 };
 
 /* replication.c */
-/* Runs the fetchers, feeders and proposals at the end of this turn. */
+/* Runs the fetchers, feeders and isr_send() at the end of this turn. */
 void replication_send_soon(struct copies *copies);
 /* Calls copy_tick() once, within COPY_TICK_MS. */
 void replication_watch(struct copies *copies, struct copy *copy);

@@ -188,23 +188,21 @@ static void file_write_steps(struct json *body, const struct plan *plan)
 
         if (plan_step_write(item, memtext_open(&step))) {
             jsonwrite_new_line(&steps);
-            JSON_ADD(
-                &steps,
-                JSON_OBJECT(
-                    NULL, JSON_NUMBER("kind", item->kind),
-                    JSON_TEXT("topic", item->topic),
-                    JSON_TEXT("view_of", item->view_of),
-                    JSON_WORD("part", item->part),
-                    JSON_WORD("file", wanted == NULL ? item->lineup->file
-                                                     : wanted->file),
-                    JSON_NUMBER("line", wanted == NULL ? item->lineup->line
-                                                       : wanted->line),
-                    JSON_IF(item->loss != NULL,
-                            JSON_NUMBER("deletes", item->loss->records)),
-                    JSON_IF(item->loss != NULL &&
-                                !str_is_null(item->loss->part_names),
-                            JSON_TEXT("deletes_in", item->loss->part_names)),
-                    JSON_TEXT("step", memtext_get(&step))));
+            JSON_ADD(&steps,
+                     JSON_OBJECT(
+                         NULL, JSON_NUMBER("kind", item->kind),
+                         JSON_TEXT("topic", item->topic),
+                         JSON_TEXT("view_of", item->view_of),
+                         JSON_WORD("part", item->part),
+                         JSON_WORD("file", wanted == NULL ? item->lineup->file
+                                                          : wanted->file),
+                         JSON_NUMBER("line", wanted == NULL ? item->lineup->line
+                                                            : wanted->line),
+                         JSON_IF(item->loss != NULL,
+                                 JSON_NUMBER("deletes", item->loss->records),
+                                 JSON_OPTIONAL(JSON_TEXT(
+                                     "deletes_in", item->loss->part_names))),
+                         JSON_TEXT("step", memtext_get(&step))));
         }
         memtext_free(&step);
     }
@@ -315,17 +313,15 @@ static void file_write_excerpt_of_step(struct json *steps,
         }
         JSON_ADD(&bare, JSON_TREE(NULL, tree));
     }
-    JSON_ADD(
-        steps,
-        JSON_OBJECT(
-            NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
-            JSON_TEXT("topic", item->topic),
-            JSON_TEXT("view_of", item->view_of),
-            JSON_IF(item->loss != NULL,
-                    JSON_NUMBER("deletes", item->loss->records)),
-            JSON_IF(item->loss != NULL && !str_is_null(item->loss->part_names),
-                    JSON_TEXT("deletes_in", item->loss->part_names)),
-            JSON_TEXT("step", memtext_get(&step))));
+    JSON_ADD(steps,
+             JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
+                         JSON_WORD("file", ""), JSON_TEXT("topic", item->topic),
+                         JSON_TEXT("view_of", item->view_of),
+                         JSON_IF(item->loss != NULL,
+                                 JSON_NUMBER("deletes", item->loss->records),
+                                 JSON_OPTIONAL(JSON_TEXT(
+                                     "deletes_in", item->loss->part_names))),
+                         JSON_TEXT("step", memtext_get(&step))));
     memtext_free(&step);
     arena_reset(&arena);
 }

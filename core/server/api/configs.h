@@ -45,8 +45,7 @@ struct api_setting {
     const char *about;
     enum topic_config_type type;
     struct str default_name; /* in defaults_core.h; null: it is not a default */
-    const char
-        *dynamic; /* the value that a client or apply has set; may be NULL */
+    const char *dynamic;     /* set by a client or an apply; may be NULL */
 };
 
 /* The parts that the client asks for. */

@@ -54,9 +54,9 @@ MUST_USE enum err log_folder_fill(struct log_folder *folder, int64_t base,
  * start. */
 void log_folder_remove(const struct log_folder *folder, int64_t base,
                        const char *suffix);
-/* Frees what it holds. */
 /* Takes all offsets below this segment for flushed. */
 void log_folder_raise_point(struct log_folder *folder, int64_t base);
+/* Frees what it holds. */
 void log_folder_fini(struct log_folder *folder);
 
 #endif

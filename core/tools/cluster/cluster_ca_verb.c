@@ -38,11 +38,11 @@ int cluster_verb_renew_ca(const struct args *args)
         cli_agree(
             &job.cli, "nothing was changed",
             "clients without the new ca.crt will fail to connect; go on?")) {
-        err = ask(job.view.folder,
-                  arena_printf(args->arena,
-                               "{\"verb\":\"security.renew_ca\",\"finish\":%s}",
-                               finishes ? "true" : "false"),
-                  ca_print, &job, &job.cli.why);
+        err =
+            ask(job.view.folder,
+                JSON_PRINT(args->arena, JSON_WORD("verb", "security.renew_ca"),
+                           JSON_BOOL("finish", finishes)),
+                ca_print, &job, &job.cli.why);
     }
     return cluster_end(&job, err);
 }

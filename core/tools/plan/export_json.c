@@ -108,11 +108,8 @@ void export_write_json(const struct export *export, FILE *out)
     }
     for (size_t i = 0; export->state != NULL && i < export->defaults.count;
          i++) {
-        struct json row = JSON_BEGIN(
-            out, JSON_TEXT("default", export->defaults.items[i].name),
-            JSON_TEXT("value", export->defaults.items[i].value));
-
-        jsonwrite_end_row(&row);
+        JSON_ROW(out, JSON_TEXT("default", export->defaults.items[i].name),
+                 JSON_TEXT("value", export->defaults.items[i].value));
     }
     export_write_security_json(export, out);
 }

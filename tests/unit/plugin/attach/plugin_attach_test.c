@@ -133,7 +133,9 @@ static void a_topic_gets_a_plugin_and_lanes_once(void **state)
     bool changed;
 
     node_init(&node, 2);
-    node.options.topic_defaults.flush = TOPIC_FLUSH_ASYNC;
+    node.options.defaults =
+        &(struct topic_override){STR_LIT("tidemark.flush"), STR_LIT("async")};
+    node.options.defaults_count = 1;
     node_boot(&node);
     assert_int_equal(create(&node, 0, "t", 3, &id), ERR_NONE);
     assert_int_equal(attach(&node, "t", "one", &changed), ERR_NONE);
