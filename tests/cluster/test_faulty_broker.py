@@ -1,4 +1,6 @@
 """One broker's files or config destroy no record on the other replicas."""
+import shutil
+
 import calls
 import pytest
 import records
@@ -20,6 +22,7 @@ from test_repair import (
     wait_whole,
 )
 from test_unconfirmed import write_error
+from test_wal import cut_power
 
 from cluster import until
 
@@ -308,3 +311,21 @@ def test_a_new_address_is_named_with_its_remedy(cluster):
     two.reload()
     cluster.wait_brokers()
     assert not problem_texts(one, "address")
+
+
+def test_a_new_log_folder_survives_a_power_cut(new_cluster):
+    cluster = new_cluster(**{"storage.retention_check": "50ms"}).start()
+    node = cluster[1]
+    create_on(node, "old", [1, 2, 3])
+    cluster.produce("old", [b"a"])
+    until("the folder has all its files", (node.data / "wall-clock").exists)
+    node.kill()
+    shutil.rmtree(node.data / "log")
+    node.spawn(journal=True)
+    assert node.serves(60)
+    cluster.wait_in_sync()
+    create_on(node, "t", [1])
+    cluster.produce("t", [b"a"])
+    cut_power(node)
+    assert node.on_disk("t")
+    assert values(cluster.start(), "t") == [b"a"]

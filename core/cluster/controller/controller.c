@@ -364,6 +364,22 @@ enum err controller_set_peers(struct controller *controller,
     return ERR_NONE;
 }
 
+/* A new quorum syncs the data folder. If only log/ is new, its name needs a
+ * sync too, or a power cut would take it with all records. */
+static enum err controller_make_log_folder(struct controller *controller,
+                                           struct why *why)
+{
+    struct disk *disk = controller->env->disk;
+    const char *data_folder = controller->options.data_folder;
+    enum err err = disk_make_folder(disk, controller->log_folder, why);
+
+    if (err || !disk_exists(disk, controller->quorum_folder) ||
+        metadata_files_see_partitions(controller->env, data_folder)) {
+        return err;
+    }
+    return disk_sync_folder(disk, data_folder, why);
+}
+
 enum err controller_open(const struct controller_options *options,
                          struct controller **out, struct why *why)
 {
@@ -385,7 +401,7 @@ enum err controller_open(const struct controller_options *options,
     controller->forward = forward_new(controller);
     controller->catch_up = catch_up_new(controller);
     *out = controller;
-    err = disk_make_folder(controller->env->disk, controller->log_folder, why);
+    err = controller_make_log_folder(controller, why);
     if (err == ERR_NONE) {
         err = controller_open_meta(controller, why);
     }
