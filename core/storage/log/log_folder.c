@@ -234,8 +234,11 @@ static enum err log_folder_load_epochs(struct log_folder *folder,
         return err;
     }
     log->epochs_crc = err ? 0 : crc32c(0, text, bytes);
-    folder->doubts_epochs = log->loaded.epochs_crc != 0 &&
-                            log->loaded.epochs_crc != log->epochs_crc;
+    /* Without a point, no checksum vouches for the file. */
+    folder->doubts_epochs =
+        log->loaded.epochs_crc != 0
+            ? log->loaded.epochs_crc != log->epochs_crc
+            : !err && log->loaded.offset < 0 && folder->has_copies;
     if (!err &&
         epochs_decode(folder->doubts_epochs ? &folder->doubted : &log->epochs,
                       str_sub(text, bytes))) {

@@ -324,11 +324,13 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     if (!err && segment_bytes(segment) > plan.sure) {
         err = segment_rewrite(segment, plan.sure, why);
     }
-    /* The next start trusts the indexes of a sealed segment. */
+    /* The next start trusts the indexes of the segments below the point. A stop
+     * may have left those of the point's segment unsynced. */
+    is_sealed |= plan.holds_point && at + 1 < r->folder.count;
     if (!err &&
         (is_sealed || r->b.ended || segment_bytes(segment) > plan.sure)) {
         r->b.changed = true;
-        err = segment_sync(segment, plan.read, why);
+        err = segment_sync(segment, plan.read || is_sealed, why);
     }
     return err;
 }

@@ -22,6 +22,7 @@ struct files {
     /* The log before the read: */
     int64_t start;
     int64_t first_base;
+    int64_t start_base; /* of the segment that has the start */
     int64_t active_base;
     int64_t flushed;
     int64_t stored;      /* its point */
@@ -325,7 +326,7 @@ static bool files_start_is_wrong(const struct files *f)
 {
     const struct log *log = f->job->log;
 
-    return f->has_bad_start || MAX(f->stored_start, f->first_base) < f->start ||
+    return f->has_bad_start || MAX(f->stored_start, f->start_base) < f->start ||
            f->stored_start > MAX(log_start_offset(log),
                                  atomic_load(&log->listed.asked_start));
 }
@@ -541,6 +542,11 @@ void verify_files(struct verify_job *job,
     f->mark = -1;
     f->start = log_start_offset(log);
     f->first_base = log->segments[0]->base;
+    /* A power cut can bring back segments that retention has deleted. */
+    for (uint32_t i = 0;
+         i < log->segment_count && log->segments[i]->base <= f->start; i++) {
+        f->start_base = log->segments[i]->base;
+    }
     f->active_base = log_active(log)->base;
     f->flushed = log->flush.flushed.offset;
     f->stored = log->flush.stored.offset;

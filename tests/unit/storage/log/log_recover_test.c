@@ -667,6 +667,77 @@ static void log_follows_an_older_one_behind_such_offsets(void **state)
     one_fini(&one);
 }
 
+/* Leaves the file as a stop does that skips its sync: a power cut zeroes it. */
+static void unsync_file(struct one_log *one, const char *path)
+{
+    struct file *file = NULL;
+    struct iovec part;
+    char *bytes;
+
+    assert_int_equal(
+        disk_read_all(one->disk, path, 512, &bytes, &part.iov_len, NULL),
+        ERR_NONE);
+    assert_int_equal(file_open(one->disk, path, FILE_WRITE, &file, NULL),
+                     ERR_NONE);
+    part.iov_base = arena_alloc(&one->arena, part.iov_len);
+    assert_int_equal(file_write(file, 0, &part, 1, NULL), ERR_NONE);
+    assert_int_equal(file_sync(file, NULL), ERR_NONE);
+    part.iov_base = bytes;
+    assert_int_equal(file_write(file, 0, &part, 1, NULL), ERR_NONE);
+    file_close(file);
+    mem_free(bytes);
+}
+
+static void a_kill_in_a_roll_and_a_power_cut_expire_nothing(void **state)
+{
+    const struct one_batch batch = {
+        .count = 1, .timestamp = 1000000, .value_bytes = 600};
+    struct one_log one;
+
+    one_init(&one, 1);
+    one.config.segment_bytes = 1000;
+    one.config.retention_ms = 500000;
+    one_open(&one, false);
+    (void)one_put(&one, batch);
+    one_close(&one);
+    unsync_file(&one, ONE_FOLDER "/" TIMES_0);
+    one_open(&one, true);
+    (void)one_append(&one, batch);
+    one_kill(&one);
+    one_open(&one, false);
+    one_kill(&one);
+    simdisk_crash_losing_all(one.sim);
+    one_open(&one, false);
+    one_show(&one);
+    (void)log_retain(one.log, batch.timestamp);
+    one_settle(&one);
+    assert_int_equal(log_start_offset(one.log), 0);
+    one_close(&one);
+    one_fini(&one);
+}
+
+static void a_replica_without_a_point_checks_its_epochs(void **state)
+{
+    struct one_log one;
+
+    one_init(&one, 1);
+    one.has_copies = true;
+    one_open(&one, false);
+    assert_int_equal(log_begin_epoch(one.log, 2, NULL), ERR_NONE);
+    (void)one_put(&one, (struct one_batch){.count = 3});
+    assert_int_equal(log_begin_epoch(one.log, 5, NULL), ERR_NONE);
+    (void)one_put(&one, (struct one_batch){.count = 3});
+    one_close(&one);
+    drop_file(&one, NAMES_POINT);
+    /* Epoch 2 becomes 3. */
+    assert_true(simdisk_rot(one.sim, ONE_FOLDER "/" NAMES_EPOCHS, 4, 1));
+    one_open(&one, false);
+    assert_int_equal(one.report.damaged_offset, -1);
+    assert_int_equal(log_epoch_of(one.log, 0), 2);
+    one_close(&one);
+    one_fini(&one);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -691,6 +762,8 @@ int main(void)
         cmocka_unit_test(log_with_a_path_that_is_too_long_is_not_opened),
         cmocka_unit_test(log_takes_over_a_folder_without_our_own_files),
         cmocka_unit_test(log_knows_five_batches_again_after_each_kind_of_stop),
+        cmocka_unit_test(a_kill_in_a_roll_and_a_power_cut_expire_nothing),
+        cmocka_unit_test(a_replica_without_a_point_checks_its_epochs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

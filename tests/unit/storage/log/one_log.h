@@ -24,6 +24,7 @@ struct one_log {
     struct why why;
     struct arena arena;
     uint32_t failures; /* calls of options.failed */
+    bool has_copies;
     bool closed;
 };
 
@@ -79,6 +80,7 @@ static inline enum err one_try_open(struct one_log *one, bool clean)
                                   .config = one->config,
                                   .producers = one->producers,
                                   .clean = clean,
+                                  .has_copies = one->has_copies,
                                   .failed = one_failed,
                                   .failed_arg = one};
 

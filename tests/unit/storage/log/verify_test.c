@@ -1,6 +1,7 @@
 /* verify_test.c - the files of an open log are damaged, and slices find it. */
 #include "lib/fault.h"
 #include "storage/files/names.h"
+#include "storage/files/small_files.h"
 #include "unit/storage/log/one_log.h"
 #include "storage/log/verify.h"
 
@@ -361,6 +362,22 @@ static void a_deleted_folder_comes_back(void **state)
     }
 }
 
+/* Retention has moved the mark, and a power cut has undone its deletion. */
+static void a_segment_below_the_mark_is_no_fault(void **state)
+{
+    struct one_log one;
+
+    start(&one);
+    one_close(&one);
+    assert_int_equal(
+        small_files_move_mark(one.disk, ONE_FOLDER, 0, SECOND, NULL), ERR_NONE);
+    one_open(&one, true);
+    assert_int_equal(log_start_offset(one.log), SECOND);
+    assert_int_equal(verify_all(&one).rebuilt, 0);
+    one_close(&one);
+    one_fini(&one);
+}
+
 static void a_wrong_small_file_is_written_again(void **state)
 {
     static const char *const names[] = {NAMES_METADATA, NAMES_EPOCHS,
@@ -588,6 +605,7 @@ int main(void)
         cmocka_unit_test(a_deleted_segment_is_restored_only_if_it_is_open),
         cmocka_unit_test(a_deleted_segment_that_an_append_noticed_is_restored),
         cmocka_unit_test(a_deleted_folder_comes_back),
+        cmocka_unit_test(a_segment_below_the_mark_is_no_fault),
         cmocka_unit_test(a_wrong_small_file_is_written_again),
         cmocka_unit_test(damaged_producers_of_a_segment_are_replaced),
         cmocka_unit_test(a_stray_segment_is_set_aside),
