@@ -109,6 +109,18 @@ def test_of_two_clocks_the_later_one_stamps_records(new_cluster):
     assert abs(answer["LogAppendTimeMs"] / 1000 - time.time()) < DAY
 
 
+@pytest.mark.parametrize("shift", [-40 * DAY, 40 * DAY])
+def test_of_two_clocks_neither_refuses_a_true_timestamp(new_cluster, shift):
+    cluster = start(new_cluster, 0, 0, 0)
+    one, _, three = cluster
+    create_on(one, "t", [1], **{"message.timestamp.before.max.ms": DAY * 1000})
+    three.stop()
+    one.stop()
+    spawn(one, shift)
+    cluster.wait_brokers()
+    assert cluster.produce("t", [b"a"], timestamp=int(time.time() * 1000)) == 0
+
+
 @pytest.mark.slow
 def test_a_clock_that_is_minutes_ahead_deletes_nothing(new_cluster):
     cluster = start(new_cluster, 540, 0, 0)

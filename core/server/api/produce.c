@@ -66,7 +66,11 @@ static struct validate_rules produce_rules(const struct produce *p,
                                            const struct topic_settings *topic)
 {
     int64_t largest = topic->max_message_bytes;
+    const struct controller *controller = p->r->api->options.controller;
     int64_t now_ms = p->r->request->begun_wall_ms;
+    /* While two clocks disagree, a timestamp may fit either of them. */
+    int64_t late_ms = controller_append_time(controller, now_ms);
+    int64_t doubt_ms = late_ms - controller_deletion_time(controller, now_ms);
     int level = COMPRESS_LEVEL_DEFAULT;
 
     if (topic->compression_type == TOPIC_COMPRESSION_GZIP &&
@@ -77,9 +81,6 @@ static struct validate_rules produce_rules(const struct produce *p,
     } else if (topic->compression_type == TOPIC_COMPRESSION_ZSTD) {
         level = (int)topic->zstd_level;
     }
-    if (topic->timestamp_type == TOPIC_LOG_APPEND_TIME) {
-        now_ms = controller_append_time(p->r->api->options.controller, now_ms);
-    }
     return (struct validate_rules){
         .produce_version = p->r->version,
         .batch_bytes_max = (int32_t)largest,
@@ -88,8 +89,10 @@ static struct validate_rules produce_rules(const struct produce *p,
                         UNPACKED_BYTES_MAX),
         .needs_keys = (topic->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0,
         .log_append_time = topic->timestamp_type == TOPIC_LOG_APPEND_TIME,
-        .now_ms = now_ms,
-        .before_ms_max = topic->timestamp_before_ms_max,
+        .now_ms = late_ms,
+        .before_ms_max =
+            MIN(topic->timestamp_before_ms_max, INT64_MAX - doubt_ms) +
+            doubt_ms,
         .after_ms_max = topic->timestamp_after_ms_max,
         .codec = (int)topic->compression_type,
         .level = level};
