@@ -1,5 +1,6 @@
 /* checks.c - the invariants. They go by the true time and the intended configs,
  * and never trust a broker's start offset. */
+#include "cluster/replica/wall_core.h"
 #include "sim/cluster/world.h"
 #include "storage/files/names.h"
 
@@ -270,7 +271,9 @@ static void check_replica(const struct node *node, const struct partition *p)
     check_complete(p, 0, &list, node->id);
     check_deleted_keys(p, &list, node->id, &arena);
     while (wastes_space(node, p, &arena)) {
-        if (now_ms() > end_ms) {
+        /* Retention distrusts a clock that was corrected forwards. */
+        if (now_ms() >
+            end_ms + (world.had_slow_clock ? WALL_SECOND_LOOK_MS : 0)) {
             wrong("%s: broker %d keeps expired segments", p->name, node->id);
         }
         sleep_ms(LOOK_MS);

@@ -211,6 +211,7 @@ static void set_clock(struct node *any)
     int skew = ANY_OF(minutes);
 
     skew = chance(60) ? skew : -skew;
+    world.had_slow_clock |= skew < -60;
     say("FAULT: the clock of broker %d is off by %d min", suspect->id, skew);
     suspect->program.machine->skew_ms = skew * INT64_C(60000);
 }
@@ -497,6 +498,11 @@ void faults_run_upgrade(void)
         node_stop(node, SIGTERM, 0);
         sleep_ms(PAUSE_MS);
         faults_inject(ROUND_FAULTS / 8, HARM_WRITES);
+    }
+    /* At that level, a trim reaches only the in-sync replicas. */
+    each_partition(p)
+    {
+        p->trim_done = 0;
     }
     faults_end();
 }

@@ -79,8 +79,9 @@ struct world {
     int partition_count;
     int write_pause_ms; /* of each producer */
     int fault_count;
-    bool holds_level; /* brokers start at the previous feature level */
-    bool has_damage;  /* a fault has harmed a file, or a write has failed */
+    bool holds_level;    /* brokers start at the previous feature level */
+    bool had_slow_clock; /* by more than an hour */
+    bool has_damage;     /* a fault has harmed a file, or a write has failed */
 };
 
 extern struct world world;
