@@ -43,11 +43,12 @@ def stamp(ms):
 
 
 class Queries:
-    """tables: the columns of each. topics: those that `records` may name."""
+    """tables: the columns of each that a query may name. all_columns: those
+    that a natural join compares. topics: those that `records` may name."""
 
-    def __init__(self, seed, tables, topics):
+    def __init__(self, seed, tables, all_columns, topics):
         self.random = random.Random(seed)
-        self.tables, self.topics = tables, topics
+        self.tables, self.all_columns, self.topics = tables, all_columns, topics
         self.read = {}
 
     def any(self, *choices):
@@ -174,9 +175,9 @@ class Queries:
             names = self.random.sample(names, min(len(names), self.any(1, 2)))
             text = "{} join {} using ({})".format(
                 kind, source, ", ".join(map(self.spell, names)))
-        elif (how == "natural" and len(names) == len(same)
-              and "records" not in (left, right)):
-            # Also compares the columns that change by themselves.
+        elif how == "natural" and "records" not in (left, right) and all(
+                self.are_comparable(a, b) for a in self.all_columns[left]
+                for b in self.all_columns[right] if a.name == b.name):
             text, names = f"natural {kind} join {source}", ["*"]
         else:
             a, b = self.any(*pairs)

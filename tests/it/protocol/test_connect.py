@@ -69,8 +69,10 @@ class Worker:
         return answer
 
     def port(self):
-        found = re.search(r"REST server listening at http://127.0.0.1:(\d+)/",
-                          self.log.read_text())
+        """The port listens earlier than it has its routes."""
+        found = re.search(r"REST server listening at http://127.0.0.1:(\d+)/"
+                          r".*REST resources initialized",
+                          self.log.read_text(), re.DOTALL)
         return found and int(found[1])
 
     def ask(self, method, path, body=None):

@@ -211,7 +211,7 @@ def test_random_queries_agree_with_a_plain_copy(copy, seed):
     moving = changed(before, after)
     steady = {table: [c for c in columns if c.name not in moving[table]]
               or columns for table, columns in before.items()}
-    maker = Queries(seed, steady, TOPICS)
+    maker = Queries(seed, steady, before, TOPICS)
     queries = [maker.make(table) for table in steady for _ in range(
         QUERIES_OF_A_TABLE * (8 if table == "records" else 1))]
     results = run(copy.folder, [query.ours for query in queries])

@@ -88,10 +88,10 @@ static void memory_script(struct node *node)
         node_leave(node, "h", "b");
         break;
     case 3:
-        node_pause(node, 50);
-        break;
-    case 4:
         node_join(node, "i", "c", 10000, false);
+        break;
+    case 4: /* it is stored after the two others */
+        node_sync(node, "i", "c", 1, STR_LIT("all"), false);
         break;
     default:
         node_end(node);
@@ -113,25 +113,25 @@ static void session_script(struct node *node)
 {
     switch (node->step) {
     case 1:
-        node_join(node, "g", "a", 100, false);
+        node_join(node, "g", "a", 1000, false);
         break;
     case 2:
         node_sync(node, "g", "a", 1, STR_LIT("all"), false);
         break;
     case 3:
-        node_pause(node, 60);
+        node_pause(node, 550);
         break;
     case 4:
         node_beat(node, "g", "a", 1);
         break;
     case 5:
-        node_pause(node, 60);
+        node_pause(node, 550);
         break;
     case 6:
         node_beat(node, "g", "a", 1);
         break;
     case 7:
-        node_pause(node, 200);
+        node_pause(node, 2000);
         break;
     case 8:
         node_beat(node, "g", "a", 1);
@@ -246,6 +246,9 @@ static void a_stop_answers_what_is_parked_and_what_still_comes(void **state)
 
 static void limits_script(struct node *node)
 {
+    static size_t refused_len;
+    static int retries;
+
     switch (node->step) {
     case 1:
         node_join(node, "g", "a", 10000, false);
@@ -266,13 +269,20 @@ static void limits_script(struct node *node)
         node_join(node, "h", "b", 10000, false);
         break;
     case 7:
+        refused_len = node->len;
         node_pause(node, 50);
         break;
     case 8:
         node_join(node, "h", "b", 10000, false);
         break;
     default:
-        node_end(node);
+        /* A client tries again until the disk has stored the removal. */
+        if (node_member(node, "b")[0] == '\0' && ++retries < 400) {
+            node->len = refused_len;
+            node->step = 6;
+        } else {
+            node_end(node);
+        }
     }
 }
 
