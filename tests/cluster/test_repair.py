@@ -476,17 +476,8 @@ def test_a_damaged_batch_keeps_its_epoch_when_the_list_is_lost(cluster, place):
         second = path.stat().st_size // 2
         overwrite(path, second + (1000 if place == "value" else 16), 64)
         overwrite(cluster[1].data / "log/t-0/leader-epoch-checkpoint", 2, 64)
-
-    def copy_folder():
-        shutil.rmtree(cluster[1].data / "log/t-0")
-        shutil.copytree(cluster[2].data / "log/t-0",
-                        cluster[1].data / "log/t-0")
     restart(cluster, damage)
-    if place == "header":  # nothing tells the epoch, so the operator must help
-        until("the offset is lost", lambda: problems(cluster[1], "lost"))
-        until("the followers are refused",
-              lambda: "stays outside the in-sync" in cluster[1].told(), 60)
-        restart(cluster, copy_folder)
     wait_whole(cluster, "t")
+    assert "are lost" not in cluster[1].told()
     assert consume(cluster, "t", 2) == ALL[:2]
     assert not [p for node in cluster for p in node.data.glob("log/t-0/*.cut")]

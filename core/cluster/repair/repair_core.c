@@ -272,7 +272,7 @@ enum err repair_core_shared_end(struct repair_history damaged,
         epochs_end(source.epochs, in_damaged, source.end, &epoch, &source_end);
         if (epoch == in_damaged) {
             *out = MIN(damaged_end, source_end);
-            return ERR_NONE;
+            return from >= *out && from < committed ? ERR_CORRUPT : ERR_NONE;
         }
     }
 }

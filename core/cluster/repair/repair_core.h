@@ -107,7 +107,8 @@ struct repair_history {
  * from `from` on. Two logs with a leader epoch in common are equal up to the
  * earlier of its two ends, committed or not. If a log has lost its epochs, only
  * the source's committed records count.
- * Errors: ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet). */
+ * Errors: ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet), ERR_CORRUPT
+ * (it has committed records of another history at `from`). */
 MUST_USE enum err repair_core_shared_end(struct repair_history damaged,
                                          struct repair_history source,
                                          int64_t committed, int64_t from,

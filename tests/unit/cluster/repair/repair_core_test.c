@@ -246,7 +246,13 @@ static void a_source_answers_only_for_the_same_history(void **unused)
     assert_int_equal(shared("2\n1 0\n2 70", "1\n1 0", 60), 70);
     assert_int_equal(shared("3\n1 0\n2 30\n4 60", "3\n1 0\n3 20\n5 80", 10),
                      20);
-    assert_int_equal(shared("1\n2 0", "1\n3 0", 10), 0);
+    assert_int_equal(shared("1\n2 0", "1\n3 0", 60), 0);
+}
+
+static void other_committed_records_are_no_sign_of_a_loss(void **unused)
+{
+    assert_int_equal(shared("1\n2 0", "1\n3 0", 10), -1);
+    assert_int_equal(shared("1\n1 0", "2\n1 0\n2 10", 10), -1);
 }
 
 static void without_epochs_only_committed_records_count(void **unused)
@@ -271,6 +277,7 @@ int main(void)
         cmocka_unit_test(only_force_gives_up_what_an_absent_replica_may_have),
         cmocka_unit_test(an_only_replica_needs_no_timer),
         cmocka_unit_test(a_source_answers_only_for_the_same_history),
+        cmocka_unit_test(other_committed_records_are_no_sign_of_a_loss),
         cmocka_unit_test(without_epochs_only_committed_records_count),
     };
 
