@@ -273,6 +273,22 @@ static bool replica_core_predates(const struct copy_request_report *report,
            report->last_epoch < epochs_of(log->epochs, log->start);
 }
 
+/* The epoch by which the two logs are compared. A batch's epoch lies outside
+ * its CRC, so recovery may have read too high a one in the follower's last
+ * batch. In a compacted log a higher one can be right: it is doubted only if
+ * the leader never had it, or if the next batches did not fit. */
+static int32_t
+replica_core_credible_epoch(const struct copy_request_report *report,
+                            const struct replica_ends *log)
+{
+    bool is_doubted =
+        report->got_damage || report->last_epoch > epochs_last(log->epochs);
+    int32_t own = epochs_of(log->epochs, report->end_offset - 1);
+
+    return is_doubted && own >= 0 ? MIN(own, report->last_epoch)
+                                  : report->last_epoch;
+}
+
 /* Whether the follower's log is a prefix of the leader's. If it is not, the
  * refusal says how to shorten it. A follower that may be elected has all
  * committed records, so it is only cut: a restart would lose its producers. */
@@ -291,8 +307,8 @@ static bool replica_core_matches(const struct replica_follower *follower,
         return false;
     }
     refusal->kind = UPDATE_DIVERGED;
-    epochs_end(log->epochs, report->last_epoch, log->end, &refusal->epoch,
-               &refusal->offset);
+    epochs_end(log->epochs, replica_core_credible_epoch(report, log), log->end,
+               &refusal->epoch, &refusal->offset);
     if (refusal->epoch < 0) { /* an empty log, or batches without epochs */
         refusal->epoch = report->last_epoch;
         refusal->offset = log->end;

@@ -160,6 +160,22 @@ static void a_log_that_is_not_a_prefix_is_refused(void **state)
     assert_int_equal(refusal.kind, UPDATE_RESTART);
 }
 
+static void a_last_batch_with_a_flipped_epoch_is_cut(void **state)
+{
+    struct copy_request_report report = {.leader_epoch = EPOCH,
+                                         .end_offset = 15,
+                                         .last_epoch = EPOCH,
+                                         .got_damage = true};
+
+    start(1, 2);
+    assert_false(begin(3, 15, 5 + 128));
+    assert_true(refusal.kind == UPDATE_DIVERGED && refusal.epoch == 5);
+    assert_true(begin(3, 15, EPOCH)); /* compaction may explain it */
+    report.session = ++sessions;
+    assert_false(replica_core_accept(&core, 3, &report, &ends, &refusal));
+    assert_true(refusal.kind == UPDATE_DIVERGED && refusal.epoch == 5);
+}
+
 static void a_follower_cuts_where_either_log_leaves_the_epoch(void **state)
 {
     struct copy_reply_update update = {
@@ -317,6 +333,7 @@ int main(void)
         cmocka_unit_test(a_new_leader_settles_and_then_needs_no_tick),
         cmocka_unit_test(a_review_renews_only_a_session_without_progress),
         cmocka_unit_test(a_log_that_is_not_a_prefix_is_refused),
+        cmocka_unit_test(a_last_batch_with_a_flipped_epoch_is_cut),
         cmocka_unit_test(a_follower_cuts_where_either_log_leaves_the_epoch),
         cmocka_unit_test(a_stalled_follower_counts_until_it_is_out),
         cmocka_unit_test(a_follower_that_writes_depend_on_gets_more_time),
