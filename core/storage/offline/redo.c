@@ -37,7 +37,8 @@ struct redo_log {
     struct wal_point end; /* of the appends so far */
     int64_t visible;      /* the highest, also of appends below the point */
     bool has_appends;
-    bool is_unsynced; /* the segment at end.base */
+    bool lacks_segment; /* of an append above the point */
+    bool is_unsynced;   /* the segment at end.base */
 };
 
 struct redo_file {
@@ -285,6 +286,8 @@ static enum err redo_write(struct redo *redo, struct redo_log *log,
         err = file_close_written(file, err, why);
         log->is_unsynced = true;
         redo->written_bytes += part.iov_len;
+    } else {
+        log->lacks_segment = true;
     }
     return err;
 }
@@ -341,7 +344,9 @@ static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
     if (point.offset <= log->stored.offset) {
         point = log->stored;
     }
-    point.visible = MAX(log->visible, log->stored.visible);
+    /* An older folder may end with records that were never committed. */
+    point.visible = log->lacks_segment ? log->stored.visible
+                                       : MAX(log->visible, log->stored.visible);
     err = small_files_save_point(redo->disk, log->folder, &file, &point, why);
     file_close(file);
     return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;

@@ -234,6 +234,17 @@ static void a_replay_does_not_create_a_deleted_segment(void **state)
     expect_log(0, 2, 0);
 }
 
+static void appends_without_their_segment_commit_nothing(void **state)
+{
+    append(0);
+    log_set_visible_end(w.partitions[0].log, 2);
+    append(0);
+    lose_power();
+    must(!disk_remove(w.disk, "/log/t-0/00000000000000000000.log", NULL));
+    start();
+    assert_true(w.partitions[0].report.visible_end < 2);
+}
+
 static void a_deleted_file_fails_the_replay_until_its_mark_goes(void **state)
 {
     struct redo *preview;
@@ -461,6 +472,7 @@ int main(void)
         cmocka_unit_test(no_failing_call_of_a_replay_loses_a_record),
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
+        TEST(appends_without_their_segment_commit_nothing),
         TEST(a_deleted_file_fails_the_replay_until_its_mark_goes),
         TEST(no_order_of_names_leaves_a_mark_without_its_file),
         TEST(only_the_spare_may_be_deleted),
