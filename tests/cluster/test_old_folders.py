@@ -80,6 +80,21 @@ def test_an_old_folder_starts_several_times_alone(cluster):
     assert_healed(cluster.start(), node)
 
 
+def test_a_start_on_a_full_disk_is_recorded(cluster):
+    """Without the record, the next start may take the folder for an old one."""
+    node = cluster[3]
+    record = node.data / "log/.disk"
+    until("the first run is recorded", record.exists)
+    node.stop()
+    before = record.read_bytes()
+    node.start(FAULT_PATHS=".disk.tmp", FAULT_HOW="enospc", FAULT_AT=1,
+               FAULT_TIMES=10**9)
+    assert record.read_bytes() != before
+    node.kill()
+    cluster.start().wait_brokers()
+    assert "older than" not in said(node)
+
+
 def test_an_old_folder_does_not_vote_for_a_broker_that_is_behind(cluster):
     node, copy = with_old_copy(cluster)
     behind, complete = cluster.others(node)

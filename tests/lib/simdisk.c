@@ -79,6 +79,7 @@ struct simdisk {
     struct siminode *root;
     uint64_t life; /* how often the power went */
     uint64_t limit_bytes;
+    uint64_t file_bytes_min;
     int64_t wall_ms;
     uint64_t sync_count;
     uint64_t inode_count;
@@ -344,7 +345,8 @@ static uint64_t simdisk_reach(struct simdisk *sim, const struct siminode *inode,
     uint64_t has = siminode_used(inode);
     uint64_t used;
 
-    if (end <= has || sim->limit_bytes == UINT64_MAX) {
+    if (end <= has || (has > 0 && end <= sim->file_bytes_min) ||
+        sim->limit_bytes == UINT64_MAX) {
         return end;
     }
     used = simdisk_used(sim);
@@ -1143,6 +1145,11 @@ void simdisk_limit(struct simdisk *sim, uint64_t bytes)
     pthread_mutex_lock(&sim->lock);
     sim->limit_bytes = bytes;
     pthread_mutex_unlock(&sim->lock);
+}
+
+void simdisk_allot_sectors(struct simdisk *sim)
+{
+    sim->file_bytes_min = SECTOR_BYTES;
 }
 
 uint64_t simdisk_used_bytes(struct simdisk *sim)

@@ -37,6 +37,8 @@ void simdisk_crash_keeping_all(struct simdisk *sim);
 
 /* Writes that would use more than this answer ERR_FULL; UINT64_MAX at first. */
 void simdisk_limit(struct simdisk *sim, uint64_t bytes);
+/* From now on a file can grow within its first sector, even on a full disk. */
+void simdisk_allot_sectors(struct simdisk *sim);
 uint64_t simdisk_used_bytes(struct simdisk *sim);
 /* What files are stamped with from now on. */
 void simdisk_wall_ms(struct simdisk *sim, int64_t wall_ms);

@@ -30,6 +30,18 @@ static char *disk_record_path(const struct controller *controller)
     return mem_printf("%s/.disk", controller->log_folder);
 }
 
+/* A full disk has no room for a second file, but the record fits into the block
+ * of the first. A torn record counts as none. */
+static enum err disk_write_record(struct disk *disk, const char *path,
+                                  struct str bytes, struct why *why)
+{
+    enum err err = disk_replace(disk, path, bytes.ptr, bytes.len, why);
+
+    return err == ERR_FULL && disk_exists(disk, path)
+               ? disk_write_synced(disk, path, bytes.ptr, bytes.len, why)
+               : err;
+}
+
 /* An outdated file would make the folder look old, so no file is better than
  * one that could not be replaced. record: NULL removes it. */
 static void disk_store(struct controller *controller,
@@ -47,7 +59,7 @@ static void disk_store(struct controller *controller,
         controller->disk.facts.record = *record;
         controller->disk.facts.has_record = true;
         controller->disk.is_stored = true;
-        is_stored = !disk_replace(disk, path, bytes.ptr, bytes.len, &why);
+        is_stored = !disk_write_record(disk, path, bytes, &why);
         if (!is_stored) {
             trace(TRACE_WARN, "%s; the next start tries again", why.text);
         }

@@ -201,10 +201,8 @@ enum err disk_names_sync(struct disk *disk, struct disk_names *names,
     return err;
 }
 
-/* A file of these bytes, on disk but for its name. */
-static enum err disk_write_synced(struct disk *disk, const char *path,
-                                  const void *bytes, size_t count,
-                                  struct why *why)
+enum err disk_write_synced(struct disk *disk, const char *path,
+                           const void *bytes, size_t count, struct why *why)
 {
     struct iovec part = {(void *)(uintptr_t)bytes, count};
     struct file *file;
@@ -213,9 +211,11 @@ static enum err disk_write_synced(struct disk *disk, const char *path,
     if (err != ERR_NONE) {
         return err;
     }
-    err = file_truncate(file, 0, why);
-    if (err == ERR_NONE && count > 0) {
+    if (count > 0) {
         err = file_write(file, 0, &part, 1, why);
+    }
+    if (err == ERR_NONE) {
+        err = file_truncate(file, count, why);
     }
     if (err == ERR_NONE) {
         err = file_sync(file, why);

@@ -210,6 +210,11 @@ uint64_t disk_total_bytes(struct disk *disk, const char *path);
 /* Of a file or a folder. A path that cannot be looked at is not there. */
 bool disk_exists(struct disk *disk, const char *path);
 
+/* Overwrites a file in place, or creates it, and syncs it but not its name. A
+ * crash may tear it. */
+MUST_USE enum err disk_write_synced(struct disk *disk, const char *path,
+                                    const void *bytes, size_t count,
+                                    struct why *why);
 /* Small files that are replaced whole: written beside (path + ".tmp"), synced,
  * renamed over, the folder synced. A crash leaves the old or the new. */
 MUST_USE enum err disk_replace(struct disk *disk, const char *path,

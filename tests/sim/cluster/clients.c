@@ -264,23 +264,6 @@ static int64_t consumer_find_start(struct client *client,
     return start;
 }
 
-/* As with check.crcs. A broker trusts a batch for a second after checking it.
- */
-static struct str
-consumer_intact_part(const struct fetch_response_partition *answer)
-{
-    struct batch_header header;
-    int32_t end = 0;
-
-    while (end < answer->records.bytes &&
-           batch_parse(answer->records.ptr + end,
-                       (size_t)(answer->records.bytes - end),
-                       &header) == ERR_NONE) {
-        end += header.bytes;
-    }
-    return str_sub(answer->records.ptr, (size_t)end);
-}
-
 /* Gives the next position, or -1 if this one is out of range. */
 static int64_t consumer_fetch(struct client *client, struct partition *p,
                               int64_t position)
@@ -295,11 +278,13 @@ static int64_t consumer_fetch(struct client *client, struct partition *p,
     struct fetch_response response;
     const struct fetch_response_partition *answer;
     struct found_list list = {.end = position};
+    int64_t asked_ms = now_ms();
 
     fetch_request_init(&request);
     request.topics = &topic;
     request.topics_count = 1;
-    if (!ASK(client, fetch, API_FETCH, 6, &request, &response)) {
+    if (!ASK(client, fetch, API_FETCH, 6, &request, &response) ||
+        asked_ms < p->unverified_until_ms) {
         return position;
     }
     answer = response.responses[0].partitions;
@@ -307,7 +292,9 @@ static int64_t consumer_fetch(struct client *client, struct partition *p,
         client_disconnect(client);
         return answer->error_code == ERR_OFFSET_OUT_OF_RANGE ? -1 : position;
     }
-    records_parse(consumer_intact_part(answer), &list, &client->arena);
+    records_parse(
+        str_sub(answer->records.ptr, (size_t)MAX(answer->records.bytes, 0)),
+        &list, &client->arena);
     for (int i = 0; i < list.count; i++) {
         check_committed(p, list.items[i]);
     }

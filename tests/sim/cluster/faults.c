@@ -5,6 +5,7 @@
  * brokers have each acknowledged record, so one good copy always remains. */
 #include "sim/cluster/world.h"
 
+#include "storage/files/checked.h"
 #include <signal.h>
 #include <stdlib.h>
 
@@ -140,6 +141,7 @@ static void fill_disk(struct node *node)
     say("FAULT: only the disk of broker %d is full, with %d bytes left",
         node->id, left);
     free_disks();
+    simdisk_allot_sectors(disk);
     simdisk_limit(disk, simdisk_used_bytes(disk) + (uint64_t)left);
 }
 
@@ -312,6 +314,7 @@ static void rot(struct node *any)
         const char *path = files.items[random_below(files.count)];
 
         flip_bit(path, any_position(path));
+        target->unverified_until_ms = now_ms() + 2 * CHECKED_MS;
     }
 }
 

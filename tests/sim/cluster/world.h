@@ -50,6 +50,7 @@ struct partition {
     int64_t acknowledged_end;
     int64_t trim_asked;
     int64_t trim_done;
+    int64_t unverified_until_ms; /* a broker may send a flipped bit unseen */
 };
 
 /* A record in a file or in an answer. */
