@@ -17,7 +17,7 @@ static const char *const bug_names[] = {"none", "mark", "clock", "defaults",
                                         "swap", "wal",  "sync",  "tombstone"};
 
 static const struct topic_intent topics[] = {
-    {.name = "kept", .partitions = 2, .replicas = 3},
+    {.name = "kept", .partitions = 2, .replicas = 3, .rolls_rarely = true},
     {.name = "aged", .partitions = 1, .replicas = 3, .retention_ms = 20000},
     {.name = "sized", .partitions = 1, .replicas = 3, .retention_bytes = 16384},
     {.name = "table", .partitions = 1, .replicas = 3, .is_compacted = true},
@@ -117,9 +117,9 @@ static void create_topic(const struct topic_intent *topic)
     char configs[256] = "";
     FILE *out = fmemopen(configs, sizeof(configs), "w");
 
-    fprintf(out,
-            "--config segment.ms=%d --config min.cleanable.dirty.ratio=0.1",
-            SEGMENT_MS);
+    fprintf(
+        out, "--config segment.ms=%d --config min.cleanable.dirty.ratio=0.1",
+        topic->rolls_rarely && run.seed % 4 == 0 ? (int)DAY_MS : SEGMENT_MS);
     if (topic->retention_ms > 0) {
         fprintf(out, " --config retention.ms=%lld",
                 (long long)topic->retention_ms);

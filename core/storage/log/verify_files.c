@@ -205,8 +205,9 @@ static void files_run(struct work *work)
     f->has_bad_state =
         files_is_wrong(f, err) || (err && f->had_state && !f->may_lack_state);
     f->has_state = f->has_state || !err;
-    f->has_unwritten_state = err == ERR_NOT_FOUND && !f->had_state &&
-                             log->loaded.seal != SMALL_FILES_SEALED;
+    f->has_unwritten_state =
+        err == ERR_NOT_FOUND && !f->had_state &&
+        (log->loaded.seal != SMALL_FILES_SEALED || f->job->cuts > 0);
 }
 
 /* ---- on the owner loop ---- */

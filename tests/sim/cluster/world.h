@@ -27,6 +27,7 @@ struct topic_intent {
     int64_t retention_bytes; /* 0: no limit */
     bool is_compacted;
     bool has_append_time;
+    bool rolls_rarely; /* in some seeds it keeps one segment */
 };
 
 /* A record that the producer has sent. Its index is its sequence number. */
