@@ -7,6 +7,8 @@ import pytest
 import records
 from folders import problem_texts, said
 from placing import create_on
+from test_transactions import Producer
+from test_txn_coordinator import stable_offset
 
 from cluster import until
 
@@ -119,6 +121,55 @@ def test_of_two_clocks_neither_refuses_a_true_timestamp(new_cluster, shift):
     spawn(one, shift)
     cluster.wait_brokers()
     assert cluster.produce("t", [b"a"], timestamp=int(time.time() * 1000)) == 0
+
+
+@pytest.mark.parametrize("shifts", [(0, 40 * DAY), (-40 * DAY, 0)])
+@pytest.mark.parametrize("topic", ["plain", "orders"])
+def test_of_two_clocks_neither_forgets_a_producer(new_cluster, topic, shifts):
+    cluster = new_cluster(3, """topics = {
+      plain = { partitions = 3, replication_factor = 1 },
+      orders = { partitions = 3, replication_factor = 1, partitioner = "stay" },
+    }""", **OFTEN)
+    (cluster.plugins / "stay.lua").write_text("return function() end")
+    cluster.start().wait_in_sync(topic)
+    index, = (i for i in range(3) if cluster.leader(topic, i) is cluster[1])
+    with cluster[1].connect() as connection:
+        batch = records.batch([b"a"],
+                              producer=(calls.producer_id(connection), 0, 0))
+    cluster[3].stop()
+    for shift in shifts:
+        cluster[1].stop()
+        (cluster[1].data / "wall-clock").unlink(missing_ok=True)
+        spawn(cluster[1], shift)
+        cluster.wait_brokers()
+        wait_for_retention(cluster)
+        answer = cluster.at_leader(topic, index, lambda c: calls.produce(
+            c, topic, batch, partition=index))
+        assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
+
+
+@pytest.mark.slow
+def test_of_two_clocks_neither_ends_a_transaction_or_an_offset(new_cluster):
+    cluster = start(new_cluster, 0, 0, 0)
+    create_on(cluster[1], "t", [1, 2])
+    cluster.controller().call(
+        "OffsetCommit", 2, GroupId="g", RetentionTimeMs=DAY * 1000,
+        Topics=[{"Name": "t", "Partitions": [
+            {"PartitionIndex": 0, "CommittedOffset": 5}]}])
+    assert stable_offset(cluster) == (0, 5)
+    with Producer(cluster) as producer:
+        producer.send_offsets("other", {("t", 0): 1})
+        cluster[3].stop()
+
+        def takes_over_with_a_fast_clock():
+            for node in cluster[2], cluster[1]:
+                node.stop()
+            spawn(cluster[1], 40 * DAY)
+            cluster.start(cluster[2])
+            return cluster.controller() is cluster[1]
+        until("broker 1 is the coordinator", takes_over_with_a_fast_clock)
+        assert stable_offset(cluster) == (0, 5)
+        producer.commit()
 
 
 @pytest.mark.slow

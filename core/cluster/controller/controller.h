@@ -308,14 +308,6 @@ bool controller_saw_all_in_sync(const struct controller *controller,
  * Control loop. */
 struct str controller_clock_problem(const struct controller *controller,
                                     struct arena *arena);
-/* The time by which things expire: wall_ms, or an earlier time that half of the
- * brokers have. Any loop. */
-int64_t controller_deletion_time(const struct controller *controller,
-                                 int64_t wall_ms);
-/* For LogAppendTime: wall_ms, or a later time that half of the brokers have. So
- * no new record looks old to retention. Any loop. */
-int64_t controller_append_time(const struct controller *controller,
-                               int64_t wall_ms);
 /* The folder that holds the partitions' folders. Any loop. */
 const char *controller_log_folder(const struct controller *controller);
 

@@ -89,8 +89,8 @@ void controller_clocks_review(struct controller *controller)
     struct clocks_verdict verdict = clocks_compare(controller, &arena);
 
     clocks->verdict = verdict;
-    clocks->median_ms = verdict.median_ms;
-    clocks->late_median_ms = verdict.late_median_ms;
+    controller->env->clocks->early_ms = verdict.median_ms;
+    controller->env->clocks->late_ms = verdict.late_median_ms;
     loops_set_cluster_wall(controller->options.loops,
                            verdict.has_majority ? verdict.median_ms : 0);
     if (verdict.skew_ms != 0 && !was_skewed) {
@@ -117,22 +117,4 @@ bool controller_clocks_are_due(const struct controller *controller)
         }
     }
     return false;
-}
-
-int64_t controller_deletion_time(const struct controller *controller,
-                                 int64_t wall_ms)
-{
-    int64_t median_ms = controller->clocks.median_ms;
-
-    return median_ms != 0 && wall_ms - median_ms >= CLOCKS_REPORTED_MS
-               ? median_ms
-               : wall_ms;
-}
-
-int64_t controller_append_time(const struct controller *controller,
-                               int64_t wall_ms)
-{
-    int64_t median_ms = controller->clocks.late_median_ms;
-
-    return median_ms - wall_ms >= CLOCKS_REPORTED_MS ? median_ms : wall_ms;
 }

@@ -45,9 +45,6 @@ struct controller_clocks {
     uint32_t count;
     bool has_heard; /* a heartbeat, even one without a clock */
     struct clocks_verdict verdict;
-    /* Of the verdict, for other loops; 0: there is none yet. */
-    _Atomic int64_t median_ms;
-    _Atomic int64_t late_median_ms;
 };
 
 struct controller_stop {

@@ -340,7 +340,7 @@ static void replica_append_admitted(struct gate_admission *admission)
             !held->append->through_guest && admission->request != NULL &&
             !admission->request->may_add) {
             producer_state_refuse(&replica->producers, &held->batch,
-                                  env_wall_ms(replica->env));
+                                  env_stamp_now(replica->env));
         }
         replica_append_finish(held->append, admission->err);
     }

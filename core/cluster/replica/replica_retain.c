@@ -3,8 +3,6 @@
  * Leaders and followers each run it on their own log. An idle log has none. */
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/copy.h"
-
 /* From one round to the next while more segments are due. A round renames files
  * for some milliseconds, and a request needs several turns of the loop: with a
  * shorter pause it would wait for a round in each of them. */
@@ -34,22 +32,13 @@ static bool replica_take_read(struct replica *replica)
     return was_read;
 }
 
-static int64_t replica_retention_time(const struct replica *replica)
-{
-    int64_t wall_ms = wall_look(replica->wall, replica->env);
-
-    return replica->replication == NULL
-               ? wall_ms
-               : controller_deletion_time(
-                     replica->replication->loops[0].controller, wall_ms);
-}
-
 /* Deletes old segments, compacts the log and closes idle files. Runs again
  * while a file is open, and once more after somebody asked for the log, since
  * readers open files. */
 void replica_retain(struct replica *replica)
 {
-    int64_t wall_ms = replica_retention_time(replica);
+    int64_t wall_ms =
+        env_expiry_time(replica->env, wall_look(replica->wall, replica->env));
     int64_t due = log_retain(replica->log, wall_ms);
     bool has_uncommitted = log_expire_uncommitted(replica->log, wall_ms);
 

@@ -11,7 +11,7 @@ enum err replica_last_sequence(struct replica *replica, int64_t producer_id,
     *out = (struct replica_sequence){
         .epoch = -1,
         .since_ms = producer_state_complete_since_ms(
-            &replica->producers, env_wall_ms(replica->env))};
+            &replica->producers, env_expiry_now(replica->env))};
     if (!replica_leads(replica)) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }

@@ -629,7 +629,8 @@ static void committed_fill(struct committed_commit *commit)
                 ->epoch,
         .at_ms = now_ms,
         .reader = (int64_t)view_skips_reader(commit->by.principal),
-        .expire_at_ms = committed_expire_at(now_ms, commit->retention_ms),
+        .expire_at_ms = committed_expire_at(
+            env_stamp_time(coordinator->env, now_ms), commit->retention_ms),
         .topics = arena_array(commit->ask.arena, (size_t)commit->topics_count,
                               sizeof(*command->topics))};
     commit->places =
@@ -897,7 +898,7 @@ static void committed_fetch_answer(struct controller_barrier *barrier)
         container_of(barrier, struct committed_fetch, barrier);
     struct coordinator_ask *ask = &fetch->ask;
 
-    fetch->now_ms = env_wall_ms(ask->coordinator->env);
+    fetch->now_ms = env_expiry_now(ask->coordinator->env);
     fetch->bytes = 0;
     for (int32_t i = 0; i < fetch->groups_count; i++) {
         struct committed_group *group = &fetch->groups[i];

@@ -26,12 +26,6 @@ static struct env *expiry_env(const struct expiry *expiry)
     return expiry->coordinator->env;
 }
 
-static int64_t expiry_time(const struct expiry *expiry)
-{
-    return controller_deletion_time(expiry->coordinator->options.controller,
-                                    env_wall_ms(expiry_env(expiry)));
-}
-
 /* Notes both clocks; gives by how much the wall's is ahead of the other. */
 static int64_t expiry_compare_clocks(struct expiry *expiry)
 {
@@ -47,7 +41,7 @@ static int64_t expiry_compare_clocks(struct expiry *expiry)
 
 void expiry_note(struct expiry *expiry, int64_t expire_at_ms)
 {
-    int64_t wall_ms = expiry_time(expiry);
+    int64_t wall_ms = env_expiry_now(expiry_env(expiry));
 
     if (expire_at_ms == -1 || expire_at_ms >= expiry->due_at_ms ||
         !coordinator_is_active(expiry->coordinator)) {
@@ -163,7 +157,7 @@ static void expiry_sweep(struct expiry *expiry)
     struct coordinator *coordinator = expiry->coordinator;
     struct controller_change *change = &expiry->offsets;
     struct command_delete_offsets *command = &change->command.delete_offsets;
-    int64_t wall_ms = expiry_time(expiry);
+    int64_t wall_ms = env_expiry_now(expiry_env(expiry));
     const struct offsets_group *group;
     int32_t left = SWEEP_OFFSETS_MAX;
     size_t at = 0;

@@ -50,7 +50,8 @@ static void txn_perform(struct txn *txn);
 static struct txn_clock txn_clock(const struct txn *txn)
 {
     return (struct txn_clock){.now_ms = env_now_ms(txn->env),
-                              .wall_ms = env_wall_ms(txn->env)};
+                              .wall_ms = env_expiry_now(txn->env),
+                              .stamp_ms = env_stamp_now(txn->env)};
 }
 
 static void txn_free(struct txn *txn)

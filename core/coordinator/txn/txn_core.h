@@ -38,8 +38,9 @@ struct txn_counts {
 
 /* The time of an event. */
 struct txn_clock {
-    int64_t now_ms;  /* never goes back */
-    int64_t wall_ms; /* since 1970 */
+    int64_t now_ms;   /* never goes back */
+    int64_t wall_ms;  /* since 1970 */
+    int64_t stamp_ms; /* is stored instead if it is later */
 };
 
 enum txn_effect_kind {

@@ -164,7 +164,7 @@ struct txn_effect *txn_effect_new_step(const struct txn_core *core,
         .bump = (int8_t)step->bump,
         .is_commit = step->is_commit,
         .timeout_ms = step->timeout_ms,
-        .at_ms = core->clock.wall_ms,
+        .at_ms = MAX(core->clock.wall_ms, core->clock.stamp_ms),
         .group_id = STR_LIT("")};
     if (step->kind == TXN_STEP_JOIN) {
         txn_effect_add_partitions(core, effect);

@@ -89,8 +89,18 @@ struct env_ops {
     void (*post)(struct env *env, struct mail *mail);
 };
 
+enum { ENV_CLOCKS_DIFFER_MS = 60000 }; /* a smaller difference is ignored */
+
+/* The two middle clocks of the cluster, as last compared; 0: unknown. They
+ * differ if no majority agrees on the time. */
+struct env_clocks {
+    _Atomic int64_t early_ms;
+    _Atomic int64_t late_ms;
+};
+
 struct env {
     const struct env_ops *ops;
+    struct env_clocks *clocks; /* shared by all loops; NULL: there are none */
     struct disk *disk;
     /* The disk's free space as a log of this env last read it, and until when
      * other logs may rely on that. */
@@ -109,6 +119,36 @@ static inline int64_t env_now_ms(struct env *env)
 static inline int64_t env_wall_ms(struct env *env)
 {
     return env->ops->wall_ms(env);
+}
+
+/* The time by which things expire: wall_ms, or an earlier time that half of the
+ * brokers have. Any thread. */
+static inline int64_t env_expiry_time(const struct env *env, int64_t wall_ms)
+{
+    int64_t early_ms = env->clocks == NULL ? 0 : env->clocks->early_ms;
+
+    return early_ms != 0 && wall_ms - early_ms >= ENV_CLOCKS_DIFFER_MS
+               ? early_ms
+               : wall_ms;
+}
+
+/* The timestamp of a thing that can expire: wall_ms, or a later time that half
+ * of the brokers have. So nothing new looks old. Any thread. */
+static inline int64_t env_stamp_time(const struct env *env, int64_t wall_ms)
+{
+    int64_t late_ms = env->clocks == NULL ? 0 : env->clocks->late_ms;
+
+    return late_ms - wall_ms >= ENV_CLOCKS_DIFFER_MS ? late_ms : wall_ms;
+}
+
+static inline int64_t env_expiry_now(struct env *env)
+{
+    return env_expiry_time(env, env_wall_ms(env));
+}
+
+static inline int64_t env_stamp_now(struct env *env)
+{
+    return env_stamp_time(env, env_wall_ms(env));
 }
 
 /* Not to be guessed, but in the simulator. */

@@ -89,7 +89,9 @@ static int loop_init(struct loop *loop, struct loops *loops, unsigned index)
     int status;
 
     *loop = (struct loop){
-        .env = {.ops = &env_loop_ops, .disk = disk_real()},
+        .env = {.ops = &env_loop_ops,
+                .clocks = &loops->clocks,
+                .disk = disk_real()},
         .loops = loops,
         .index = index,
         .armed_ms = INT64_MAX,

@@ -52,6 +52,7 @@ struct loops {
     struct work_pool *scanners;  /* see view_work.h */
     /* The cluster's time minus the monotonic clock; 0: it is unknown. */
     _Atomic int64_t cluster_offset_ms;
+    struct env_clocks clocks;
     atomic_bool is_stopping;
     bool is_joined;
     bool has_signals;

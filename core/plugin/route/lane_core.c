@@ -311,7 +311,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
         err =
             err ? err : lane_check_sequence(lane, client, request, &batch, out);
     }
-    client->seen_ms = lane->now_ms;
+    client->seen_ms = MAX(lane->now_ms, request->stamp_ms);
     client->is_wary = request->follows_refusal;
     request->is_duplicate =
         batch != NULL || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
@@ -434,7 +434,6 @@ void lane_decided(struct lane *lane, struct lane_request *request,
     struct lane_batch *batch = request->batch;
 
     must(batch->source == request && !batch->is_decided);
-    lane->now_ms = MAX(lane->now_ms, decision->now_ms);
     batch->is_decided = true;
     batch->verdict = decision->verdict;
     batch->err = decision->err;

@@ -108,10 +108,11 @@ struct lane_request {
     int64_t producer_id; /* -1: none */
     int16_t producer_epoch;
     int32_t base_sequence;
-    int64_t serial;       /* of its transaction; 0: it is not transactional */
-    int32_t count;        /* of records */
-    uint32_t bytes;       /* that the caller holds for it */
-    uint32_t crc;         /* of the batch as it was sent */
+    int64_t serial;   /* of its transaction; 0: it is not transactional */
+    int64_t stamp_ms; /* its arrival, if that is later than the lane's time */
+    int32_t count;    /* of records */
+    uint32_t bytes;   /* that the caller holds for it */
+    uint32_t crc;     /* of the batch as it was sent */
     uint32_t records_crc; /* with a serial: batch_records_crc() */
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */

@@ -43,7 +43,8 @@ static void lane_host_arrived(struct lane_host *host, struct job_result *result)
 
     list_push(&host->jobs, &job->node);
     lane_host_tick_maybe(host);
-    lane_arrive(host->lane, &job->request, env_wall_ms(host->env),
+    job->request.stamp_ms = env_stamp_now(host->env);
+    lane_arrive(host->lane, &job->request, env_expiry_now(host->env),
                 &host->effects);
 }
 
@@ -249,7 +250,7 @@ static void lane_host_give_up_late(struct lane_host *host, int64_t now_ms)
 static void lane_host_forget(struct lane_host *host, struct job_result *result)
 {
     (void)result;
-    lane_tick(host->lane, env_wall_ms(host->env), &host->effects);
+    lane_tick(host->lane, env_expiry_now(host->env), &host->effects);
 }
 
 /* Now and then the lane forgets clients that were silent for long. */

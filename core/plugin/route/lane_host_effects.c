@@ -85,7 +85,7 @@ static void lane_host_decided(struct lane_host *host, struct job_result *result)
 {
     struct job *job = container_of(result, struct job, result);
 
-    job->decision.now_ms = env_wall_ms(host->env);
+    job->decision.now_ms = env_stamp_now(host->env);
     job->is_whole = job->decision.verdict == LANE_STAYS;
     host->splits_widely = job->parts_count >= LINGER_PARTS_MANY;
     lane_host_unbusy(job);

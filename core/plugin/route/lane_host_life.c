@@ -145,7 +145,7 @@ static enum err lane_host_seed(struct lane_host *host,
     while ((producer = producer_state_next(producers, producer)) != NULL) {
         lane_seed_log(lane, producer);
     }
-    lane_seeded(lane, env_wall_ms(host->env));
+    lane_seeded(lane, env_expiry_now(host->env));
     host->lane = lane;
     return ERR_NONE;
 }

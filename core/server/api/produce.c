@@ -66,11 +66,11 @@ static struct validate_rules produce_rules(const struct produce *p,
                                            const struct topic_settings *topic)
 {
     int64_t largest = topic->max_message_bytes;
-    const struct controller *controller = p->r->api->options.controller;
+    const struct env *env = loop_env(loop_current());
     int64_t now_ms = p->r->request->begun_wall_ms;
     /* While two clocks disagree, a timestamp may fit either of them. */
-    int64_t late_ms = controller_append_time(controller, now_ms);
-    int64_t doubt_ms = late_ms - controller_deletion_time(controller, now_ms);
+    int64_t late_ms = env_stamp_time(env, now_ms);
+    int64_t doubt_ms = late_ms - env_expiry_time(env, now_ms);
     int level = COMPRESS_LEVEL_DEFAULT;
 
     if (topic->compression_type == TOPIC_COMPRESSION_GZIP &&

@@ -155,7 +155,7 @@ static enum err log_append_fits(struct log *log, struct log_append *append,
         log_tell_full(log);
     }
     if (err && append->from_client && log->producers != NULL) {
-        log->producers->refuse(log->producers, batch, env_wall_ms(log->env));
+        log->producers->refuse(log->producers, batch, env_stamp_now(log->env));
     }
     return err;
 }
@@ -205,7 +205,8 @@ static void log_place(struct log *log, struct log_append *append,
         log->queued_wall_ms = env_wall_ms(log->env);
     }
     if (log->producers != NULL) {
-        log->producers->take(log->producers, batch, log->queued_wall_ms);
+        log->producers->take(log->producers, batch,
+                             env_stamp_time(log->env, log->queued_wall_ms));
     }
 }
 

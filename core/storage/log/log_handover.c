@@ -105,7 +105,7 @@ void log_export_producers(struct log_export *export)
                        ? NULL
                        : view_take(&log->view);
     export->end = log->end_offset;
-    export->wall_ms = env_wall_ms(log->env);
+    export->wall_ms = env_stamp_now(log->env);
     export->work = (struct work){.run = log_export_run,
                                  .done = log_export_done,
                                  .key = (uint64_t)(uintptr_t)&log_export_key};
@@ -239,7 +239,7 @@ enum err log_import_producers(struct log *log, struct str bytes)
         return log_import_missing(log, bytes);
     }
     err = log->producers->load(log->producers, STR_NULL, bytes,
-                               env_wall_ms(log->env));
+                               env_stamp_now(log->env));
     if (err) {
         return err;
     }

@@ -446,7 +446,7 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
                           ? log_visible_end(log)
                           : MIN(log->loaded.visible, log->end_offset),
         .end = INT64_MAX,
-        .wall_ms = env_wall_ms(log->env)};
+        .wall_ms = env_stamp_now(log->env)};
     enum err err;
 
     if (log->producers == NULL) {
