@@ -587,6 +587,21 @@ static enum err log_recover_list(struct log_recover *r,
     return err == ERR_FULL ? ERR_NONE : err;
 }
 
+/* A log that has lost its end must not take the records that come instead for
+ * compacted: it would drop their tombstones, and keep the deleted values. */
+static enum err log_recover_clean_end(const struct log_recover *r,
+                                      struct why *why)
+{
+    struct log *log = r->b.log;
+    enum err err = ERR_NONE;
+
+    if (r->folder.was_compacted &&
+        small_files_load_clean(log->env->disk, log->folder) > log->end_offset) {
+        err = small_files_save_clean(log->env->disk, log->folder, 0, why);
+    }
+    return err == ERR_FULL ? log_compact_void(log, why) : err;
+}
+
 /* Stores what recovery has changed. */
 static enum err log_recover_store(struct log_recover *r, const char *sibling,
                                   struct why *why)
@@ -701,6 +716,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
         log_recover_damage(&r);
         err = log_recover_store(&r, options->sibling, why);
     }
+    err = err ? err : log_recover_clean_end(&r, why);
     err = err ? err : log_recover_list(&r, options, why);
     /* An old point does not say that its segment had to be read: the next start
      * would take the indexes for sealed, because the stop was clean. */

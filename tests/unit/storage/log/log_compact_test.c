@@ -379,6 +379,32 @@ static void log_compact_keeps_old_files_open(void **state)
     one_fini(&one);
 }
 
+static void log_compact_begins_again_after_a_lost_end(void **state)
+{
+    struct one_log one;
+
+    keys_begin(&one);
+    fill(&one, 1, 5);
+    one_close(&one);
+    assert_int_equal(small_files_save_clean(simdisk_disk(one.sim), ONE_FOLDER,
+                                            10 * KEYS, NULL),
+                     ERR_NONE);
+    one_open(&one, false);
+    (void)put(&one, 0, 0);
+    for (int round = 0; round < 3; round++) {
+        for (int i = 0; i < 20 * KEYS; i++) {
+            (void)put(&one, 1, 1);
+        }
+        simclock_run_for_ms(&one.clock, one.config.delete_retention_ms);
+        one_show(&one);
+        compact(&one);
+    }
+    assert_int_equal(look(&one).tombstones, 0);
+    assert_int_equal(look(&one).values[0], 0);
+    one_close(&one);
+    one_fini(&one);
+}
+
 /* Records above the visible end may still be truncated. */
 static void log_compact_leaves_alone_what_is_not_visible(void **state)
 {
@@ -711,6 +737,7 @@ int main(void)
         cmocka_unit_test(log_compact_keeps_the_sequences_of_producers),
         cmocka_unit_test(log_compact_looks_again_when_records_are_old_enough),
         cmocka_unit_test(log_compact_tries_again_after_a_full_disk),
+        cmocka_unit_test(log_compact_begins_again_after_a_lost_end),
         cmocka_unit_test(log_compact_waits_for_other_logs),
         cmocka_unit_test(log_compact_gives_way_to_whatever_happens),
         cmocka_unit_test(log_compact_and_retention_take_turns),
