@@ -9,7 +9,8 @@ static void coordinator_run(struct node *broker);
 
 static struct txn_clock clock_of(const struct node *broker)
 {
-    return (struct txn_clock){w.now_ms, w.now_ms + broker->skew_ms};
+    return (struct txn_clock){.now_ms = w.now_ms,
+                              .wall_ms = w.now_ms + broker->skew_ms};
 }
 
 /* ---- the metadata ---- */
