@@ -157,10 +157,12 @@ static enum err compact_rebuild(const struct compact_rules *rules,
     }
     batch_builder_init(&builder, arena, &options, payload.len + 64);
     if (plan->gets_horizon) {
-        batch_builder_set_base(
-            &builder, rules->delete_retention_ms > INT64_MAX - rules->wall_ms
-                          ? INT64_MAX
-                          : rules->wall_ms + rules->delete_retention_ms);
+        int64_t from_ms = MAX(rules->wall_ms, rules->stamp_ms);
+
+        batch_builder_set_base(&builder,
+                               rules->delete_retention_ms > INT64_MAX - from_ms
+                                   ? INT64_MAX
+                                   : from_ms + rules->delete_retention_ms);
     } else if ((h->attributes & BATCH_DELETE_HORIZON) != 0) {
         batch_builder_set_base(&builder, h->base_timestamp);
     }

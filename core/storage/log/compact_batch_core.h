@@ -30,6 +30,7 @@ struct compact_rules {
     int64_t mapped_end;  /* ... to here; all above stay */
     int64_t last_offset; /* the batch that ends here keeps a record */
     int64_t wall_ms;
+    int64_t stamp_ms; /* a new horizon counts from it, if it is later */
     int64_t delete_retention_ms;
     bool keeps_expired; /* another copy may lack tombstones and markers */
     /* The caller sets these for each batch: */

@@ -72,12 +72,13 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
     const struct log_config *config = &log->config;
 
     run->log = log;
-    run->rules = (struct compact_rules){.mapped_from = from,
-                                        .mapped_end = from,
-                                        .wall_ms = wall_ms,
-                                        .keeps_expired = log->keeps_expired,
-                                        .delete_retention_ms =
-                                            config->delete_retention_ms};
+    run->rules = (struct compact_rules){
+        .mapped_from = from,
+        .mapped_end = from,
+        .wall_ms = wall_ms,
+        .stamp_ms = env_stamp_time(log->env, wall_ms),
+        .keeps_expired = log->keeps_expired,
+        .delete_retention_ms = config->delete_retention_ms};
     compact_map_init(&run->rules.map, config->compact_keys_max > 0
                                           ? (size_t)config->compact_keys_max
                                           : COMPACT_KEYS_MAX);

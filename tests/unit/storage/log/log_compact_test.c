@@ -379,6 +379,20 @@ static void log_compact_keeps_old_files_open(void **state)
     one_fini(&one);
 }
 
+/* Writes a tombstone, and compacts until its retention has passed. */
+static void delete_first_key(struct one_log *one)
+{
+    (void)put(one, 0, 0);
+    for (int round = 0; round < 3; round++) {
+        for (int i = 0; i < 20 * KEYS; i++) {
+            (void)put(one, 1, 1);
+        }
+        simclock_run_for_ms(&one->clock, one->config.delete_retention_ms);
+        one_show(one);
+        compact(one);
+    }
+}
+
 static void log_compact_begins_again_after_a_lost_end(void **state)
 {
     struct one_log one;
@@ -390,17 +404,23 @@ static void log_compact_begins_again_after_a_lost_end(void **state)
                                             10 * KEYS, NULL),
                      ERR_NONE);
     one_open(&one, false);
-    (void)put(&one, 0, 0);
-    for (int round = 0; round < 3; round++) {
-        for (int i = 0; i < 20 * KEYS; i++) {
-            (void)put(&one, 1, 1);
-        }
-        simclock_run_for_ms(&one.clock, one.config.delete_retention_ms);
-        one_show(&one);
-        compact(&one);
-    }
+    delete_first_key(&one);
     assert_int_equal(look(&one).tombstones, 0);
     assert_int_equal(look(&one).values[0], 0);
+    one_close(&one);
+    one_fini(&one);
+}
+
+static void log_compact_dates_a_tombstone_by_the_later_clock(void **state)
+{
+    struct env_clocks clocks = {0};
+    struct one_log one;
+
+    keys_begin(&one);
+    clocks.late_ms = env_wall_ms(simenv_env(one.simenv)) + 48 * HOUR_MS;
+    simenv_env(one.simenv)->clocks = &clocks;
+    delete_first_key(&one);
+    assert_int_equal(look(&one).tombstones, 1);
     one_close(&one);
     one_fini(&one);
 }
@@ -738,6 +758,7 @@ int main(void)
         cmocka_unit_test(log_compact_looks_again_when_records_are_old_enough),
         cmocka_unit_test(log_compact_tries_again_after_a_full_disk),
         cmocka_unit_test(log_compact_begins_again_after_a_lost_end),
+        cmocka_unit_test(log_compact_dates_a_tombstone_by_the_later_clock),
         cmocka_unit_test(log_compact_waits_for_other_logs),
         cmocka_unit_test(log_compact_gives_way_to_whatever_happens),
         cmocka_unit_test(log_compact_and_retention_take_turns),
