@@ -49,9 +49,11 @@ static void txn_perform(struct txn *txn);
 
 static struct txn_clock txn_clock(const struct txn *txn)
 {
+    int64_t wall_ms = env_wall_ms(txn->env);
+
     return (struct txn_clock){.now_ms = env_now_ms(txn->env),
-                              .wall_ms = env_expiry_now(txn->env),
-                              .stamp_ms = env_stamp_now(txn->env)};
+                              .wall_ms = env_expiry_time(txn->env, wall_ms),
+                              .stamp_ms = env_stamp_time(txn->env, wall_ms)};
 }
 
 static void txn_free(struct txn *txn)

@@ -40,11 +40,12 @@ static void lane_host_tick_maybe(struct lane_host *host)
 static void lane_host_arrived(struct lane_host *host, struct job_result *result)
 {
     struct job *job = container_of(result, struct job, result);
+    int64_t wall_ms = env_wall_ms(host->env);
 
     list_push(&host->jobs, &job->node);
     lane_host_tick_maybe(host);
-    job->request.stamp_ms = env_stamp_now(host->env);
-    lane_arrive(host->lane, &job->request, env_expiry_now(host->env),
+    job->request.stamp_ms = env_stamp_time(host->env, wall_ms);
+    lane_arrive(host->lane, &job->request, env_expiry_time(host->env, wall_ms),
                 &host->effects);
 }
 

@@ -587,8 +587,8 @@ static enum err log_recover_list(struct log_recover *r,
     return err == ERR_FULL ? ERR_NONE : err;
 }
 
-/* A log that has lost its end must not take the records that come instead for
- * compacted: it would drop their tombstones, and keep the deleted values. */
+/* Resets a compacted offset above the log's end. New records would count as
+ * compacted: their tombstones would go, and the deleted values would stay. */
 static enum err log_recover_clean_end(const struct log_recover *r,
                                       struct why *why)
 {

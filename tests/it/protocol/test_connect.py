@@ -69,7 +69,7 @@ class Worker:
         return answer
 
     def port(self):
-        """The port listens earlier than it has its routes."""
+        """None until the routes exist: the server listens before that."""
         found = re.search(r"REST server listening at http://127.0.0.1:(\d+)/"
                           r".*REST resources initialized",
                           self.log.read_text(), re.DOTALL)
