@@ -200,6 +200,9 @@ class Workload:
             writer.client.kill()
         self.reader.ended.set()
         self.changer.ended.set()
+        self.reader.join(90)
+        # Left to the garbage collector, it would stall a later test for 45 s.
+        self.reader.consumer.close()
 
     def wait_progress(self):
         """Until each writer has written 30 more records, with none waiting
