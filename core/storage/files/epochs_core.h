@@ -9,6 +9,8 @@
 #include "base/err.h"
 #include "base/str.h"
 
+enum { EPOCHS_FILE_BYTES_MAX = 64 << 20 };
+
 struct epochs_entry {
     int64_t start_offset;
     int32_t epoch;

@@ -10,8 +10,6 @@
 #include "storage/files/names.h"
 #include <stdlib.h>
 
-enum { LOG_FOLDER_EPOCHS_BYTES_MAX = 64 << 20 };
-
 /* ---- whose it is ---- */
 
 /* Room for the log's folder: another topic's, which has its name, takes
@@ -228,8 +226,8 @@ static enum err log_folder_load_epochs(struct log_folder *folder,
         return ERR_NONE;
     }
     names_join(path, log->folder, NAMES_EPOCHS);
-    err = disk_read_all(log->env->disk, path, LOG_FOLDER_EPOCHS_BYTES_MAX,
-                        &text, &bytes, why);
+    err = disk_read_all(log->env->disk, path, EPOCHS_FILE_BYTES_MAX, &text,
+                        &bytes, why);
     if (err && err != ERR_NOT_FOUND) {
         return err;
     }

@@ -9,17 +9,21 @@
  * 4. Remove the marks, and then the files, oldest first.
  *
  * An append is skipped if it lies below the log's flushed point, or if its
- * segment or folder is gone, or if the folder is another topic's. */
+ * segment or folder is gone, or if the folder is another topic's, or from
+ * before the append's leader epoch. */
 #include "storage/offline/redo.h"
 
 #include "base/array.h"
+#include "base/crc32c.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "storage/files/epochs_core.h"
 #include "storage/files/names.h"
 #include "storage/files/small_files.h"
 #include "storage/wal/wal_files.h"
 #include "storage/wal/wal_record_core.h"
+#include "wire/batch.h"
 #include <stdlib.h>
 
 enum {
@@ -37,8 +41,9 @@ struct redo_log {
     struct wal_point end; /* of the appends so far */
     int64_t visible;      /* the highest, also of appends below the point */
     bool has_appends;
-    bool lacks_segment; /* of an append above the point */
-    bool is_unsynced;   /* the segment at end.base */
+    bool lacks_segment;   /* of an append above the point */
+    uint32_t checked_crc; /* of the newest epochs that the folder has */
+    bool is_unsynced;     /* the segment at end.base */
 };
 
 struct redo_file {
@@ -57,6 +62,7 @@ struct redo {
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
     bool has_replicas;   /* other brokers supply what missing files had */
+    bool keeps_files;    /* an older folder has not got its appends */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
     struct {
@@ -240,6 +246,57 @@ static enum err redo_load_log(struct redo *redo, struct redo_log *log,
     return small_files_load_point(redo->disk, log->folder, &log->stored, why);
 }
 
+/* Whether the folder's list of epochs ends before the epoch of the append. An
+ * epoch is synced before its appends, so the folder is an older copy then. */
+static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
+                          const struct wal_record *record)
+{
+    char path[NAMES_PATH_BYTES];
+    struct epochs epochs = {0};
+    struct batch_header first;
+    char *text = NULL;
+    size_t count = 0;
+    bool is_older;
+
+    names_join(path, log->folder, NAMES_EPOCHS);
+    is_older =
+        !batch_header_parse(record->batches.ptr, record->batches.len, &first) &&
+        !disk_read_all(redo->disk, path, EPOCHS_FILE_BYTES_MAX, &text, &count,
+                       NULL) &&
+        crc32c(0, text, count) != record->point.epochs_crc &&
+        !epochs_decode(&epochs, str_sub(text, count)) &&
+        epochs_last(&epochs) < first.leader_epoch;
+    epochs_fini(&epochs);
+    mem_free(text);
+    return is_older;
+}
+
+/* Whether the record belongs to the folder's history. An older folder may end
+ * with uncommitted batches. Behind a newer epoch, no leader would cut them. */
+static bool redo_check_history(struct redo *redo, struct redo_log *log,
+                               const struct wal_record *record)
+{
+    uint32_t crc = record->point.epochs_crc;
+
+    if (!redo->has_replicas || crc == log->stored.epochs_crc ||
+        crc == log->checked_crc) {
+        return true;
+    }
+    if (record->batches.len == 0) {
+        return log->has_appends; /* a watermark alone names no epoch */
+    }
+    log->checked_crc = crc;
+    if (redo_is_older(redo, log, record)) {
+        trace(TRACE_WARN,
+              "\"%s\" is older than the write-ahead log, so it gets its "
+              "newer records from the other replicas. The write-ahead files "
+              "are kept as *.wal.cut: delete them when the cluster is healthy",
+              log->folder);
+        log->is_foreign = redo->keeps_files = true;
+    }
+    return !log->is_foreign;
+}
+
 /* *out stays NULL if the segment is gone: retention has deleted it, or recovery
  * will report it. */
 static enum err redo_open_segment(struct redo *redo, const struct redo_log *log,
@@ -304,7 +361,7 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
     if (!log->is_loaded) {
         err = redo_load_log(redo, log, record->topic_id, why);
     }
-    if (err || log->is_foreign) {
+    if (err || log->is_foreign || !redo_check_history(redo, log, record)) {
         return err;
     }
     log->visible = MAX(log->visible, point->visible);
@@ -378,13 +435,14 @@ static enum err redo_sync_logs(struct redo *redo, struct why *why)
     return err;
 }
 
-/* A damaged file is kept under another name, for people. */
+/* A file that was not replayed in full is kept under another name, for people.
+ */
 static enum err redo_remove_file(struct redo *redo,
                                  const struct redo_file *file, struct why *why)
 {
     char *path = wal_name_path(redo->folder, file->name);
     char *kept = mem_printf("%s.cut", path);
-    enum err err = file->damaged_bytes == 0
+    enum err err = file->damaged_bytes == 0 && !redo->keeps_files
                        ? wal_path_remove(redo->disk, path, why)
                        : disk_rename(redo->disk, path, kept, why);
 
