@@ -1,4 +1,5 @@
 """One broker's wrong clock deletes nothing, and is reported."""
+import os
 import struct
 import time
 
@@ -7,6 +8,7 @@ import pytest
 import records
 from folders import problem_texts, said
 from placing import create_on
+from test_gaps import elect
 from test_transactions import Producer
 from test_txn_coordinator import stable_offset
 
@@ -146,6 +148,31 @@ def test_of_two_clocks_neither_forgets_a_producer(new_cluster, topic, shifts):
         answer = cluster.at_leader(topic, index, lambda c: calls.produce(
             c, topic, batch, partition=index))
         assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
+
+
+@pytest.mark.slow
+def test_old_file_times_double_no_retry(new_cluster):
+    one, _, _ = cluster = start(new_cluster, 0, 0, 0)
+    create_on(one, "t", [1, 2, 3])
+    cluster.wait_in_sync("t")
+    past = int(time.time()) - 2 * DAY
+    with one.connect() as connection:
+        batch = records.batch([b"a"], timestamp=past * 1000,
+                              producer=(calls.producer_id(connection), 0, 0))
+        assert calls.produce(connection, "t", batch)["ErrorCode"] == 0
+    wait_for_retention(cluster)
+    one.kill()
+    (one.data / "log/t-0/producer-state").unlink(missing_ok=True)
+    for path in one.data.glob("log/t-0/*"):
+        os.utime(path, (past, past))
+    spawn(one, -2 * DAY)
+    cluster.wait_brokers()
+    cluster.wait_in_sync("t")
+    elect(cluster, 1)
+    cluster.produce("t", [b"b"])  # makes its retention run
+    wait_for_retention(cluster)
+    answer = cluster.at_leader("t", 0, lambda c: calls.produce(c, "t", batch))
+    assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
 
 
 @pytest.mark.slow

@@ -24,6 +24,7 @@ struct repair_run *log_repair_run_open(struct log *log)
     run->list = view_take(&log->view);
     run->end_offset = log->flush.stored.base;
     run->wall_ms = env_wall_ms(log->env);
+    run->seen_ms = log->replayed_damage ? env_stamp_now(log->env) : 0;
     run->writer.index_interval_bytes = log->config.index_interval_bytes;
     producer_state_init(&run->producers, INT64_MAX);
     run->producers.limit = REPAIR_PRODUCERS_MAX;
@@ -487,7 +488,7 @@ static enum err repair_run_take(struct repair_run *run, struct why *why)
         return ERR_NONE;
     }
     producer_state_note(&run->producers, &h,
-                        MIN(h.max_timestamp, run->wall_ms));
+                        MAX(MIN(h.max_timestamp, run->wall_ms), run->seen_ms));
     err = repair_run_add(run, &h, batch,
                          (struct repair_range){piece->from, piece->to}, why);
     repair_txns_note_new(run, &h, batch);

@@ -35,6 +35,10 @@ struct repair_run {
     struct view_list *list; /* as the run began */
     int64_t end_offset;     /* only segments below it may be replaced */
     int64_t wall_ms;
+    /* When repaired batches count as seen, if a start could not read them:
+     * their producers may still retry. Otherwise 0, which revives no expired
+     * one. */
+    int64_t seen_ms;
     bool is_widened;
     bool accepts_loss;
     struct compact_level own;    /* before the repair */

@@ -125,16 +125,6 @@ static bool log_state_is_usable(const struct log *log, int64_t offset)
     return offset >= log->segments[0]->base && offset <= log->end_offset;
 }
 
-/* When the file was last written; now, where that cannot be told. */
-static int64_t log_written_ms(struct log *log, const char *path, int64_t now_ms)
-{
-    int64_t time = now_ms;
-
-    return disk_modified_ms(log->env->disk, path, &time, NULL)
-               ? now_ms
-               : MIN(time, now_ms);
-}
-
 /* producer-state, if it is of this log. */
 static void log_states_add_running(struct log_states *states)
 {
@@ -185,7 +175,6 @@ static enum err log_state_load(struct log_states *states,
     enum err err = ERR_NONE;
 
     if (state->kind == STORED_RUNNING) {
-        names_join(path, log->folder, NAMES_STATE);
         it = str_sub(states->running, states->running_bytes);
     } else {
         log_state_path(log, state, path);
@@ -195,9 +184,9 @@ static enum err log_state_load(struct log_states *states,
     if (!err) {
         bool is_kafka = state->kind == STORED_KAFKA;
 
-        err = log->producers->load(
-            log->producers, is_kafka ? it : STR_NULL, is_kafka ? STR_NULL : it,
-            log_written_ms(log, path, env_wall_ms(log->env)));
+        err = log->producers->load(log->producers, is_kafka ? it : STR_NULL,
+                                   is_kafka ? STR_NULL : it,
+                                   env_stamp_now(log->env));
     }
     mem_free(bytes);
     return err;
@@ -332,8 +321,6 @@ static enum err log_replay_batches(struct log_pass *pass,
     struct log_notes *notes = pass->notes;
     struct log *log = notes->log;
     int64_t low = segment->base;
-    char path[NAMES_PATH_BYTES];
-    int64_t written_ms;
     struct lazy_handle *handle = NULL;
     struct segment_spot spot;
     struct scan scan;
@@ -351,8 +338,6 @@ static enum err log_replay_batches(struct log_pass *pass,
     if (err) {
         return err == ERR_DAMAGED ? ERR_NONE : err;
     }
-    names_path(path, log->folder, segment->base, NAMES_LOG);
-    written_ms = log_written_ms(log, path, notes->wall_ms);
     log_scan_init(log, &scan, handle, spot.position, segment_bytes(segment));
     while (!err && low < notes->end) {
         struct scan_batch batch;
@@ -366,12 +351,10 @@ static enum err log_replay_batches(struct log_pass *pass,
         }
         err = log_replay_txn(pass, &scan, &batch, why);
         if (notes->producers != NULL) {
-            /* The broker took it before its file was last written; a client's
-             * timestamps may be of any year. */
-            notes->producers->note(
-                notes->producers, &batch.header,
-                MIN(MAX(batch.header.max_timestamp, written_ms),
-                    notes->wall_ms));
+            /* Its producer counts as seen now. The times of the batch and of
+             * the file may both come from wrong clocks. */
+            notes->producers->note(notes->producers, &batch.header,
+                                   notes->wall_ms);
         }
     }
     notes->read_bytes += scan.read_bytes;
