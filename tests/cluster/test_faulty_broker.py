@@ -8,6 +8,7 @@ from folders import create_on as create_alone
 from folders import problem_texts, said, values, wait_equal
 from lanes import TOPIC
 from placing import create_on, moves, reassign
+from test_clocks import wait_for_retention
 from test_conflicts import conflicts, fork, roll_back, save
 from test_fresh_copies import BY_NUMBER, trim
 from test_gaps import elect
@@ -329,3 +330,90 @@ def test_a_new_log_folder_survives_a_power_cut(new_cluster):
     cut_power(node)
     assert node.on_disk("t")
     assert values(cluster.start(), "t") == [b"a"]
+
+
+def write_ahead_on_follower(cluster, value):
+    """Writes to "t" and to many other topics, all led by broker 2, until broker
+    1 has used its write-ahead log for "t". Gives the values of "t"."""
+    others = [f"u{number}" for number in range(24)]
+    for topic in others:
+        create_on(cluster[1], topic, [2, 1])
+    cluster.wait_in_sync()
+    written = []
+
+    def is_written_ahead():
+        answers = cluster[2].call(
+            "Produce", 9, Acks=-1, TimeoutMs=30000, TopicData=[
+                calls.to_produce(topic, records.batch(
+                    [value if topic == "t" else b"x"]))["TopicData"][0]
+                for topic in (*others, "t")])["Responses"]
+        assert not any(a["PartitionResponses"][0]["ErrorCode"] for a in answers)
+        written.append(value)
+        return any(value in path.read_bytes()
+                   for path in cluster[1].data.glob("log/*.wal"))
+    until("the write-ahead log has the value", is_written_ahead)
+    return written
+
+
+def test_no_replay_hides_the_uncommitted_end_of_an_older_folder(cluster):
+    one, two, _ = cluster
+    create_on(one, "t", [1, 2], **{"min.insync.replicas": 2})
+    cluster.produce("t", [b"a"])
+    two.stop()
+    assert write_error(one, "t") == 0
+    one.stop()
+    save(one, "t-0")
+    assert cluster.start(two).leader("t") is two
+    cluster.start().wait_in_sync("t")
+    cluster.produce("t", [b"two"])
+    restart(cluster, lambda: None, one)
+    later = write_ahead_on_follower(cluster, b"a later value")
+    one.kill()
+    roll_back(one, "t-0")
+    cluster.start().wait_in_sync("t")
+    wait_whole(cluster, "t", [one, two])
+    elect(cluster, 1)
+    assert values(cluster, "t") == [b"a", b"two", *later]
+    assert "is older than the write-ahead log" in said(one)
+    assert list(one.data.glob("log/*.wal.cut"))
+
+
+@pytest.mark.slow
+def test_the_epoch_of_a_deleted_segment_is_flipped(cluster):
+    create_on(cluster[1], "t", [1, 2, 3], **{"segment.bytes": MIB})
+    cluster.produce("t", [bytes(700_000)])
+    for leader in 3, 1:
+        elect(cluster, leader)
+    cluster.produce("t", [bytes(700_000)])
+    wait_equal(cluster, "t")
+
+    def damage():
+        delete(cluster[2], "0" * 20 + ".log")
+        path = cluster[2].data / "log/t-0/leader-epoch-checkpoint"
+        assert "\n0 0\n" in path.read_text()
+        path.write_text(path.read_text().replace("\n0 0\n", "\n1 0\n"))
+
+    restart(cluster, damage, cluster[2])
+    wait_whole(cluster, "t")
+
+
+@pytest.mark.slow
+def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
+    one, _, _ = cluster = new_cluster(**OFTEN).start()
+    create_on(one, "t", [1, 2, 3], **{"retention.ms": -1})
+    with one.connect() as connection:
+        batch = records.batch([bytes(200)], timestamp=1000,
+                              producer=(calls.producer_id(connection), 0, 0))
+        assert calls.produce(connection, "t", batch)["ErrorCode"] == 0
+    wait_equal(cluster, "t")
+
+    def damage():
+        delete(one, "producer-state", "*.producers", "*.snapshot")
+        overwrite(segments(one, "t")[0], 100, 0x55)
+
+    restart(cluster, damage)
+    wait_whole(cluster, "t")
+    elect(cluster, 1)
+    wait_for_retention(cluster)
+    answer = cluster.at_leader("t", 0, lambda c: calls.produce(c, "t", batch))
+    assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)

@@ -74,7 +74,9 @@ static void repair_core_wait_for_source(struct repair_core *core, enum err err)
                                                 .broker = (int32_t)core->source,
                                                 .err = err};
     }
-    core->cursor = INT64_MAX;
+    if (err != ERR_CORRUPT) { /* which concerns only one range */
+        core->cursor = INT64_MAX;
+    }
 }
 
 /* False: all sources were asked. */

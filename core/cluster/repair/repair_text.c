@@ -80,7 +80,7 @@ struct str repair_text_remedy(const struct repair_finding *finding,
             arena,
             "if you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
             "put it back and start the broker (for a backup, see \"Lost "
-            "offsets\" in the page Recovery); otherwise run `tidemark cluster "
+            "offsets\" in the page Problems); otherwise run `tidemark cluster "
             "accept-loss %s --partition %d`",
             finding->topic->name.ptr, finding->partition,
             (long long)finding->damage.base, finding->broker,
@@ -91,6 +91,15 @@ struct str repair_text_remedy(const struct repair_finding *finding,
                             "finish the upgrade; or restart broker %d while "
                             "the other replicas are in sync and undamaged",
                             finding->broker);
+    }
+    if (verdict->err == ERR_CORRUPT) {
+        return arena_printf(arena,
+                            "if another broker leads the partition and has no "
+                            "damage, stop broker %d, move its folder %s-%d out "
+                            "of log/, and start it; otherwise see \"Two "
+                            "histories of a partition\" in the page Problems",
+                            finding->broker, finding->topic->name.ptr,
+                            finding->partition);
     }
     return arena_printf(
         arena,

@@ -827,6 +827,10 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
 
     epochs_fini(&log->epochs); /* the searches must not rely on them */
     err = log_rebuild_batch_at(log, start, &first);
+    if (!err && log_damage_in(log, start, first.base_offset, NULL)) {
+        /* No batch confirms these epochs, and a wrong one bars the repair. */
+        (void)epochs_cut_start(doubted, first.base_offset);
+    }
     while (!err) {
         int32_t epoch = first.leader_epoch;
         int64_t from = MAX(first.base_offset, start);

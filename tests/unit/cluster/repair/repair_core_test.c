@@ -84,6 +84,19 @@ static void offsets_are_lost_when_all_replicas_have_answered(void **unused)
     assert_int_equal(w.core.found_count, 1);
 }
 
+static void other_records_hold_up_no_later_range(void **unused)
+{
+    struct world w;
+
+    begin(&w);
+    w.sources_count = 1;
+    damage(&w, 30, 40);
+    NEXT(&w, "10-20 from 3");
+    repair_core_end_step(&w.core, ERR_CORRUPT, true);
+    NEXT(&w, "30-40 from 3");
+    NEXT(&w, "waiting 3, pause 50");
+}
+
 static void a_replica_that_is_down_or_fails_is_awaited(void **unused)
 {
     struct world w;
@@ -275,6 +288,7 @@ int main(void)
         cmocka_unit_test(the_last_resort_comes_after_all_other_sources),
         cmocka_unit_test(a_loss_is_accepted_only_after_a_new_round),
         cmocka_unit_test(only_force_gives_up_what_an_absent_replica_may_have),
+        cmocka_unit_test(other_records_hold_up_no_later_range),
         cmocka_unit_test(an_only_replica_needs_no_timer),
         cmocka_unit_test(a_source_answers_only_for_the_same_history),
         cmocka_unit_test(other_committed_records_are_no_sign_of_a_loss),
