@@ -597,6 +597,7 @@ static enum err log_recover_clean_end(const struct log_recover *r,
 
     if (r->folder.was_compacted &&
         small_files_load_clean(log->env->disk, log->folder) > log->end_offset) {
+        log->listed.clean_end = -1;
         err = small_files_save_clean(log->env->disk, log->folder, 0, why);
     }
     return err == ERR_FULL ? log_compact_void(log, why) : err;
