@@ -134,7 +134,7 @@ def test_a_complete_broker_stays_out_of_a_cluster_that_went_back(cluster):
     until("the status tells", lambda: f"broker {complete.id} has changes" in
           node.cli("cluster", "status", status=None).stdout)
     assert complete.alive() and complete.on_disk("t") == records
-    # The remedy of the page Recovery.
+    # The remedy of the page Problems.
     stop_all(cluster)
     complete.cli("cluster", "recover", "--data", complete.data, "--yes")
     for other in node, behind:

@@ -28,6 +28,6 @@ struct clocks_verdict clocks_judge(struct clock_reading *readings, size_t count,
         .late_median_ms = late->wall_ms,
         .has_majority =
             count > 1 && late->wall_ms - early->wall_ms <= tolerance_ms,
-        .skew_ms = llabs(skew_ms) >= CLOCKS_REPORTED_MS ? skew_ms : 0,
+        .skew_ms = llabs(skew_ms) >= ENV_CLOCKS_DIFFER_MS ? skew_ms : 0,
         .reference = farther->node};
 }

@@ -7,9 +7,7 @@
 #ifndef CLUSTER_CLOCKS_CORE_H
 #define CLUSTER_CLOCKS_CORE_H
 
-#include "base/base.h"
-
-enum { CLOCKS_REPORTED_MS = 60000 }; /* a smaller difference is not a problem */
+#include "io/loop/env.h"
 
 struct clock_reading {
     int32_t node;

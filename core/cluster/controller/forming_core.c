@@ -204,7 +204,7 @@ struct forming_plan forming_decide(const struct forming_view *view)
                 "because they went on from an old data folder. It stays out, "
                 "and keeps all its data. To go on with that data, stop all "
                 "brokers and run `tidemark cluster recover` here; see \"A "
-                "restored snapshot\" in the page Recovery",
+                "restored snapshot\" in the page Problems",
                 s.diverged->node_id);
     } else if (s.leader != NULL) {
         plan.leader = (uint64_t)s.leader->answer.id;

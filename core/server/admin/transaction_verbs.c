@@ -61,7 +61,7 @@ static void transaction_write(struct admin_call *call,
 {
     const struct txn_head *head = &it->head;
     int64_t now_ms =
-        env_wall_ms(loop_env(controller_loop(call->options->controller)));
+        env_stamp_now(loop_env(controller_loop(call->options->controller)));
     struct json row = JSON_BEGIN(
         call->out, JSON_TEXT("transactional_id", it->id),
         JSON_WORD("state", txn_state_name(head->state)),

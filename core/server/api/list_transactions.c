@@ -86,7 +86,7 @@ static void list_transactions_read(struct txn_read *read,
     const struct transaction *it = NULL;
     size_t bytes = 0;
 
-    l->now_ms = env_wall_ms(loop_env(loop_current()));
+    l->now_ms = env_stamp_now(loop_env(loop_current()));
     l->slice = arena_array(&l->scratch, room, sizeof(*l->slice));
     l->slice_count = 0;
     if ((l->states & idle_states) == 0 && !l->has_more &&

@@ -112,6 +112,6 @@ void problems_find_diverged_peer(struct problems *problems)
                 problems->arena,
                 "to go on with its data, stop all brokers and run `tidemark "
                 "cluster recover` on broker %d; see \"A restored snapshot\" in "
-                "the page Recovery",
+                "the page Problems",
                 node)});
 }

@@ -50,7 +50,7 @@ void problems_find_conflicts(struct problems *problems)
                     topic->name.ptr, c->partition, c->from, c->to - 1),
                 .remedy = STR_LIT(
                     "start all brokers and run `tidemark cluster verify`; if "
-                    "they still differ, see \"Copies that differ\" in the "
-                    "page Recovery")});
+                    "they still differ, see \"Replicas that differ\" in the "
+                    "page Problems")});
     }
 }

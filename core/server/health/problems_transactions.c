@@ -146,7 +146,7 @@ void problems_find_slow_transactions(struct problems *problems)
     const struct transactions *all =
         &controller_state(options->controller)->transactions;
     int64_t now_ms =
-        env_wall_ms(loop_env(controller_loop(options->controller)));
+        env_stamp_now(loop_env(controller_loop(options->controller)));
     const struct transaction *it = NULL;
 
     while ((it = transactions_next_active(all, it)) != NULL) {

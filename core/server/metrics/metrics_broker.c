@@ -125,7 +125,7 @@ static void metrics_gather_transactions(struct metrics *m)
     struct controller *controller = m->options->controller;
     const struct transactions *all =
         &controller_state(controller)->transactions;
-    int64_t now_ms = env_wall_ms(loop_env(controller_loop(controller)));
+    int64_t now_ms = env_stamp_now(loop_env(controller_loop(controller)));
     int64_t oldest_ms = now_ms;
     const struct transaction *it = NULL;
     struct txn_counts counts = {0};
