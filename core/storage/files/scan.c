@@ -288,12 +288,39 @@ static bool scan_is_batch(struct scan *scan, uint64_t position, int64_t low,
     return !err;
 }
 
+/* Where the last doubtful batch begins. If two batches are out of order, and a
+ * gap behind them has room for the second, either base offset may be wrong. */
+static uint64_t scan_last_doubtful(struct scan *scan, int64_t high)
+{
+    struct scan_batch first;
+    struct batch_header second;
+    struct batch_header third;
+    uint64_t behind;
+    int64_t last;
+
+    if (scan_at(scan, scan->position, &first, NULL)) {
+        return scan->position;
+    }
+    behind = scan->position + (uint32_t)first.header.bytes;
+    last = batch_last_offset(&first.header);
+    if (!scan_peek(scan, behind, &second) || second.base_offset > last) {
+        return scan->position;
+    }
+    if (scan_peek(scan, behind + (uint32_t)second.bytes, &third)) {
+        high = third.base_offset;
+    }
+    return high < INT64_MAX && high > last &&
+                   high - last - 1 > second.last_offset_delta
+               ? behind
+               : scan->position;
+}
+
 enum err scan_resync(struct scan *scan, int64_t low, int64_t high,
                      struct why *why)
 {
     const uint8_t *at = NULL;
     size_t got = 0;
-    uint64_t position = scan->position;
+    uint64_t position = scan_last_doubtful(scan, high);
     uint64_t behind;
     enum err err =
         scan_window(scan, position, BATCH_HEADER_BYTES, &at, &got, why);

@@ -65,7 +65,7 @@ MUST_USE enum err scan_take(struct scan *scan, const struct scan_batch *batch,
 
 /* Looks for the next good batch behind scan->position that lies in [low, high):
  * first where the damaged batch says that it ends, then at every byte. Moves
- * there.
+ * there. Of two batches that are out of order before a gap, neither is good.
  * Errors: ERR_NOT_FOUND (none before scan->end: moved to the end), ERR_DISK. */
 MUST_USE enum err scan_resync(struct scan *scan, int64_t low, int64_t high,
                               struct why *why);

@@ -129,6 +129,42 @@ static void scan_takes_no_damaged_or_too_large_batch(void **state)
     assert_true(simdisk_rot(sim, "/f", starts[1] - 1, 1));
 }
 
+static void set_base_offsets(const int64_t *bases)
+{
+    for (int i = 0; i < BATCHES; i++) {
+        uint8_t bytes[8];
+        struct iovec part = {bytes, sizeof(bytes)};
+
+        bytes_put_i64(bytes, bases[i]);
+        assert_int_equal(file_write(file, starts[i], &part, 1, NULL), ERR_NONE);
+    }
+}
+
+static void scan_skips_both_batches_if_either_may_have_moved(void **state)
+{
+    static const struct {
+        int64_t bases[BATCHES];
+        int next; /* the first batch that is believed again */
+    } cases[] = {
+        {{16, 14, 40, 42, 44, 46}, 2}, /* 0 became 16, or 30 became 14 */
+        {{64, 14, 40, 42, 44, 46}, 1},
+        {{1, 2, 4, 6, 8, 10}, 1},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct scan scan;
+        struct scan_batch batch;
+
+        set_base_offsets(cases[i].bases);
+        scan_init(&scan, file, 0, starts[BATCHES]);
+        assert_int_equal(scan_next_in(&scan, 0, 100, &batch, NULL),
+                         ERR_CORRUPT);
+        assert_int_equal(scan_resync(&scan, 1, 100, NULL), ERR_NONE);
+        assert_int_equal(scan.position, starts[cases[i].next]);
+        scan_fini(&scan);
+    }
+}
+
 static void scan_tells_a_torn_end(void **state)
 {
     for (uint64_t end = starts[5] + 1; end < starts[6]; end++) {
@@ -219,6 +255,9 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(scan_resync_gives_up_at_the_end, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            scan_skips_both_batches_if_either_may_have_moved, set_up,
+            tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
