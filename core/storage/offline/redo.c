@@ -247,7 +247,8 @@ static enum err redo_load_log(struct redo *redo, struct redo_log *log,
 }
 
 /* Whether the folder's list of epochs ends before the epoch of the append. An
- * epoch is synced before its appends, so the folder is an older copy then. */
+ * epoch is synced before its appends, so the folder is an older copy then. The
+ * point must confirm the list, or one wrong digit would cost the appends. */
 static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
                           const struct wal_record *record)
 {
@@ -263,7 +264,7 @@ static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
         !batch_header_parse(record->batches.ptr, record->batches.len, &first) &&
         !disk_read_all(redo->disk, path, EPOCHS_FILE_BYTES_MAX, &text, &count,
                        NULL) &&
-        crc32c(0, text, count) != record->point.epochs_crc &&
+        crc32c(0, text, count) == log->stored.epochs_crc &&
         !epochs_decode(&epochs, str_sub(text, count)) &&
         epochs_last(&epochs) < first.leader_epoch;
     epochs_fini(&epochs);
@@ -288,9 +289,10 @@ static bool redo_check_history(struct redo *redo, struct redo_log *log,
     log->checked_crc = crc;
     if (redo_is_older(redo, log, record)) {
         trace(TRACE_WARN,
-              "\"%s\" is older than the write-ahead log, so it gets its "
-              "newer records from the other replicas. The write-ahead files "
-              "are kept as *.wal.cut: delete them when the cluster is healthy",
+              "\"%s\" is older than the write-ahead log, so nothing is "
+              "replayed into it. Its newer records come from the other "
+              "replicas. If it has none, they are missing: keep the files "
+              "*.wal.cut, which have the last ones",
               log->folder);
         log->is_foreign = redo->keeps_files = true;
     }
