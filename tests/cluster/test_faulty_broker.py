@@ -417,3 +417,34 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
     wait_for_retention(cluster)
     answer = cluster.at_leader("t", 0, lambda c: calls.produce(c, "t", batch))
     assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_repaired", [True, False])
+def test_a_leader_without_its_first_epochs_cuts_a_fork(cluster, is_repaired):
+    one, two, three = cluster
+    create_on(one, "t", [3, 1, 2], **{"segment.bytes": MIB})
+    cluster.produce("t", [b"a"])
+    wait_equal(cluster, "t")
+    with three.connect() as connection:
+        one.pause()
+        two.pause()
+        calls.produce(connection, "t", records.batch([b"fork"]), acks=1)
+    for node in cluster:
+        node.kill()
+    cluster.start(one, two)
+    for value in b"b", bytes(700_000), bytes(700_000):
+        cluster.produce("t", [value])
+    elect(cluster, 2)
+    one.stop()
+    two.stop()
+    delete(two, "0" * 20 + ".log", "leader-epoch-checkpoint")
+    if is_repaired:
+        cluster.start(one, two)
+        until("the repair", lambda: one.on_disk("t") == two.on_disk("t"))
+        elect(cluster, 2)
+    else:
+        cluster.start(two, three)
+        until("the repair waits", lambda: "waiting for broker" in said(two))
+    wait_whole(cluster.start(), "t")
+    assert values(cluster, "t")[:2] == [b"a", b"b"]

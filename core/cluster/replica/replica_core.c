@@ -273,6 +273,14 @@ static bool replica_core_predates(const struct copy_request_report *report,
            report->last_epoch < epochs_of(log->epochs, log->start);
 }
 
+/* Whether the leader has lost the epoch at the follower's last offset. */
+static bool replica_core_lacks_epoch(const struct copy_request_report *report,
+                                     const struct replica_ends *log)
+{
+    return report->last_epoch >= 0 && report->end_offset > log->start &&
+           epochs_of(log->epochs, report->end_offset - 1) < 0;
+}
+
 /* The epoch by which the two logs are compared. A batch's epoch lies outside
  * its CRC, so recovery may have read too high a one in the follower's last
  * batch. In a compacted log a higher one can be right: it is doubted only if
@@ -314,8 +322,10 @@ static bool replica_core_matches(const struct replica_follower *follower,
         refusal->offset = log->end;
     }
     /* The follower's epoch may be one that only damaged batches had here. */
-    if (log->awaits_repair && refusal->epoch < report->last_epoch) {
+    if (log->awaits_repair && (refusal->epoch < report->last_epoch ||
+                               replica_core_lacks_epoch(report, log))) {
         refusal->kind = UPDATE_RETRY;
+        return false;
     }
     return refusal->epoch == report->last_epoch &&
            refusal->offset >= report->end_offset;

@@ -38,6 +38,19 @@ bool epochs_assign(struct epochs *epochs, int32_t epoch, int64_t offset)
     return changed;
 }
 
+/* Lets the epoch begin at offset, in front of the entry `at`. */
+static void epochs_put_before(struct epochs *epochs, uint32_t at, int32_t epoch,
+                              int64_t offset)
+{
+    if (epoch < epochs->entries[at].epoch) {
+        epochs_push(epochs, epoch, offset);
+        memmove(epochs->entries + at + 1, epochs->entries + at,
+                sizeof(epochs->entries[0]) * (epochs->count - 1 - at));
+    }
+    epochs->entries[at] =
+        (struct epochs_entry){.start_offset = offset, .epoch = epoch};
+}
+
 bool epochs_insert(struct epochs *epochs, int32_t epoch, int64_t offset)
 {
     uint32_t at = epochs->count;
@@ -50,13 +63,30 @@ bool epochs_insert(struct epochs *epochs, int32_t epoch, int64_t offset)
         epoch > epochs->entries[at].epoch) {
         return false;
     }
-    if (epoch < epochs->entries[at].epoch) {
-        epochs_push(epochs, epoch, offset);
-        memmove(epochs->entries + at + 1, epochs->entries + at,
-                sizeof(epochs->entries[0]) * (epochs->count - 1 - at));
+    epochs_put_before(epochs, at, epoch, offset);
+    return true;
+}
+
+bool epochs_prepend(struct epochs *epochs, int32_t epoch, int64_t offset)
+{
+    if (epoch < 0 || offset >= epochs_first_start(epochs) ||
+        epoch > epochs->entries[0].epoch) {
+        return false;
     }
-    epochs->entries[at] =
-        (struct epochs_entry){.start_offset = offset, .epoch = epoch};
+    epochs_put_before(epochs, 0, epoch, offset);
+    return true;
+}
+
+bool epochs_correct_first(struct epochs *epochs, int32_t epoch, int64_t offset,
+                          int64_t damage_end)
+{
+    struct epochs_entry *entries = epochs->entries;
+
+    if (epoch < 0 || epochs->count < 2 || offset != entries[0].start_offset ||
+        epoch >= entries[0].epoch || entries[1].start_offset > damage_end) {
+        return false;
+    }
+    entries[0].epoch = epoch;
     return true;
 }
 
@@ -88,6 +118,11 @@ bool epochs_cut_start(struct epochs *epochs, int64_t offset)
     epochs->count -= below - 1;
     epochs->entries[0].start_offset = offset;
     return true;
+}
+
+int64_t epochs_first_start(const struct epochs *epochs)
+{
+    return epochs->count == 0 ? -1 : epochs->entries[0].start_offset;
 }
 
 int32_t epochs_last(const struct epochs *epochs)

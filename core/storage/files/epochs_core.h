@@ -35,11 +35,19 @@ bool epochs_assign(struct epochs *epochs, int32_t epoch, int64_t offset);
  * epoch may be missing from the list, or be listed from a later offset. Gives
  * whether the list changed; an epoch that is out of order changes nothing. */
 bool epochs_insert(struct epochs *epochs, int32_t epoch, int64_t offset);
+/* The same for a batch in front of the list. */
+bool epochs_prepend(struct epochs *epochs, int32_t epoch, int64_t offset);
+/* Lowers the first epoch to that of its repaired first batch, if all its
+ * batches lie below damage_end. Gives whether the list changed. */
+bool epochs_correct_first(struct epochs *epochs, int32_t epoch, int64_t offset,
+                          int64_t damage_end);
 /* The log ends at offset: entries from there on go. Gives whether any did. */
 bool epochs_cut_end(struct epochs *epochs, int64_t offset);
 /* The log starts at offset: what lies below becomes one entry there. */
 bool epochs_cut_start(struct epochs *epochs, int64_t offset);
 
+/* Where the first one begins; -1: none. */
+int64_t epochs_first_start(const struct epochs *epochs);
 /* -1: none. */
 int32_t epochs_last(const struct epochs *epochs);
 /* Where the last one begins; -1: none. */

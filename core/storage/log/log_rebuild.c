@@ -3,6 +3,7 @@
 #include "storage/log/log_rebuild.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "base/trace.h"
 #include "storage/files/names.h"
 #include "storage/files/scan.h"
@@ -827,10 +828,6 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
 
     epochs_fini(&log->epochs); /* the searches must not rely on them */
     err = log_rebuild_batch_at(log, start, &first);
-    if (!err && log_damage_in(log, start, first.base_offset, NULL)) {
-        /* No batch confirms these epochs, and a wrong one bars the repair. */
-        (void)epochs_cut_start(doubted, first.base_offset);
-    }
     while (!err) {
         int32_t epoch = first.leader_epoch;
         int64_t from = MAX(first.base_offset, start);
@@ -855,4 +852,31 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
     r->changed = true;
     r->epochs_changed = true;
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
+void log_rebuild_first_epochs(struct log *log)
+{
+    int64_t from = log_start_offset(log);
+    int64_t to = epochs_first_start(&log->epochs);
+    struct epochs seen = {0};
+    struct segment_spot first;
+    enum err err = log_damage_in(log, from, to, NULL) ? ERR_DAMAGED : ERR_NONE;
+
+    while (!err && from < to) {
+        err = log_rebuild_batch_at(log, from, &first);
+        if (!err) {
+            (void)epochs_assign(&seen, first.leader_epoch,
+                                MAX(first.base_offset, from));
+            err = log_rebuild_epoch_end(log, &first, &from);
+        }
+    }
+    must(pthread_mutex_lock(&log->epochs_lock) == 0);
+    while (!err && epochs_last(&seen) >= 0) {
+        from = epochs_last_start(&seen);
+        log->epochs_changed |=
+            epochs_prepend(&log->epochs, epochs_last(&seen), from);
+        (void)epochs_cut_end(&seen, from);
+    }
+    must(pthread_mutex_unlock(&log->epochs_lock) == 0);
+    epochs_fini(&seen);
 }

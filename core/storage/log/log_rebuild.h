@@ -70,4 +70,8 @@ MUST_USE enum err log_rebuild_epochs(struct log_rebuild *r,
 /* No batch follows: the last one's epoch is believed. */
 void log_rebuild_last_epoch(struct log_rebuild *r);
 
+/* Adds the epochs of the batches in front of the list, once none of them is
+ * damaged. A partial list would let a replica with a fork supply the rest. */
+void log_rebuild_first_epochs(struct log *log);
+
 #endif

@@ -20,6 +20,7 @@
 #include "base/must.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/names.h"
+#include "storage/log/log_rebuild.h"
 #include "storage/log/log_repair_run.h"
 #include "wire/marker.h"
 
@@ -125,6 +126,19 @@ static void log_repair_note_producers(struct log_repair_job *job)
     }
 }
 
+static enum err log_repair_save_epochs(struct log *log, struct why *why)
+{
+    enum err err;
+
+    if (!log->epochs_changed) {
+        return ERR_NONE;
+    }
+    point_lock_files(&log->flush.point);
+    err = log_save_epochs(log, why);
+    point_unlock_files(&log->flush.point);
+    return err;
+}
+
 /* Publishes the new segments, and takes their ranges off the damage list. */
 static void log_repair_install(struct log_repair_job *job)
 {
@@ -143,6 +157,8 @@ static void log_repair_install(struct log_repair_job *job)
 
         (void)err; /* storing the list is retried */
     }
+    log_rebuild_first_epochs(log);
+    (void)!log_repair_save_epochs(log, NULL); /* or the next flush does */
     repair_txns_install(run);
 }
 
@@ -493,6 +509,23 @@ static bool log_repair_may_lack_epoch(struct log *log, int64_t offset)
     return log->config.compact || log_damage_in(log, end - 1, end, &own);
 }
 
+/* Gives whether the list has changed. */
+static bool log_repair_learn_epoch(struct log *log, int32_t epoch,
+                                   int64_t offset)
+{
+    struct log_damage own;
+    bool is_damaged = log_damage_in(log, offset, offset + 1, &own);
+    bool may_lack = log_repair_may_lack_epoch(log, offset);
+    bool changed;
+
+    must(pthread_mutex_lock(&log->epochs_lock) == 0);
+    changed = (is_damaged &&
+               epochs_correct_first(&log->epochs, epoch, offset, own.to)) ||
+              (may_lack && epochs_insert(&log->epochs, epoch, offset));
+    must(pthread_mutex_unlock(&log->epochs_lock) == 0);
+    return changed;
+}
+
 /* Adds what the piece tells; the source has checked its batches' epochs. */
 static enum err log_repair_learn_epochs(struct log_repair_job *job,
                                         const struct log_piece *piece)
@@ -501,27 +534,15 @@ static enum err log_repair_learn_epochs(struct log_repair_job *job,
     struct str rest = piece->batches;
     struct batch_header h;
     bool changed = false;
-    enum err err;
 
     while (!batch_header_parse(rest.ptr, rest.len, &h) &&
            h.base_offset < piece->to) {
-        int64_t offset = MAX(h.base_offset, piece->from);
-
-        if (log_repair_may_lack_epoch(log, offset)) {
-            must(pthread_mutex_lock(&log->epochs_lock) == 0);
-            changed |= epochs_insert(&log->epochs, h.leader_epoch, offset);
-            must(pthread_mutex_unlock(&log->epochs_lock) == 0);
-        }
+        changed |= log_repair_learn_epoch(log, h.leader_epoch,
+                                          MAX(h.base_offset, piece->from));
         rest = str_sub(rest.ptr + h.bytes, rest.len - (size_t)h.bytes);
     }
     log->epochs_changed |= changed;
-    if (!log->epochs_changed) {
-        return ERR_NONE;
-    }
-    point_lock_files(&log->flush.point);
-    err = log_save_epochs(log, &job->why);
-    point_unlock_files(&log->flush.point);
-    return err;
+    return log_repair_save_epochs(log, &job->why);
 }
 
 static void log_repair_merge(struct log_repair_job *job,
