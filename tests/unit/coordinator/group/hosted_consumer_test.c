@@ -48,7 +48,9 @@ beat_new(struct node *node, const char *who, int32_t epoch, bool later)
         .client_id = STR_LIT("test"),
         .client_host = STR_LIT("/host"),
         .principal = &beat->principal};
-    node_member(node, who)[0] = who[0];
+    if (epoch == 0) { /* later, another loop may be reading the id */
+        node_member(node, who)[0] = who[0];
+    }
     return &beat->in;
 }
 
