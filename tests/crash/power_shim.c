@@ -49,6 +49,7 @@
 #include <sys/syscall.h>
 #include <sys/types.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 /* The function of that name in the next library. */
@@ -156,6 +157,17 @@ static void power_lock(void)
 static void power_unlock(void)
 {
     pthread_mutex_unlock(&power.lock);
+}
+
+/* Lets another thread record what it has just done. The wait is limited, since
+ * a test may make that thread hang. */
+void _exit(int status)
+{
+    struct timespec limit = {.tv_sec = time(NULL) + 5};
+
+    (void)pthread_mutex_timedlock(&power.lock, &limit);
+    NEXT(_exit)(status);
+    abort();
 }
 
 /* Tells of the first `bytes` of the parts, which were written at the position;
