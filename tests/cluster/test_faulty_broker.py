@@ -238,15 +238,21 @@ def test_a_leader_with_async_overrules_no_follower_that_syncs(new_cluster):
     assert cluster[3].on_disk("t") == before
 
 
-@pytest.mark.slow
-def test_uncommitted_records_are_kept_for_a_day(new_cluster):
-    cluster = new_cluster(**OFTEN).start()
+def stop_with_uncommitted_record(cluster):
+    """Stops both replicas of "t". Only broker 1 has its last record."""
     one, two, _ = cluster
     create_on(one, "t", [1, 2], **{"min.insync.replicas": 2})
     cluster.produce("t", [b"a"])
     two.stop()
     assert write_error(one, "t") == 0
     one.stop()
+
+
+@pytest.mark.slow
+def test_uncommitted_records_are_kept_for_a_day(new_cluster):
+    cluster = new_cluster(**OFTEN).start()
+    one, two, _ = cluster
+    stop_with_uncommitted_record(cluster)
     assert cluster.start(two).leader("t") is two
     cluster.start().wait_in_sync("t")
     kept, = one.data.glob("log/t-0/*.uncommitted")
@@ -357,11 +363,7 @@ def write_ahead_on_follower(cluster, value):
 
 def test_no_replay_hides_the_uncommitted_end_of_an_older_folder(cluster):
     one, two, _ = cluster
-    create_on(one, "t", [1, 2], **{"min.insync.replicas": 2})
-    cluster.produce("t", [b"a"])
-    two.stop()
-    assert write_error(one, "t") == 0
-    one.stop()
+    stop_with_uncommitted_record(cluster)
     save(one, "t-0")
     assert cluster.start(two).leader("t") is two
     cluster.start().wait_in_sync("t")

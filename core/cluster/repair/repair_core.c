@@ -74,7 +74,7 @@ static void repair_core_wait_for_source(struct repair_core *core, enum err err)
                                                 .broker = (int32_t)core->source,
                                                 .err = err};
     }
-    if (err != ERR_CORRUPT) { /* which concerns only one range */
+    if (err != ERR_CORRUPT) { /* that error concerns only one range */
         core->cursor = INT64_MAX;
     }
 }

@@ -158,7 +158,7 @@ static void log_repair_install(struct log_repair_job *job)
         (void)err; /* storing the list is retried */
     }
     log_rebuild_first_epochs(log);
-    (void)!log_repair_save_epochs(log, NULL); /* or the next flush does */
+    (void)!log_repair_save_epochs(log, NULL); /* the next flush retries */
     repair_txns_install(run);
 }
 

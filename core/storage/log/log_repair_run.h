@@ -35,9 +35,8 @@ struct repair_run {
     struct view_list *list; /* as the run began */
     int64_t end_offset;     /* only segments below it may be replaced */
     int64_t wall_ms;
-    /* When repaired batches count as seen, if a start could not read them:
-     * their producers may still retry. Otherwise 0, which revives no expired
-     * one. */
+    /* The earliest last-seen time of repaired producers. It is now if a start
+     * missed their batches, since they may still retry; otherwise it is 0. */
     int64_t seen_ms;
     bool is_widened;
     bool accepts_loss;

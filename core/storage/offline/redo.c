@@ -9,8 +9,8 @@
  * 4. Remove the marks, and then the files, oldest first.
  *
  * An append is skipped if it lies below the log's flushed point, or if its
- * segment or folder is gone, or if the folder is another topic's, or from
- * before the append's leader epoch. */
+ * segment or folder is gone. It is also skipped if the folder is another
+ * topic's, or older than the append's leader epoch. */
 #include "storage/offline/redo.h"
 
 #include "base/array.h"
@@ -62,7 +62,7 @@ struct redo {
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
     bool has_replicas;   /* other brokers supply what missing files had */
-    bool keeps_files;    /* an older folder has not got its appends */
+    bool keeps_files;    /* appends to an older folder were skipped */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
     struct {
@@ -437,8 +437,7 @@ static enum err redo_sync_logs(struct redo *redo, struct why *why)
     return err;
 }
 
-/* A file that was not replayed in full is kept under another name, for people.
- */
+/* A file that was not replayed in full is kept under another name. */
 static enum err redo_remove_file(struct redo *redo,
                                  const struct redo_file *file, struct why *why)
 {

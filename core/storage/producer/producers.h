@@ -58,7 +58,7 @@ struct log_producers {
      */
     bool (*remembers)(struct log_producers *producers, int64_t before_offset);
     /* What save() gave; one of the two is null when only the other is there.
-     * saved_ms: when, by the wall clock: Kafka's bytes do not tell.
+     * saved_ms: when the producers in Kafka's bytes count as last seen.
      * Errors: ERR_CORRUPT (nothing was loaded: an older one is tried). */
     enum err (*load)(struct log_producers *producers, struct str kafka,
                      struct str deep, int64_t saved_ms);
