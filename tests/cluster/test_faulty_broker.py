@@ -421,12 +421,13 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
     assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("is_repaired", [True, False])
-def test_a_leader_without_its_first_epochs_cuts_a_fork(cluster, is_repaired):
+def fork_on_three(cluster, before, after):
+    """Broker 3 has an uncommitted record behind `before`, where the others have
+    `after`. All are stopped, and broker 2 has led last."""
     one, two, three = cluster
     create_on(one, "t", [3, 1, 2], **{"segment.bytes": MIB})
-    cluster.produce("t", [b"a"])
+    for value in before:
+        cluster.produce("t", [value])
     wait_equal(cluster, "t")
     with three.connect() as connection:
         one.pause()
@@ -435,12 +436,28 @@ def test_a_leader_without_its_first_epochs_cuts_a_fork(cluster, is_repaired):
     for node in cluster:
         node.kill()
     cluster.start(one, two)
-    for value in b"b", bytes(700_000), bytes(700_000):
+    for value in after:
         cluster.produce("t", [value])
     elect(cluster, 2)
     one.stop()
     two.stop()
-    delete(two, "0" * 20 + ".log", "leader-epoch-checkpoint")
+
+
+BIG = bytes(700_000)  # a segment holds one
+FORKS = {"first": (0, [b"a"], [b"b", BIG, BIG]),
+         "middle": (1, [BIG, BIG], [b"b", b"c", BIG]),
+         "last": (1, [BIG, BIG], [b"b"]),
+         "only": (0, [b"a"], [b"b"])}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_repaired", [True, False])
+@pytest.mark.parametrize("segment", FORKS)
+def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
+    one, two, three = cluster
+    base, before, after = FORKS[segment]
+    fork_on_three(cluster, before, after)
+    delete(two, f"{base:020}.log", "leader-epoch-checkpoint")
     if is_repaired:
         cluster.start(one, two)
         until("the repair", lambda: one.on_disk("t") == two.on_disk("t"))
@@ -448,5 +465,12 @@ def test_a_leader_without_its_first_epochs_cuts_a_fork(cluster, is_repaired):
     else:
         cluster.start(two, three)
         until("the repair waits", lambda: "waiting for broker" in said(two))
+        two.kill()  # the next start finds a list with the right checksum
+        waits = said(two).count("waiting for broker")
+        cluster.start(two)
+        until("it waits again",
+              lambda: said(two).count("waiting for broker") > waits)
     wait_whole(cluster.start(), "t")
-    assert values(cluster, "t")[:2] == [b"a", b"b"]
+    assert values(cluster, "t") == before + after
+    assert not any(b"fork" in path.read_bytes()
+                   for node in cluster for path in segments(node, "t"))

@@ -191,8 +191,9 @@ static void take_repair(struct world *w)
     if (DECODES(w, repair_request, &asked) && asked.from >= 0 &&
         !epochs_decode(&epochs, asked.epochs) &&
         !repair_core_shared_end(
-            (struct repair_history){&epochs, asked.end_offset},
-            (struct repair_history){&w->epochs, w->log.end}, w->log.durable,
+            (struct repair_history){&epochs, asked.end_offset,
+                                    asked.guessed_end},
+            (struct repair_history){&w->epochs, w->log.end, 0}, w->log.durable,
             asked.from, &end)) {
         must(end <= w->log.end);
     }

@@ -257,6 +257,7 @@ enum err repair_core_shared_end(struct repair_history damaged,
 {
     int32_t epoch =
         MIN(epochs_last(damaged.epochs), epochs_last(source.epochs));
+    int64_t damaged_end;
 
     if (epochs_of(damaged.epochs, from) < 0 ||
         epochs_of(source.epochs, from) < 0) {
@@ -266,7 +267,6 @@ enum err repair_core_shared_end(struct repair_history damaged,
     }
     for (;;) { /* each pass lowers the epoch */
         int32_t in_damaged;
-        int64_t damaged_end;
         int64_t source_end;
 
         epochs_end(damaged.epochs, epoch, damaged.end, &in_damaged,
@@ -274,7 +274,14 @@ enum err repair_core_shared_end(struct repair_history damaged,
         epochs_end(source.epochs, in_damaged, source.end, &epoch, &source_end);
         if (epoch == in_damaged) {
             *out = MIN(damaged_end, source_end);
-            return from >= *out && from < committed ? ERR_CORRUPT : ERR_NONE;
+            break;
         }
     }
+    if (from >= *out) {
+        return from < committed ? ERR_CORRUPT : ERR_NONE;
+    }
+    if (damaged_end <= damaged.guessed_end) {
+        *out = MIN(*out, committed);
+    }
+    return from < *out ? ERR_NONE : ERR_OFFSET_NOT_AVAILABLE;
 }

@@ -101,14 +101,15 @@ struct repair_verdict repair_core_verdict(const struct repair_core *core,
 struct repair_history {
     const struct epochs *epochs;
     int64_t end;
+    int64_t guessed_end; /* see log_guessed_end() */
 };
 
 /* The offset below which the source has the same records as the damaged log,
  * from `from` on. Two logs with a leader epoch in common are equal up to the
- * earlier of its two ends, committed or not. If a log has lost its epochs, only
- * the source's committed records count.
- * Errors: ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet), ERR_CORRUPT
- * (it has committed records of another history at `from`). */
+ * earlier of its two ends, committed or not. If a log has lost its epochs, or
+ * has guessed that end, only the source's committed records count. Errors:
+ * ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet), ERR_CORRUPT (it has
+ * committed records of another history at `from`). */
 MUST_USE enum err repair_core_shared_end(struct repair_history damaged,
                                          struct repair_history source,
                                          int64_t committed, int64_t from,

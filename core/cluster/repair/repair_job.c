@@ -73,12 +73,13 @@ static void job_answered(struct mesh_call *ask)
 
 static void job_ask(struct repair_job *job)
 {
-    struct repair_request request = {.topic = job->topic_id,
-                                     .partition = job->partition,
-                                     .from = job->log.want_from,
-                                     .to = job->log.want_to,
-                                     .end_offset =
-                                         log_end_offset(job->log.log)};
+    struct repair_request request = {
+        .topic = job->topic_id,
+        .partition = job->partition,
+        .from = job->log.want_from,
+        .to = job->log.want_to,
+        .guessed_end = log_guessed_end(job->log.log),
+        .end_offset = log_end_offset(job->log.log)};
     size_t bytes;
     char *epochs = epochs_encode(log_epochs(job->log.log), &bytes);
 

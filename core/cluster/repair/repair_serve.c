@@ -33,8 +33,10 @@ static enum err serve_find_end(const struct serving *serving, struct log *log,
 
     if (!err) {
         err = repair_core_shared_end(
-            (struct repair_history){&epochs, asked->end_offset},
-            (struct repair_history){log_epochs(log), log_end_offset(log)},
+            (struct repair_history){&epochs, asked->end_offset,
+                                    asked->guessed_end},
+            (struct repair_history){log_epochs(log), log_end_offset(log),
+                                    log_guessed_end(log)},
             log_visible_end(log), asked->from, out);
     }
     epochs_fini(&epochs);

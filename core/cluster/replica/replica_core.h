@@ -84,6 +84,7 @@ struct replica_ends {
     /* So many offsets at its end are lost. Their epochs may be lost too, and
      * the last known epoch then seems to reach the end. */
     int64_t lost_tail;
+    int64_t guessed_end; /* see log_guessed_end() */
     const struct epochs *epochs;
     bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */

@@ -31,6 +31,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .purged = log_purged_end(replica->log),
         .expired_end = log_expired_end(replica->log),
         .lost_tail = replica_lost_tail(replica, end),
+        .guessed_end = log_guessed_end(replica->log),
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
         .lacks_producers = log_lacks_producers(replica->log) ||

@@ -34,6 +34,7 @@ enum {
 #define NAMES_CLEAN    "compacted"
 #define NAMES_DAMAGE   "damage"
 #define NAMES_PURGED   "purged"
+#define NAMES_GUESSED  "guessed-epochs"
 #define NAMES_SEGMENTS "segments"
 #define NAMES_JOURNAL  "has-journal" /* see replica/replica_folder.c */
 #define NAMES_LOST     "lost-folder" /* see replica/replica_manager_lost.c */

@@ -297,6 +297,22 @@ int64_t small_files_load_clean(struct disk *disk, const char *folder)
     return err ? -1 : offset;
 }
 
+int64_t small_files_load_guessed(struct disk *disk, const char *folder)
+{
+    int64_t offset = -1;
+    enum err err = small_files_load_offset(
+        disk, folder, NAMES_GUESSED, small_files_clean_head, &offset, NULL);
+
+    return err ? -1 : offset;
+}
+
+enum err small_files_save_guessed(struct disk *disk, const char *folder,
+                                  int64_t offset, struct why *why)
+{
+    return small_files_save_offset(disk, folder, NAMES_GUESSED,
+                                   small_files_clean_head, offset, why);
+}
+
 /* *is_stored: it is from its own file. */
 static enum err small_files_find_purged(struct disk *disk, const char *folder,
                                         int64_t *offset, bool *is_stored,

@@ -7,6 +7,7 @@
  *   segments, damage   the closed segments; the damaged ranges
  *   compacted          "version: 0", "end_offset: N"
  *   purged             "version: 0", "end_offset: N"
+ *   guessed-epochs     "version: 0", "end_offset: N"
  *   partition.metadata Kafka's: "version: 0", "topic_id: <base64>"
  *   producer-state, <offset>.producers   ours: offset, CRC, the deep bytes
  *   <offset>.snapshot  Kafka's own, with its own CRC
@@ -101,6 +102,12 @@ MUST_USE enum err small_files_save_start(struct disk *disk, const char *folder,
 int64_t small_files_load_clean(struct disk *disk, const char *folder);
 MUST_USE enum err small_files_save_clean(struct disk *disk, const char *folder,
                                          int64_t offset, struct why *why);
+
+/* See log_guessed_end(). -1: the file is missing or unreadable. */
+int64_t small_files_load_guessed(struct disk *disk, const char *folder);
+MUST_USE enum err small_files_save_guessed(struct disk *disk,
+                                           const char *folder, int64_t offset,
+                                           struct why *why);
 
 /* No file gives an empty list. Errors: ERR_CORRUPT (the log has damage, at
  * unknown offsets), ERR_LIMIT, ERR_DISK. */

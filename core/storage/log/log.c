@@ -681,6 +681,11 @@ const struct epochs *log_epochs(const struct log *log)
     return &log->epochs;
 }
 
+int64_t log_guessed_end(const struct log *log)
+{
+    return log->guessed_end;
+}
+
 int64_t log_next_offset(const struct log *log)
 {
     return log->next_offset;

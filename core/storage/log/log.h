@@ -309,6 +309,10 @@ MUST_USE enum err log_begin_epoch(struct log *log, int32_t leader_epoch,
 void log_end_epoch(struct log *log);
 /* Owner loop. Borrowed while the log is open. */
 const struct epochs *log_epochs(const struct log *log);
+/* Owner loop. An epoch that is listed to end at or below this offset may end
+ * earlier, because the list was rebuilt around damage. 0: all ends are known.
+ */
+int64_t log_guessed_end(const struct log *log);
 /* Owner loop. The last epoch of the log; -1: none. */
 int32_t log_last_epoch(const struct log *log);
 /* Any loop. For OffsetForLeaderEpoch: the largest epoch <= leader_epoch and

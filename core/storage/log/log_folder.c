@@ -123,6 +123,8 @@ static void log_folder_name(void *arg, const char *name, bool is_folder)
         folder->has_list = true;
     } else if (strcmp(name, NAMES_DAMAGE) == 0) {
         folder->has_damage = true;
+    } else if (strcmp(name, NAMES_GUESSED) == 0) {
+        folder->has_guessed_epochs = true;
     } else if (strcmp(name, NAMES_CLEAN) == 0) {
         folder->was_compacted = true;
     } else if (strcmp(name, NAMES_PURGED) == 0) {

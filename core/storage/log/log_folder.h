@@ -27,6 +27,7 @@ struct log_folder {
                    indexes of the point's segment are as a stop sealed them */
     bool has_list; /* these four files are there */
     bool has_damage;
+    bool has_guessed_epochs;
     bool was_compacted;
     bool was_purged;
     bool has_aborts;        /* some segment has a .txnindex */

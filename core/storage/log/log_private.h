@@ -145,6 +145,7 @@ struct log {
     bool no_epochs;       /* see struct log_options */
     bool unchanged;       /* since it was opened: a stop writes nothing */
     int64_t end_offset;   /* written */
+    int64_t guessed_end;  /* see log_guessed_end() */
     int64_t next_offset;  /* given */
     struct list queue;    /* log_append.node: not written yet */
     struct list answered; /* log_append.node: done() is due */

@@ -787,8 +787,10 @@ static bool log_rebuild_damaged_header(struct file *file,
 }
 
 /* Adds the epochs that only damaged batches have. Without them, the followers'
- * good copies of these batches would look like a fork, and be cut. */
-static void log_rebuild_damaged_epochs(struct log *log, struct segment *segment)
+ * good copies of these batches would look like a fork, and be cut. Takes these
+ * batches off the list unread. */
+static void log_rebuild_damaged_epochs(struct log *log, struct segment *segment,
+                                       struct damage_list *unread)
 {
     struct segment_damage damage = {0};
     struct lazy_handle *handle = NULL;
@@ -810,6 +812,7 @@ static void log_rebuild_damaged_epochs(struct log *log, struct segment *segment)
             }
             damage.position += (uint64_t)h.bytes;
             damage.offset = h.base_offset + h.last_offset_delta + 1;
+            (void)damage_remove(unread, h.base_offset, damage.offset);
         }
     }
     if (handle != NULL) {
@@ -817,18 +820,19 @@ static void log_rebuild_damaged_epochs(struct log *log, struct segment *segment)
     }
 }
 
-enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
+/* Lists the epochs of the good batches that begin below `to`. *agrees: the list
+ * `other` gives each of them the same epoch. */
+static enum err log_rebuild_read_epochs(struct log *log, int64_t to,
+                                        struct epochs *seen,
+                                        const struct epochs *other,
+                                        bool *agrees)
 {
-    struct log *log = r->log;
-    struct epochs seen = {0};
-    struct segment_spot first;
     int64_t start = log_start_offset(log);
-    bool agrees = true;
-    enum err err;
+    struct segment_spot first;
+    enum err err = log_rebuild_batch_at(log, start, &first);
 
-    epochs_fini(&log->epochs); /* the searches must not rely on them */
-    err = log_rebuild_batch_at(log, start, &first);
-    while (!err) {
+    *agrees = true;
+    while (!err && first.base_offset < to) {
         int32_t epoch = first.leader_epoch;
         int64_t from = MAX(first.base_offset, start);
         int64_t end = 0;
@@ -836,39 +840,78 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
         err = log_rebuild_epoch_end(log, &first, &end);
         err = err ? err : log_rebuild_batch_at(log, end, &first);
         /* An epoch above the next one is a flipped bit. */
-        if (epoch > epochs_last(&seen) &&
-            (err || first.leader_epoch >= epoch)) {
-            (void)epochs_assign(&seen, epoch, from);
-            agrees = agrees && epochs_of(doubted, from) == epoch &&
-                     epochs_of(doubted, end - 1) == epoch;
+        if (epoch > epochs_last(seen) && (err || first.leader_epoch >= epoch)) {
+            (void)epochs_assign(seen, epoch, from);
+            *agrees = *agrees && epochs_of(other, from) == epoch &&
+                      epochs_of(other, end - 1) == epoch;
         }
     }
-    log->epochs = agrees ? *doubted : seen;
-    *doubted = agrees ? seen : *doubted;
-    for (uint32_t i = 0; i < log->segment_count; i++) {
-        log_rebuild_damaged_epochs(log, log->segments[i]);
-    }
-    (void)epochs_cut_end(&log->epochs, log->end_offset);
-    r->changed = true;
-    r->epochs_changed = true;
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-void log_rebuild_first_epochs(struct log *log)
+/* The offset behind the last unread range in which an epoch may begin; 0: there
+ * is no such range. */
+static int64_t log_rebuild_guessed_end(struct log *log,
+                                       const struct damage_list *unread)
+{
+    for (uint32_t i = unread->count; i > 0; i--) {
+        const struct log_damage *range = &unread->ranges[i - 1];
+        struct segment_spot next;
+
+        if (log_rebuild_batch_at(log, range->to, &next)) {
+            return log->end_offset;
+        }
+        if (next.leader_epoch != epochs_of(&log->epochs, range->from - 1)) {
+            return next.base_offset;
+        }
+    }
+    return 0;
+}
+
+enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted,
+                            int64_t *guessed_end)
+{
+    struct log *log = r->log;
+    struct damage_list unread = {0};
+    struct epochs seen = {0};
+    bool agrees;
+    enum err err;
+
+    epochs_fini(&log->epochs); /* the searches must not rely on them */
+    err = log_rebuild_read_epochs(log, INT64_MAX, &seen, doubted, &agrees);
+    agrees = agrees && doubted->count > 0;
+    log->epochs = agrees ? *doubted : seen;
+    *doubted = agrees ? seen : *doubted;
+    log_damage_list(log, &unread);
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        log_rebuild_damaged_epochs(log, log->segments[i], &unread);
+    }
+    (void)epochs_cut_end(&log->epochs, log->end_offset);
+    *guessed_end = agrees ? 0 : log_rebuild_guessed_end(log, &unread);
+    damage_fini(&unread);
+    r->changed = true;
+    r->epochs_changed = true;
+    return err;
+}
+
+/* Adds the epochs of the batches in front of the list, once none of them is
+ * damaged. A partial list would let a replica with a fork supply the rest. */
+static enum err log_rebuild_first_epochs(struct log *log)
 {
     int64_t from = log_start_offset(log);
-    int64_t to = epochs_first_start(&log->epochs);
+    int64_t to = log->epochs.count > 0 ? epochs_first_start(&log->epochs)
+                                       : log->end_offset;
     struct epochs seen = {0};
-    struct segment_spot first;
-    enum err err = log_damage_in(log, from, to, NULL) ? ERR_DAMAGED : ERR_NONE;
+    bool agrees;
+    enum err err;
 
-    while (!err && from < to) {
-        err = log_rebuild_batch_at(log, from, &first);
-        if (!err) {
-            (void)epochs_assign(&seen, first.leader_epoch,
-                                MAX(first.base_offset, from));
-            err = log_rebuild_epoch_end(log, &first, &from);
-        }
+    if (log->no_epochs || from >= to || log_damage_in(log, from, to, NULL)) {
+        return ERR_NONE;
+    }
+    err = log_rebuild_read_epochs(log, to, &seen, &log->epochs, &agrees);
+    if (!err && log->epochs.count == 0) {
+        (void)log_assign_epoch(log, epochs_last(&seen),
+                               epochs_last_start(&seen));
     }
     must(pthread_mutex_lock(&log->epochs_lock) == 0);
     while (!err && epochs_last(&seen) >= 0) {
@@ -879,4 +922,21 @@ void log_rebuild_first_epochs(struct log *log)
     }
     must(pthread_mutex_unlock(&log->epochs_lock) == 0);
     epochs_fini(&seen);
+    return err;
+}
+
+void log_rebuild_complete_epochs(struct log *log)
+{
+    char path[NAMES_PATH_BYTES];
+    enum err err = log_rebuild_first_epochs(log);
+
+    if (!err && log->epochs_changed) {
+        err = log_save_epochs(log, NULL);
+    }
+    if (!err && log->guessed_end > 0 &&
+        !log_damage_in(log, 0, log->guessed_end, NULL)) {
+        log->guessed_end = 0;
+        names_join(path, log->folder, NAMES_GUESSED);
+        (void)!disk_remove(log->env->disk, path, NULL);
+    }
 }

@@ -64,14 +64,16 @@ MUST_USE enum err log_rebuild_scan(struct log_rebuild *r,
                                    const struct recover_plan *plan,
                                    struct why *why);
 /* The file of epochs is in doubt. Keeps its list, doubted, if the batches agree
- * with it, and takes the epochs from them if not. */
+ * with it, and takes the epochs from them if not. See log_guessed_end(). */
 MUST_USE enum err log_rebuild_epochs(struct log_rebuild *r,
-                                     struct epochs *doubted);
+                                     struct epochs *doubted,
+                                     int64_t *guessed_end);
 /* No batch follows: the last one's epoch is believed. */
 void log_rebuild_last_epoch(struct log_rebuild *r);
 
-/* Adds the epochs of the batches in front of the list, once none of them is
- * damaged. A partial list would let a replica with a fork supply the rest. */
-void log_rebuild_first_epochs(struct log *log);
+/* Stores the epochs that repaired batches tell, and ends the guess once its
+ * damage is gone. After an error, the next repair or start tries again. In an
+ * open log, call it under point_lock_files(). */
+void log_rebuild_complete_epochs(struct log *log);
 
 #endif

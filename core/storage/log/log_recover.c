@@ -603,6 +603,31 @@ static enum err log_recover_clean_end(const struct log_recover *r,
     return err == ERR_FULL ? log_compact_void(log, why) : err;
 }
 
+/* Rebuilds a lost or doubted list of epochs. A guess is stored before the list,
+ * which the next start would trust. */
+static enum err log_recover_epochs(struct log_recover *r, struct why *why)
+{
+    struct log *log = r->b.log;
+    bool has_copies = r->folder.has_copies && !log->no_epochs;
+    int64_t end = 0;
+    enum err err = ERR_NONE;
+
+    if (r->folder.has_guessed_epochs) {
+        int64_t stored = small_files_load_guessed(log->env->disk, log->folder);
+
+        log->guessed_end = stored > 0 ? stored : log->end_offset;
+    }
+    if (r->folder.doubts_epochs ||
+        (has_copies && r->b.learns_epochs && log_is_damaged(log))) {
+        err = log_rebuild_epochs(&r->b, &r->folder.doubted, &end);
+    }
+    if (!err && has_copies && end > log->guessed_end) {
+        log->guessed_end = end;
+        err = small_files_save_guessed(log->env->disk, log->folder, end, why);
+    }
+    return log_rebuild_full(&r->b, err, why);
+}
+
 /* Stores what recovery has changed. */
 static enum err log_recover_store(struct log_recover *r, const char *sibling,
                                   struct why *why)
@@ -702,9 +727,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
         int64_t first = log->segments[0]->base;
 
         atomic_store(&log->view.start, MAX(r.folder.start, first));
-        if (r.folder.doubts_epochs) {
-            err = log_rebuild_epochs(&r.b, &r.folder.doubted);
-        }
+        err = log_recover_epochs(&r, why);
     }
     if (!err) {
         if (log_cut_epochs(log, log_start_offset(log), INT64_MAX)) {
@@ -716,6 +739,9 @@ enum err log_recover(struct log *log, const struct log_options *options,
     if (!err) {
         log_recover_damage(&r);
         err = log_recover_store(&r, options->sibling, why);
+    }
+    if (!err && r.folder.has_guessed_epochs) {
+        log_rebuild_complete_epochs(log);
     }
     err = err ? err : log_recover_clean_end(&r, why);
     err = err ? err : log_recover_list(&r, options, why);

@@ -157,8 +157,9 @@ static void log_repair_install(struct log_repair_job *job)
 
         (void)err; /* storing the list is retried */
     }
-    log_rebuild_first_epochs(log);
-    (void)!log_repair_save_epochs(log, NULL); /* the next flush retries */
+    point_lock_files(&log->flush.point);
+    log_rebuild_complete_epochs(log);
+    point_unlock_files(&log->flush.point);
     repair_txns_install(run);
 }
 

@@ -232,8 +232,8 @@ static void an_only_replica_needs_no_timer(void **unused)
 }
 
 /* The texts are checkpoints without their first line. -1: it cannot tell. */
-static int64_t shared(const char *damaged_text, const char *source_text,
-                      int64_t from)
+static int64_t shared_with_guess(const char *damaged_text, int64_t guessed_end,
+                                 const char *source_text, int64_t from)
 {
     struct epochs logs[2] = {{0}};
     const char *texts[] = {damaged_text, source_text};
@@ -245,12 +245,18 @@ static int64_t shared(const char *damaged_text, const char *source_text,
         (void)snprintf(text, sizeof(text), "0\n%s\n", texts[i]);
         assert_int_equal(epochs_decode(&logs[i], str_of(text)), ERR_NONE);
     }
-    err = repair_core_shared_end((struct repair_history){&logs[0], 100},
-                                 (struct repair_history){&logs[1], 90}, 50,
-                                 from, &end);
+    err = repair_core_shared_end(
+        (struct repair_history){&logs[0], 100, guessed_end},
+        (struct repair_history){&logs[1], 90, 0}, 50, from, &end);
     epochs_fini(&logs[0]);
     epochs_fini(&logs[1]);
     return err ? -1 : end;
+}
+
+static int64_t shared(const char *damaged_text, const char *source_text,
+                      int64_t from)
+{
+    return shared_with_guess(damaged_text, 0, source_text, from);
 }
 
 static void a_source_answers_only_for_the_same_history(void **unused)
@@ -275,10 +281,20 @@ static void without_epochs_only_committed_records_count(void **unused)
     assert_int_equal(shared("0", "1\n1 0", 95), 50);
 }
 
+static void below_a_guessed_end_only_committed_records_count(void **unused)
+{
+    const char *rebuilt = "2\n1 0\n2 70";
+
+    assert_int_equal(shared_with_guess(rebuilt, 70, "1\n1 0", 40), 50);
+    assert_int_equal(shared_with_guess(rebuilt, 70, "1\n1 0", 50), -1);
+    assert_int_equal(shared_with_guess(rebuilt, 70, "2\n1 0\n2 60", 50), 90);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_replica_supplies_what_it_has),
+        cmocka_unit_test(below_a_guessed_end_only_committed_records_count),
         cmocka_unit_test(offsets_are_lost_when_all_replicas_have_answered),
         cmocka_unit_test(a_replica_that_is_down_or_fails_is_awaited),
         cmocka_unit_test(pauses_grow_and_a_wait_is_logged_once),
