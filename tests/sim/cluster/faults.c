@@ -318,12 +318,15 @@ static void rot(struct node *any)
     }
 }
 
-/* As `rm BASE.*` or `rm *.SUFFIX`, most often for the oldest segment. */
+/* As `rm BASE.*` or `rm *.SUFFIX`, most often for the oldest segment. The list
+ * of leader epochs may go too. */
 static void remove_by_pattern(struct node *any)
 {
     struct paths files =
         folder_files(begin_harm(), target->folder, "", &scratch);
-    bool is_prefix = chance(70);
+    int percent = random_below(100);
+    bool is_prefix = percent < 70;
+    bool takes_epochs = percent < 30;
     const char *model;
     size_t stem;
 
@@ -334,9 +337,11 @@ static void remove_by_pattern(struct node *any)
     stem = strcspn(model, ".");
     for (int i = 0; i < files.count; i++) {
         const char *path = files.items[i];
+        bool matches =
+            is_prefix ? strncmp(path, model, stem) == 0
+                      : strcmp(path + strcspn(path, "."), model + stem) == 0;
 
-        if (is_prefix ? strncmp(path, model, stem) == 0
-                      : strcmp(path + strcspn(path, "."), model + stem) == 0) {
+        if (matches || (takes_epochs && strstr(path, "leader-epoch") != NULL)) {
             remove_file(path);
         }
     }
