@@ -421,6 +421,11 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
     assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
 
 
+def try_to_elect(node):
+    return node.cli("cluster", "elect", "t", "--partition", 0, "--broker", node.id,
+                    "--yes", status=None).returncode == 0
+
+
 def fork_on_three(cluster, before, after):
     """Broker 3 has an uncommitted record behind `before`, where the others have
     `after`. All are stopped, and broker 2 has led last."""
@@ -461,7 +466,7 @@ def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
     if is_repaired:
         cluster.start(one, two)
         until("the repair", lambda: one.on_disk("t") == two.on_disk("t"))
-        elect(cluster, 2)
+        until("it can lead", lambda: try_to_elect(two))
     else:
         cluster.start(two, three)
         until("the repair waits", lambda: "waiting for broker" in said(two))
@@ -474,3 +479,50 @@ def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
     assert values(cluster, "t") == before + after
     assert not any(b"fork" in path.read_bytes()
                    for node in cluster for path in segments(node, "t"))
+    until("the guess has ended", lambda: not list(two.data.glob("log/t-0/guessed-*")))
+
+
+@pytest.mark.slow
+def test_the_epochs_are_deleted_with_their_checksum(cluster):
+    one, two, _ = cluster
+    fork_on_three(cluster, [b"a"], [b"b", BIG, BIG, BIG])
+    delete(two, "flushed-point", "leader-epoch-checkpoint")
+    cluster.start(one, two)
+    until("it can lead", lambda: try_to_elect(two))
+    wait_whole(cluster.start(), "t")
+    elect(cluster, 3)
+    assert values(cluster, "t")[:2] == [b"a", b"b"]
+
+
+def lose_tail_of_last_leader(cluster, pattern, **configs):
+    """The followers die before they hear that the last record is committed."""
+    one, two, three = cluster
+    create_on(one, "t", [1, 2, 3], **{"segment.bytes": MIB}, **configs)
+    for value in BIG, BIG, b"z":
+        cluster.produce("t", [value])
+    two.kill()
+    three.kill()
+    one.stop()
+    delete(one, pattern, "leader-epoch-checkpoint")
+    cluster.start()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("pattern", ["*01.log", "*.log"])
+def test_a_leader_without_its_epochs_does_not_wait_for_ever(cluster, pattern):
+    lose_tail_of_last_leader(cluster, pattern)
+    wait_whole(cluster, "t")
+    assert values(cluster, "t") == [BIG, BIG, b"z"]
+
+
+@pytest.mark.slow
+def test_an_operator_keeps_records_that_no_follower_knows_as_committed(cluster):
+    one, two, _ = cluster
+    lose_tail_of_last_leader(cluster, "*.log", **{"min.insync.replicas": 1})
+    until("it is repaired, or the log has the remedy",
+          lambda: "Lost leader epochs" in said(one) or
+          one.on_disk("t") == two.on_disk("t"))
+    one.stop()
+    until("it can lead", lambda: try_to_elect(two))
+    wait_whole(cluster.start(), "t")
+    assert values(cluster, "t") == [BIG, BIG, b"z"]

@@ -101,6 +101,14 @@ struct str repair_text_remedy(const struct repair_finding *finding,
                             finding->broker, finding->topic->name.ptr,
                             finding->partition);
     }
+    if (verdict->err == ERR_OFFSET_NOT_AVAILABLE) {
+        return arena_printf(
+            arena,
+            "broker %d has these offsets, but cannot tell whether they were "
+            "committed; start all replicas, or see \"Lost leader epochs\" in "
+            "the page Problems",
+            verdict->broker);
+    }
     return arena_printf(
         arena,
         "%s broker %d; if it is gone for good, run `tidemark cluster "

@@ -69,18 +69,41 @@ static bool conflict_core_may_yield(const struct replica_core *core,
            (!core->has_journal || conflict_core_has_successor(core));
 }
 
-/* Whether an eligible follower's last epoch begins in the leader's lost tail,
- * where the leader knows nothing of it. No repair can then match the two logs.
- */
-static bool conflict_core_lost_epoch(const struct replica_follower *follower,
-                                     const struct copy_request_report *report,
+bool conflict_core_lacks_epoch(const struct copy_request_report *report,
+                               const struct replica_ends *log)
+{
+    int32_t epoch;
+    int64_t end;
+
+    epochs_end(log->epochs, report->last_epoch, log->end, &epoch, &end);
+    return report->last_epoch >= 0 && report->end_offset > log->start &&
+           (epochs_of(log->epochs, report->end_offset - 1) < 0 ||
+            (end > 0 && end <= log->guessed_end));
+}
+
+/* Whether the follower's last epoch begins in the leader's lost tail, where the
+ * leader knows nothing of it. */
+static bool conflict_core_lost_epoch(const struct copy_request_report *report,
                                      const struct replica_ends *log)
 {
-    return (follower->is_in_sync || follower->is_in_elr) && report->can_lead &&
-           !report->awaits_repair &&
-           report->last_epoch_start >= log->end - log->lost_tail &&
+    return report->last_epoch_start >= log->end - log->lost_tail &&
            report->last_epoch_start < log->end &&
            report->last_epoch > epochs_of(log->epochs, log->end - 1);
+}
+
+/* Whether a damaged leader cannot compare its log with that of a whole,
+ * eligible follower. Each would wait for the other, so the leader gives way. */
+static bool conflict_core_cannot_compare(
+    const struct replica_core *core, const struct replica_follower *follower,
+    const struct copy_request_report *report, const struct replica_ends *log)
+{
+    if (!(follower->is_in_sync || follower->is_in_elr) || !report->can_lead ||
+        report->awaits_repair) {
+        return false;
+    }
+    return conflict_core_lost_epoch(report, log) ||
+           (log->awaits_repair && report->durable_end >= core->high_watermark &&
+            conflict_core_lacks_epoch(report, log));
 }
 
 static struct replica_conflict conflict_core_find(
@@ -93,7 +116,7 @@ static struct replica_conflict conflict_core_find(
 
     if (conflict_core_is_amnesic(core, report)) {
         conflict.from = MAX(core->high_watermark, core->epoch_start);
-    } else if (conflict_core_lost_epoch(follower, report, log)) {
+    } else if (conflict_core_cannot_compare(core, follower, report, log)) {
         conflict.from = report->last_epoch_start;
         conflict.to = report->end_offset;
     } else if (report->committed_end <= MAX(shared, log->start)) {

@@ -273,17 +273,6 @@ static bool replica_core_predates(const struct copy_request_report *report,
            report->last_epoch < epochs_of(log->epochs, log->start);
 }
 
-/* Whether the leader has lost the epoch at the follower's last offset, or has
- * only guessed that it ends at epoch_end. */
-static bool replica_core_lacks_epoch(const struct copy_request_report *report,
-                                     const struct replica_ends *log,
-                                     int64_t epoch_end)
-{
-    return report->last_epoch >= 0 && report->end_offset > log->start &&
-           (epochs_of(log->epochs, report->end_offset - 1) < 0 ||
-            (log->guessed_end > 0 && epoch_end <= log->guessed_end));
-}
-
 /* The epoch by which the two logs are compared. A batch's epoch lies outside
  * its CRC, so recovery may have read too high a one in the follower's last
  * batch. In a compacted log a higher one can be right: it is doubted only if
@@ -325,9 +314,8 @@ static bool replica_core_matches(const struct replica_follower *follower,
         refusal->offset = log->end;
     }
     /* The follower's epoch may be one that only damaged batches had here. */
-    if (log->awaits_repair &&
-        (refusal->epoch < report->last_epoch ||
-         replica_core_lacks_epoch(report, log, refusal->offset))) {
+    if (log->awaits_repair && (refusal->epoch < report->last_epoch ||
+                               conflict_core_lacks_epoch(report, log))) {
         refusal->kind = UPDATE_RETRY;
         return false;
     }

@@ -278,6 +278,10 @@ bool conflict_core_is_stale(const struct replica_core *core);
  * batch from the start of that epoch up to *to. */
 bool conflict_core_skips_epoch(const struct copy_request_report *report,
                                const struct replica_ends *log, int64_t *to);
+/* Whether the leader has lost the epoch at the follower's last offset, or has
+ * only guessed where the follower's last epoch ends. */
+bool conflict_core_lacks_epoch(const struct copy_request_report *report,
+                               const struct replica_ends *log);
 /* A follower whose conflict the controller must hear of; NULL: none. */
 const struct replica_follower *
 conflict_core_to_report(const struct replica_core *core);

@@ -251,8 +251,8 @@ bool point_is_replaced(struct point *point)
     err = point->file == NULL
               ? ERR_CLOSED
               : file_open(point->disk, path, FILE_READ, &named, NULL);
-    is_replaced =
-        err ? err == ERR_NOT_FOUND : file_inode(named) != file_inode(point->file);
+    is_replaced = err ? err == ERR_NOT_FOUND
+                      : file_inode(named) != file_inode(point->file);
     point_unlock(&point->lock);
     file_close(named);
     return is_replaced;
@@ -318,7 +318,8 @@ static enum err point_save_all(struct point *point, uint32_t cuts,
     for (; !err && files != NULL; files = files->next) {
         bool was_cut = cuts != point_cuts(point);
 
-        if ((was_cut && files->offset > point->cut_offset) ||
+        if (files->is_outdated ||
+            (was_cut && files->offset > point->cut_offset) ||
             (are_staged && files->is_optional)) {
             continue;
         }
@@ -347,7 +348,7 @@ enum err point_stage_files(struct point *point, uint32_t cuts,
 
     point_lock(&point->storing);
     for (; !err && files != NULL; files = files->next) {
-        if (files->is_synced && !files->is_optional &&
+        if (files->is_synced && !files->is_optional && !files->is_outdated &&
             cuts == point_cuts(point)) {
             err = point_file_write(point->disk, files, SMALL_FILES_STAGED, why);
         }

@@ -44,6 +44,7 @@ struct point_file {
     /* A start can make it again from a few batches. A job that waits for
      * barriers leaves it out. */
     bool is_optional;
+    bool is_outdated; /* a newer one is saved; under point_lock_files() */
 };
 
 struct point {

@@ -195,6 +195,18 @@ void flush_file(struct flush *flush, struct point_file *file)
     *at = file;
 }
 
+void flush_cancel_file(struct flush *flush, const char *path)
+{
+    struct point_file *lists[] = {flush->files, flush->job.files};
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        for (struct point_file *file = lists[i]; file != NULL;
+             file = file->next) {
+            file->is_outdated |= strcmp(file->path, path) == 0;
+        }
+    }
+}
+
 const struct point_file *flush_pending_state(const struct flush *flush,
                                              int64_t offset)
 {

@@ -11,8 +11,8 @@
  * The flushed end then runs ahead of what the segments have on disk, and so of
  * the stored point, until the next direct sync.
  *
- * If hundreds of logs sync or store points at once, their jobs wait for syncs of
- * the whole volume (wal/barrier.h) in place of their own. The order of their
+ * If hundreds of logs sync or store points at once, their jobs wait for syncs
+ * of the whole volume (wal/barrier.h) in place of their own. The order of their
  * steps stays the same.
  *
  * The flushed point and the producers' state are stored beside, each second and
@@ -171,6 +171,9 @@ void flush_created(struct flush *flush, struct disk_names *parent);
 void flush_sealed(struct flush *flush, struct segment *segment);
 /* Takes file, which may be NULL: saved once what was written is on the disk. */
 void flush_file(struct flush *flush, struct point_file *file);
+/* The caller has saved this file itself, so no job may write an older version.
+ * In an open log, call it under point_lock_files(). */
+void flush_cancel_file(struct flush *flush, const char *path);
 /* The producers' state as of offset that a roll has asked to store; NULL: it is
  * stored, or its sync lacks space or descriptors. */
 const struct point_file *flush_pending_state(const struct flush *flush,

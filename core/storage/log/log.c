@@ -166,6 +166,7 @@ enum err log_save_epochs(struct log *log, struct why *why)
     log->epochs_changed = log->epochs_changed && err != ERR_NONE;
     if (!err && !log->no_epochs) {
         log->epochs_crc = crc32c(0, text, bytes);
+        flush_cancel_file(&log->flush, path);
     }
     mem_free(text);
     return err;

@@ -16,6 +16,7 @@
 #include "storage/files/names.h"
 #include "storage/producer/producer_files_core.h"
 #include "storage/log/retain_core.h"
+#include "storage/log/log_rebuild.h"
 
 /* Segments that retention takes in one turn: each is five names, and a disk may
  * take its time for them while a loop waits. */
@@ -51,6 +52,9 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log_aborts_toggle(log);
     (void)log_cut_epochs(log, 0, mark.offset);
     err = err ? err : log_save_epochs(log, why);
+    if (!err && log->guessed_end > 0) {
+        log_rebuild_complete_epochs(log);
+    }
     point_unlock_files(&log->flush.point);
     if (!err) {
         err = disk_sync_folder(log->env->disk, log->folder, why);

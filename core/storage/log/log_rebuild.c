@@ -2,6 +2,7 @@
  * indexes, its batches, and what is to be done about those that are bad. */
 #include "storage/log/log_rebuild.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -849,6 +850,17 @@ static enum err log_rebuild_read_epochs(struct log *log, int64_t to,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
+/* Whether the rebuilt list has the checksum of the lost one. */
+static bool log_rebuild_matches_point(const struct log *log)
+{
+    size_t bytes = 0;
+    char *text = epochs_encode(&log->epochs, &bytes);
+    bool matches = crc32c(0, text, bytes) == log->loaded.epochs_crc;
+
+    mem_free(text);
+    return matches;
+}
+
 /* The offset behind the last unread range in which an epoch may begin; 0: there
  * is no such range. */
 static int64_t log_rebuild_guessed_end(struct log *log,
@@ -887,7 +899,9 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted,
         log_rebuild_damaged_epochs(log, log->segments[i], &unread);
     }
     (void)epochs_cut_end(&log->epochs, log->end_offset);
-    *guessed_end = agrees ? 0 : log_rebuild_guessed_end(log, &unread);
+    *guessed_end = agrees || log_rebuild_matches_point(log)
+                       ? 0
+                       : log_rebuild_guessed_end(log, &unread);
     damage_fini(&unread);
     r->changed = true;
     r->epochs_changed = true;

@@ -617,8 +617,8 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
 
         log->guessed_end = stored > 0 ? stored : log->end_offset;
     }
-    if (r->folder.doubts_epochs ||
-        (has_copies && r->b.learns_epochs && log_is_damaged(log))) {
+    if (r->folder.doubts_epochs || (has_copies && r->b.learns_epochs &&
+                                    log->end_offset > log_start_offset(log))) {
         err = log_rebuild_epochs(&r->b, &r->folder.doubted, &end);
     }
     if (!err && has_copies && end > log->guessed_end) {
@@ -740,7 +740,9 @@ enum err log_recover(struct log *log, const struct log_options *options,
         log_recover_damage(&r);
         err = log_recover_store(&r, options->sibling, why);
     }
-    if (!err && r.folder.has_guessed_epochs) {
+    if (!err && (r.folder.has_guessed_epochs ||
+                 (options->has_copies &&
+                  epochs_first_start(&log->epochs) > log_start_offset(log)))) {
         log_rebuild_complete_epochs(log);
     }
     err = err ? err : log_recover_clean_end(&r, why);
