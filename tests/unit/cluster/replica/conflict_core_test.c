@@ -116,6 +116,21 @@ static void a_stale_leader_commits_nothing_and_gives_way(void **unused)
     proposes(CONFLICT_STALE, 20, 30);
 }
 
+static void a_guessing_leader_gives_way_to_an_eligible_follower(void **unused)
+{
+    leader.log.awaits_repair = true;
+    leader.log.guessed_end = 20;
+    follower.log.durable = follower.log.end = 20;
+    follower.core.high_watermark = 19;
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_NONE, 0, 0);
+    partition.elr = &ids[1];
+    partition.elr_count = 1;
+    assign();
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_STALE, 0, 20);
+}
+
 static void a_leader_that_has_committed_reports_a_fork(void **unused)
 {
     commit(25);
@@ -272,6 +287,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_stale_leader_commits_nothing_and_gives_way),
+        TEST(a_guessing_leader_gives_way_to_an_eligible_follower),
         TEST(a_leader_that_has_committed_reports_a_fork),
         TEST(a_fork_of_an_earlier_registration_blocks_no_change),
         TEST(a_known_fork_outlasts_a_raised_start),

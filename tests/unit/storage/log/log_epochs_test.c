@@ -216,6 +216,33 @@ static void log_flushes_no_batch_before_its_epoch_is_listed(void **state)
     }
 }
 
+/* As a repair does, while a sync with the earlier list waits. */
+static void save_during_a_sync(void *arg)
+{
+    struct log *log = arg;
+
+    log->epochs_changed = true;
+    log_flush(log);
+    assert_true(log_assign_epoch(log, 2, 9));
+    assert_int_equal(log_save_epochs(log, NULL), ERR_NONE);
+}
+
+static void a_pending_sync_writes_no_older_list(void **state)
+{
+    struct one_log one;
+    size_t bytes = 0;
+    char *text;
+
+    ten(&one, 4, 10);
+    simenv_run(one.simenv, save_during_a_sync, one.log);
+    simclock_run_for_ms(&one.clock, 5000);
+    text = load(&one, &bytes);
+    assert_true(str_eq(str_sub(text, bytes), STR_LIT("0\n2\n1 0\n2 9\n")));
+    mem_free(text);
+    one_close(&one);
+    one_fini(&one);
+}
+
 /* A folder that another cluster wrote: its epochs are higher than ours. */
 static void log_goes_on_in_the_epoch_that_it_has(void **state)
 {
@@ -377,6 +404,7 @@ int main(void)
             log_takes_epochs_from_batches_that_the_list_does_not_know),
         cmocka_unit_test(log_forgets_epochs_that_the_list_knows_too_early),
         cmocka_unit_test(log_flushes_no_batch_before_its_epoch_is_listed),
+        cmocka_unit_test(a_pending_sync_writes_no_older_list),
         cmocka_unit_test(log_goes_on_in_the_epoch_that_it_has),
         cmocka_unit_test(log_without_its_list_is_served),
         cmocka_unit_test(log_keeps_the_producers_of_deleted_epochs),
