@@ -142,7 +142,8 @@ static void a_sync_does_not_take_the_file_of_a_truncation(void **state)
     loops_close(w.loops);
     arena_reset(&w.arena);
     fixture_remove(w.folder);
-    assert_true(atomic_load(&w.job_has_renamed));
+    assert_true(atomic_load(&w.is_syncing));
+    assert_false(atomic_load(&w.job_has_renamed)); /* its list is the older */
     assert_int_equal(w.cut_err, ERR_NONE);
 }
 
