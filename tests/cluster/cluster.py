@@ -19,7 +19,7 @@ SECRET = "a secret that only these tests know"
 RETRIABLE = {3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 41, 56, 74, 75, 78}
 
 
-def until(what, ready, seconds=60):
+def until(what, ready, seconds=60, pause=0.05):
     """The first true result of ready(). A broker that is away counts as
     false."""
     deadline = time.monotonic() + seconds
@@ -29,7 +29,7 @@ def until(what, ready, seconds=60):
                 return result
         if time.monotonic() > deadline:
             raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(0.05)
+        time.sleep(pause)
 
 
 class Broker(Node):
@@ -58,6 +58,11 @@ class Broker(Node):
         """The broker falls silent; its connections stay open."""
         self.paused = True
         self.process.send_signal(signal.SIGSTOP)
+        # On a busy machine, some threads go on for a while after the signal.
+        tasks = pathlib.Path(f"/proc/{self.process.pid}/task")
+        until("the broker is paused", lambda: all(
+            stat.read_text().rpartition(") ")[2][0] not in "RS"
+            for stat in tasks.glob("*/stat")), pause=0.001)
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)

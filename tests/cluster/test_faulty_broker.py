@@ -422,8 +422,8 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
 
 
 def try_to_elect(node):
-    return node.cli("cluster", "elect", "t", "--partition", 0, "--broker", node.id,
-                    "--yes", status=None).returncode == 0
+    return node.cli("cluster", "elect", "t", "--partition", 0, "--broker",
+                    node.id, "--yes", status=None).returncode == 0
 
 
 def fork_on_three(cluster, before, after):
