@@ -479,7 +479,8 @@ def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
     assert values(cluster, "t") == before + after
     assert not any(b"fork" in path.read_bytes()
                    for node in cluster for path in segments(node, "t"))
-    until("the guess has ended", lambda: not list(two.data.glob("log/t-0/guessed-*")))
+    until("the guess has ended",
+          lambda: not list(two.data.glob("log/t-0/guessed-*")))
 
 
 @pytest.mark.slow

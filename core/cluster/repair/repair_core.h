@@ -107,9 +107,9 @@ struct repair_history {
 /* The offset below which the source has the same records as the damaged log,
  * from `from` on. Two logs with a leader epoch in common are equal up to the
  * earlier of its two ends, committed or not. If a log has lost its epochs, or
- * has guessed that end, only the source's committed records count. Errors:
- * ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet), ERR_CORRUPT (it has
- * committed records of another history at `from`). */
+ * has guessed that end, only the source's committed records count.
+ * Errors: ERR_OFFSET_NOT_AVAILABLE (the source cannot tell yet), ERR_CORRUPT
+ * (it has committed records of another history at `from`). */
 MUST_USE enum err repair_core_shared_end(struct repair_history damaged,
                                          struct repair_history source,
                                          int64_t committed, int64_t from,
