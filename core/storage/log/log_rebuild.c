@@ -719,7 +719,8 @@ enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
 
 enum { DAMAGED_BATCH_BYTES_MAX = 100 << 20 };
 
-/* The first good batch that ends at offset or above.
+/* The first good batch with an epoch that ends at offset or above. A repair
+ * fills gaps with batches that have none, if the list is lost.
  * Errors: ERR_NOT_FOUND, ERR_LIMIT, ERR_DISK. */
 static enum err log_rebuild_batch_at(struct log *log, int64_t offset,
                                      struct segment_spot *spot)
@@ -732,6 +733,9 @@ static enum err log_rebuild_batch_at(struct log *log, int64_t offset,
     }
     for (; err == ERR_NOT_FOUND && at < log->segment_count; at++) {
         err = log_find_batch(log, at, offset, spot);
+        while (!err && spot->leader_epoch == -1) {
+            err = log_find_batch(log, at, spot->last_offset + 1, spot);
+        }
         err = err == ERR_DAMAGED ? ERR_NOT_FOUND : err;
     }
     return err;

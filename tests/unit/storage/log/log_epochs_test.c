@@ -216,6 +216,25 @@ static void log_flushes_no_batch_before_its_epoch_is_listed(void **state)
     }
 }
 
+static void a_batch_without_an_epoch_hides_no_other_epoch(void **state)
+{
+    struct one_log one;
+    uint64_t last;
+
+    ten(&one, 4, 10);
+    last = 9 * each(&one);
+    one_close(&one);
+    for (uint64_t byte = 0; byte < 4; byte++) { /* 1 becomes -1 */
+        assert_true(simdisk_rot(one.sim, LOG_0, last + EPOCH_AT + byte,
+                                byte < 3 ? 0xff : 0xfe));
+    }
+    assert_int_equal(disk_remove(one.disk, LIST, NULL), ERR_NONE);
+    one_open(&one, true);
+    assert_int_equal(log_epoch_of(one.log, 0), 1);
+    one_close(&one);
+    one_fini(&one);
+}
+
 /* As a repair does, while a sync with the earlier list waits. */
 static void save_during_a_sync(void *arg)
 {
@@ -405,6 +424,7 @@ int main(void)
         cmocka_unit_test(log_forgets_epochs_that_the_list_knows_too_early),
         cmocka_unit_test(log_flushes_no_batch_before_its_epoch_is_listed),
         cmocka_unit_test(a_pending_sync_writes_no_older_list),
+        cmocka_unit_test(a_batch_without_an_epoch_hides_no_other_epoch),
         cmocka_unit_test(log_goes_on_in_the_epoch_that_it_has),
         cmocka_unit_test(log_without_its_list_is_served),
         cmocka_unit_test(log_keeps_the_producers_of_deleted_epochs),
