@@ -402,7 +402,9 @@ bool replica_core_hear(struct replica_core *core, int32_t from,
     has_risen = report->durable_end > follower->durable;
     follower->awaits_repair = report->awaits_repair;
     follower->expired_end = report->expired_end;
-    follower->start = MAX(follower->start, report->start_offset);
+    /* An empty log's start falls if its first batch begins below it. */
+    follower->start = has_risen ? report->start_offset
+                                : MAX(follower->start, report->start_offset);
     follower->durable = MAX(follower->durable, report->durable_end);
     return has_risen;
 }

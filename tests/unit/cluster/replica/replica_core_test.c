@@ -114,6 +114,28 @@ static void the_watermark_waits_for_every_disk_of_the_isr(void **state)
     assert_int_equal(core.high_watermark, 25);
 }
 
+/* The log starts at 11, within a batch that begins at 10. */
+static void a_follower_joins_only_after_it_trims_its_first_batch(void **state)
+{
+    struct copy_request_report progress = {
+        .kind = REPORT_PROGRESS, .start_offset = 11, .durable_end = 11};
+
+    start(1, 2);
+    ends.start = 11;
+    assert_true(begin(2, 20, 5) && begin(3, 11, -1));
+    progress.session = sessions;
+    replica_core_hear(&core, 3, &progress);
+    (void)replica_core_send(&core, replica_core_follower(&core, 3), &ends, 20);
+    progress.start_offset = 10;
+    progress.durable_end = 20;
+    replica_core_hear(&core, 3, &progress);
+    replica_core_advance(&core, &ends);
+    assert_int_equal(proposal_after(1), 0);
+    progress.start_offset = 11;
+    replica_core_hear(&core, 3, &progress);
+    assert_int_equal(proposal_after(1), 123);
+}
+
 static void a_new_leader_settles_and_then_needs_no_tick(void **state)
 {
     start(1, 3);
@@ -330,6 +352,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_watermark_waits_for_every_disk_of_the_isr),
+        cmocka_unit_test(a_follower_joins_only_after_it_trims_its_first_batch),
         cmocka_unit_test(a_new_leader_settles_and_then_needs_no_tick),
         cmocka_unit_test(a_review_renews_only_a_session_without_progress),
         cmocka_unit_test(a_log_that_is_not_a_prefix_is_refused),
