@@ -14,6 +14,8 @@
 #include "base/args.h"
 #include "base/streams.h"
 #include "base/must.h"
+#include "base/units.h"
+#include "base/why.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -301,6 +303,105 @@ args_option_find(const struct args_command *command, struct str name)
     return NULL;
 }
 
+static bool args_refuses_doubts;
+
+void args_refuse_doubts(void)
+{
+    args_refuses_doubts = true;
+}
+
+int args_doubt(const struct args_command *command, const char *option,
+               const char *text)
+{
+    if (args_refuses_doubts || isatty(STDIN_FILENO)) {
+        return args_misused(command, "--%s: %s", option, text);
+    }
+    fprintf(stderr, "warning: --%s: %s\n", option, text);
+    return ARGS_DONE;
+}
+
+/* Options of Kafka's tools and of kcat, and ours for the same purpose. */
+static const struct {
+    const char *typed;  /* each with a blank on both sides */
+    const char *option; /* NULL: the command's operands have `hint` */
+    const char *hint;
+} args_habits[] = {
+    {" -b --bootstrap-servers --broker-list --brokers --zookeeper ", "server",
+     "--server HOST:PORT"},
+    {" -F -X --command-config --consumer.config --producer.config "
+     "--command-property ",
+     "profile",
+     "--profile NAME, after `tidemark profile add NAME --command-config FILE`"},
+    {" -t --topic ", NULL, "TOPIC"},
+    {" --group ", NULL, "GROUP"},
+    {" --allow-principal --deny-principal --operation ", NULL, "PRINCIPAL"},
+    {" -o --offset --from-beginning ", "from",
+     "--from first, or another position"},
+    {" --to-earliest --to-latest --to-offset --to-datetime --by-duration ",
+     "shift", "--to POSITION"},
+    {" --shift-by ", "shift", "--shift N"},
+    {" -c --max-messages ", "count", "--count N"},
+    {" -e --timeout-ms ", "from", "--to end"},
+    {" -G ", "group", "--group GROUP"},
+    {" -K --property ", "keys", "--keys"},
+    {" -p ", "partition", "--partition N"},
+    {" -y --execute ", "yes", "--yes"},
+    {" --add-config ", "delete-config", "--config KEY=VALUE"},
+    {" --if-not-exists ", "if-absent", "--if-absent"},
+    {" --if-exists ", "if-present", "--if-present"},
+};
+
+/* Reports misuse with our way to say it. False: the word is not such a habit.
+ */
+static bool args_tell_habit(const struct args_command *command,
+                            const char *word)
+{
+    char padded[64];
+    int bytes = (int)strcspn(word, "=");
+
+    snprintf(padded, sizeof(padded), " %.*s ", bytes, word);
+    for (size_t i = 0; i < ARRAY_COUNT(args_habits); i++) {
+        const char *option = args_habits[i].option;
+        const char *hint = args_habits[i].hint;
+
+        if (strstr(args_habits[i].typed, padded) == NULL) {
+            continue;
+        }
+        if (option != NULL &&
+            args_option_find(command, str_of(option)) != NULL) {
+            (void)args_misused(command, "unknown option %.*s; use %s", bytes,
+                               word, hint);
+            return true;
+        }
+        if (option == NULL && command->operands != NULL &&
+            strstr(command->operands, hint) != NULL) {
+            (void)args_misused(command,
+                               "unknown option %.*s; write: tidemark %s %s",
+                               bytes, word, command->name, command->operands);
+            return true;
+        }
+    }
+    return false;
+}
+
+static int args_check_duration(const struct args_command *command,
+                               const struct args_option *option,
+                               const char *value)
+{
+    struct why why;
+
+    if (value == NULL ||
+        (strcmp(option->value, "DURATION") != 0 &&
+         strcmp(option->value, "POSITION") != 0 &&
+         strcmp(option->value, "TIME") != 0) ||
+        units_check_months(str_of(value), &why) == ERR_NONE) {
+        return ARGS_DONE;
+    }
+    return command->deletes_by_age
+               ? args_misused(command, "--%s: %s", option->name, why.text)
+               : args_doubt(command, option->name, why.text);
+}
+
 /* Misuse, with the nearest option of this command. */
 static int args_unknown_option(const struct args_command *command,
                                struct str name)
@@ -328,11 +429,15 @@ static int args_take_option(struct args *args, int argc, char **argv, int *at)
     const char *equal = strchr(text, '=');
     struct str name =
         equal == NULL ? str_of(text) : str_sub(text, (size_t)(equal - text));
-    const struct args_option *option = args_option_find(command, name);
+    const struct args_option *option = args_option_find(
+        command,
+        str_eq(name, STR_LIT("bootstrap-server")) ? STR_LIT("server") : name);
     const char *value = equal == NULL ? NULL : equal + 1;
 
     if (option == NULL) {
-        return args_unknown_option(command, name);
+        return args_tell_habit(command, argv[*at])
+                   ? ARGS_MISUSED
+                   : args_unknown_option(command, name);
     }
     if (option->value == NULL && value != NULL) {
         return args_misused(command, "--%s takes no value", option->name);
@@ -345,7 +450,7 @@ static int args_take_option(struct args *args, int argc, char **argv, int *at)
         value = argv[++*at];
     }
     args->given[args->given_count++] = (struct args_given){option, value};
-    return ARGS_DONE;
+    return args_check_duration(command, option, value);
 }
 
 /* Whether the word is an option. One with several lines is an operand, unless
@@ -375,10 +480,12 @@ static int args_take_all(struct args *args, int argc, char **argv)
             }
         } else if (options && argv[i][0] == '-' && argv[i][1] != '\0' &&
                    argv[i][1] != '-') {
-            return args_misused(args->command,
-                                "unknown option %s; write -- in front of "
-                                "operands that begin with \"-\"",
-                                argv[i]);
+            return args_tell_habit(args->command, argv[i])
+                       ? ARGS_MISUSED
+                       : args_misused(args->command,
+                                      "unknown option %s; write -- in front of "
+                                      "operands that begin with \"-\"",
+                                      argv[i]);
         } else if (args->operand_count >= args->command->operands_max) {
             return args_misused(args->command, "unexpected \"%s\"", argv[i]);
         } else {

@@ -33,6 +33,7 @@ struct args_command {
     size_t option_count;
     int (*run)(const struct args *args); /* gives the exit code */
     bool misuse_fails; /* misuse exits with 1, because 2 means something else */
+    bool deletes_by_age; /* so "6M" is misuse in a script too */
 };
 
 /* Commands of one module. */
@@ -82,6 +83,13 @@ MUST_USE bool args_number(const struct args *args, const char *name,
 /* "tidemark topic create: text; see ..." on stderr; gives ARGS_MISUSED. */
 int args_misused(const struct args_command *command, const char *format, ...)
     PRINTF_LIKE(2, 3);
+/* Reports a likely slip that scripts may rely on: as misuse if a person gave
+ * the command, on a terminal or in the console, and otherwise as a warning.
+ * Gives ARGS_MISUSED or ARGS_DONE. */
+MUST_USE int args_doubt(const struct args_command *command, const char *option,
+                        const char *text);
+/* The commands of this process come from the console. */
+void args_refuse_doubts(void);
 
 /* The verb of a command: "list" of "topic list"; null where it has none. */
 struct str args_verb(const struct args_command *command);

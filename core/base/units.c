@@ -1,5 +1,6 @@
 /* units.c - sizes and durations as people write them. */
 #include "base/units.h"
+#include "base/why.h"
 #include <inttypes.h>
 #include <strings.h>
 
@@ -29,6 +30,12 @@ static const struct unit units_durations[] = {
     {"m", 60000, "minute minutes min mins "},
     {"s", 1000, "second seconds sec secs "},
     {"ms", 1, "millisecond milliseconds msec msecs "},
+    {NULL, 0, ""},
+};
+
+/* Only read: "7d" is printed as it is. */
+static const struct unit units_weeks[] = {
+    {"w", 604800000, "week weeks "},
     {NULL, 0, ""},
 };
 
@@ -89,7 +96,22 @@ bool units_duration(struct str text, int64_t *ms)
         *ms = 0;
         return true;
     }
-    return units_parse(text, units_durations, ms);
+    return units_parse(text, units_durations, ms) ||
+           units_parse(text, units_weeks, ms);
+}
+
+enum err units_check_months(struct str text, struct why *why)
+{
+    int64_t ms;
+
+    if (text.len == 0 || text.ptr[text.len - 1] != 'M' ||
+        !units_duration(text, &ms)) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_INVALID,
+                   "\"%.*s\" means minutes, not months: write %" PRId64
+                   "m for minutes, or %" PRId64 "d",
+                   STR_ARG(text), ms / 60000, ms / 60000 * 30);
 }
 
 static bool units_ends_with(struct str text, struct str end)
@@ -103,6 +125,20 @@ bool units_named(struct str name, struct str text, int64_t *out)
     return (units_ends_with(name, STR_LIT(".ms")) &&
             units_duration(text, out)) ||
            (units_ends_with(name, STR_LIT(".bytes")) && units_size(text, out));
+}
+
+const char *units_named_hint(struct str name)
+{
+    if (str_eq(name, STR_LIT("retention.ms"))) {
+        return " (or text such as \"7d\", with ms, s, m, h, d or w; -1 is "
+               "forever)";
+    }
+    if (units_ends_with(name, STR_LIT(".ms"))) {
+        return " (or text such as \"7d\", with ms, s, m, h, d or w)";
+    }
+    return units_ends_with(name, STR_LIT(".bytes"))
+               ? " (or text such as \"64MiB\")"
+               : "";
 }
 
 static const char *units_text(struct arena *arena, int64_t number,
@@ -125,6 +161,36 @@ const char *units_size_text(struct arena *arena, int64_t bytes)
 const char *units_duration_text(struct arena *arena, int64_t ms)
 {
     return units_text(arena, ms, units_durations);
+}
+
+static const char *units_readable(struct arena *arena, int64_t number,
+                                  const struct unit *units)
+{
+    const struct unit *unit;
+
+    for (unit = units; unit->name != NULL; unit++) {
+        if (number % unit->factor == 0 && number / unit->factor < 1000) {
+            return units_text(arena, number, unit);
+        }
+    }
+    for (unit = units; unit->factor > number;) {
+        unit++;
+    }
+    return number % unit->factor == 0
+               ? units_text(arena, number, unit)
+               : arena_printf(arena, "about %.1f%s",
+                              (double)number / (double)unit->factor, unit->name)
+                     .ptr;
+}
+
+const char *units_size_readable(struct arena *arena, int64_t bytes)
+{
+    return units_readable(arena, bytes, units_sizes);
+}
+
+const char *units_duration_readable(struct arena *arena, int64_t ms)
+{
+    return units_readable(arena, ms, units_durations);
 }
 
 const char *units_duration_about(struct arena *arena, int64_t ms)

@@ -244,6 +244,22 @@ static int64_t *topic_config_field(const struct topic_config *config,
     return (int64_t *)(void *)((char *)settings + config->field);
 }
 
+bool topic_config_deletes_records(struct str name)
+{
+    static const size_t fields[] = {
+        FIELD(retention_ms),          FIELD(retention_bytes),
+        FIELD(cleanup_policy),        FIELD(delete_retention_ms),
+        FIELD(compaction_lag_ms_min), FIELD(compaction_lag_ms_max)};
+    const struct topic_config *config = topic_config_find(name);
+
+    for (size_t i = 0; config != NULL && i < ARRAY_COUNT(fields); i++) {
+        if (!config->fixed && config->field == fields[i]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void topic_settings_init(struct topic_settings *settings)
 {
     *settings = (struct topic_settings){0};

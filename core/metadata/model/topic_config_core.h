@@ -108,6 +108,8 @@ size_t topic_config_count(void);
 const struct topic_config *topic_config_at(size_t index);
 /* NULL when there is none of this name. */
 const struct topic_config *topic_config_find(struct str name);
+/* Whether the config decides which stored records are deleted, or when. */
+bool topic_config_deletes_records(struct str name);
 
 /* All configs at their defaults. */
 void topic_settings_init(struct topic_settings *settings);

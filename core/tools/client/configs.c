@@ -2,6 +2,7 @@
 #include "tools/client/configs.h"
 
 #include "base/units.h"
+#include "metadata/model/topic_config_core.h"
 #include <inttypes.h>
 
 enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
@@ -10,6 +11,7 @@ bool configs_parse(const struct args *args, const char *text,
                    struct arena *arena, struct str *name, struct str *value)
 {
     const char *equal = strchr(text, '=');
+    struct why why;
     int64_t number;
 
     if (equal == NULL || equal == text) {
@@ -19,9 +21,17 @@ bool configs_parse(const struct args *args, const char *text,
     }
     *name = str_sub(text, (size_t)(equal - text));
     *value = str_of(equal + 1);
-    if (units_named(*name, *value, &number)) {
-        *value = arena_printf(arena, "%" PRId64, number);
+    if (!units_named(*name, *value, &number)) {
+        return true;
     }
+    if (units_check_months(*value, &why) != ERR_NONE &&
+        (topic_config_deletes_records(*name)
+             ? args_misused(args->command, "--config %.*s: %s", STR_ARG(*name),
+                            why.text)
+             : args_doubt(args->command, "config", why.text)) != ARGS_DONE) {
+        return false;
+    }
+    *value = arena_printf(arena, "%" PRId64, number);
     return true;
 }
 
