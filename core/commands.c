@@ -37,6 +37,8 @@ static const struct args_option cli_alter_options[] = {
     {"partitions", "N",
      "the number of partitions that the topic shall have;\n"
      "more than now"},
+    CLI_DRY_RUN,
+    {"yes", NULL, "do not ask on a terminal"},
     CLI_JSON,
     CLI_SERVER,
 };
@@ -54,7 +56,7 @@ static const struct args_option cli_trim_options[] = {
 };
 
 static const struct args_option cli_delete_options[] = {
-    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_CHANGE,
     {"if-present", NULL, "skip topics that do not exist"},
     CLI_JSON,
     CLI_SERVER,
@@ -130,7 +132,8 @@ static const struct args_option cli_consume_options[] = {
     {"config", "FILE", "config file; by default that of `tidemark serve`"},    \
         CLI_LOCAL,                                                             \
         {"allow-delete", NULL,                                                 \
-         "delete absent topics and users; records without asking"},            \
+         "delete absent topics and users; records and replicas\nwithout "      \
+         "asking"},                                                            \
     {                                                                          \
         "force", NULL, "also topics that somebody has read within a day"       \
     }
@@ -142,7 +145,7 @@ static const struct args_option cli_plan_options[] = {
 };
 
 static const struct args_option cli_apply_options[] = {
-    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_CHANGE,
     CLI_PLAN,
     CLI_JSON,
 };
@@ -215,7 +218,9 @@ static const struct args_command cli_table[] = {
      .about =
          "Changes configs of topics, and adds partitions. Records that "
          "are there stay\nin their partitions; clients may send later ones "
-         "of the same key to another.",
+         "of the same key to another.\n\n"
+         "It warns if the change would delete records or move keys, and then "
+         "asks on a\nterminal.",
      .example = "tidemark topic alter orders --config retention.ms=7d "
                 "--partitions 12",
      OPTIONS(cli_alter_options),
@@ -229,13 +234,14 @@ static const struct args_command cli_table[] = {
          "partition\nand asks first.\n\n"
          "POSITION is one of\n"
          "  1234                    this offset\n"
-         "  7d                      7 days ago; also s, m, h\n"
+         "  7d                      7 days ago; also s, m, h, w\n"
          "  2026-11-25T10:00+01:00  this time; UTC without a zone\n"
          "  -100                    the last 100 of each partition\n"
          "  end                     the next record: all go",
      .example = "tidemark topic trim orders --before 7d",
      OPTIONS(cli_trim_options),
-     .run = topic_verb_trim},
+     .run = topic_verb_trim,
+     .deletes_by_age = true},
     {.name = "topic delete",
      .operands = "TOPIC...",
      .operands_min = 1,
@@ -274,7 +280,7 @@ static const struct args_command cli_table[] = {
          "  first, end              the oldest record, the next one\n"
          "  1234                    this offset\n"
          "  -100                    the last 100 of each partition\n"
-         "  10m                     10 minutes ago; also s, h, d\n"
+         "  10m                     10 minutes ago; also s, h, d, w\n"
          "  2026-11-25T10:00+01:00  this time; UTC without a zone",
      .example = "tidemark group reset billing --to 2h",
      OPTIONS(cli_reset_options),
@@ -318,7 +324,7 @@ static const struct args_command cli_table[] = {
               "  first, end              the oldest record, the next one\n"
               "  1234                    this offset\n"
               "  -100                    the last 100 of each partition\n"
-              "  10m                     10 minutes ago; also s, h, d\n"
+              "  10m                     10 minutes ago; also s, h, d, w\n"
               "  2026-11-25T10:00+01:00  this time; UTC without a zone\n"
               "  2026-11-25              the begin of this day in UTC\n"
               "  1795600800000           a timestamp that --json prints\n\n"

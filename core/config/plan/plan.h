@@ -116,6 +116,8 @@ struct plan_item {
     size_t reached_count;
     int32_t from; /* partitions, or copies, that there are ... */
     int32_t to;   /* ... and that there shall be; also of PLAN_CREATE */
+    /* A PLAN_DELETE that only trims: each partition's first offset to keep. */
+    const int64_t *keep;
     /* The plugin that the topic has; NULL: it has none. */
     const struct attachment *attached;
     const struct plugin_source *source; /* of attached; NULL: as above */
@@ -148,8 +150,10 @@ struct plan_item {
     int32_t keys_failed;    /* ... or for which only the new plugin fails */
     bool has_unkeyed;       /* plugins place records without a key too */
     struct plan_loss *loss; /* NULL: it deletes no records */
+    /* Of PLAN_DELETE, in place of `loss`: these records go at once. */
+    struct plan_loss *contents;
     const struct plan_matches *matches; /* NULL: the source has no records */
-    const struct str *warnings;         /* about views */
+    struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 
     /* Apply leaves the item out until these flags are given; NULL: it does not.
@@ -168,6 +172,17 @@ static inline bool plan_item_is_defaults(const struct plan_item *item)
 {
     return item->topic.len == 0 &&
            (item->kind == PLAN_CONFIGS || item->configs != NULL);
+}
+
+/* The records that the item deletes in any way; NULL: none. */
+static inline struct plan_loss *plan_item_deleted(const struct plan_item *item)
+{
+    return item->kind == PLAN_DELETE ? item->contents : item->loss;
+}
+
+static inline bool plan_item_drops_replicas(const struct plan_item *item)
+{
+    return item->kind == PLAN_COPIES && item->to < item->from;
 }
 
 /* The subject of the item in messages. */
@@ -218,7 +233,7 @@ struct plan {
     size_t count;
     size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
     size_t blocked;           /* ... those that need a flag */
-    size_t blocked_losses;    /* of these, those that delete records */
+    size_t blocked_losses; /* of these, those that delete records or replicas */
     size_t blocked_deletions; /* and those that delete a topic, if strict */
     size_t blocked_users;     /* the same for a user */
     struct plan_setting *settings; /* set by plan_look_at_settings() */

@@ -42,6 +42,11 @@ struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
     return item;
 }
 
+void plan_warn(struct arena *arena, struct plan_item *item, struct str text)
+{
+    *ARRAY_PUSH_LEAN(arena, item->warnings, item->warnings_count) = text;
+}
+
 /* Counts partitions that would be added; false, with an item that says so:
  * there would be too many. */
 static bool plan_take_partitions(struct plan_work *work, int32_t count,
@@ -196,8 +201,11 @@ static void plan_compare_copies(struct plan_work *work,
     int32_t from = to;
     struct plan_item *item;
 
-    for (int32_t i = 0; i < topic->partitions_count && from == to; i++) {
-        from = topic_partition_target_count(&topic->partitions[i]);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        int32_t count = topic_partition_target_count(&topic->partitions[i]);
+
+        /* A partition that loses replicas counts before one that gains. */
+        from = from == to || count > MAX(from, to) ? count : from;
     }
     if (to < 0 || to == from || !plan_take_copies(work, wanted, topic)) {
         return;
@@ -207,6 +215,13 @@ static void plan_compare_copies(struct plan_work *work,
     item->to = to;
     item->why = to > from ? STR_LIT("new replicas fill in the background")
                           : STR_LIT("the other replicas are deleted");
+    if (to < from && !work->input->is_for_broker) {
+        plan_warn(work->arena, item,
+                  arena_printf(work->arena,
+                               "this would delete %d of %d replicas, so %d "
+                               "failed disk%s would lose records",
+                               from - to, from, to, to == 1 ? "" : "s"));
+    }
 }
 
 static void plan_compare_topic(struct plan_work *work,
@@ -336,14 +351,19 @@ static bool plan_has_forgotten(const struct plan_input *input,
     return false;
 }
 
+static bool plan_loses_data(const struct plan_item *item)
+{
+    return item->loss != NULL || plan_item_drops_replicas(item);
+}
+
 /* A topic goes only if that was asked for, and one in use only by force. With
- * strict = true, records go only if that was asked for. */
+ * strict = true, records and replicas go only if that was asked for. */
 static void plan_guard(const struct plan_input *input, struct plan_item *item)
 {
     bool is_read = item->last_read_ms > input->now_ms - PLAN_DAY_MS;
 
-    if (item->loss != NULL && input->settings->strict && !input->allow_delete &&
-        !input->confirms_loss) {
+    if (plan_loses_data(item) && input->settings->strict &&
+        !input->allow_delete && !input->confirms_loss) {
         item->needs = "--allow-delete";
     }
     if (item->kind != PLAN_DELETE) {
@@ -445,7 +465,7 @@ void plan_compare(const struct plan_input *input,
     for (size_t i = 0; i < work.count; i++) {
         if (work.items[i].needs != NULL) {
             plan->blocked++;
-            plan->blocked_losses += work.items[i].loss != NULL;
+            plan->blocked_losses += plan_loses_data(&work.items[i]);
             plan->blocked_deletions +=
                 input->settings->strict && work.items[i].kind == PLAN_DELETE;
         } else {

@@ -177,7 +177,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         JSON_ADD(&object,
                  JSON_TEXTS("topics", item->reached, item->reached_count));
     }
-    json_loss(&object, "deletes", item->loss);
+    json_loss(&object, "deletes", plan_item_deleted(item));
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
         (item->kind == PLAN_VIEW && item->plugins_count > 0)) {
         JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT(

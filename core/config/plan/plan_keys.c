@@ -27,7 +27,7 @@ struct keys_job {
 static bool keys_open_sides(struct keys_job *job)
 {
     const struct topic *topic = job->sample.used->topic;
-    const struct settings_plugin *wanted = job->item->wanted->partitioner;
+    const struct settings_plugin *wanted;
     bool is_live = topic_has_partitioner(topic) &&
                    topic->partitioner->mode == ATTACHMENT_LIVE;
 
@@ -42,6 +42,7 @@ static bool keys_open_sides(struct keys_job *job)
                                &job->sample, topic->partitioner,
                                job->after.partitions, &job->after.partitioner);
     }
+    wanted = job->item->wanted->partitioner;
     return str_is_null(wanted->spec.plugin) ||
            !str_eq(wanted->spec.words.mode, STR_LIT("live")) ||
            plan_sample_open(&job->sample, wanted, job->after.partitions,

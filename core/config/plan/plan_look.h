@@ -72,4 +72,8 @@ MUST_USE enum err plan_look_at_saved(struct plan_look *look,
                                      struct why *why);
 void plan_look_close(struct plan_look *look);
 
+/* Whether a topic could lose records that it keeps today. */
+bool plan_loss_is_possible(const struct topic_settings *before,
+                           const struct topic_settings *after);
+
 #endif

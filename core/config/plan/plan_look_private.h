@@ -18,11 +18,17 @@ struct look_partition {
     int64_t stable_end; /* the last stable offset */
 };
 
+/* A topic, or one of its views, in which a group has offsets or members. */
+struct look_reader {
+    const struct topic *topic;
+    struct look_reader *next;
+};
+
 /* An existing topic whose records or readers matter for the plan. */
 struct look_topic {
     const struct topic *topic;
     struct look_partition *partitions;
-    struct map groups; /* that have offsets or members in it; by id */
+    struct map groups; /* lists of struct look_reader, by group id */
     /* Its items; NULL: the plan has none of the kind. */
     struct plan_item *deletion;
     struct plan_item *growth;
@@ -74,11 +80,8 @@ MUST_USE enum err plan_running_read(struct plan_look *look,
 void plan_look_at_history(struct plan_look *look, struct plan_item *items,
                           size_t count, struct arena *arena);
 
-/* plan_loss.c: whether a topic could lose records that it keeps today. */
-bool plan_loss_is_possible(const struct topic_settings *before,
-                           const struct topic_settings *after);
-/* Sets the loss of used->cleanup. So many topics share the limits of reading.
- */
+/* plan_loss.c: sets the contents of used->deletion, or else the loss of
+ * used->cleanup. So many topics share the limits of reading. */
 void plan_loss_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
@@ -102,6 +105,9 @@ void plan_matches_count(const struct plan_look *look,
  * rights if the broker does not answer. */
 struct principal plan_policy_caller(const struct plan_look *look,
                                     struct arena *arena);
+
+/* Adds the warnings of plan->policy: about clients, and about views. */
+void plan_policy_warn(const struct plan_look *look, struct plan *plan);
 
 /* plan_sample.c: ends with plan_sample_end(). In between, plugins log only
  * errors. */

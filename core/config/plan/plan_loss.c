@@ -1,4 +1,4 @@
-/* plan_loss.c - the stored records that a change of configs would delete.
+/* plan_loss.c - the stored records that a change would delete.
  *
  * Retention is computed with the broker's own rule, from the leader's segments.
  * Records beyond a new limit of age or size also count while they share a
@@ -222,6 +222,23 @@ static void loss_find_expired(struct loss_job *job,
     }
 }
 
+/* The first offset that a deletion or a trim leaves. */
+static int64_t loss_first_kept(const struct look_topic *used, int32_t partition)
+{
+    return used->deletion == NULL || used->deletion->keep == NULL
+               ? INT64_MAX
+               : used->deletion->keep[partition];
+}
+
+static void loss_find_deleted(struct loss_job *job,
+                              const struct look_topic *used, int32_t partition)
+{
+    job->to =
+        MAX(MIN(loss_first_kept(used, partition), job->log->end), job->from);
+    job->at_once_end = job->to;
+    loss_leave_out_gaps(job, used->topic);
+}
+
 /* Compaction keeps only the latest record of a key, and none without a key. */
 static bool loss_take_key(void *arg, const struct batch_header *batch,
                           const struct record *record)
@@ -314,6 +331,23 @@ static int64_t loss_count_from(const struct loss_job *job, int64_t offset)
            (int64_t)(job->count - low);
 }
 
+/* The group's lowest offset in the partition of the topic and of its views. */
+static int64_t loss_find_position(const struct plan_look *look,
+                                  const struct look_topic *used,
+                                  struct str group_id, int32_t partition)
+{
+    int64_t lowest = INT64_MAX;
+
+    for (const struct look_reader *at = map_find(&used->groups, group_id);
+         at != NULL; at = at->next) {
+        const struct offset *read = offsets_find(&look->state.offsets, group_id,
+                                                 at->topic->id, partition);
+
+        lowest = MIN(lowest, read == NULL ? 0 : read->offset);
+    }
+    return lowest;
+}
+
 static void loss_add_partition(const struct plan_look *look,
                                const struct look_topic *used, int32_t partition,
                                struct loss_job *job)
@@ -324,10 +358,13 @@ static void loss_add_partition(const struct plan_look *look,
         plan_look_folder(look, used->topic, partition, &job->arena);
     job->peek.arg = job;
     job->from = job->to = job->at_once_end = job->log->start;
-    if (loss_retains_less(&used->topic->settings, &used->after)) {
+    if (used->deletion != NULL) {
+        loss_find_deleted(job, used, partition);
+    } else if (loss_retains_less(&used->topic->settings, &used->after)) {
         loss_find_expired(job, used, look->now_ms);
     }
-    if (loss_compacts_more(&used->topic->settings, &used->after)) {
+    if (used->deletion == NULL &&
+        loss_compacts_more(&used->topic->settings, &used->after)) {
         loss_find_compacted(job, used, look->now_ms);
     }
     loss_sort_offsets(job);
@@ -335,12 +372,9 @@ static void loss_add_partition(const struct plan_look *look,
     loss->records_at_once +=
         loss_count_from(job, 0) - loss_count_from(job, job->at_once_end);
     for (size_t i = 0; i < loss->groups_count; i++) {
-        const struct offset *read =
-            offsets_find(&look->state.offsets, loss->groups[i].group_id,
-                         used->topic->id, partition);
-
-        loss->groups[i].records +=
-            loss_count_from(job, read == NULL ? 0 : read->offset);
+        loss->groups[i].records += loss_count_from(
+            job, loss_find_position(look, used, loss->groups[i].group_id,
+                                    partition));
     }
     mem_free(job->offsets);
     arena_reset(&job->arena);
@@ -379,6 +413,10 @@ static int loss_order_groups(const void *a, const void *b)
 static void loss_attach(struct plan_item *item, struct plan_loss *loss,
                         struct arena *arena)
 {
+    if (item->kind == PLAN_DELETE) {
+        item->contents = loss;
+        return;
+    }
     if (!plan_item_is_defaults(item)) {
         item->loss = loss;
         return;
@@ -411,7 +449,7 @@ void plan_loss_count(const struct plan_look *look,
             .loss = loss};
 
         if (job.log->disk == NULL) {
-            loss->unknown_partitions++;
+            loss->unknown_partitions += loss_first_kept(used, i) > 0;
         } else if (job.log->start < job.log->end) {
             loss_add_partition(look, used, i, &job);
         }
@@ -424,7 +462,8 @@ void plan_loss_count(const struct plan_look *look,
         loss->groups_count--;
     }
     if (loss->records > 0 || loss->may_be_more) {
-        loss_attach(used->cleanup, loss, arena);
+        loss_attach(used->deletion != NULL ? used->deletion : used->cleanup,
+                    loss, arena);
     }
 }
 

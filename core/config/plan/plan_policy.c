@@ -18,6 +18,7 @@ struct policy_look {
     struct policy_warning **end;
     struct map clients; /* that were looked at */
     size_t omitted;
+    int64_t checks; /* of the readers of views */
 };
 
 static struct policy_warning *policy_warn(struct policy_look *look,
@@ -176,6 +177,7 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
                                 const struct topic_view *view, bool is_changed)
 {
     struct arena *arena = &own->plan->arena;
+    const struct auth *before = own->loss.before;
     struct str readers;
 
     if (authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE) {
@@ -189,11 +191,17 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
         }
         return;
     }
-    readers = policy_views_bypassers(own->loss.after, name, view->from, arena);
-    if (readers.len > 0 &&
-        (is_changed ||
-         !str_eq(readers, policy_views_bypassers(own->loss.before, name,
-                                                 view->from, arena)))) {
+    own->checks += auth_count(own->loss.after, AUTH_ACLS) +
+                   auth_count(own->loss.after, AUTH_USERS);
+    if (own->checks > POLICY_VIEW_CHECKS_MAX) {
+        return;
+    }
+    readers = policy_views_bypassers(
+        own->loss.after,
+        is_changed || authorizer_mode(before) != AUTH_MODE_ENFORCE ? NULL
+                                                                   : before,
+        name, view->from, arena);
+    if (readers.len > 0) {
         (void)policy_warn(
             own, arena_printf(arena,
                               "%s may read the view %.*s and also its source "
@@ -208,7 +216,7 @@ static void policy_warn_of_views(struct policy_look *own,
     const struct plan *plan = own->plan;
     bool changes_rights = policy_count_changes(&plan->policy) > 0;
     struct map changed = {0};
-    int64_t checks = 0;
+    struct topic *stored;
 
     own->loss = policy_loss_open(look->state.auth, &plan->policy);
     for (size_t i = 0; i < plan->count; i++) {
@@ -220,20 +228,38 @@ static void policy_warn_of_views(struct policy_look *own,
         const struct settings_topic *view = &look->settings->views[i];
         bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
 
-        if (view->absent || (!is_changed && !changes_rights)) {
-            continue;
+        if (!view->absent && (is_changed || changes_rights)) {
+            policy_warn_of_view(own, str_of(view->name), view->view,
+                                is_changed);
         }
-        checks += auth_count(own->loss.after, AUTH_ACLS) +
-                  auth_count(own->loss.after, AUTH_USERS);
-        if (checks > POLICY_VIEW_CHECKS_MAX) {
-            (void)policy_warn(own, STR_LIT("the readers of further views were "
-                                           "not checked"));
-            break;
+    }
+    for (size_t at = 0; changes_rights &&
+                        topics_next_view(&look->state.topics, &at, &stored);) {
+        if (settings_find_view(look->settings, stored->name) == NULL) {
+            policy_warn_of_view(own, stored->name,
+                                &(struct topic_view){.from = stored->view_of},
+                                false);
         }
-        policy_warn_of_view(own, str_of(view->name), view->view, is_changed);
+    }
+    if (own->checks > POLICY_VIEW_CHECKS_MAX) {
+        (void)policy_warn(
+            own, STR_LIT("the readers of further views were not checked"));
     }
     map_fini(&changed);
     policy_loss_close(&own->loss);
+}
+
+void plan_policy_warn(const struct plan_look *look, struct plan *plan)
+{
+    struct policy_look own = {.plan = plan, .end = &plan->policy.warnings};
+
+    while (*own.end != NULL) {
+        own.end = &(*own.end)->next;
+    }
+    if (policy_may_take_rights(&plan->policy)) {
+        policy_warn_of_losses(&own, look);
+    }
+    policy_warn_of_views(&own, look);
 }
 
 /* Whether the plan adds an ACL that no broker would look at. */
@@ -302,10 +328,5 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                                   "clients: write mode = \"audit\" or "
                                   "\"enforce\""));
     }
-    if (policy_may_take_rights(policy)) {
-        policy_warn_of_losses(&own, look);
-    }
-    if (settings->view_count > 0) {
-        policy_warn_of_views(&own, look);
-    }
+    plan_policy_warn(look, plan);
 }

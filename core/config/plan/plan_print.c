@@ -87,7 +87,8 @@ static void print_take(void *arg, const struct plan_line *told)
         print_is_repeat(p, line)) {
         return;
     }
-    if (p->item->kind != PLAN_ERROR && told->mark != '-') {
+    if (p->item->kind != PLAN_ERROR && told->mark != '-' &&
+        told->mark != PLAN_MARK_WARNING) {
         struct arena scratch = {0};
 
         line->details =
@@ -187,7 +188,7 @@ static void print_take_warning(struct printer *p, struct print_group *group,
                          warning->address.ptr);
     }
     print_append(
-        p, group, '-', value_escape(arena, what),
+        p, group, PLAN_MARK_WARNING, value_escape(arena, what),
         value_escape(arena, arena_printf(arena, "warning: %s%s", client.ptr,
                                          warning->text.ptr)));
 }

@@ -30,6 +30,9 @@ struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
                            const struct settings_topic *wanted,
                            const struct topic *topic, const char *part);
 
+/* Adds a warning to the item. text: in the arena. */
+void plan_warn(struct arena *arena, struct plan_item *item, struct str text);
+
 /* plan_defaults_core.c: differences in the cluster's defaults. Call it first.
  */
 void plan_compare_defaults(struct plan_work *work);

@@ -3,7 +3,7 @@
  * Records grow older, and new ones arrive, between the review and the apply. */
 #include "config/plan/plan_look_private.h"
 
-#include "config/plan/plan_text.h"
+#include "config/plan/plan_warnings.h"
 #include "metadata/model/defaults_core.h"
 
 /* The defaults that count once the saved plan is applied. */

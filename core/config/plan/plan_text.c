@@ -7,11 +7,12 @@
 #include "io/loop/file.h"
 #include "plugin/lua/value.h"
 #include "plugin/view/view_describe.h"
+#include "config/plan/plan_warnings.h"
 
 #include <inttypes.h>
 #include <time.h>
 
-enum { PLAN_GROUPS_SHOWN = 10, PLAN_TOPICS_SHOWN = 10 };
+enum { PLAN_TOPICS_SHOWN = 10 };
 
 /* Where the lines of an item go. */
 struct plan_teller {
@@ -118,15 +119,13 @@ static struct str plan_value_text(struct str name, struct str value,
         const char *text;
 
         if (name.len < end.len || !str_to_i64(value, &number) ||
-            number < 1000 ||
+            number < 1000 || number == INT64_MAX ||
             memcmp(name.ptr + name.len - end.len, end.ptr, end.len) != 0) {
             continue;
         }
-        text = i == 0 ? units_duration_text(arena, number)
-                      : units_size_text(arena, number);
-        if (strlen(text) < value.len) {
-            return arena_printf(arena, "%.*s (%s)", STR_ARG(value), text);
-        }
+        text = i == 0 ? units_duration_readable(arena, number)
+                      : units_size_readable(arena, number);
+        return arena_printf(arena, "%.*s (%s)", STR_ARG(value), text);
     }
     return value.len == 0 ? STR_LIT("\"\"") : value_escape(arena, value);
 }
@@ -198,40 +197,13 @@ static void plan_tell_create(const struct plan_teller *to)
     plan_say(to, '+', text);
 }
 
-/* "; warning: ..." about moved keys; empty if none moves. */
-static const char *plan_keys_text(const struct plan_item *item,
-                                  struct arena *arena)
-{
-    const char *which = item->has_unkeyed ? "" : " with a key";
-    const char *text = "";
-
-    if (item->keys_moved > 0) {
-        double percent = 100.0 * item->keys_moved / item->keys;
-
-        text = arena_printf(arena,
-                            "; warning: %.*f %% of the last %d records%s would "
-                            "go to another partition",
-                            percent < 1 ? 2 : 0, percent, item->keys, which)
-                   .ptr;
-    }
-    if (item->keys_failed > 0) {
-        text = arena_printf(arena,
-                            "%s; warning: the partitioner would fail for %d of "
-                            "the last %d records%s",
-                            text, item->keys_failed, item->keys, which)
-                   .ptr;
-    }
-    return text;
-}
-
 static void plan_tell_plugins(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
     struct arena *arena = to->arena;
 
     plan_say(to, plan_adds_to_new_topic(item) ? '+' : '~',
-             arena_printf(arena, "%s%s", plan_plugin_text(item, arena).ptr,
-                          plan_keys_text(item, arena)));
+             plan_plugin_text(item, arena));
 }
 
 /* "; shows 2 of the last 3 records"; empty if the source has none. */
@@ -276,91 +248,7 @@ static void plan_tell_view(const struct plan_teller *to)
                           plan_matches_text(item->matches, arena)));
 }
 
-static void plan_tell_warnings(const struct plan_teller *to)
-{
-    const struct plan_item *item = to->item;
-    struct arena *arena = to->arena;
-
-    for (size_t i = 0; i < item->warnings_count; i++) {
-        plan_say(to, '-',
-                 arena_printf(arena, "warning: %s",
-                              value_escape(arena, item->warnings[i]).ptr));
-    }
-}
-
-/* "; not read by the groups billing (100), audit (7)" */
-static const char *plan_unread_text(const struct plan_loss *loss,
-                                    struct arena *arena)
-{
-    size_t shown = MIN(loss->groups_count, (size_t)PLAN_GROUPS_SHOWN);
-    const char *text = shown == 0   ? ""
-                       : shown == 1 ? "; not read by the group "
-                                    : "; not read by the groups ";
-
-    for (size_t i = 0; i < shown; i++) {
-        text = arena_printf(arena, "%s%s%s (%" PRId64 ")", text,
-                            i == 0 ? "" : ", ",
-                            value_escape(arena, loss->groups[i].group_id).ptr,
-                            loss->groups[i].records)
-                   .ptr;
-    }
-    return shown == loss->groups_count
-               ? text
-               : arena_printf(arena, "%s and %zu more", text,
-                              loss->groups_count - shown)
-                     .ptr;
-}
-
-static const char *plan_loss_time_text(const struct plan_loss *loss,
-                                       struct arena *arena)
-{
-    if (loss->records_at_once == 0) {
-        return loss->records == 0 ? "" : " when their log file is cleaned up";
-    }
-    return loss->records_at_once == loss->records
-               ? " at the next retention check"
-               : arena_printf(
-                     arena, ", %" PRId64 " of them at the next retention check",
-                     loss->records_at_once)
-                     .ptr;
-}
-
-const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
-{
-    const char *bound = loss->may_be_more
-                            ? (loss->may_be_fewer ? "about " : "at least ")
-                            : (loss->may_be_fewer ? "up to " : "");
-
-    return loss->records == 0
-               ? "an unknown number of records"
-               : arena_printf(arena, "%s%" PRId64 " record%s", bound,
-                              loss->records, loss->records == 1 ? "" : "s")
-                     .ptr;
-}
-
-static void plan_tell_loss(const struct plan_teller *to,
-                           const struct plan_loss *loss)
-{
-    struct arena *arena = to->arena;
-    bool is_own = str_eq(loss->topic, to->item->topic);
-    struct str text = arena_printf(
-        arena, "warning: this would delete %s%s%s%s%s",
-        plan_loss_amount(loss, arena), is_own ? "" : " of ",
-        is_own ? "" : loss->topic.ptr, plan_loss_time_text(loss, arena),
-        plan_unread_text(loss, arena));
-
-    if (loss->unknown_partitions > 0) {
-        text = arena_printf(arena, "%s; %d partition%s could not be read",
-                            text.ptr, (int)loss->unknown_partitions,
-                            loss->unknown_partitions == 1 ? "" : "s");
-    } else if (loss->may_be_more) {
-        text = arena_printf(
-            arena, "%s; the topic is too large to read all records", text.ptr);
-    }
-    plan_say(to, '-', text);
-}
-
-/* "4 -> 12", and how many keys that moves. */
+/* "4 -> 12" */
 static void plan_tell_numbers(const struct plan_teller *to, char mark)
 {
     const struct plan_item *item = to->item;
@@ -372,8 +260,6 @@ static void plan_tell_numbers(const struct plan_teller *to, char mark)
             arena_printf(arena, "%d -> %d%.*s", item->from, item->to,
                          STR_ARG(plan_origin_text(item, item->origin, arena)));
     }
-    text = arena_printf(arena, "%.*s%s", STR_ARG(text),
-                        plan_keys_text(item, arena));
     if (item->why.len > 0) {
         text = arena_printf(arena, "%.*s%s%.*s", STR_ARG(text),
                             text.len > 0 ? ": " : "",
@@ -423,11 +309,9 @@ static void plan_tell_change(const struct plan_teller *to)
     case PLAN_LINEUP:
     case PLAN_SHADOW:
         plan_tell_plugins(to);
-        plan_tell_warnings(to);
         return;
     case PLAN_VIEW:
         plan_tell_view(to);
-        plan_tell_warnings(to);
         return;
     case PLAN_DELETE:
         plan_tell_delete(to);
@@ -455,16 +339,15 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
                void (*each)(void *arg, const struct plan_line *line), void *arg)
 {
     const struct plan_teller to = {item, arena, each, arg};
+    struct plan_warnings warnings = plan_warnings_of(item, arena);
 
     plan_tell_change(&to);
     if (item->reached_count > 0) {
         plan_tell_reached(&to);
     }
-    if (item->loss != NULL && item->loss->parts_count == 0) {
-        plan_tell_loss(&to, item->loss);
-    }
-    for (size_t i = 0; item->loss != NULL && i < item->loss->parts_count; i++) {
-        plan_tell_loss(&to, &item->loss->parts[i]);
+    for (size_t i = 0; i < warnings.count; i++) {
+        plan_say(&to, PLAN_MARK_WARNING,
+                 arena_printf(arena, "warning: %s", warnings.texts[i].ptr));
     }
 }
 

@@ -4,6 +4,9 @@
 
 #include "config/plan/plan.h"
 
+/* It points to the change in the line above. */
+enum { PLAN_MARK_WARNING = '^' };
+
 /* All texts are printable: what users and clients wrote is escaped. */
 struct plan_line {
     char mark;       /* + create, ~ change, - delete, ! error, ? unmanaged */
@@ -19,8 +22,6 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
 /* The line of a setting that is not in force; its mark is '*'. */
 struct plan_line plan_setting_line(const struct plan_setting *setting,
                                    struct arena *arena);
-/* "100 records", "at least 7 records". In the arena. */
-const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena);
 /* "Cluster ID (3 brokers, b1:9092), file /etc/config.lua". In the arena. */
 const char *plan_title(const struct state *state, const char *file,
                        struct arena *arena);

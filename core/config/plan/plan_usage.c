@@ -227,6 +227,33 @@ static void usage_ask_partitions(struct usage *usage)
     memtext_free(&text);
 }
 
+static bool usage_loses_records(const struct look_topic *used)
+{
+    return used->cleanup != NULL || used->deletion != NULL;
+}
+
+/* The groups of a view lose the records of its source. */
+static void usage_add_reader(struct usage *usage, const struct topic *topic,
+                             struct str group_id)
+{
+    struct look_topic *used =
+        topic == NULL
+            ? NULL
+            : map_find(&usage->topics,
+                       topic_is_view(topic) ? topic->view_of : topic->name);
+    struct look_reader *reader;
+
+    if (used == NULL || !usage_loses_records(used)) {
+        return;
+    }
+    reader = ARENA_NEW(&usage->arena, struct look_reader);
+    reader->topic = topic;
+    reader->next = map_find(&used->groups, group_id);
+    if (reader->next == NULL || reader->next->topic != topic) {
+        (void)map_put(&used->groups, group_id, reader);
+    }
+}
+
 static void usage_note_commits(struct plan_item *deletion,
                                const struct offsets_topic *read)
 {
@@ -252,11 +279,9 @@ static void usage_find_committers(struct usage *usage)
 
             if (used != NULL && used->deletion != NULL) {
                 usage_note_commits(used->deletion, &group->topics[i]);
-            } else if (used != NULL && used->cleanup != NULL) {
-                (void)map_put(&used->groups,
-                              str_sub(group->group_id, group->group_id_bytes),
-                              used);
             }
+            usage_add_reader(usage, topic,
+                             str_sub(group->group_id, group->group_id_bytes));
         }
     }
 }
@@ -268,12 +293,9 @@ static void usage_take_member(void *arg, const struct jsontree *row)
 
     for (const struct jsontree *at = jsontree_member(row, "assignment")->first;
          at != NULL; at = at->next) {
-        struct look_topic *used = map_find(&usage->topics, at->name);
-
-        if (used != NULL && used->cleanup != NULL) {
-            (void)map_put(&used->groups, jsontree_member(row, "group_id")->text,
-                          used);
-        }
+        usage_add_reader(usage,
+                         topics_find(&usage->look->state.topics, at->name),
+                         jsontree_member(row, "group_id")->text);
     }
 }
 
@@ -288,7 +310,7 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
     while (map_next(&usage->topics, &at, &name, &value)) {
         const struct look_topic *used = value;
 
-        losing += used->cleanup != NULL;
+        losing += usage_loses_records(used);
         moving += used->growth != NULL || used->partitioner != NULL;
     }
     if (losing > 0) {
@@ -300,6 +322,11 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
     for (at = 0; map_next(&usage->topics, &at, &name, &value);) {
         struct look_topic *used = value;
 
+        if (used->deletion != NULL && !topic_is_view(used->topic)) {
+            plan_loss_count(usage->look, used, losing, arena);
+        }
+        /* If its deletion is blocked, the topic still gets new defaults. */
+        used->deletion = NULL;
         if (used->cleanup != NULL) {
             plan_loss_count(usage->look, used, losing, arena);
         }

@@ -82,31 +82,18 @@ static bool plan_may_match_pattern(const struct plan_work *work,
                                      sizeof(source->id.bytes))) != NULL;
 }
 
-static void plan_warn(const struct plan_work *work, struct plan_item *item,
-                      struct str text)
-{
-    struct str *warnings =
-        arena_array(work->arena, item->warnings_count + 1, sizeof(*warnings));
-
-    for (size_t i = 0; i < item->warnings_count; i++) {
-        warnings[i] = item->warnings[i];
-    }
-    warnings[item->warnings_count++] = text;
-    item->warnings = warnings;
-}
-
 static void plan_warn_of_view(const struct plan_work *work,
                               const struct map *readers, struct plan_item *item)
 {
     bool is_new = str_is_null(item->definition_now);
 
     if (is_new && !str_is_null(topic_name_without_dlq(item->view_of))) {
-        plan_warn(work, item,
+        plan_warn(work->arena, item,
                   STR_LIT("dead letters are not masked, and an ACL with a "
                           "prefix or \"*\" allows reading this view of them"));
     }
     if (is_new && plan_may_match_pattern(work, readers, item)) {
-        plan_warn(work, item,
+        plan_warn(work->arena, item,
                   arena_printf(work->arena,
                                "if a group subscribes to a pattern such as "
                                "\"%.*s.*\", it gets this "
@@ -116,14 +103,14 @@ static void plan_warn_of_view(const struct plan_work *work,
                (item->plugins_count > 0 ||
                 !str_eq(item->definition_now, item->wanted->definition))) {
         plan_warn(
-            work, item,
+            work->arena, item,
             STR_LIT("the change applies to old offsets too, but a group does "
                     "not go back for records that it has passed"));
     }
     if (!item->wanted->view->has_tombstones &&
         plan_source_is_compacted(work, item->view_of)) {
         plan_warn(
-            work, item,
+            work->arena, item,
             STR_LIT("the source is compacted, and readers do not learn of "
                     "deleted keys: tombstones = true shows them"));
     }
@@ -226,7 +213,7 @@ static void plan_order_view(struct plan_work *work, struct plan_item *item,
     item->is_early = item->kind == PLAN_DELETE || plan_only_narrows(item) ||
                      plan_only_removes(work, source);
     if (!item->is_early && !plan_only_appends(source)) {
-        plan_warn(work, item,
+        plan_warn(work->arena, item,
                   STR_LIT("for a moment, the old view runs behind the new "
                           "serializers of its source: if a mask moves between "
                           "them, apply the change that hides more first"));
@@ -245,7 +232,7 @@ static void plan_warn_of_sources(struct plan_work *work,
 
         if (source != NULL && source->warnings_count == 0 &&
             !plan_only_appends(source)) {
-            plan_warn(work, source,
+            plan_warn(work->arena, source,
                       STR_LIT("the topic has views: they show a field that "
                               "these serializers no longer mask"));
         }

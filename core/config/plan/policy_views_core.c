@@ -7,6 +7,7 @@ enum { VIEWS_NAMES_SHOWN = 3 };
 
 struct bypassers {
     const struct auth *auth;
+    const struct auth *before;
     struct access view;
     struct access source;
     struct arena *arena;
@@ -14,12 +15,21 @@ struct bypassers {
     struct str text;
 };
 
+static bool bypassers_reads_both(const struct bypassers *b,
+                                 const struct auth *auth,
+                                 const struct principal *reader)
+{
+    return auth != NULL &&
+           authorizer_decide(auth, reader, &b->view).reason ==
+               VERDICT_ALLOWED &&
+           authorizer_decide(auth, reader, &b->source).is_allowed;
+}
+
 static void bypassers_check(struct bypassers *b, struct str name,
                             const struct principal *reader)
 {
-    if (authorizer_decide(b->auth, reader, &b->view).reason ==
-            VERDICT_ALLOWED &&
-        authorizer_decide(b->auth, reader, &b->source).is_allowed &&
+    if (bypassers_reads_both(b, b->auth, reader) &&
+        !bypassers_reads_both(b, b->before, reader) &&
         map_put(&b->names, name, b) == NULL &&
         map_count(&b->names) <= VIEWS_NAMES_SHOWN) {
         b->text = arena_printf(b->arena, "%s%s%.*s", b->text.ptr,
@@ -50,10 +60,12 @@ static void bypassers_check_acl(struct bypassers *b, const struct acl *acl)
     bypassers_check(b, acl->principal, &reader);
 }
 
-struct str policy_views_bypassers(const struct auth *auth, struct str view,
+struct str policy_views_bypassers(const struct auth *auth,
+                                  const struct auth *before, struct str view,
                                   struct str source, struct arena *arena)
 {
     struct bypassers b = {.auth = auth,
+                          .before = before,
                           .view = {ACL_READ, ACL_TOPIC, view},
                           .source = {ACL_READ, ACL_TOPIC, source},
                           .arena = arena,

@@ -9,8 +9,10 @@
 
 /* "Role:eu, User:ann and 2 more", in the arena; empty: there is none. It looks
  * at the principals of ACLs and at stored users, but not at superusers. That
- * takes a decision for each ACL and user. */
-struct str policy_views_bypassers(const struct auth *auth, struct str view,
+ * takes a decision for each ACL and user. before: its bypassers are left out;
+ * may be NULL. */
+struct str policy_views_bypassers(const struct auth *auth,
+                                  const struct auth *before, struct str view,
                                   struct str source, struct arena *arena);
 
 /* Whether the item adds an ACL that allows reading one of the views. views: a

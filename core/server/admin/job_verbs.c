@@ -244,13 +244,13 @@ static void job_start_topic_configs(struct admin_call *call)
 /* It checks both rights first, so that a denial changes nothing. */
 static void job_start_topic_alter(struct admin_call *call)
 {
-    static const struct job_member members[] = {{"topic", JOB_OPERAND},
-                                                {"partitions", JOB_OPTION},
-                                                {"config", JOB_OPTIONS},
-                                                {"delete_config", JOB_OPTIONS},
-                                                {0}};
-    static const struct job_kind kind = {.command = "topic alter --json",
-                                         .members = members};
+    static const struct job_member members[] = {
+        {"topic", JOB_OPERAND},  {"partitions", JOB_OPTION},
+        {"config", JOB_OPTIONS}, {"delete_config", JOB_OPTIONS},
+        {"dry_run", JOB_FLAG},   {0}};
+    static const struct job_kind kind = {.command = "topic alter --yes --json",
+                                         .members = members,
+                                         .filters_rows = true};
     bool adds_partitions = admin_member(call, "partitions") != NULL;
     bool alters_configs = !adds_partitions ||
                           admin_member(call, "config") != NULL ||
@@ -270,18 +270,62 @@ static void job_start_topic_trim(struct admin_call *call)
         {"dry_run", JOB_FLAG},     {0}};
     static const struct job_kind kind = {.command = "topic trim --yes --json",
                                          .members = members,
-                                         .on_topic = ACL_DELETE};
+                                         .on_topic = ACL_DELETE,
+                                         .filters_rows = true};
 
     job_start(call, &kind);
 }
 
 static void job_start_topic_delete(struct admin_call *call)
 {
-    static const struct job_member members[] = {{"topic", JOB_OPERAND}, {0}};
+    static const struct job_member members[] = {
+        {"topic", JOB_OPERAND}, {"dry_run", JOB_FLAG}, {0}};
     static const struct job_kind kind = {.command = "topic delete --yes --json",
-                                         .members = members};
+                                         .members = members,
+                                         .filters_rows = true};
 
     if (job_require_topic_or_cluster(call, ACL_DELETE)) {
+        job_start(call, &kind);
+    }
+}
+
+/* Requires the right that a part of the change needs on each of its topics. */
+static bool job_require_for_part(struct admin_call *call, const char *part,
+                                 enum acl_operation operation)
+{
+    const struct jsontree *at = jsontree_member(call->request, "topics")->first;
+
+    if (admin_member(call, part) == NULL ||
+        (operation == ACL_DELETE &&
+         admin_allows(call, access_to_cluster(ACL_DELETE)))) {
+        return true;
+    }
+    while (at != NULL &&
+           (at->text.len == 0 ||
+            admin_require(call,
+                          (struct access){operation, ACL_TOPIC, at->text}))) {
+        at = at->next;
+    }
+    return at == NULL;
+}
+
+static void job_start_consequences(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topics", JOB_OWN},
+                                                {"config", JOB_OWN},
+                                                {"partitions", JOB_OWN},
+                                                {"delete", JOB_OWN},
+                                                {"keep", JOB_OWN},
+                                                {"changes", JOB_OWN},
+                                                {0}};
+    static const struct job_kind kind = {
+        .members = members, .filters_rows = true, .gives_way = true};
+
+    if (job_require_for_part(call, "config", ACL_ALTER_CONFIGS) &&
+        job_require_for_part(call, "partitions", ACL_ALTER) &&
+        job_require_for_part(call, "delete", ACL_DELETE) &&
+        (admin_member(call, "changes") == NULL ||
+         admin_require(call, access_to_cluster(ACL_ALTER)))) {
         job_start(call, &kind);
     }
 }
@@ -346,7 +390,7 @@ const struct admin_verb admin_job_verbs[] = {
      ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"topic.alter",
      "Gives a \"topic\" more \"partitions\", sets the object \"config\", and "
-     "resets the names in \"delete_config\".",
+     "resets the names in \"delete_config\"; \"dry_run\" only warns.",
      job_start_topic_alter, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"topic.trim",
@@ -355,9 +399,14 @@ const struct admin_verb admin_job_verbs[] = {
      "counts them.",
      job_start_topic_trim, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
-    {"topic.delete", "Deletes a \"topic\" and its records.",
+    {"topic.delete",
+     "Deletes a \"topic\" and its records; \"dry_run\" only counts them.",
      job_start_topic_delete, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"consequences",
+     "Gives the plan's warnings for a \"config\", \"partitions\" or a "
+     "\"delete\" of \"topics\", or for \"changes\" of security.",
+     job_start_consequences, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
     {"plan",
      "Compares an evaluated \"config\", or a \"saved\" plan, with the cluster.",
      job_start_plan, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},

@@ -65,8 +65,10 @@ int cli_end(struct cli *cli)
 {
     client_close(cli->client);
     mem_free(cli->place);
+    mem_free(cli->client_place);
     cli->client = NULL;
     cli->place = NULL;
+    cli->client_place = NULL;
     return cli->code;
 }
 
@@ -98,15 +100,16 @@ void cli_catch_signals(void)
 }
 
 /* The default port would ask for a login, and admin.sock does not. */
-static bool cli_connect_secured(struct client **out)
+static bool cli_connect_secured(struct cli *cli)
 {
     char *folder = folder_of_secured(NULL);
-    struct why why;
-    bool is_open =
-        folder != NULL && folder_connect(folder, out, &why) == ERR_NONE;
 
+    if (folder != NULL && !folder_connect(folder, &cli->client, &cli->why)) {
+        cli->client_place = folder;
+        return true;
+    }
     mem_free(folder);
-    return is_open;
+    return false;
 }
 
 bool cli_open_client(struct cli *cli)
@@ -122,13 +125,15 @@ bool cli_open_client(struct cli *cli)
     server = args_value(cli->args, "server");
     folder = args_value(cli->args, "data");
     if (folder != NULL) {
+        cli->client_place = mem_dupz(folder);
         return cli_check(cli, folder_connect(folder, &cli->client, &cli->why));
     }
     if (profile != NULL) {
+        cli->client_place = folder_of_profile(profile);
         return cli_check(cli,
                          profile_connect(profile, &cli->client, &cli->why));
     }
-    if (server == NULL && cli_connect_secured(&cli->client)) {
+    if (server == NULL && cli_connect_secured(cli)) {
         return true;
     }
     if (client_open(server == NULL ? CLI_DEFAULT_SERVER : server, &cli->client,
@@ -138,6 +143,20 @@ bool cli_open_client(struct cli *cli)
     }
     client_set_stop(cli->client, &client_stop);
     return true;
+}
+
+const char *cli_place_of_client(struct cli *cli, struct why *why)
+{
+    const char *server = args_value(cli->args, "server");
+
+    if (cli->client == NULL) {
+        return cli->place;
+    }
+    if (cli->client_place == NULL) {
+        cli->client_place =
+            folder_of_server(server == NULL ? CLI_DEFAULT_SERVER : server, why);
+    }
+    return cli->client_place;
 }
 
 bool cli_find_place(struct cli *cli)

@@ -27,6 +27,7 @@ struct cli {
     struct why why;        /* the reason that cli_check() prints */
     struct client *client; /* set by cli_open_client() */
     char *place;           /* for ask(); set by cli_find_place(); from mem_ */
+    char *client_place;    /* private */
 };
 
 /* Whether no step has failed. */
@@ -53,6 +54,10 @@ int64_t cli_number(struct cli *cli, const char *name, int64_t min, int64_t max,
 MUST_USE bool cli_open_client(struct cli *cli);
 /* Finds the broker that the options of CLI_DATA name, once: folder_find(). */
 MUST_USE bool cli_find_place(struct cli *cli);
+/* The place of the cluster that the open client talks to; without a client,
+ * that of cli_find_place(). NULL: the cluster takes no verbs from here; see
+ * why. */
+const char *cli_place_of_client(struct cli *cli, struct why *why);
 
 /* Whether standard input is a terminal. */
 bool cli_can_ask(void);

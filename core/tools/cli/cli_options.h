@@ -56,9 +56,14 @@
         "profile", "PROFILE", "ignored: this command asks no broker"           \
     }
 
+#define CLI_DRY_RUN                                                            \
+    {                                                                          \
+        "dry-run", NULL, "only show what would change"                         \
+    }
+
 /* Of commands that show what they would change, and ask. */
 #define CLI_CHANGE                                                             \
-    {"dry-run", NULL, "only show what would change"},                          \
+    CLI_DRY_RUN,                                                               \
     {                                                                          \
         "yes", NULL, "do not ask; required where there is no terminal"         \
     }

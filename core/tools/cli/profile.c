@@ -110,6 +110,10 @@ static int profile_announce(const struct args *args,
     if (is_announced) {
         return ARGS_DONE;
     }
+    /* The --config of `topic create` and `topic alter` is not a file. */
+    if (config != NULL && strcmp(config->option->value, "FILE") != 0) {
+        config = NULL;
+    }
     if (is_saved && !args_has(args, "server")) {
         folder = folder_of_running(config == NULL ? NULL : config->value);
     }

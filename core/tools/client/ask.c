@@ -39,6 +39,11 @@ void ask_as_job(void)
     ask_is_job = true;
 }
 
+bool ask_is_in_job(void)
+{
+    return ask_is_job;
+}
+
 /* NULL: the user has no name, as in some containers. */
 static const char *ask_user_name(void)
 {

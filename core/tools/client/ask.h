@@ -45,6 +45,7 @@ MUST_USE enum err ask_dial(const char *folder, int32_t node, int *fd,
 /* For a job: from now on, this process asks through sockets that have the
  * rights of the job's caller, and never through admin.sock. */
 void ask_as_job(void);
+bool ask_is_in_job(void);
 
 /* Adds the members "user" and "host" to a request that changes something.
  * Behind sudo or doas, the user is the one who called it. */

@@ -9,6 +9,7 @@
 #include "tools/client/client.h"
 #include "tools/job/job_private.h"
 #include "io/loop/child.h"
+#include "tools/plan/consequences.h"
 
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -169,14 +170,23 @@ static int job_doctor(struct job *job)
         job->folder, jsontree_member(job->request, "listeners")->whole != 0);
 }
 
+static int job_consequences(struct job *job)
+{
+    return consequences_in_job(job->folder, job->request);
+}
+
 /* The verbs of job_run_rows() that do more than run their command. */
 static const struct {
     const char *verb;
     int (*run)(struct job *job);
 } job_functions[] = {
-    {"doctor", job_doctor},     {"produce", job_produce},
-    {"records", job_records},   {"plugin.try", job_plugin_try},
-    {"dlq.show", job_dlq_show}, {"dlq.replay", job_dlq_replay},
+    {"doctor", job_doctor},
+    {"produce", job_produce},
+    {"records", job_records},
+    {"plugin.try", job_plugin_try},
+    {"dlq.show", job_dlq_show},
+    {"dlq.replay", job_dlq_replay},
+    {"consequences", job_consequences},
 };
 
 /* Returns the exit code of the process. */
@@ -210,6 +220,7 @@ int job_main(const struct args_group *groups, size_t count)
     job_read_input(&job);
     job_limit(&job);
     ask_as_job();
+    args_refuse_doubts();
     (void)memtext_open(&job.rows);
     code = job_run(&job, jsontree_member(job.request, "verb")->text);
     job_send(&job);

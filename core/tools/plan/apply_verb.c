@@ -232,7 +232,7 @@ static size_t apply_count(const struct plan *plan)
 }
 
 /* Repeats the title, which a long plan has pushed off the screen. A loss of
- * records gets a second question. */
+ * records or replicas gets a second question. */
 static bool apply_agree(struct cli *cli, const struct planned *planned,
                         const struct apply *apply)
 {
@@ -268,8 +268,8 @@ static void apply_check_blocked(struct cli *cli, const struct plan *plan,
     fflush(stdout);
     if (plan->blocked_losses > 0) {
         fprintf(stderr,
-                "tidemark: skipped %s that would delete records: with strict = "
-                "true, %s needs --allow-delete\n",
+                "tidemark: skipped %s that would delete records or replicas: "
+                "with strict = true, %s needs --allow-delete\n",
                 apply_changes(cli->args->arena, plan->blocked_losses), command);
     }
     apply_tell_skipped(plan->blocked_deletions, "topic");
@@ -291,6 +291,9 @@ static void apply_planned(struct cli *cli, const struct planned *planned)
         fprintf(stderr, "nothing was applied: the plan has %zu error%s\n",
                 errors, errors == 1 ? "" : "s");
         cli_take_code(cli, ARGS_FAILED);
+        return;
+    }
+    if (args_has(cli->args, "dry-run")) {
         return;
     }
     if (apply.count == 0) {
@@ -321,6 +324,9 @@ static void apply_saved(struct cli *cli, const struct plan_file *file)
     }
     printf("%.*s", STR_ARG(apply.is_json ? file->json : file->text));
     fflush(stdout);
+    if (args_has(args, "dry-run")) {
+        return;
+    }
     if (apply.count > 0) {
         cli_take_code(cli,
                       apply_run(cli->place, &file->plan, &apply, args->arena));
@@ -347,7 +353,8 @@ int apply_verb(const struct args *args)
 
     if (args->operand_count > 0) {
         apply_file(&cli, args->operands[0]);
-    } else if (cli_require_terminal(&cli, "") && planned_open(&cli, &planned)) {
+    } else if ((args_has(args, "dry-run") || cli_require_terminal(&cli, "")) &&
+               planned_open(&cli, &planned)) {
         apply_planned(&cli, &planned);
         planned_close(&planned);
     }

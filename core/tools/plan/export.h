@@ -24,8 +24,9 @@ struct export_configs {
 
 struct export_topic {
     struct str name;
-    int32_t partitions; /* 0: the broker decides */
-    int32_t replicas;   /* 0: likewise, or they differ between partitions */
+    int32_t partitions;   /* 0: the broker decides */
+    int32_t replicas;     /* 0: likewise, or they differ between partitions */
+    bool follows_cluster; /* nobody has chosen the number of replicas */
     struct export_configs configs;
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */

@@ -162,6 +162,18 @@ static void file_write_partitioner(struct file_writer *w,
     fputs(",\n", w->out);
 }
 
+/* A factor that nobody chose would change the replicas of another cluster. */
+static void file_write_size(struct file_writer *w,
+                            const struct export_topic *topic,
+                            const char *before, const char *after)
+{
+    fprintf(w->out, "%spartitions = %d", before, (int)topic->partitions);
+    if (!topic->follows_cluster) {
+        fprintf(w->out, ", replication_factor = %d", (int)topic->replicas);
+    }
+    fputs(after, w->out);
+}
+
 static void file_write_topic(struct file_writer *w,
                              const struct export_topic *topic)
 {
@@ -170,14 +182,12 @@ static void file_write_topic(struct file_writer *w,
     if (topic->replicas > 0 && topic->configs.count == 0 &&
         topic->partitioner == NULL && topic->shadow == NULL &&
         topic->serializers == NULL && topic->unread.len == 0) {
-        fprintf(w->out, "{ partitions = %d, replication_factor = %d },\n",
-                (int)topic->partitions, (int)topic->replicas);
+        file_write_size(w, topic, "{ ", " },\n");
         return;
     }
     fputs("{\n", w->out);
     if (topic->replicas > 0) {
-        fprintf(w->out, "    partitions = %d, replication_factor = %d,\n",
-                (int)topic->partitions, (int)topic->replicas);
+        file_write_size(w, topic, "    ", ",\n");
     } else if (topic->partitions > 0) {
         fprintf(w->out,
                 "    partitions = %d, -- with different numbers of replicas\n",

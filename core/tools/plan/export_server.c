@@ -216,6 +216,11 @@ enum err export_read_server(struct export *export, struct client *client,
         err = server_read_configs(export, client, i, why);
     }
     server_leave_out_views(export);
+    /* Kafka's protocol does not tell, but one broker leaves no choice. */
+    for (size_t i = 0; i < export->count; i++) {
+        export->topics[i].follows_cluster =
+            metadata.brokers_count == 1 && export->topics[i].replicas == 1;
+    }
     if (err == ERR_NONE && export->patterns_count == 0) {
         err = export_read_server_security(export, client, why);
     }

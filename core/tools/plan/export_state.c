@@ -72,6 +72,7 @@ static void export_take_topic(struct export *export, const struct topic *topic)
     if (owner == NULL) {
         out->partitions = topic->partitions_count;
         out->replicas = export_count_replicas(topic);
+        out->follows_cluster = topic->replication_factor == TOPIC_FACTOR_UNSET;
     }
     out->configs.items =
         arena_array(&export->arena, (size_t)topic->overrides_count,

@@ -17,6 +17,7 @@
 #include "config/settings/settings_warnings.h"
 #include "tools/sql/remote_disk.h"
 #include "plugin/view/topic_view_core.h"
+#include "config/plan/plan_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,13 +76,32 @@ enum err planned_compare_passwords(struct planned *out, struct why *why)
 /* Whether the command is an apply that will ask on a terminal. */
 static bool planned_will_ask(const struct cli *cli)
 {
-    return strcmp(cli->args->command->name, "apply") == 0 && cli_must_ask(cli);
+    return strcmp(cli->args->command->name, "apply") == 0 &&
+           cli_must_ask(cli) && !args_has(cli->args, "dry-run");
 }
 
-/* One question for all changes that would delete records; NULL: none would. */
+/* "replicas of 2 topics"; NULL: the plan drops none. */
+static const char *planned_dropped_replicas(const struct plan *plan,
+                                            struct arena *arena)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        count += plan_item_drops_replicas(&plan->items[i]) &&
+                 plan->items[i].needs == NULL;
+    }
+    return count == 0 ? NULL
+                      : arena_printf(arena, "replicas of %zu topic%s", count,
+                                     count == 1 ? "" : "s")
+                            .ptr;
+}
+
+/* One question for all changes that would delete records or replicas; NULL:
+ * none would. */
 static const char *planned_loss_question(const struct plan *plan,
                                          struct arena *arena)
 {
+    const char *replicas = planned_dropped_replicas(plan, arena);
     struct plan_loss all = {0};
     size_t topics = 0;
 
@@ -99,11 +119,16 @@ static const char *planned_loss_question(const struct plan *plan,
     if (topics > 1) {
         all.topic = arena_printf(arena, "%zu topics", topics);
     }
-    return topics == 0
-               ? NULL
-               : arena_printf(arena, "delete %s of %.*s for good?",
-                              plan_loss_amount(&all, arena), STR_ARG(all.topic))
-                     .ptr;
+    if (topics == 0) {
+        return replicas == NULL
+                   ? NULL
+                   : arena_printf(arena, "delete %s?", replicas).ptr;
+    }
+    return arena_printf(arena, "delete %s of %.*s%s%s for good?",
+                        plan_loss_amount(&all, arena), STR_ARG(all.topic),
+                        replicas == NULL ? "" : " and ",
+                        replicas == NULL ? "" : replicas)
+        .ptr;
 }
 
 static int planned_code(const struct plan *plan, bool is_strict)
@@ -230,16 +255,23 @@ bool planned_open(struct cli *cli, struct planned *out)
     return is_open;
 }
 
-/* Settings that declare only the deletions of a saved plan. */
-static struct settings *planned_declare_deletions(const struct plan *saved)
+struct settings *planned_empty_settings(void)
 {
-    static const struct topic_view any_view;
     struct settings *settings;
     char *report;
 
     must(settings_load(&(struct settings_input){.machine_bytes = UINT32_MAX},
                        &settings, &report) == ERR_NONE);
     mem_free(report);
+    return settings;
+}
+
+/* Settings that declare only the deletions of a saved plan. */
+static struct settings *planned_declare_deletions(const struct plan *saved)
+{
+    static const struct topic_view any_view;
+    struct settings *settings = planned_empty_settings();
+
     settings->topics = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
                                    sizeof(settings->topics[0]));
     settings->views = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
@@ -380,6 +412,21 @@ static void planned_warn_of_failures(const struct plan_failures *failures)
     }
 }
 
+static void planned_warn_of_replicas(const struct planned *planned)
+{
+    struct arena arena = {0};
+    const char *replicas = planned_dropped_replicas(planned->plan, &arena);
+
+    if (replicas != NULL && !planned->input.allow_delete &&
+        !planned->input.confirms_loss) {
+        fprintf(stderr,
+                "warning: this plan deletes %s; with strict = true, that needs "
+                "--allow-delete\n",
+                replicas);
+    }
+    arena_reset(&arena);
+}
+
 void planned_print(const struct planned *planned, bool is_json)
 {
     if (ask_is_remote(planned->folder)) {
@@ -391,6 +438,7 @@ void planned_print(const struct planned *planned, bool is_json)
     }
     planned_print_lines(planned->plan, is_json, planned->has_colours);
     fflush(stdout);
+    planned_warn_of_replicas(planned);
     planned_warn_of_failures(&planned->failures);
     settings_warn(planned->settings, &planned->look.state, stderr);
 }

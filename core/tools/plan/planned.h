@@ -15,7 +15,7 @@ struct planned {
     char *folder; /* the place of the broker: for tools/client/ask.h */
     const char
         *title; /* the first line, which names the cluster and the file */
-    const char *loss_question; /* NULL: the plan deletes no records */
+    const char *loss_question; /* NULL: no records or replicas go */
     int code;                  /* with which `tidemark plan` exits */
 
     bool has_colours; /* from here on for planned_remote.c and tools/job/ */
@@ -34,6 +34,9 @@ extern const struct plan_asker planned_asker;
 
 /* The same for the declared security, of the broker at this place. */
 struct policy_asker planned_policy_asker(const char *place);
+
+/* The settings of an empty config. Ends with settings_free(). */
+struct settings *planned_empty_settings(void);
 
 /* Reads the config, asks the broker of its data folder to store all changes,
  * reads the cluster and compares. Options: config, data, allow-delete, force.

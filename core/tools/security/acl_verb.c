@@ -248,8 +248,12 @@ static int acl_add(const struct args *args, enum acl_permission permission)
     }
     (void)security_client_list(&acl.job, "acl.list", "principal",
                                STR_LIT("")); /* the mode */
+    if (!security_client_judge(&acl.job)) {
+        return cli_end(&acl.job.cli);
+    }
     security_client_send(&acl.job);
     acl_print_changes(&acl.job, "added");
+    security_client_warn(&acl.job);
     acl_verify_changes(&acl.job);
     acl_warn_mode(&acl.job);
     return cli_end(&acl.job.cli);
@@ -346,9 +350,13 @@ int acl_verb_remove(const struct args *args)
         cli_fail(&acl.job.cli, "no ACL matches: see `tidemark acl list %s`",
                  acl.principal.ptr);
     }
+    if (!security_client_judge(&acl.job)) {
+        return cli_end(&acl.job.cli);
+    }
     acl_confirm_removal(&acl.job);
     security_client_send(&acl.job);
     acl_print_changes(&acl.job, "removed");
+    security_client_warn(&acl.job);
     acl_verify_changes(&acl.job);
     return cli_end(&acl.job.cli);
 }

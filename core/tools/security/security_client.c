@@ -149,6 +149,52 @@ void security_client_add(struct security_client *job,
                 job->changes_capacity) = *change;
 }
 
+static void job_print_dry_run(struct security_client *job)
+{
+    for (size_t i = 0; i < job->changes_count; i++) {
+        struct str text =
+            auth_change_text(&job->changes[i], job->cli.args->arena);
+
+        if (security_client_prints_json(job)) {
+            JSON_ROW(stdout, JSON_TEXT("would", text));
+        } else {
+            printf("would %.*s\n", STR_ARG(text));
+        }
+    }
+    security_client_warn(job);
+}
+
+bool security_client_judge(struct security_client *job)
+{
+    struct memtext text;
+    struct json changes;
+
+    if (!cli_is_ok(&job->cli)) {
+        return false;
+    }
+    changes = jsonwrite_bare(memtext_open(&text));
+    for (size_t i = 0; i < job->changes_count; i++) {
+        auth_json_write_change(&changes, &job->changes[i]);
+    }
+    job->consequences = consequences_find(
+        &job->cli, JSON_ARRAY("changes", JSON_SPLICE(memtext_get(&text))),
+        "this may affect clients or the readers of views");
+    memtext_free(&text);
+    if (args_has(job->cli.args, "dry-run")) {
+        job_print_dry_run(job);
+        return false;
+    }
+    return true;
+}
+
+void security_client_warn(struct security_client *job)
+{
+    if (cli_is_ok(&job->cli)) {
+        consequences_print(&job->consequences);
+    }
+    job->consequences.count = 0;
+}
+
 static int64_t job_send_part(struct security_client *job, size_t first)
 {
     size_t end = MIN(first + JOB_SENT_CHANGES_MAX, job->changes_count);
@@ -186,6 +232,7 @@ int64_t security_client_send(struct security_client *job)
 void security_client_confirm(struct security_client *job, const char *question)
 {
     if (cli_can_ask()) {
+        security_client_warn(job);
         (void)!cli_agree(&job->cli, "tidemark: nothing was changed", question);
     }
 }

@@ -11,6 +11,7 @@
 #include "tools/cli/cli.h"
 #include "tools/cli/print.h"
 #include "tools/cli/profile.h"
+#include "tools/plan/consequences.h"
 
 /* Set cli.args; the rest begins as zero. */
 struct security_client {
@@ -20,8 +21,9 @@ struct security_client {
     struct auth_change *changes;   /* not sent yet; in the arena of args */
     size_t changes_count;
     size_t changes_capacity;
-    int64_t keep_old_ms; /* for changes with an old_end_ms */
-    bool is_optional;    /* from now on, a request that fails gives no rows */
+    struct consequences consequences; /* of the batch; not printed yet */
+    int64_t keep_old_ms;              /* for changes with an old_end_ms */
+    bool is_optional; /* from now on, a request that fails gives no rows */
     /* Not NULL: gets the rows of security_client_ask(), which then keeps none.
      */
     void (*take)(struct security_client *job, const struct jsontree *row);
@@ -54,11 +56,16 @@ void security_client_name_acl(struct security_client *job, struct acl *acl,
 /* Adds a change to the batch. A malformed change is misuse. */
 void security_client_add(struct security_client *job,
                          const struct auth_change *change);
+/* Finds the consequences of the batch. False: the command ends here, because it
+ * has failed or has printed its --dry-run. */
+MUST_USE bool security_client_judge(struct security_client *job);
+/* Prints them once. A verb calls it last, so that they stay on the screen. */
+void security_client_warn(struct security_client *job);
 /* Sends the batch; thousands of changes go in several requests. Gives how many
  * of them had an effect. */
 int64_t security_client_send(struct security_client *job);
 
-/* cli_agree(), but without a terminal it needs no --yes. */
+/* Warns, then cli_agree(); but without a terminal it needs no --yes. */
 void security_client_confirm(struct security_client *job, const char *question);
 /* Whether the command has succeeded so far, and prints for people, or as JSON.
  */

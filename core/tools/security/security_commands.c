@@ -52,6 +52,7 @@ static const struct args_option user_add_options[] = {
     USER_SUPERUSER,
     USER_PASSWORD,
     {"no-password", NULL, "for a user with a client certificate or a token"},
+    CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };
@@ -69,12 +70,14 @@ static const struct args_option user_alter_options[] = {
     {"remove-role", "ROLE", "takes this role away; may be repeated"},
     USER_SUPERUSER,
     {"no-superuser", NULL, "leaves it only the rights of its ACLs"},
+    CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };
 
 static const struct args_option user_delete_options[] = {
     SECURITY_YES,
+    CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };
@@ -95,6 +98,7 @@ static const struct args_option acl_add_options[] = {
     ACL_RESOURCES,
     {"host", "ADDRESS",
      "only for clients from this address or network,\ne.g. 10.0.0.0/8"},
+    CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };
@@ -106,6 +110,7 @@ static const struct args_option acl_remove_options[] = {
      "remove denials instead; not needed if operation\nand resource match only "
      "denials"},
     SECURITY_YES,
+    CLI_DRY_RUN,
     CLI_JSON,
     CLI_DATA,
 };

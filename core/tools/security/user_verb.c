@@ -311,6 +311,9 @@ int user_verb_add(const struct args *args)
     user_allow(&user, "write", ACL_WRITE, ACL_TOPIC);
     user_allow(&user, "read", ACL_READ, ACL_TOPIC);
     user_allow(&user, "group", ACL_READ, ACL_GROUP);
+    if (!security_client_judge(&user.job)) {
+        return cli_end(&user.job.cli);
+    }
     if (!args_has(args, "no-password")) {
         user_add_password(&user);
         client_settings_ask(&user.job, &settings);
@@ -326,6 +329,7 @@ int user_verb_add(const struct args *args)
     }
     user_print_login(&user, "added", &settings);
     user_print_hints(&user);
+    security_client_warn(&user.job);
     return cli_end(&user.job.cli);
 }
 
@@ -383,6 +387,9 @@ int user_verb_alter(const struct args *args)
         cli_misuse(&user.job.cli, "give --role, --remove-role, "
                                   "--superuser or --no-superuser");
     }
+    if (!security_client_judge(&user.job)) {
+        return cli_end(&user.job.cli);
+    }
     if (security_client_send(&user.job) == 0 && cli_is_ok(&user.job.cli)) {
         print_warning("the user was like that already");
     }
@@ -393,6 +400,7 @@ int user_verb_alter(const struct args *args)
         JSON_ROW(stdout, JSON_TEXT("user", user.name),
                  JSON_BOOL("altered", true));
     }
+    security_client_warn(&user.job);
     if (cli_is_ok(&user.job.cli) && user.stored != NULL &&
         args_has(args, "remove-role")) {
         security_row_warn_declared(user.stored, "the user", user.arena);
@@ -422,6 +430,9 @@ static int user_delete_one(const struct args *args, const char *operand)
             security_client_add(&user.job, &change);
         }
     }
+    if (!security_client_judge(&user.job)) {
+        return cli_end(&user.job.cli);
+    }
     security_client_confirm(&user.job,
                             arena_printf(user.arena,
                                          "Delete user \"%s\" and its rights?",
@@ -435,6 +446,7 @@ static int user_delete_one(const struct args *args, const char *operand)
         JSON_ROW(stdout, JSON_TEXT("user", user.name),
                  JSON_BOOL("deleted", true));
     }
+    security_client_warn(&user.job);
     if (cli_is_ok(&user.job.cli) && user.stored != NULL) {
         security_row_warn_declared(user.stored, "the user", user.arena);
     }

@@ -1,8 +1,8 @@
 /* alter_verb.c - topic alter: other configs and more partitions.
  *
- * For each topic it changes the configs, then the number of partitions. If both
- * are given, the broker validates the number first, so that a topic that fails
- * does not change. The others continue, and the exit code is 1. */
+ * The broker first validates the change of each topic, so that a topic that
+ * fails does not change. The others continue, and the exit code is 1. Then come
+ * the warnings and the question, and last the configs and the partitions. */
 #include "base/jsonwrite.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
@@ -10,6 +10,9 @@
 #include "tools/client/configs.h"
 #include "wire/create_partitions.h"
 #include "wire/incremental_alter_configs.h"
+#include "tools/plan/consequences.h"
+#include "tools/client/ask.h"
+#include "base/memtext.h"
 #include <inttypes.h>
 
 enum { ALTER_SET = 0, ALTER_DELETE = 1, ALTER_TOPICS = 2 };
@@ -19,6 +22,7 @@ struct alter {
     struct incremental_alter_configs_request_alterable_config *configs;
     int32_t configs_count;
     int64_t partitions; /* -1: as many as now */
+    bool may_delete;    /* records of some topic */
 };
 
 static void alter_read(struct cli *cli, struct alter *out)
@@ -57,20 +61,19 @@ static void alter_read(struct cli *cli, struct alter *out)
 
 /* Checks the names for --delete-config: brokers accept unknown ones, so a
  * typing mistake would go unnoticed. */
-static enum err alter_check_deleted(struct client *client, struct str topic,
-                                    const struct alter *alter,
-                                    struct arena *arena, struct why *why)
+static enum err
+alter_check_deleted(const struct describe_configs_response_result *known,
+                    const struct alter *alter, struct why *why)
 {
-    struct describe_configs_response_result known;
-    enum err err = configs_ask(client, topic, arena, &known, why);
+    enum err err = ERR_NONE;
 
     for (int32_t i = 0;
-         !err && known.configs_count > 0 && i < alter->configs_count; i++) {
+         !err && known->configs_count > 0 && i < alter->configs_count; i++) {
         struct args_guess guess = {.typed = alter->configs[i].name};
         bool is_known = alter->configs[i].config_operation != ALTER_DELETE;
 
-        for (int32_t j = 0; j < known.configs_count; j++) {
-            struct str name = known.configs[j].name;
+        for (int32_t j = 0; j < known->configs_count; j++) {
+            struct str name = known->configs[j].name;
 
             is_known = is_known || str_eq(name, guess.typed);
             args_guess(&guess, name, name);
@@ -90,19 +93,16 @@ static enum err alter_check_deleted(struct client *client, struct str topic,
 }
 
 static enum err alter_configs(struct client *client, struct str topic,
-                              const struct alter *alter, struct arena *arena,
-                              struct why *why)
+                              const struct alter *alter, bool validate_only,
+                              struct arena *arena, struct why *why)
 {
     struct incremental_alter_configs_request_alter_configs_resource resource;
     struct incremental_alter_configs_response response;
     struct incremental_alter_configs_request request;
     struct exchange x = {.arena = arena};
-    enum err err = alter_check_deleted(client, topic, alter, arena, why);
+    enum err err = client_exchange(client, CLIENT_ANY, &x,
+                                   API_INCREMENTAL_ALTER_CONFIGS, 1, why);
 
-    if (!err) {
-        err = client_exchange(client, CLIENT_ANY, &x,
-                              API_INCREMENTAL_ALTER_CONFIGS, 1, why);
-    }
     if (err) {
         return err;
     }
@@ -114,6 +114,7 @@ static enum err alter_configs(struct client *client, struct str topic,
     incremental_alter_configs_request_init(&request);
     request.resources = &resource;
     request.resources_count = 1;
+    request.validate_only = validate_only;
     err = EXCHANGE_ASK(incremental_alter_configs, &x, &request, &response, why);
     if (!err && response.responses_count == 1 &&
         response.responses[0].error_code != 0) {
@@ -157,15 +158,17 @@ static enum err alter_partitions(struct client *client, struct str topic,
     return err;
 }
 
-static void alter_print(struct str topic, const struct alter *alter, bool json)
+static void alter_print(struct str topic, const struct alter *alter,
+                        const struct args *args)
 {
+    bool is_dry = args_has(args, "dry-run");
     const char *comma = ": ";
 
-    if (json) {
-        JSON_ROW(stdout, JSON_TEXT("altered", topic));
+    if (args_has(args, "json")) {
+        JSON_ROW(stdout, JSON_TEXT(is_dry ? "would_alter" : "altered", topic));
         return;
     }
-    fputs("altered topic \"", stdout);
+    fputs(is_dry ? "would alter topic \"" : "altered topic \"", stdout);
     print_field(stdout, topic);
     fputc('"', stdout);
     for (int32_t i = 0; i < alter->configs_count; i++) {
@@ -186,45 +189,147 @@ static void alter_print(struct str topic, const struct alter *alter, bool json)
     fputc('\n', stdout);
 }
 
-static enum err alter_topic(struct client *client, struct str topic,
-                            const struct alter *alter, struct arena *arena,
-                            struct why *why)
+static enum err alter_send(struct client *client, struct str topic,
+                           const struct alter *alter, bool validate_only,
+                           struct why *why)
 {
-    bool alters_both = alter->configs_count > 0 && alter->partitions != -1;
+    struct arena arena = {0};
     enum err err = ERR_NONE;
 
-    if (alters_both) {
-        err = alter_partitions(client, topic, alter, true, arena, why);
-    }
-    if (!err && alter->configs_count > 0) {
-        err = alter_configs(client, topic, alter, arena, why);
+    if (alter->configs_count > 0) {
+        err = alter_configs(client, topic, alter, validate_only, &arena, why);
     }
     if (!err && alter->partitions != -1) {
-        err = alter_partitions(client, topic, alter, false, arena, why);
+        err =
+            alter_partitions(client, topic, alter, validate_only, &arena, why);
     }
+    arena_reset(&arena);
     return err == ERR_UNKNOWN_TOPIC_OR_PARTITION
                ? client_topic_unknown(client, topic, false, why)
                : err;
 }
 
+/* Whether the configs could delete records. A harmless change gets no warning,
+ * even from a cluster that cannot count, such as Apache Kafka. Unknown values
+ * and defaults count as harmful. */
+static bool
+alter_may_delete(const struct describe_configs_response_result *known,
+                 const struct alter *alter)
+{
+    struct topic_settings before;
+    struct topic_settings after;
+
+    topic_settings_init(&before);
+    for (int32_t i = 0; i < known->configs_count; i++) {
+        if (!str_is_null(known->configs[i].value)) {
+            (void)!topic_config_set(&before, known->configs[i].name,
+                                    known->configs[i].value, NULL);
+        }
+    }
+    after = before;
+    for (int32_t i = 0; i < alter->configs_count; i++) {
+        struct str name = alter->configs[i].name;
+        struct str value = alter->configs[i].value;
+
+        if (topic_config_deletes_records(name) &&
+            (known->configs_count == 0 || str_is_null(value) ||
+             topic_config_set(&after, name, value, NULL) != ERR_NONE)) {
+            return true;
+        }
+    }
+    return plan_loss_is_possible(&before, &after);
+}
+
+static enum err alter_validate(struct client *client, struct str topic,
+                               struct alter *alter, struct why *why)
+{
+    struct describe_configs_response_result known = {0};
+    struct arena arena = {0};
+    enum err err = alter->configs_count == 0
+                       ? ERR_NONE
+                       : configs_ask(client, topic, &arena, &known, why);
+
+    err = err ? err : alter_check_deleted(&known, alter, why);
+    err = err ? err : alter_send(client, topic, alter, true, why);
+    alter->may_delete |= !err && alter_may_delete(&known, alter);
+    arena_reset(&arena);
+    return err;
+}
+
+static struct consequences alter_judge(struct cli *cli,
+                                       const struct alter *alter,
+                                       const struct str *topics, size_t count)
+{
+    struct consequences found = {0};
+    struct memtext text;
+    struct json configs;
+
+    /* The console has shown the warnings of a dry run before its change. */
+    if (count == 0 || (!alter->may_delete && alter->partitions == -1) ||
+        (ask_is_in_job() && !args_has(cli->args, "dry-run"))) {
+        return found;
+    }
+    configs = JSON_BEGIN(memtext_open(&text), JSON_NONE);
+    for (int32_t i = 0; i < alter->configs_count; i++) {
+        JSON_ADD(&configs,
+                 JSON_TEXT(alter->configs[i].name, alter->configs[i].value));
+    }
+    jsonwrite_end(&configs);
+    found = consequences_find(
+        cli,
+        JSON_GROUP(
+            JSON_TEXTS("topics", topics, count),
+            JSON_IF(alter->may_delete, JSON_RAW("config", memtext_get(&text))),
+            JSON_IF(alter->partitions != -1,
+                    JSON_NUMBER("partitions", alter->partitions))),
+        alter->may_delete ? "this may delete stored records"
+                          : "this may send keys to other partitions");
+    memtext_free(&text);
+    return found;
+}
+
+/* It asks only on a terminal, and also if another topic has failed. */
+static bool alter_agree(struct cli *cli, const struct consequences *found)
+{
+    struct cli question = {.args = cli->args};
+
+    consequences_print(found);
+    return found->count == 0 || !cli_can_ask() ||
+           cli_agree(&question, "nothing was altered", "alter anyway?") ||
+           cli_take_code(cli, question.code);
+}
+
 int topic_verb_alter(const struct args *args)
 {
+    struct str *topics =
+        arena_array(args->arena, args->operand_count, sizeof(*topics));
+    bool is_dry = args_has(args, "dry-run");
     struct cli cli = {.args = args};
-    struct alter alter;
+    struct consequences found;
+    struct alter alter = {0};
+    size_t count = 0;
 
     alter_read(&cli, &alter);
     if (!cli_open_client(&cli)) {
         return cli_end(&cli);
     }
     for (size_t i = 0; i < args->operand_count; i++) {
-        struct str topic = str_of(args->operands[i]);
-        struct arena arena = {0};
-
-        if (cli_check(&cli, alter_topic(cli.client, topic, &alter, &arena,
-                                        &cli.why))) {
-            alter_print(topic, &alter, args_has(args, "json"));
+        topics[count] = str_of(args->operands[i]);
+        count += cli_check(
+            &cli, alter_validate(cli.client, topics[count], &alter, &cli.why));
+    }
+    found = alter_judge(&cli, &alter, topics, count);
+    if (!is_dry && !alter_agree(&cli, &found)) {
+        return cli_end(&cli);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_dry || cli_check(&cli, alter_send(cli.client, topics[i], &alter,
+                                                 false, &cli.why))) {
+            alter_print(topics[i], &alter, args);
         }
-        arena_reset(&arena);
+    }
+    if (is_dry) {
+        consequences_print(&found);
     }
     return cli_end(&cli);
 }

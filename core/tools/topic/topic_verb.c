@@ -12,6 +12,7 @@
 #include "tools/client/configs.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
+#include "tools/plan/consequences.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -270,14 +271,77 @@ static const char *topic_verb_question(const struct cli *cli)
     return question.ptr;
 }
 
+static void topic_verb_warn(struct cli *cli)
+{
+    const struct args *args = cli->args;
+    struct str *names =
+        arena_array(args->arena, args->operand_count, sizeof(*names));
+    struct consequences found;
+
+    for (size_t i = 0; i < args->operand_count; i++) {
+        names[i] = str_of(args->operands[i]);
+    }
+    found = consequences_find(
+        cli,
+        JSON_GROUP(JSON_TEXTS("topics", names, args->operand_count),
+                   JSON_BOOL("delete", true)),
+        "groups may not have read these records");
+    consequences_print(&found);
+}
+
+/* --dry-run: DeleteTopics cannot only validate. */
+static enum err topic_verb_preview(struct cli *cli, struct str name)
+{
+    const struct args *args = cli->args;
+    struct metadata_response_topic *topic;
+    enum err err = client_topic_many(cli->client, &name, 1, args->arena, &topic,
+                                     &cli->why);
+    struct str views;
+
+    if (err || topic == NULL) {
+        return err || args_has(args, "if-present")
+                   ? err
+                   : client_topic_unknown(cli->client, name, false, &cli->why);
+    }
+    views = configs_ask_one(cli->client, name, CONFIGS_VIEWS, args->arena);
+    if (views.len > 0) {
+        return why_set(&cli->why, ERR_POLICY_VIOLATION,
+                       "topic \"%s\" has views: first delete %.*s", name.ptr,
+                       STR_ARG(views));
+    }
+    if (args_has(args, "json")) {
+        JSON_ROW(stdout, JSON_TEXT("would_delete", name));
+    } else {
+        topic_verb_name("would delete topic \"", name);
+        fputc('\n', stdout);
+    }
+    return ERR_NONE;
+}
+
+static bool topic_verb_agree(struct cli *cli)
+{
+    if (!cli_must_ask(cli)) {
+        return true;
+    }
+    topic_verb_warn(cli);
+    return cli_agree(cli, "nothing was deleted", topic_verb_question(cli));
+}
+
 int topic_verb_delete(const struct args *args)
 {
     struct cli cli = {.args = args};
 
-    if (cli_require_terminal(&cli, "this deletes records for good, and ") &&
-        cli_open_client(&cli) &&
-        (!cli_must_ask(&cli) ||
-         cli_agree(&cli, "nothing was deleted", topic_verb_question(&cli)))) {
+    if (args_has(args, "dry-run") && cli_open_client(&cli)) {
+        for (size_t i = 0; i < args->operand_count; i++) {
+            cli_check(&cli,
+                      topic_verb_preview(&cli, str_of(args->operands[i])));
+        }
+        if (cli_is_ok(&cli)) {
+            topic_verb_warn(&cli);
+        }
+    } else if (cli_require_terminal(&cli,
+                                    "this deletes records for good, and ") &&
+               cli_open_client(&cli) && topic_verb_agree(&cli)) {
         cli_check(&cli, topic_verb_delete_run(&cli));
     }
     return cli_end(&cli);

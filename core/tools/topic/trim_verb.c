@@ -10,6 +10,8 @@
 #include "tools/client/configs.h"
 #include "tools/client/place.h"
 #include "wire/delete_records.h"
+#include "tools/plan/consequences.h"
+#include "base/memtext.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
@@ -167,6 +169,56 @@ static void trim_show(struct trim *trim, FILE *out)
     print_table_out(&table, out);
 }
 
+/* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
+static const char *trim_explain_policy(struct trim *trim)
+{
+    return str_is_null(configs_ask_one(trim->cli.client, trim->topic->name,
+                                       CONFIGS_VIEW, trim->arena))
+               ? "records of a topic with cleanup.policy=compact can only be "
+                 "replaced; set compact,delete to trim it"
+               : "it is a view, which is read-only: trim its source topic "
+                 "instead";
+}
+
+/* Foresees that refusal, so that no preview counts records that must stay. */
+static enum err trim_check_policy(struct trim *trim, struct why *why)
+{
+    struct client *client = trim->cli.client;
+    struct str name = trim->topic->name;
+
+    if (str_is_null(configs_ask_one(client, name, CONFIGS_VIEW, trim->arena)) &&
+        !str_eq(configs_ask_one(client, name, STR_LIT("cleanup.policy"),
+                                trim->arena),
+                STR_LIT("compact"))) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_POLICY_VIOLATION, "topic \"%.*s\": %s",
+                   STR_ARG(name), trim_explain_policy(trim));
+}
+
+static void trim_warn(struct trim *trim)
+{
+    const struct metadata_response_topic *topic = trim->topic;
+    struct consequences found;
+    struct memtext text;
+    struct json keep = jsonwrite_bare(memtext_open(&text));
+
+    for (int64_t i = 0; i < trim->partition; i++) {
+        JSON_ADD(&keep, JSON_NUMBER(NULL, 0));
+    }
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        JSON_ADD(&keep, JSON_NUMBER(NULL, trim->keep[i]));
+    }
+    found = consequences_find(
+        &trim->cli,
+        JSON_GROUP(JSON_TEXTS("topics", &topic->name, 1),
+                   JSON_BOOL("delete", true),
+                   JSON_ARRAY("keep", JSON_SPLICE(memtext_get(&text)))),
+        "groups may not have read these records");
+    memtext_free(&text);
+    consequences_print(&found);
+}
+
 /* Whether the records may go. */
 static bool trim_agree(struct trim *trim)
 {
@@ -177,6 +229,7 @@ static bool trim_agree(struct trim *trim)
 
     if (cli_must_ask(&trim->cli)) {
         trim_show(trim, stderr);
+        trim_warn(trim);
     }
     return cli_agree(&trim->cli, "nothing was deleted", question.ptr);
 }
@@ -214,17 +267,6 @@ static void trim_preview(struct trim *trim)
                  JSON_NUMBER("end_offset", trim->end[i]),
                  JSON_NUMBER("would_delete", trim->keep[i] - trim->first[i]));
     }
-}
-
-/* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
-static const char *trim_explain_policy(struct trim *trim)
-{
-    return str_is_null(configs_ask_one(trim->cli.client, trim->topic->name,
-                                       CONFIGS_VIEW, trim->arena))
-               ? "records of a topic with cleanup.policy=compact can only be "
-                 "replaced; set compact,delete to trim it"
-               : "it is a view, which is read-only: trim its source topic "
-                 "instead";
 }
 
 /* What one leader has answered for partition i. */
@@ -295,9 +337,16 @@ static enum err trim_ask(struct trim *trim, int32_t node, struct why *why)
 static enum err trim_run(struct trim *trim, struct why *why)
 {
     enum err err = trim_plan(trim, why);
+    bool is_dry = args_has(trim->cli.args, "dry-run");
 
-    if (!err && args_has(trim->cli.args, "dry-run")) {
+    if (!err && trim->records > 0 && (is_dry || cli_must_ask(&trim->cli))) {
+        err = trim_check_policy(trim, why);
+    }
+    if (!err && is_dry) {
         trim_preview(trim);
+        if (trim->records > 0) {
+            trim_warn(trim);
+        }
         return ERR_NONE;
     }
     if (!err && trim->records == 0) {

@@ -1,0 +1,133 @@
+/* plan_warnings.c - see plan_warnings.h. */
+#include "config/plan/plan_warnings.h"
+
+#include "base/array.h"
+#include "plugin/lua/value.h"
+
+#include <inttypes.h>
+
+enum { PLAN_GROUPS_SHOWN = 10 };
+
+static void warnings_add(struct plan_warnings *list, struct arena *arena,
+                         struct str text)
+{
+    *ARRAY_PUSH_LEAN(arena, list->texts, list->count) = text;
+}
+
+static void warnings_add_keys(struct plan_warnings *list,
+                              const struct plan_item *item, struct arena *arena)
+{
+    const char *which = item->has_unkeyed ? "" : " with a key";
+
+    if (item->keys_moved > 0) {
+        double percent = 100.0 * item->keys_moved / item->keys;
+
+        warnings_add(list, arena,
+                     arena_printf(arena,
+                                  "%.*f %% of the last %d records%s would go "
+                                  "to another partition",
+                                  percent < 1 ? 2 : 0, percent, item->keys,
+                                  which));
+    }
+    if (item->keys_failed > 0) {
+        warnings_add(
+            list, arena,
+            arena_printf(
+                arena,
+                "the partitioner would fail for %d of the last %d records%s",
+                item->keys_failed, item->keys, which));
+    }
+}
+
+/* "; not read by the groups billing (100), audit (7)" */
+static const char *plan_unread_text(const struct plan_loss *loss,
+                                    struct arena *arena)
+{
+    size_t shown = MIN(loss->groups_count, (size_t)PLAN_GROUPS_SHOWN);
+    const char *text = shown == 0   ? ""
+                       : shown == 1 ? "; not read by the group "
+                                    : "; not read by the groups ";
+
+    for (size_t i = 0; i < shown; i++) {
+        text = arena_printf(arena, "%s%s%s (%" PRId64 ")", text,
+                            i == 0 ? "" : ", ",
+                            value_escape(arena, loss->groups[i].group_id).ptr,
+                            loss->groups[i].records)
+                   .ptr;
+    }
+    return shown == loss->groups_count
+               ? text
+               : arena_printf(arena, "%s and %zu more", text,
+                              loss->groups_count - shown)
+                     .ptr;
+}
+
+static const char *plan_loss_time_text(const struct plan_loss *loss,
+                                       struct arena *arena)
+{
+    if (loss->records_at_once == 0) {
+        return loss->records == 0 ? "" : " when their log file is cleaned up";
+    }
+    return loss->records_at_once == loss->records
+               ? " at the next retention check"
+               : arena_printf(
+                     arena, ", %" PRId64 " of them at the next retention check",
+                     loss->records_at_once)
+                     .ptr;
+}
+
+const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
+{
+    const char *bound = loss->may_be_more
+                            ? (loss->may_be_fewer ? "about " : "at least ")
+                            : (loss->may_be_fewer ? "up to " : "");
+
+    return loss->records == 0
+               ? "an unknown number of records"
+               : arena_printf(arena, "%s%" PRId64 " record%s", bound,
+                              loss->records, loss->records == 1 ? "" : "s")
+                     .ptr;
+}
+
+static struct str warnings_loss_text(const struct plan_item *item,
+                                     const struct plan_loss *loss,
+                                     struct arena *arena)
+{
+    bool is_own = str_eq(loss->topic, item->topic);
+    struct str text = arena_printf(
+        arena, "this would delete %s%s%s%s%s", plan_loss_amount(loss, arena),
+        is_own ? "" : " of ", is_own ? "" : loss->topic.ptr,
+        item->kind == PLAN_DELETE ? "" : plan_loss_time_text(loss, arena),
+        plan_unread_text(loss, arena));
+
+    if (loss->unknown_partitions > 0) {
+        return arena_printf(arena, "%s; %d partition%s could not be read",
+                            text.ptr, (int)loss->unknown_partitions,
+                            loss->unknown_partitions == 1 ? "" : "s");
+    }
+    return loss->may_be_more
+               ? arena_printf(arena,
+                              "%s; the topic is too large to read all records",
+                              text.ptr)
+               : text;
+}
+
+struct plan_warnings plan_warnings_of(const struct plan_item *item,
+                                      struct arena *arena)
+{
+    const struct plan_loss *loss = plan_item_deleted(item);
+    struct plan_warnings list = {0};
+
+    warnings_add_keys(&list, item, arena);
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        warnings_add(&list, arena, value_escape(arena, item->warnings[i]));
+    }
+    if (loss != NULL && loss->parts_count == 0) {
+        warnings_add(&list, arena, warnings_loss_text(item, loss, arena));
+    }
+    for (size_t i = 0; loss != NULL && i < loss->parts_count; i++) {
+        warnings_add(&list, arena,
+                     warnings_loss_text(item, &loss->parts[i], arena));
+    }
+    return list;
+}

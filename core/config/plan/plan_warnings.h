@@ -1,0 +1,19 @@
+/* plan_warnings.h - the consequences of a change as sentences for people.
+ * Plans, commands and the console print the same ones. */
+#ifndef PLAN_PLAN_WARNINGS_H
+#define PLAN_PLAN_WARNINGS_H
+
+#include "config/plan/plan.h"
+
+/* In the arena, and printable. */
+struct plan_warnings {
+    struct str *texts; /* without "warning: " */
+    size_t count;
+};
+
+struct plan_warnings plan_warnings_of(const struct plan_item *item,
+                                      struct arena *arena);
+/* "100 records", "at least 7 records". In the arena. */
+const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena);
+
+#endif

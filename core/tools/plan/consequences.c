@@ -1,0 +1,106 @@
+/* consequences.c - see consequences.h. */
+#include "tools/plan/consequences.h"
+
+#include "tools/cli/print.h"
+#include "tools/client/ask.h"
+#include "tools/plan/planned.h"
+
+struct consequences_answer {
+    struct consequences found;
+    struct arena *arena;
+};
+
+static enum err consequences_judge(const char *folder,
+                                   const struct jsontree *change,
+                                   struct consequences_answer *answer,
+                                   struct why *why)
+{
+    struct settings *settings = planned_empty_settings();
+    struct plan_look look;
+    enum err err = ask_sync(folder, why);
+
+    settings->is_received = ask_is_in_job();
+    err = err ? err
+              : plan_look_open(&look, folder, settings, &planned_asker, why);
+    if (!err) {
+        answer->found = plan_judge(&look, change, answer->arena);
+        plan_look_close(&look);
+    }
+    settings_free(settings);
+    return err;
+}
+
+/* ask()'s row */
+static void consequences_take(void *arg, const struct jsontree *row,
+                              struct str text)
+{
+    struct consequences_answer *answer = arg;
+    struct str warning = jsontree_member(row, "warning")->text;
+
+    (void)text;
+    if (warning.len > 0) {
+        plan_judge_add(&answer->found, jsontree_member(row, "topic")->text,
+                       warning, answer->arena);
+    }
+}
+
+struct consequences
+consequences_find(struct cli *cli, struct json_member change, const char *risk)
+{
+    struct arena *arena = cli->args->arena;
+    struct consequences_answer answer = {.arena = arena};
+    struct str request =
+        JSON_PRINT(arena, JSON_WORD("verb", "consequences"), change);
+    struct why why = {""};
+    const char *place = cli_place_of_client(cli, &why);
+    enum err err = ERR_NOT_FOUND;
+    struct jsontree *tree;
+
+    if (place != NULL && ask_is_remote(place)) {
+        err = ask(place, request, consequences_take, &answer, &why);
+    } else if (place != NULL) {
+        err = jsontree_parse(request, arena, &tree, &why);
+        err = err ? err : consequences_judge(place, tree, &answer, &why);
+    }
+    if (err) {
+        plan_judge_add(&answer.found, STR_NULL,
+                       arena_printf(arena, "%s, which could not be checked: %s",
+                                    risk, why.text),
+                       arena);
+    }
+    return answer.found;
+}
+
+void consequences_print(const struct consequences *found)
+{
+    struct arena arena = {0};
+
+    fflush(stdout);
+    for (size_t i = 0; i < found->count; i++) {
+        const struct consequence *at = &found->items[i];
+
+        if (ask_is_in_job()) {
+            JSON_ROW(stdout, JSON_TEXT("topic", at->topic),
+                     JSON_TEXT("warning", at->text));
+        } else if (at->topic.len > 0) {
+            print_warning(arena_printf(&arena, "topic %s: %s", at->topic.ptr,
+                                       at->text.ptr)
+                              .ptr);
+        } else {
+            print_warning(at->text.ptr);
+        }
+    }
+    arena_reset(&arena);
+}
+
+int consequences_in_job(const char *folder, const struct jsontree *change)
+{
+    struct arena arena = {0};
+    struct consequences_answer answer = {.arena = &arena};
+    struct cli cli = {0};
+
+    cli_check(&cli, consequences_judge(folder, change, &answer, &cli.why));
+    consequences_print(&answer.found);
+    arena_reset(&arena);
+    return cli_end(&cli);
+}

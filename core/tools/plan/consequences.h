@@ -1,0 +1,23 @@
+/* consequences.h - warns of a command's change as `tidemark plan` would.
+ *
+ * config/plan/plan_judge.h has the form of a change. */
+#ifndef CLI_CONSEQUENCES_H
+#define CLI_CONSEQUENCES_H
+
+#include "base/jsonwrite.h"
+#include "config/plan/plan_judge.h"
+#include "tools/cli/cli.h"
+
+/* Judges the change in this process, or by a job if the broker is on another
+ * machine. If that fails, the one warning names the risk and the reason.
+ * risk: "this may delete records". In the arena of args. */
+struct consequences
+consequences_find(struct cli *cli, struct json_member change, const char *risk);
+/* To stderr. A job prints rows {"topic":NAME,"warning":TEXT} instead. */
+void consequences_print(const struct consequences *found);
+
+/* The verb "consequences": prints a row for each warning, and returns the exit
+ * code. folder: of a broker on this machine. */
+int consequences_in_job(const char *folder, const struct jsontree *change);
+
+#endif
