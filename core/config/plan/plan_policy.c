@@ -290,6 +290,19 @@ static size_t policy_count_blocked_users(const struct policy_plan *policy)
     return count > 0 ? count : policy->counts[POLICY_BLOCKED] > 0;
 }
 
+/* A row of live.problems. */
+static void policy_take_problem(void *arg, const struct jsontree *row)
+{
+    struct policy_look *own = arg;
+
+    if (str_eq(jsontree_member(row, "problem")->text, STR_LIT("login"))) {
+        (void)policy_warn(
+            own, arena_printf(&own->plan->arena, "%.*s; %.*s",
+                              STR_ARG(jsontree_member(row, "text")->text),
+                              STR_ARG(jsontree_member(row, "remedy")->text)));
+    }
+}
+
 void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                          struct plan *plan)
 {
@@ -327,6 +340,11 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                           STR_LIT("the mode is \"off\", so ACLs do not limit "
                                   "clients: write mode = \"audit\" or "
                                   "\"enforce\""));
+    }
+    if (authorizer_mode(look->state.auth) == AUTH_MODE_ENFORCE &&
+        policy_count_changes(policy) == 0) {
+        (void)!look->asker->ask(look, STR_LIT("{\"verb\":\"live.problems\"}"),
+                                policy_take_problem, &own, NULL);
     }
     plan_policy_warn(look, plan);
 }

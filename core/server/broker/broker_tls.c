@@ -11,6 +11,7 @@
 #include "io/net/tls_server.h"
 #include "security/acl/seal.h"
 #include "security/acl/security_change.h"
+#include "server/health/problems.h"
 
 #include <unistd.h>
 
@@ -321,11 +322,16 @@ void broker_tls_tell_next_step(const struct server *server)
     if (broker_tls_needs_ca(settings) && !str_is_null(auth->ca_certificate)) {
         printf("  clients must trust the CA in %s/ca.crt\n", data);
     }
+    if (problems_lacks_login(settings, auth)) {
+        fflush(stdout);
+        trace(TRACE_WARN, PROBLEM_LOGIN_TEXT "; " PROBLEM_LOGIN_REMEDY,
+              controller_node_id(server->controller));
+    }
     if (has_sasl && auth_count(auth, AUTH_USERS) == 0 &&
         settings->security.oauth.issuer[0] == '\0') {
         printf("  there is no user yet; this adds one and prints the settings "
                "for its clients:\n"
-               "    tidemark user add shop --write 'orders*' --read 'orders*' "
+               "    tidemark user add shop --write orders --read orders "
                "--group 'shop*' --data '%s'\n",
                data);
     }

@@ -19,6 +19,7 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_wrong_clock,
     problems_find_other_defaults,
     problems_find_moved_brokers,
+    problems_find_missing_login,
 };
 
 static const struct {
@@ -40,6 +41,7 @@ static const struct {
     [PROBLEM_CLOCK] = {"clock", false},
     [PROBLEM_DEFAULTS] = {"defaults", false},
     [PROBLEM_ADDRESS] = {"address", false},
+    [PROBLEM_LOGIN] = {"login", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

@@ -48,6 +48,7 @@ enum problem_kind {
     PROBLEM_CLOCK,       /* its wall clock differs from the others */
     PROBLEM_DEFAULTS,    /* its config has other defaults than the cluster */
     PROBLEM_ADDRESS,     /* cluster.peers has an old address of a broker */
+    PROBLEM_LOGIN,       /* ACLs are enforced, and no listener has a login */
     PROBLEM_KINDS,
 };
 
@@ -103,5 +104,16 @@ void problems_find_unconfirmed_leaders(struct problems *problems);
 void problems_find_wrong_clock(struct problems *problems);
 void problems_find_moved_brokers(struct problems *problems);
 void problems_find_other_defaults(struct problems *problems);
+void problems_find_missing_login(struct problems *problems);
+
+/* That problem, for the first lines of a broker. */
+bool problems_lacks_login(const struct settings *settings,
+                          const struct auth *auth);
+#define PROBLEM_LOGIN_TEXT                                                     \
+    "nobody can log in to broker %d, so its clients see no topics: "           \
+    "security.mode is \"enforce\", and no listener has a login"
+#define PROBLEM_LOGIN_REMEDY                                                   \
+    "start it with `tidemark serve --secure`; or, to allow everything, write " \
+    "security = { mode = \"off\" } in config.lua and run `tidemark apply`"
 
 #endif
