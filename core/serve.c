@@ -69,7 +69,7 @@ static bool serve_has_stored_plugins(const struct settings *settings)
 
     for (const struct settings_skipped *at = settings->skipped;
          has_all && at != NULL; at = at->next) {
-        has_all = at->is_shadow ||
+        has_all = at->is_shadow || at->plugin == NULL ||
                   (has_db && db_has_attachment(db, at->topic, at->plugin));
     }
     if (db != NULL) {
@@ -93,7 +93,7 @@ static bool serve_check_plugins(const struct settings *settings)
     may_start = serve_has_stored_plugins(settings);
     for (const struct settings_skipped *at = settings->skipped; at != NULL;
          at = at->next) {
-        if (!at->is_shadow) {
+        if (!at->is_shadow && at->plugin != NULL) {
             outcome = "the stored version of the plugin keeps running; correct "
                       "the error and send SIGHUP";
         }
@@ -140,7 +140,7 @@ static int serve_check(const struct args *args)
     struct settings_input input = {0};
     struct settings *settings;
 
-    if (serve_settings(args, "a broker would not start", &input, &settings)) {
+    if (serve_settings(args, NULL, &input, &settings)) {
         return ARGS_FAILED;
     }
     settings_warn(settings, NULL, stderr);

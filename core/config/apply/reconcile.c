@@ -47,6 +47,14 @@ static bool reconcile_lacks_topic(const struct plan_item *item)
     return item->wanted != NULL && uuid_is_zero(item->topic_id);
 }
 
+/* The settings have warned of it. The topic still gets its serializers, because
+ * a client may create it. */
+static bool reconcile_has_months(const struct plan_item *item)
+{
+    return (item->kind == PLAN_CREATE || item->kind == PLAN_CONFIGS) &&
+           item->wanted != NULL && item->wanted->has_months;
+}
+
 static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                                              const struct plan_item *item)
 {
@@ -59,7 +67,7 @@ static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
         stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
 
     if (map_find(&reconcile->finished[item->kind], item->topic) != NULL ||
-        (stays_deleted && !creates) ||
+        (stays_deleted && !creates) || reconcile_has_months(item) ||
         (plan_item_is_view(item) ? reconcile->result.awaits_level
                                  : reconcile->options.only_views)) {
         return RECONCILE_IGNORE;

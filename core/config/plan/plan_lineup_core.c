@@ -95,6 +95,26 @@ static void plan_list_chain(struct plan_work *work, struct plan_item *item)
     item->chain_count = count;
 }
 
+/* Replaces a retention of dead letters that a broker skips. New dead letters
+ * then stay for ever. */
+static const struct settings_lineup *
+plan_settle_retention(struct plan_work *work,
+                      const struct settings_lineup *wanted,
+                      const struct lineup *now)
+{
+    struct settings_lineup *copy;
+
+    if (!wanted->keeps_retention) {
+        return wanted;
+    }
+    copy = ARENA_NEW(work->arena, struct settings_lineup);
+    *copy = *wanted;
+    copy->dead_letter_retention_ms = now == NULL || !now->has_dead_letters
+                                         ? -1
+                                         : now->dead_letter_retention_ms;
+    return copy;
+}
+
 void plan_compare_lineup(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic)
@@ -120,6 +140,7 @@ void plan_compare_lineup(struct plan_work *work,
         }
         return;
     }
+    lineup = plan_settle_retention(work, lineup, now);
     plugins = arena_array(work->arena,
                           (size_t)lineup->count + (size_t)lineup_count(now),
                           sizeof(*plugins));

@@ -95,6 +95,8 @@ static bool settings_read_file(struct settings_work *work)
         .is_incomplete = &work->is_incomplete,
         .is_key = settings_is_topic_key,
         .dotted = "node = { config = { ... } }",
+        .take_nil = work->input->only_finds_broker ? NULL : settings_take_nil,
+        .arg = work,
     };
     struct value root;
 
@@ -264,13 +266,14 @@ enum err settings_load(const struct settings_input *input,
     struct settings_work *work = MEM_NEW(struct settings_work);
     struct settings *settings = MEM_NEW(struct settings);
     struct arena scratch = {0};
-    enum err err = ERR_NONE;
+    enum err err;
 
     work->out = settings;
     work->input = input;
     work->env = input->env == NULL ? settings_getenv : input->env;
     work->complaints.arena = &scratch;
     work->of_plugins.arena = &scratch;
+    work->slips.arena = &scratch;
     work->doubts.arena = &scratch;
     work->warnings.arena = &scratch;
     work->warnings.are_warnings = true;
@@ -282,19 +285,23 @@ enum err settings_load(const struct settings_input *input,
     }
     settings_report_doubts(work);
     settings_report_plugins(work);
+    err = work->slips.count > 0 ? ERR_INVALID_CONFIG : ERR_NONE;
+    err = work->complaints.count > 0 ? ERR_INVALID : err;
+    complaint_add_all(&work->complaints, &work->slips);
     *report = complaint_report(&work->complaints);
-    if (work->complaints.count > 0) {
-        err = ERR_INVALID;
+    if (err) {
         settings_free(settings);
         settings = NULL;
     } else {
         settings_resolve_paths(work);
         if (!input->only_finds_broker) {
+            settings_keep_stored_defaults(work);
             settings_keep_origins(work);
             settings_gather_defaults(work);
         }
     }
     *out = settings;
+    map_fini(&work->widened_views);
     arena_reset(&scratch);
     mem_free(work);
     return err;

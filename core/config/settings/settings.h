@@ -106,15 +106,16 @@ struct settings_lineup {
     int32_t count;
     bool has_dead_letters;
     int64_t dead_letter_retention_ms; /* 0: not set; -1: for ever */
+    bool keeps_retention; /* it is written as "6M", so the stored one stays */
     const char *file;
     int line;
 };
 
 /* A plugin that is not applied, because it or its lineup failed to load. */
 struct settings_skipped {
-    const char *topic; /* "": it is an assignor */
-    const char *plugin;
-    bool is_shadow; /* its topic can run without it */
+    const char *topic;  /* "": it is an assignor */
+    const char *plugin; /* NULL: a whole view, which has a nil */
+    bool is_shadow;     /* its topic can run without it */
     const struct settings_skipped *next;
 };
 
@@ -133,7 +134,8 @@ struct settings_topic {
      * never NULL, but may lack a plugin. */
     const struct settings_plugin *shadow;
     const struct settings_lineup *serializers; /* NULL: likewise */
-    bool absent; /* state = "absent": not created at start */
+    bool absent;     /* state = "absent": not created at start */
+    bool has_months; /* a config is written as "6M": likewise */
     /* NULL: it is a topic. The serializers of a present view are NULL only if
      * they were skipped. */
     const struct topic_view *view;
@@ -335,7 +337,9 @@ struct settings_input {
  * report: takes one line each, all of them at once, "FILE:LINE: path: text"
  *         (a --set is "--set: path: text"); allocated with mem_, never NULL,
  *         empty on success.
- * Errors: ERR_INVALID (see report; also where there is no such file). */
+ * Errors: ERR_INVALID (see report; also where there is no such file),
+ *         ERR_INVALID_CONFIG (the same, but a broker would skip these items).
+ */
 MUST_USE enum err settings_load(const struct settings_input *input,
                                 struct settings **out, char **report);
 
@@ -344,7 +348,8 @@ const char *settings_default_path(void);
 /* settings_load() for a command: reads the file that input names, else
  * ./config.lua where there is one, else that of the installed service.
  * Completes input. Prints to stderr what is wrong, with the outcome: "nothing
- * was started". Errors: ERR_INVALID. */
+ * was started". NULL says what a broker would do. Errors: those of
+ * settings_load(). */
 MUST_USE enum err settings_open(struct settings_input *input,
                                 const char *outcome, struct settings **out);
 

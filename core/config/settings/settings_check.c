@@ -168,6 +168,12 @@ static bool settings_store_number(struct settings_work *work,
                        settings_expected(work->complaints.arena, setting));
         return false;
     }
+    if (setting->type == SETTING_DURATION &&
+        settings_check_months(work, given,
+                              settings_ends_with(setting->path, "retention")) &&
+        base == work->out) {
+        number = setting->max; /* the audit log keeps its rows */
+    }
     settings_put(setting, base, number);
     return true;
 }

@@ -104,19 +104,6 @@ static void settings_config_unknown(struct settings_work *work,
                   config->name, nearest == NULL ? "" : nearest);
 }
 
-/* That a size or a duration may be text, for configs that are one. */
-static const char *settings_units_hint(const char *name)
-{
-    int64_t unused;
-
-    if (units_named(str_of(name), STR_LIT("1d"), &unused)) {
-        return " (or text such as \"7d\")";
-    }
-    return units_named(str_of(name), STR_LIT("1B"), &unused)
-               ? " (or text such as \"64MiB\")"
-               : "";
-}
-
 static bool settings_is_reset(const struct value *value)
 {
     return value->kind == VALUE_TEXT && str_eq(value->text, STR_LIT("default"));
@@ -182,9 +169,17 @@ static bool settings_store_config(struct settings_work *work,
     }
     if (settings_check_config(config->name, text, &why)) {
         complaint_add(&work->complaints, given->value->place, given->path,
-                      "%s%s%s", why.text, settings_units_hint(config->name),
+                      "%s%s%s", why.text,
+                      units_named_hint(str_of(config->name)),
                       settings_reset_hint(given->value));
         return false;
+    }
+    /* If a client creates the topic, or no default is stored, all records stay.
+     */
+    if (settings_check_months(
+            work, given, topic_config_deletes_records(str_of(config->name))) &&
+        strcmp(config->name, "retention.ms") == 0) {
+        text = "-1";
     }
     out->name = arena_str(arena, str_of(config->name)).ptr;
     out->value = arena_str(arena, str_of(text)).ptr;

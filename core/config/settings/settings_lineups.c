@@ -237,6 +237,8 @@ static void lineups_take_dead_letter(struct lineups_taken *l,
             l->out->dead_letter_retention_ms = -1;
         } else {
             settings_store(l->work, field, &retention, l->out);
+            l->out->keeps_retention =
+                l->out->count > 0 && settings_has_months(&retention);
         }
     }
     if (l->out->count == 0) {

@@ -58,6 +58,10 @@ enum err settings_open(struct settings_input *input, const char *outcome,
     }
     input->machine_bytes = machine_memory_bytes("");
     err = settings_load(input, out, &report);
+    if (outcome == NULL) {
+        outcome = err == ERR_INVALID_CONFIG ? "a broker would skip these items"
+                                            : "a broker would not start";
+    }
     if (err) {
         settings_tell(report, outcome);
     }

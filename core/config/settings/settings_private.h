@@ -9,6 +9,7 @@
 
 #include "config/settings/settings_table.h"
 #include "plugin/lua/complaint.h"
+#include "base/map.h"
 
 /* Another name of Kafka's for a setting or "defaults.config.*", whose numbers
  * are so many of ours. */
@@ -150,6 +151,7 @@ struct settings_work {
     const char *(*env)(const char *name); /* never NULL */
     struct complaints complaints;
     struct complaints of_plugins; /* that are skipped */
+    struct complaints slips;      /* errors with which a broker would start */
     struct complaints warnings;   /* that are never errors */
     struct complaints doubts;     /* warnings, or errors with strict = true */
     struct setting_given scalars[SETTINGS_SCALARS_MAX];
@@ -161,6 +163,7 @@ struct settings_work {
     bool has_security;               /* the file has that table */
     bool is_incomplete;              /* it includes a missing folder */
     const struct value *views;       /* NULL: not given */
+    struct map widened_views;        /* the names of those with a nil */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -257,6 +260,22 @@ bool settings_is_final(const char *path, size_t depth);
 
 /* settings_policy.c: the parts of `security` that go into the metadata. */
 void settings_check_policy(struct settings_work *work);
+
+/* settings_slips.c: evaluate_input's take_nil; arg: the work. */
+struct evaluate_nil;
+bool settings_take_nil(void *arg, const struct evaluate_nil *lost);
+/* Whether the value is a duration such as "6M". */
+bool settings_has_months(const struct setting_given *given);
+/* Reports such a value. deletes: it decides when records go. Returns whether it
+ * must not be used. */
+bool settings_check_months(struct settings_work *work,
+                           const struct setting_given *given, bool deletes);
+/* The first config of the list that deletes records by such a value, or NULL.
+ */
+const struct setting_config_given *
+settings_find_months(const struct setting_config_given *configs);
+/* Replaces such defaults by those with which this broker last ran. */
+void settings_keep_stored_defaults(struct settings_work *work);
 
 /* settings_guard.c: checks the form of cluster.id. */
 void settings_check_guard(struct settings_work *work);

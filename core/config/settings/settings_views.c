@@ -78,7 +78,40 @@ static void views_check_one(struct settings_work *work,
     }
     out->partitions = source == NULL ? -1 : source->partitions;
     out->definition = view_write(&view->view, arena);
-    settings_check_view_serializers(work, &serializers, out);
+    if (map_find(&work->widened_views, view->name) != NULL) {
+        struct settings_skipped *skipped =
+            ARENA_NEW(arena, struct settings_skipped);
+
+        *skipped = (struct settings_skipped){.topic = out->name,
+                                             .next = work->out->skipped};
+        work->out->skipped = skipped;
+    } else {
+        settings_check_view_serializers(work, &serializers, out);
+    }
+}
+
+/* Removes `where` from the views with a nil, which are skipped. It may have
+ * become empty, and that would be a second error. */
+static void views_drop_conditions(const struct settings_work *work)
+{
+    const struct value *views = work->views;
+
+    for (size_t i = 0; views->kind == VALUE_MAP && i < views->table.count;
+         i++) {
+        struct value *view = &views->table.items[i];
+        size_t kept = 0;
+
+        if (!value_is_table(view) ||
+            map_find(&work->widened_views, views->table.keys[i]) == NULL) {
+            continue;
+        }
+        for (size_t j = 0; j < view->table.count; j++) {
+            view->table.keys[kept] = view->table.keys[j];
+            view->table.items[kept] = view->table.items[j];
+            kept += !str_eq(view->table.keys[j], STR_LIT("where"));
+        }
+        view->table.count = kept;
+    }
 }
 
 void settings_check_views(struct settings_work *work)
@@ -91,6 +124,7 @@ void settings_check_views(struct settings_work *work)
     if (work->views == NULL) {
         return;
     }
+    views_drop_conditions(work);
     out->view_count =
         view_take_all(work->views, &work->complaints, &out->arena, &views);
     out->views = arena_array(&out->arena, out->view_count, sizeof(*out->views));

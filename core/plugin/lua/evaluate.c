@@ -239,6 +239,7 @@ enum err evaluate_file(const struct evaluate_input *input,
     e->input = input;
     e->complaints = complaints;
     e->root = root;
+    e->sites.arena = complaints->arena;
     *root = (struct value){.kind = VALUE_MAP};
     lines_init(&e->lines, complaints, input);
     err = vm_open(&e->vm, EVALUATE_MEMORY_BYTES, EVALUATE_MS, &why);
@@ -247,8 +248,9 @@ enum err evaluate_file(const struct evaluate_input *input,
         err = vm_run(&e->vm, evaluate_body, NULL, &why);
     }
     if (!err) {
-        evaluate_fields_report(e);
         err = vm_run(&e->vm, evaluate_body_convert, NULL, &why);
+        evaluate_nils_report_rest(e);
+        evaluate_fields_report(e);
     }
     if (err) {
         evaluate_failed(e, why.text);
@@ -258,6 +260,7 @@ enum err evaluate_file(const struct evaluate_input *input,
     vm_close(&e->vm);
     lines_fini(&e->lines);
     map_fini(&e->entries);
+    map_fini(&e->accesses);
     mem_free(e);
     return err;
 }

@@ -36,6 +36,17 @@ enum {
     EVALUATE_DEPTH_MAX = 24,
 };
 
+/* An entry that a table lacks, because an expression gave nil for it. */
+struct evaluate_nil {
+    /* From the global to the entry, whose name is "" in a list. Only that name
+     * if the table itself is not part of the result: a copy of it may be. */
+    const struct str *path;
+    size_t depth;
+    struct value_place place;
+    struct str source; /* "team.tenant" */
+    bool has_doubt;    /* the expression never gave a value: see `doubts` */
+};
+
 /* Borrowed until evaluate_file() returns. */
 struct evaluate_input {
     struct disk *disk;
@@ -59,6 +70,10 @@ struct evaluate_input {
     bool (*is_key)(struct str key);
     /* The table for settings with dots in their names: for suggestions. */
     const char *dotted;
+    /* Returns whether it has reported the entry, which then gets no doubt. May
+     * be NULL. */
+    bool (*take_nil)(void *arg, const struct evaluate_nil *lost);
+    void *arg;
 };
 
 /* Runs the file. *root is a map of the globals, in the arena of complaints.

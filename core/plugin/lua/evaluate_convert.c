@@ -145,6 +145,7 @@ static void evaluate_table(lua_State *lua, struct evaluate_at *at,
         out->kind = VALUE_MISSING;
         return;
     }
+    evaluate_nils_report(lua, at->names, at->depth);
     room = evaluate_count(lua, table);
     if (room > EVALUATE_VALUES_MAX - e->value_count) {
         luaL_error(lua, "more than %d values", EVALUATE_VALUES_MAX);

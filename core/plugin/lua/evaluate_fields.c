@@ -31,27 +31,28 @@ static int fields_note(lua_State *lua)
     return 1;
 }
 
-/* A chunk that takes fields_note() and returns the file as a function. */
-static struct str fields_rewrite(struct arena *arena, struct str source,
+/* A chunk that takes fields_note() and the calls of nil_sites.h, and returns
+ * the file as a function. */
+static struct str fields_rewrite(struct nil_sites *sites, struct str source,
                                  struct lines_access *const *places,
                                  size_t count)
 {
-    const char *at = source.ptr;
+    struct arena *arena = sites->arena;
     struct memtext text;
     FILE *out = memtext_open(&text);
     struct str rewritten;
 
-    fputs("local " FIELDS_CALL " = ... return function(...) ", out);
+    fputs("local " FIELDS_CALL ", " NIL_CALL_TABLE ", " NIL_CALL_FIELD
+          ", " NIL_CALL_ENTRY " = ... return function(...) ",
+          out);
     for (size_t i = 0; i < count; i++) {
         struct str access = places[i]->source;
 
-        fwrite(at, 1, (size_t)(access.ptr - at), out);
-        fprintf(out, FIELDS_CALL "(%zu, ", i);
-        fwrite(access.ptr, 1, access.len, out);
-        fputc(')', out);
-        at = access.ptr + access.len;
+        nil_sites_insert(sites, access.ptr,
+                         arena_printf(arena, FIELDS_CALL "(%zu, ", i).ptr);
+        nil_sites_insert(sites, access.ptr + access.len, ")");
     }
-    fwrite(at, 1, (size_t)(source.ptr + source.len - at), out);
+    nil_sites_rewrite(sites, source, out);
     fputs("\nend", out);
     rewritten = arena_str(arena, memtext_get(&text));
     memtext_free(&text);
@@ -67,14 +68,20 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
     struct lines_access **places;
     struct str rewritten;
 
-    if (count == 0 || e->input->doubts == NULL) {
+    if (e->input->take_nil != NULL) {
+        nil_sites_scan(&e->sites, source, e->files[e->file_count - 1].path);
+    }
+    if (count + e->sites.insertions_count == 0 || e->input->doubts == NULL) {
         return;
     }
     places = (struct lines_access **)arena_array(arena, count, sizeof(*places));
     for (size_t i = count; i > 0; i--, at = at->next) {
         places[i - 1] = at;
+        (void)map_put(
+            &e->accesses,
+            str_sub((const void *)&at->source.ptr, sizeof(at->source.ptr)), at);
     }
-    rewritten = fields_rewrite(arena, source, places, count);
+    rewritten = fields_rewrite(&e->sites, source, places, count);
     if (luaL_loadbufferx(lua, rewritten.ptr, rewritten.len, chunk, "t") !=
         LUA_OK) {
         lua_pop(lua, 1); /* The file is at a limit of Lua: it runs as it is. */
@@ -84,13 +91,14 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
     lua_pushlightuserdata(lua, (void *)places);
     lua_pushinteger(lua, (lua_Integer)count);
     lua_pushcclosure(lua, fields_note, 2);
-    lua_call(lua, 1, 1);
+    evaluate_nils_push_calls(lua);
+    lua_call(lua, 4, 1);
 }
 
 void evaluate_fields_report(const struct evaluate *e)
 {
     for (const struct lines_access *at = e->lines.accesses; at; at = at->next) {
-        if (at->gave_nil && !at->gave_value) {
+        if (at->gave_nil && !at->gave_value && !at->is_reported) {
             complaint_add(e->input->doubts, at->place, at->key,
                           "%.*s is nil, so this value is not set: correct the "
                           "name, or write `%.*s or nil` if it is optional",

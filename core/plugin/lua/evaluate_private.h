@@ -5,6 +5,7 @@
 #include "plugin/lua/evaluate.h"
 #include "plugin/lua/lines.h"
 #include "plugin/lua/vm.h"
+#include "plugin/lua/nil_sites.h"
 
 /* A file that is being run, or was. */
 struct evaluate_file {
@@ -19,6 +20,8 @@ struct evaluate {
     const struct evaluate_input *input; /* borrowed, as are complaints, root */
     struct complaints *complaints;
     struct lines lines;
+    struct nil_sites sites;
+    struct map accesses; /* of lines.h, by the address of their source */
     struct vm vm;
     struct evaluate_file files[EVALUATE_FILES_MAX];
     size_t data_bytes; /* of the data files that were included */
@@ -76,11 +79,21 @@ void evaluate_entries_note(lua_State *lua, int before, int now);
 
 /* evaluate_fields.c: notices a setting whose value is a misspelled field. */
 /* Replaces the loaded file on top of the stack by a function that does the
- * same, and watches the last `count` accesses of lines.h. MAY_LJMP. */
+ * same, and watches the last `count` accesses of lines.h, and the sites of
+ * nil_sites.h. MAY_LJMP. */
 void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
                            size_t count);
 /* Adds a doubt for each access that gave only nil. */
 void evaluate_fields_report(const struct evaluate *e);
+
+/* evaluate_nils.c: remembers the entries that were nil. */
+/* Pushes the functions TABLE, FIELD and ENTRY of nil_sites.h. MAY_LJMP. */
+void evaluate_nils_push_calls(lua_State *lua);
+/* Reports the lost entries of the table on top of the stack. path: of the
+ * table, with room for one more name. MAY_LJMP. */
+void evaluate_nils_report(lua_State *lua, struct str *path, size_t depth);
+/* Reports those of the tables that are not part of the result. */
+void evaluate_nils_report_rest(struct evaluate *e);
 
 /* Where the calling Lua function is; level as in lua_getstack(). */
 struct value_place evaluate_place(lua_State *lua, int level);

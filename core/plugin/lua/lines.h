@@ -25,6 +25,7 @@ struct lines_access {
     struct str source; /* "stage.id", within the file's source */
     bool gave_nil;     /* both are set by evaluate_fields.c */
     bool gave_value;
+    bool is_reported; /* by evaluate_nils.c */
     struct lines_access *next;
 };
 
