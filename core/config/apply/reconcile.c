@@ -3,6 +3,7 @@
  *   reconcile_round: compares, and picks the items of the earliest phase
  *   reconcile_try, on a plugin thread: do the plugins fit their topics?
  *   steps_preflight, in a reload: can every broker load them?
+ *   reconcile_policy_start_early, once: the revocations that must come first
  *   steps_queue_start -> reconcile_ran: counts, logs, starts the next round
  *
  * Each round compares again. So if another broker was first, the item vanishes
@@ -14,6 +15,7 @@
 #include "config/apply/step_of_item.h"
 #include "config/apply/steps_preflight.h"
 #include "config/settings/settings_create.h"
+#include "config/plan/policy_order_core.h"
 
 enum { RECONCILE_RETRY_MS = 20, RECONCILE_CONFLICTS_MAX = 100 };
 
@@ -280,6 +282,7 @@ static void reconcile_settled(void *arg)
         map_fini(&reconcile->finished[i]);
     }
     map_fini(&reconcile->topics);
+    map_fini(&reconcile->changed);
     arena_reset(&reconcile->round);
     arena_reset(&reconcile->arena);
     if (reconcile->result.is_refused ||
@@ -418,9 +421,11 @@ static void reconcile_ran(struct steps_queue *queue)
             reconcile_finish(reconcile, &reconcile->changes[i]);
         }
     }
-    result->is_refused =
-        reconcile->phase == RECONCILE_FIRST && result->errors > 0 &&
-        result->partitioners + result->lineups + result->views == 0;
+    result->is_refused = reconcile->phase == RECONCILE_FIRST &&
+                         result->errors > 0 &&
+                         result->partitioners + result->lineups +
+                                 result->views + result->rights ==
+                             0;
     if (result->is_refused) {
         reconcile_end(reconcile);
     } else if (has_conflict) {
@@ -452,6 +457,24 @@ static void reconcile_try(struct work *work)
     }
 }
 
+/* A start goes on after a failure, because its topics need their serializers.
+ */
+static void reconcile_revoked(void *arg, const struct reconcile_result *early)
+{
+    struct reconcile *reconcile = arg;
+
+    map_fini(&reconcile->changed);
+    reconcile->result.rights = early->rights;
+    reconcile->options.auth_version = early->auth_version;
+    if (early->is_refused && !reconcile_is_start(reconcile)) {
+        reconcile->result.is_refused = true;
+        reconcile->result.errors++;
+        reconcile_end(reconcile);
+    } else {
+        steps_queue_start(&reconcile->queue);
+    }
+}
+
 /* A plugin that cannot be loaded refuses a whole reload. */
 static void reconcile_run(struct steps_queue *queue)
 {
@@ -466,6 +489,12 @@ static void reconcile_run(struct steps_queue *queue)
     }
     if (reconcile->result.is_refused) {
         reconcile_end(reconcile);
+    } else if (map_count(&reconcile->changed) > 0) {
+        struct reconcile_options options = reconcile->options;
+
+        options.done = reconcile_revoked;
+        options.arg = reconcile;
+        reconcile_policy_start_early(&options, &reconcile->changed);
     } else {
         steps_queue_start(&reconcile->queue);
     }
@@ -495,6 +524,13 @@ static void reconcile_round(struct reconcile *reconcile)
                                       .is_for_broker = true});
 
     arena_reset(&reconcile->round);
+    if (!reconcile->has_warned &&
+        reconcile->options.occasion != RECONCILE_AUTO_CREATE &&
+        reconcile_state(reconcile)->schema_version >=
+            STATE_SCHEMA_OF_FEATURES) {
+        reconcile->changed =
+            policy_order_find_changed(plan, reconcile_state(reconcile));
+    }
     reconcile_pick(reconcile, plan);
     reconcile_note_differing_views(reconcile, plan);
     plan_free(plan);

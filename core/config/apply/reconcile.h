@@ -19,6 +19,7 @@ struct reconcile_result {
     bool awaits_level; /* the feature level is too low for security or views */
     size_t errors;     /* about plugins */
     bool is_refused;   /* a reload has changed nothing because of them */
+    int64_t auth_version; /* private: that of the options, or of a conflict */
 };
 
 /* All pointers are borrowed until done. */

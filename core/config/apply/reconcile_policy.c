@@ -13,6 +13,7 @@
 #include "config/plan/policy_password.h"
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
+#include "config/plan/policy_order_core.h"
 
 enum {
     POLICY_RETRY_MS = 50,
@@ -27,6 +28,8 @@ struct reconcile_policy {
     struct env_timer retry;
     int conflicts;
     struct map differing_views;
+    /* Not NULL: it makes only the changes that come before these topics. */
+    const struct map *changed;
 
     const struct auth *auth; /* of this round, as are the following */
     struct seal_key seal;
@@ -39,6 +42,7 @@ static void policy_round(struct reconcile_policy *own);
 
 static void policy_end(struct reconcile_policy *own)
 {
+    own->result.auth_version = own->options.auth_version;
     own->options.done(own->options.arg, &own->result);
     map_fini(&own->differing_views);
     mem_free(own);
@@ -104,7 +108,7 @@ static bool policy_can_seal(const struct reconcile_policy *own,
 static void policy_warn(struct reconcile_policy *own,
                         const struct policy_item *item, size_t *warnings)
 {
-    if (own->conflicts > 0) {
+    if (own->conflicts > 0 || own->changed != NULL) {
         return;
     }
     if (item->change.kind == AUTH_REMOVE_USER) {
@@ -117,6 +121,22 @@ static void policy_warn(struct reconcile_policy *own,
               policy_subject(item, &own->arena).ptr,
               policy_text(item, &own->arena).ptr);
     }
+}
+
+static void policy_prepare(struct reconcile_policy *own,
+                           struct policy_plan selected)
+{
+    if (own->changed != NULL) {
+        policy_order(&selected, own->auth, own->changed);
+        selected.count = selected.early_count;
+    }
+    for (size_t i = 0; i < selected.count; i++) {
+        if (selected.items[i].change.kind == AUTH_SET_PASSWORD) {
+            policy_password_make_keys(&selected.items[i], &own->arena);
+        }
+    }
+    own->change.items = selected.items;
+    own->change.count = selected.count;
 }
 
 static void policy_select(struct work *work)
@@ -152,13 +172,10 @@ static void policy_select(struct work *work)
             policy_warn(own, item, &warnings);
         } else if (action == RECONCILE_RUN &&
                    (!is_password || policy_can_seal(own, item))) {
-            if (is_password) {
-                policy_password_make_keys(item, &own->arena);
-            }
             plan.items[count++] = *item;
         }
     }
-    if (plan.withheld > 0 && own->conflicts == 0) {
+    if (plan.withheld > 0 && own->conflicts == 0 && own->changed == NULL) {
         trace(TRACE_ERROR, "%s: %s", reconcile_log_path(own->options.settings),
               policy_withheld_text(&plan, &own->arena).ptr);
     }
@@ -170,8 +187,7 @@ static void policy_select(struct work *work)
               reconcile_log_path(own->options.settings), warnings,
               warnings == 1 ? "" : "s");
     }
-    own->change.items = plan.items;
-    own->change.count = count;
+    policy_prepare(own, policy_order_slice(&plan, 0, count));
 }
 
 static bool policy_may_retry(struct reconcile_policy *own)
@@ -221,6 +237,7 @@ static void policy_changed(struct policy_change *change)
         return;
     }
     if (change->err != ERR_NONE) {
+        own->result.is_refused = own->changed != NULL;
         policy_fail(own);
     }
     policy_end(own);
@@ -268,19 +285,36 @@ static void policy_warn_of_level(const struct settings *settings, int level)
                                        : "it has no effect");
 }
 
+static struct reconcile_policy *
+policy_new(const struct reconcile_options *options)
+{
+    struct reconcile_policy *own = MEM_NEW(struct reconcile_policy);
+
+    own->options = *options;
+    own->env = loop_env(controller_loop(options->controller));
+    own->retry.fire = policy_retry;
+    return own;
+}
+
+void reconcile_policy_start_early(const struct reconcile_options *options,
+                                  const struct map *changed)
+{
+    struct reconcile_policy *own = policy_new(options);
+
+    own->changed = changed;
+    policy_round(own);
+}
+
 void reconcile_policy_start(const struct reconcile_options *options,
                             const struct reconcile_result *so_far,
                             struct map differing_views)
 {
     const struct state *state = controller_state(options->controller);
-    struct reconcile_policy *own = MEM_NEW(struct reconcile_policy);
+    struct reconcile_policy *own = policy_new(options);
     bool declares = options->settings->security.wanted->count > 0;
 
-    own->options = *options;
     own->result = *so_far;
     own->differing_views = differing_views;
-    own->env = loop_env(controller_loop(options->controller));
-    own->retry.fire = policy_retry;
     if (declares && state->schema_version < STATE_SCHEMA_OF_FEATURES) {
         policy_warn_of_level(options->settings, (int)state->schema_version);
         own->result.awaits_level = true;

@@ -46,6 +46,8 @@ struct reconcile {
     /* Names of the stored views that differed from the file in the last round.
      */
     struct map differing_views;
+    /* The topics whose former readers must lose their rights first. */
+    struct map changed;
     struct work work;
     struct db_wait db_wait;
     void (*found_missing)(struct reconcile *reconcile);
@@ -70,6 +72,11 @@ void reconcile_find_missing(struct reconcile *reconcile,
 void reconcile_policy_start(const struct reconcile_options *options,
                             const struct reconcile_result *so_far,
                             struct map differing_views);
+/* Makes only the changes that must come before these topics: see
+ * plan/policy_order_core.h. changed: borrowed. After a failure, the result
+ * is_refused. */
+void reconcile_policy_start_early(const struct reconcile_options *options,
+                                  const struct map *changed);
 
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */
 void reconcile_log_change(const struct reconcile_change *change);

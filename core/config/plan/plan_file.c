@@ -283,7 +283,8 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
         JSON_NUMBER("blocked_losses", plan->blocked_losses),
         JSON_NUMBER("blocked_deletions", plan->blocked_deletions),
         JSON_BOOL("force", input->force),
-        JSON_NUMBER("blocked_users", plan->blocked_users));
+        JSON_NUMBER("blocked_users", plan->blocked_users),
+        JSON_NUMBER("early_policy", plan->policy.early_count));
 
     file_write_printed(&body, plan, title);
     file_write_seen(&body, input);
@@ -409,6 +410,9 @@ static bool file_read_body(struct str body, struct plan_file *out)
                                &out->plan.policy, &why) != ERR_NONE) {
         return false;
     }
+    out->plan.policy.early_count =
+        MIN((size_t)MAX(jsontree_number(root, "early_policy"), 0),
+            policy_count_changes(&out->plan.policy));
     out->auth_version = jsontree_number(root, "auth_version");
     out->cluster_id = jsontree_member(root, "cluster")->text;
     out->text = jsontree_member(root, "text")->text;

@@ -6,6 +6,7 @@
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
 #include "plugin/view/topic_view_core.h"
+#include "config/plan/policy_order_core.h"
 
 /* Each client costs a pass over all ACLs. */
 enum { POLICY_CLIENTS_MAX = 2000 };
@@ -290,6 +291,34 @@ static size_t policy_count_blocked_users(const struct policy_plan *policy)
     return count > 0 ? count : policy->counts[POLICY_BLOCKED] > 0;
 }
 
+/* A caller that the early changes lock out could not change the topics. */
+static void policy_put_in_order(struct policy_look *own,
+                                const struct plan_look *look)
+{
+    struct policy_plan *policy = &own->plan->policy;
+    struct map changed = policy_order_find_changed(own->plan, &look->state);
+    struct policy_plan early;
+    struct principal caller;
+
+    policy_order(policy, look->state.auth, &changed);
+    map_fini(&changed);
+    if (policy->early_count == 0) {
+        return;
+    }
+    early = policy_order_slice(policy, 0, policy->early_count);
+    caller = plan_policy_caller(look, &own->plan->arena);
+    own->loss = policy_loss_open(look->state.auth, &early);
+    if (policy_loss_ends_session(&own->loss, &caller)) {
+        policy->early_count = 0;
+        (void)policy_warn(
+            own,
+            STR_LIT("your own login changes, so rights are revoked only after "
+                    "views and serializers have changed: for a moment, former "
+                    "readers may see more; apply the revocations first"));
+    }
+    policy_loss_close(&own->loss);
+}
+
 /* A row of live.problems. */
 static void policy_take_problem(void *arg, const struct jsontree *row)
 {
@@ -346,5 +375,6 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
         (void)!look->asker->ask(look, STR_LIT("{\"verb\":\"live.problems\"}"),
                                 policy_take_problem, &own, NULL);
     }
+    policy_put_in_order(&own, look);
     plan_policy_warn(look, plan);
 }

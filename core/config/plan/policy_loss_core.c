@@ -196,3 +196,10 @@ bool policy_loss_locks_out(const struct policy_loss *loss,
            ((login != NULL && login->action == POLICY_REMOVE) ||
             !authorizer_decide(loss->after, caller, &access).is_allowed);
 }
+
+bool policy_loss_ends_session(const struct policy_loss *loss,
+                              const struct principal *caller)
+{
+    return policy_loss_locks_out(loss, caller) ||
+           loss_find_login(loss->plan, caller) != NULL;
+}

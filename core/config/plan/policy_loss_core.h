@@ -28,5 +28,8 @@ struct str policy_loss_of_client(const struct policy_loss *loss,
 /* Whether the caller could not run `apply` again afterwards. */
 bool policy_loss_locks_out(const struct policy_loss *loss,
                            const struct principal *caller);
+/* The same, or its password changes. */
+bool policy_loss_ends_session(const struct policy_loss *loss,
+                              const struct principal *caller);
 
 #endif

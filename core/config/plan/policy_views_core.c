@@ -37,27 +37,35 @@ static void bypassers_check(struct bypassers *b, struct str name,
     }
 }
 
-/* Tries a client with only the ACL's principal, at an address of its host. */
-static void bypassers_check_acl(struct bypassers *b, const struct acl *acl)
+struct principal policy_views_reader_of(const struct acl *acl, struct str *role)
 {
     struct str prefix = STR_LIT("Role:");
-    struct principal reader = {.name = acl->principal,
-                               .address.is_known = acl->network.bits > 0};
-    struct str role;
+    struct principal reader = {.name = acl->principal};
+    struct acl_network network;
 
-    if (acl->resource != ACL_TOPIC || acl->permission != ACL_ALLOW) {
-        return;
+    if (acl->host.len > 0 && acl_network_parse(acl->host, &network)) {
+        reader.address.is_known = network.bits > 0;
+        memcpy(reader.address.bytes, network.address, ACL_ADDRESS_BYTES);
     }
-    memcpy(reader.address.bytes, acl->network.address, ACL_ADDRESS_BYTES);
     if (acl->principal.len > prefix.len &&
         memcmp(acl->principal.ptr, prefix.ptr, prefix.len) == 0) {
-        role = str_sub(acl->principal.ptr + prefix.len,
-                       acl->principal.len - prefix.len);
+        *role = str_sub(acl->principal.ptr + prefix.len,
+                        acl->principal.len - prefix.len);
         reader.name = STR_LIT("User:");
-        reader.roles = &role;
+        reader.roles = role;
         reader.roles_count = 1;
     }
-    bypassers_check(b, acl->principal, &reader);
+    return reader;
+}
+
+static void bypassers_check_acl(struct bypassers *b, const struct acl *acl)
+{
+    if (acl->resource == ACL_TOPIC && acl->permission == ACL_ALLOW) {
+        struct str role;
+        struct principal reader = policy_views_reader_of(acl, &role);
+
+        bypassers_check(b, acl->principal, &reader);
+    }
 }
 
 struct str policy_views_bypassers(const struct auth *auth,
@@ -92,25 +100,30 @@ struct str policy_views_bypassers(const struct auth *auth,
     return b.text;
 }
 
-bool policy_views_grants_read(const struct policy_item *item,
-                              const struct map *views)
+bool policy_views_covers_read(const struct acl *acl, const struct map *views)
 {
     struct acl filter = {.resource = ACL_TOPIC,
                          .pattern = ACL_PATTERN_MATCH,
                          .operation = ACL_OPERATION_ANY,
-                         .permission = ACL_ALLOW};
+                         .permission = ACL_PERMISSION_ANY};
     size_t at = 0;
     void *value;
 
-    if (item->action != POLICY_ADD || item->change.kind != AUTH_ADD_ACL ||
-        (item->change.acl.operation != ACL_READ &&
-         item->change.acl.operation != ACL_ALL)) {
+    if (acl->operation != ACL_READ && acl->operation != ACL_ALL) {
         return false;
     }
     while (map_next(views, &at, &filter.name, &value)) {
-        if (acl_matches(&item->change.acl, &filter)) {
+        if (acl_matches(acl, &filter)) {
             return true;
         }
     }
     return false;
+}
+
+bool policy_views_grants_read(const struct policy_item *item,
+                              const struct map *views)
+{
+    return item->action == POLICY_ADD && item->change.kind == AUTH_ADD_ACL &&
+           item->change.acl.permission == ACL_ALLOW &&
+           policy_views_covers_read(&item->change.acl, views);
 }

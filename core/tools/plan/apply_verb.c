@@ -10,6 +10,7 @@
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
+#include "config/plan/policy_order_core.h"
 #include <stdio.h>
 #include <unistd.h>
 
@@ -122,7 +123,6 @@ static void apply_print_policy_result(const struct policy_item *item,
     arena_reset(&arena);
 }
 
-/* It comes after the topics, because it may take the caller's own rights. */
 static void apply_policy(const char *folder, const struct policy_plan *policy,
                          struct apply *apply)
 {
@@ -196,23 +196,35 @@ static int apply_end(const struct apply *apply, struct arena *arena)
     return ARGS_FAILED;
 }
 
+/* policy_order_core.h says which changes of security come before the topics. */
 static int apply_run(const char *folder, const struct plan *plan,
                      struct apply *apply, struct arena *arena)
 {
     struct apply_send send = {
         .folder = folder, .plan = plan, .told = apply_told, .arg = apply};
+    const struct policy_plan *policy = &plan->policy;
+    struct policy_plan early =
+        policy_order_slice(policy, 0, policy->early_count);
+    struct policy_plan late =
+        policy_order_slice(policy, policy->early_count, policy->count);
     struct why why = {{0}};
     enum err err;
 
     apply->has_terminal = isatty(STDERR_FILENO) != 0;
     apply->begun_ms = client_now_ms();
     err = policy_ask_prepare(&plan->policy, arena, &why);
-    err = err ? err : apply_send(&send, &why);
+    if (!err) {
+        apply_policy(folder, &early, apply);
+        if (apply->done < early.count) {
+            return apply_end(apply, arena);
+        }
+        err = apply_send(&send, &why);
+    }
     apply_clear_progress(apply);
     if (err != ERR_NONE) {
         (void)cli_failed(&why);
     } else {
-        struct policy_plan rest = apply_withhold(apply, &plan->policy, arena);
+        struct policy_plan rest = apply_withhold(apply, &late, arena);
 
         apply_policy(folder, &rest, apply);
     }
