@@ -10,6 +10,10 @@
 -- Relative paths start at the folder of this file. The command line overrides
 -- the file:  tidemark serve --set limits.memory=1GiB
 
+-- With strict = true, a line that you remove goes back to its default, and
+-- `tidemark apply --yes` deletes no records or replicas without --allow-delete.
+-- strict = true
+
 node = {
   id = env("NODE_ID", 1),
   data_dir = env("DATA_DIR", "./data"),

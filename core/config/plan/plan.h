@@ -54,6 +54,7 @@ struct plan_plugin {
     const struct plugin_source *source;   /* of attached */
     const struct settings_plugin *wanted; /* NULL: there shall be none */
     const char *digest;                   /* SHA-256 of its files */
+    bool is_same;                         /* set only in an item's chain */
 };
 
 /* A group that has not read records which a change would delete. */
@@ -96,6 +97,14 @@ struct plan_matches {
     int32_t shown;      /* by the view as it is declared */
     int32_t failed;     /* a plugin or `select` fails for them */
     struct str unknown; /* why they were not counted; null: they were */
+};
+
+/* What a new or changed serializer does with the latest records. */
+struct plan_trial {
+    struct str plugin;
+    int32_t records;
+    int32_t changed;
+    int32_t refused; /* rejected, dropped, diverted or marked */
 };
 
 struct plan_item {
@@ -153,6 +162,8 @@ struct plan_item {
     /* Of PLAN_DELETE, in place of `loss`: these records go at once. */
     struct plan_loss *contents;
     const struct plan_matches *matches; /* NULL: the source has no records */
+    struct plan_trial *trials;          /* of PLAN_LINEUP */
+    size_t trials_count;
     struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 

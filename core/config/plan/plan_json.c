@@ -109,6 +109,25 @@ static void json_loss(struct json *object, const char *name,
     jsonwrite_end(&deletes);
 }
 
+static void json_trials(struct json *object, const struct plan_item *item)
+{
+    struct json list;
+
+    if (item->trials_count == 0) {
+        return;
+    }
+    list = jsonwrite_array(object, "trials");
+    for (size_t i = 0; i < item->trials_count; i++) {
+        const struct plan_trial *trial = &item->trials[i];
+
+        JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("plugin", trial->plugin),
+                                    JSON_NUMBER("records", trial->records),
+                                    JSON_NUMBER("changed", trial->changed),
+                                    JSON_NUMBER("refused", trial->refused)));
+    }
+    jsonwrite_end(&list);
+}
+
 /* Definitions are JSON already. */
 static void json_view(struct json *object, const struct plan_item *item)
 {
@@ -172,6 +191,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         JSON_ADD(&object,
                  JSON_TEXTS("warnings", item->warnings, item->warnings_count));
     }
+    json_trials(&object, item);
     json_numbers(&object, item);
     if (item->reached_count > 0) {
         JSON_ADD(&object,

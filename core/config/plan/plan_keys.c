@@ -8,8 +8,6 @@
 #include "base/murmur2.h"
 #include "base/must.h"
 
-enum { KEYS_DECODED_BYTES_MAX = 64 << 20 };
-
 /* The topic before or after the change. */
 struct keys_side {
     struct look_plugin partitioner;
@@ -55,18 +53,14 @@ static bool keys_decode(struct keys_job *job, struct plugin_batch *batch,
                         struct arena *arena)
 {
     struct chain_member codec;
-    struct chain_input input = {.members = &codec,
-                                .header = batch->header,
-                                .payload = batch->payload,
-                                .context = &job->sample.context,
-                                .partition = job->sample.partition,
-                                .record_bytes_max = KEYS_DECODED_BYTES_MAX,
-                                .bytes_max = KEYS_DECODED_BYTES_MAX};
+    struct chain_input input =
+        plan_sample_input(&job->sample, batch->header, batch->payload);
     struct chain_result plain;
     struct record_iter iter;
     struct record record;
     struct str *values;
 
+    input.members = &codec;
     if (!plan_sample_add_codec(&job->sample, batch->header, &input)) {
         return false;
     }

@@ -89,7 +89,7 @@ static void plan_list_chain(struct plan_work *work, struct plan_item *item)
         }
     }
     for (size_t i = 0; i < count; i++) {
-        (void)plan_plugin_is_same(work, &chain[i]);
+        chain[i].is_same = plan_plugin_is_same(work, &chain[i]);
     }
     item->chain = chain;
     item->chain_count = count;

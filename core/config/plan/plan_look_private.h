@@ -101,6 +101,26 @@ void plan_matches_count(const struct plan_look *look,
                         const struct look_topic *used, size_t views,
                         struct plan_item *item, struct arena *arena);
 
+/* plan_trial.c: sets item->trials of the serializers of used->topic. So many
+ * items share the limits of reading. */
+void plan_trial_run(const struct plan_look *look,
+                    const struct principal *caller,
+                    const struct look_topic *used, size_t items,
+                    struct plan_item *item, struct arena *arena);
+
+/* plan_paths.c: the fields that an item names, and no record so far has. */
+struct look_paths {
+    struct look_path *items;
+    size_t count;
+};
+struct look_paths plan_paths_of(const struct plan_item *item,
+                                struct arena *arena);
+/* Removes the fields that a record of the batch has. */
+void plan_paths_find(struct look_paths *paths,
+                     const struct batch_header *header, struct str payload);
+void plan_paths_warn(const struct look_paths *paths, int32_t records,
+                     struct plan_item *item, struct arena *arena);
+
 /* plan_policy.c: the user that has asked for the plan, in the arena. It has no
  * rights if the broker does not answer. */
 struct principal plan_policy_caller(const struct plan_look *look,
@@ -135,6 +155,21 @@ void plan_sample_read(struct look_sample *sample, size_t samples,
                                          struct str payload),
                       void *arg);
 bool plan_sample_goes_on(struct look_sample *sample);
+/* The batch's records that belong to the sample, as a batch without
+ * compression. header: in and out. False: it has none. */
+bool plan_sample_cut(const struct look_sample *sample,
+                     struct batch_header *header, struct str payload,
+                     struct arena *arena, struct str *out);
+/* The records of such a batch. */
+static inline struct str plan_sample_payload(struct str batch)
+{
+    return str_sub(batch.ptr + BATCH_HEADER_BYTES,
+                   batch.len - BATCH_HEADER_BYTES);
+}
+/* The input of a chain without members. */
+struct chain_input plan_sample_input(const struct look_sample *sample,
+                                     const struct batch_header *header,
+                                     struct str payload);
 /* Adds the decode() of an encoded batch to the members, which have room for it.
  * False: the sample is over; see sample->why. */
 bool plan_sample_add_codec(struct look_sample *sample,

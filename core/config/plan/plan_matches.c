@@ -19,6 +19,7 @@ struct matches_job {
     struct topic_view view;
     struct matches_chain source;
     struct matches_chain own;
+    struct look_paths paths;
     struct plan_matches *out;
 };
 
@@ -105,27 +106,30 @@ static int32_t matches_count_failures(const struct chain_input *input)
     return count;
 }
 
-/* The records of the sample as a batch without compression. False: it has none.
- */
-static bool matches_build(const struct peek *peek, struct batch_header *header,
-                          struct str payload, struct arena *arena,
-                          struct str *out)
+/* Looks for the view's fields in the records as the source gives them, and as
+ * the view shows them, because a plugin may add a field. */
+static void matches_find_paths(struct matches_job *job,
+                               const struct chain_input *source,
+                               const struct batch_header *header,
+                               struct str batch, struct str shown)
 {
-    struct batch_builder builder;
-    struct record_iter iter;
-    struct record record;
-    int32_t count = 0;
+    struct chain_input input =
+        plan_sample_input(&job->sample, header, plan_sample_payload(batch));
+    struct batch_header shown_header;
+    struct chain_result result;
+    struct arena arena = {0};
 
-    chain_begin_batch(header, payload.len, arena, &builder);
-    record_iter_init(&iter, header, payload);
-    while (record_iter_next(&iter, &record)) {
-        if (peek_wants(peek, header, &record)) {
-            chain_add_record(&builder, header, &record, record.offset_delta);
-            count++;
-        }
+    input.members = source->members;
+    input.members_count = source->members_count;
+    if (job->paths.count > 0 &&
+        chain_fetch(&input, &arena, &result, NULL) == ERR_NONE) {
+        plan_paths_find(&job->paths, &result.header, result.payload);
     }
-    return count > 0 && batch_builder_finish(&builder, out) == ERR_NONE &&
-           batch_header_parse(out->ptr, out->len, header) == ERR_NONE;
+    if (!str_is_null(shown) &&
+        batch_header_parse(shown.ptr, shown.len, &shown_header) == ERR_NONE) {
+        plan_paths_find(&job->paths, &shown_header, plan_sample_payload(shown));
+    }
+    arena_reset(&arena);
 }
 
 /* peek's each_batch */
@@ -143,13 +147,14 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
     struct str batch;
 
     if (plan_sample_add_codec(&job->sample, stored, &filter.source) &&
-        matches_build(&job->sample.peek, &header, payload, &arena, &batch) &&
+        plan_sample_cut(&job->sample, &header, payload, &arena, &batch) &&
         render_filter(&filter, batch, &header, &arena, &filtered) == ERR_NONE) {
         job->out->records += filtered.scanned_count;
         job->out->shown += filtered.shown_count;
         job->out->failed += filtered.failures +
                             matches_count_failures(&filter.source) +
                             matches_count_failures(&filter.own);
+        matches_find_paths(job, &filter.source, &header, batch, filtered.batch);
         if (filtered.halt != CHAIN_HALT_NONE) {
             job->sample.is_over = true;
             (void)why_set(&job->sample.why, ERR_INVALID,
@@ -193,6 +198,7 @@ void plan_matches_count(const struct plan_look *look,
     struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
     struct matches_job job = {.sample = plan_sample_begin(look, used),
                               .view = *item->wanted->view,
+                              .paths = plan_paths_of(item, arena),
                               .out = out};
 
     job.view.stops_on_error = false; /* so that all failures are counted */
@@ -207,6 +213,9 @@ void plan_matches_count(const struct plan_look *look,
     }
     if (out->records > 0 || !str_is_null(out->unknown)) {
         item->matches = out;
+    }
+    if (str_is_null(out->unknown)) {
+        plan_paths_warn(&job.paths, out->records, item, arena);
     }
     matches_close(&job.source);
     matches_close(&job.own);

@@ -108,6 +108,29 @@ static void plan_options_text(struct arena *arena,
     }
 }
 
+/* The options of a plugin that is new in its place. */
+static void plan_new_options_text(struct arena *arena,
+                                  const struct settings_plugin *wanted,
+                                  struct str *text)
+{
+    struct str options = wanted->spec.options;
+    struct jsonscan scan = {.at = options.ptr,
+                            .end = options.ptr + options.len};
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    while (jsonscan_next(&scan, &key, &value)) {
+        const char *shown = value.text.len > PLAN_OPTION_SHOWN
+                                ? "..."
+                                : plan_option_text(arena, &value).ptr;
+
+        *text = arena_printf(
+            arena, "%.*s%s%s %s", STR_ARG(*text), text->len > 0 ? ", " : "",
+            value_escape(arena, key.text).ptr,
+            settings_option_is_secret(wanted, key.text) ? "***" : shown);
+    }
+}
+
 /* The host's settings that change. */
 static void plan_words_text(struct arena *arena,
                             const struct settings_plugin *wanted,
@@ -169,6 +192,9 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
                wanted->spec.stage != ATTACHMENT_SHADOW_PARTITIONER) {
         text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
                             wanted->spec.words.mode.ptr);
+    }
+    if (source == NULL || !str_eq(source->name, wanted->spec.plugin)) {
+        plan_new_options_text(arena, wanted, &text);
     }
     return text;
 }
@@ -235,6 +261,9 @@ static struct str plan_serializers_text(const struct plan_item *item,
             plan_options_text(arena, pair, &change);
         } else if (!str_eq(spec->words.mode, STR_LIT("live"))) {
             change = arena_printf(arena, "mode %s", spec->words.mode.ptr);
+        }
+        if (pair->source == NULL) {
+            plan_new_options_text(arena, pair->wanted, &change);
         }
         if (change.len > 0) {
             changes =

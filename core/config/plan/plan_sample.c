@@ -12,6 +12,7 @@ enum {
     SAMPLE_RECORDS_MIN = 100, /* ... but fewer of many topics */
     SAMPLE_RECORDS_IN_ALL = 200000,
     SAMPLE_BYTES_IN_ALL = 128 << 20,
+    SAMPLE_DECODED_BYTES_MAX = 64 << 20, /* of one batch */
     SAMPLE_CPU_MS_IN_ALL = 10000,
     SAMPLE_CPU_MS_OF_JOB = 2000, /* the broker kills a job after 10 s */
     SAMPLE_CPU_MS_MIN = 100,
@@ -100,6 +101,39 @@ bool plan_sample_open_stored(struct look_sample *sample,
 
     arena_reset(&arena);
     return is_open;
+}
+
+bool plan_sample_cut(const struct look_sample *sample,
+                     struct batch_header *header, struct str payload,
+                     struct arena *arena, struct str *out)
+{
+    struct batch_builder builder;
+    struct record_iter iter;
+    struct record record;
+    int32_t count = 0;
+
+    chain_begin_batch(header, payload.len, arena, &builder);
+    record_iter_init(&iter, header, payload);
+    while (record_iter_next(&iter, &record)) {
+        if (peek_wants(&sample->peek, header, &record)) {
+            chain_add_record(&builder, header, &record, record.offset_delta);
+            count++;
+        }
+    }
+    return count > 0 && batch_builder_finish(&builder, out) == ERR_NONE &&
+           batch_header_parse(out->ptr, out->len, header) == ERR_NONE;
+}
+
+struct chain_input plan_sample_input(const struct look_sample *sample,
+                                     const struct batch_header *header,
+                                     struct str payload)
+{
+    return (struct chain_input){.header = header,
+                                .payload = payload,
+                                .context = &sample->context,
+                                .partition = sample->partition,
+                                .record_bytes_max = SAMPLE_DECODED_BYTES_MAX,
+                                .bytes_max = SAMPLE_DECODED_BYTES_MAX};
 }
 
 bool plan_sample_add_codec(struct look_sample *sample,

@@ -142,10 +142,12 @@ static void plan_tell_configs(const struct plan_teller *to)
             plan_value_text(c->name, is_default ? c->initial : c->from, arena);
 
         if (str_is_null(c->to)) {
-            plan_say(to, '?',
-                     arena_printf(arena,
-                                  "%.*s %.*s: not in the file, unmanaged",
-                                  STR_ARG(name), STR_ARG(from)));
+            plan_say(
+                to, '?',
+                arena_printf(arena,
+                             "%.*s %.*s: not in the file, unmanaged; to remove "
+                             "it, write \"default\", or use strict = true",
+                             STR_ARG(name), STR_ARG(from)));
             continue;
         }
         plan_say(to, '~',
@@ -201,9 +203,21 @@ static void plan_tell_plugins(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
     struct arena *arena = to->arena;
+    struct str text = plan_plugin_text(item, arena);
 
-    plan_say(to, plan_adds_to_new_topic(item) ? '+' : '~',
-             plan_plugin_text(item, arena));
+    for (size_t i = 0; i < item->trials_count; i++) {
+        const struct plan_trial *trial = &item->trials[i];
+
+        text = arena_printf(arena, "%s; %s changes %d of the last %d record%s",
+                            text.ptr, value_escape(arena, trial->plugin).ptr,
+                            trial->changed, trial->records,
+                            trial->records == 1 ? "" : "s");
+    }
+    if (item->kind == PLAN_LINEUP && item->why.len > 0) {
+        text = arena_printf(arena, "%s; %s", text.ptr,
+                            value_escape(arena, item->why).ptr);
+    }
+    plan_say(to, plan_adds_to_new_topic(item) ? '+' : '~', text);
 }
 
 /* "; shows 2 of the last 3 records"; empty if the source has none. */
@@ -406,6 +420,36 @@ static size_t plan_count_new_views(const struct plan *plan)
     return count;
 }
 
+/* A topic counts once, and not at all if the plan creates it. */
+static size_t plan_count_changed(const struct plan *plan)
+{
+    struct map created = {0};
+    struct map changed = {0};
+    size_t count;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->items[i].kind == PLAN_CREATE) {
+            (void)map_put(&created, plan->items[i].topic, &created);
+        }
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (item->kind < PLAN_DELETE && item->needs == NULL &&
+            map_find(&created, item->topic) == NULL) {
+            /* The assignors have no topic either. */
+            (void)map_put(&changed,
+                          plan_item_is_defaults(item) ? STR_LIT("the defaults")
+                                                      : item->topic,
+                          &changed);
+        }
+    }
+    count = map_count(&changed) - plan_count_new_views(plan);
+    map_fini(&created);
+    map_fini(&changed);
+    return count;
+}
+
 struct str plan_summary(const struct plan *plan, struct arena *arena)
 {
     size_t new_views = plan_count_new_views(plan);
@@ -416,10 +460,7 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
         const char *text;
     } parts[] = {
         {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD], "to create"},
-        {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
-             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] +
-             kinds[PLAN_VIEW] - new_views + policy[POLICY_CHANGE],
-         "to change"},
+        {plan_count_changed(plan) + policy[POLICY_CHANGE], "to change"},
         {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},

@@ -1,8 +1,8 @@
 /* plan_usage.c - the records and the readers that the items would affect.
  *
  * Finds the topics that would go, lose records, move keys or get views, and
- * asks the brokers about their partitions and groups. plan_loss.c, plan_keys.c
- * and plan_matches.c then read the records. */
+ * asks the brokers about their partitions and groups. plan_loss.c, plan_keys.c,
+ * plan_matches.c and plan_trial.c then read the records. */
 #include "config/plan/plan_look_private.h"
 
 #include "base/jsonwrite.h"
@@ -14,7 +14,7 @@ struct usage {
     struct map topics;          /* struct look_topic, by name */
     struct map disks;           /* of other brokers, by id */
     struct plan_item *defaults; /* NULL: they do not change */
-    size_t views;               /* items whose matches are counted */
+    size_t trials;              /* items with a view or serializers to try */
     struct arena arena;
 };
 
@@ -112,6 +112,13 @@ static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
     usage_add_cleanup(usage, item, dlq, &after);
 }
 
+static bool usage_is_tried(const struct plan_item *item)
+{
+    return item->kind == PLAN_VIEW ||
+           (item->kind == PLAN_LINEUP && item->lineup->count > 0 &&
+            item->plugins_count > 0);
+}
+
 static void usage_add_item(struct usage *usage, struct plan_item *item)
 {
     const struct topic *topic =
@@ -131,9 +138,10 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
         usage_add_configs(usage, item, topic);
     } else if (item->kind == PLAN_LINEUP) {
         usage_add_dead_letters(usage, item);
-    } else if (item->kind == PLAN_VIEW) {
+    }
+    if (usage_is_tried(item)) {
         (void)usage_add(usage, topic);
-        usage->views++;
+        usage->trials++;
     }
 }
 
@@ -337,20 +345,20 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
     }
 }
 
-static void usage_count_matches(struct usage *usage, struct plan_item *items,
-                                size_t count, struct arena *arena)
+static void usage_try(struct usage *usage, struct plan_item *items,
+                      size_t count, struct arena *arena)
 {
     struct principal caller = plan_policy_caller(usage->look, &usage->arena);
 
     for (size_t i = 0; i < count; i++) {
-        const struct look_topic *source =
-            items[i].kind == PLAN_VIEW
-                ? map_find(&usage->topics, items[i].view_of)
-                : NULL;
+        struct plan_item *item = &items[i];
+        bool is_view = item->kind == PLAN_VIEW;
+        const struct look_topic *used =
+            map_find(&usage->topics, is_view ? item->view_of : item->topic);
 
-        if (source != NULL) {
-            plan_matches_count(usage->look, &caller, source, usage->views,
-                               &items[i], arena);
+        if (used != NULL && usage_is_tried(item)) {
+            (is_view ? plan_matches_count : plan_trial_run)(
+                usage->look, &caller, used, usage->trials, item, arena);
         }
     }
 }
@@ -375,8 +383,8 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
     if (usage.defaults != NULL && usage.defaults->loss != NULL) {
         plan_loss_sum(usage.defaults->loss, arena);
     }
-    if (usage.views > 0) {
-        usage_count_matches(&usage, items, count, arena);
+    if (usage.trials > 0) {
+        usage_try(&usage, items, count, arena);
     }
     map_fini(&usage.topics);
     map_fini(&usage.disks);

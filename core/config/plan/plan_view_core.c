@@ -161,13 +161,10 @@ static bool plan_only_appends(const struct plan_item *item)
 }
 
 /* Whether each wanted serializer is stored as it is. */
-static bool plan_only_removes(struct plan_work *work,
-                              const struct plan_item *item)
+static bool plan_only_removes(const struct plan_item *item)
 {
     for (size_t i = 0; i < item->chain_count; i++) {
-        struct plan_plugin pair = item->chain[i];
-
-        if (pair.wanted != NULL && !plan_plugin_is_same(work, &pair)) {
+        if (item->chain[i].wanted != NULL && !item->chain[i].is_same) {
             return false;
         }
     }
@@ -211,7 +208,7 @@ static void plan_order_view(struct plan_work *work, struct plan_item *item,
                             const struct plan_item *source)
 {
     item->is_early = item->kind == PLAN_DELETE || plan_only_narrows(item) ||
-                     plan_only_removes(work, source);
+                     plan_only_removes(source);
     if (!item->is_early && !plan_only_appends(source)) {
         plan_warn(work->arena, item,
                   STR_LIT("for a moment, the old view runs behind the new "
@@ -233,8 +230,8 @@ static void plan_warn_of_sources(struct plan_work *work,
         if (source != NULL && source->warnings_count == 0 &&
             !plan_only_appends(source)) {
             plan_warn(work->arena, source,
-                      STR_LIT("the topic has views: they show a field that "
-                              "these serializers no longer mask"));
+                      STR_LIT("the topic has views: if its serializers mask "
+                              "less now, the views may show more"));
         }
     }
 }
@@ -264,6 +261,28 @@ static void plan_order_views(struct plan_work *work)
     }
     plan_warn_of_sources(work, &sources);
     map_fini(&sources);
+}
+
+static void plan_warn_of_lost_masks(struct arena *arena, struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count && !uuid_is_zero(item->topic_id);
+         i++) {
+        const struct attachment *now = item->chain[i].attached;
+        const struct settings_plugin *wanted = item->chain[i].wanted;
+
+        if (now != NULL && now->mode == ATTACHMENT_LIVE &&
+            (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
+            (wanted == NULL ||
+             (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0 ||
+             !str_eq(wanted->spec.words.mode, STR_LIT("live")))) {
+            plan_warn(
+                arena, item,
+                arena_printf(arena,
+                             "%s no longer runs at a fetch, so readers get "
+                             "everything that it hides in stored records",
+                             now->plugin.ptr));
+        }
+    }
 }
 
 /* The controller refuses to delete a topic that has views. */
@@ -314,4 +333,7 @@ void plan_compare_views(struct plan_work *work)
         plan_keep_sources(work);
     }
     plan_order_views(work);
+    for (size_t i = 0; i < work->count; i++) {
+        plan_warn_of_lost_masks(work->arena, &work->items[i]);
+    }
 }

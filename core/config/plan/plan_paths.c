@@ -1,0 +1,135 @@
+/* plan_paths.c - finds the fields of a view or a mask that no sampled record
+ * has. Such a name is often a typo. */
+#include "config/plan/plan_look_private.h"
+
+#include "base/array.h"
+#include "config/plan/plan_private.h"
+#include "plugin/view/topic_view_core.h"
+
+struct look_path {
+    const char *owner; /* "select" */
+    struct str name;
+    struct where test; /* that a record with the field passes */
+};
+
+static void paths_add(struct look_paths *paths, const char *owner,
+                      const struct condition *condition, struct arena *arena)
+{
+    struct condition *copy = ARENA_NEW(arena, struct condition);
+
+    *copy = *condition;
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
+        (struct look_path){owner, copy->field, where_compile(copy, 1, arena)};
+}
+
+static void paths_add_view(struct look_paths *paths,
+                           const struct topic_view *view, struct arena *arena)
+{
+    for (size_t i = 0; i < view->where.count; i++) {
+        const struct condition *at = &view->where.conditions[i];
+
+        if (at->place == CONDITION_JSON || at->place == CONDITION_HEADER) {
+            paths_add(paths, "where",
+                      &(struct condition){.field = at->field,
+                                          .place = at->place,
+                                          .name = at->name,
+                                          .must_exist = true},
+                      arena);
+        }
+    }
+    for (size_t i = 0; i < view->select.count; i++) {
+        struct str path = view->select.paths[i];
+
+        paths_add(paths, "select",
+                  &(struct condition){.field = path,
+                                      .place = CONDITION_JSON,
+                                      .name = path,
+                                      .must_exist = true},
+                  arena);
+    }
+}
+
+/* A path of redact leads through arrays, so only its last name is looked for.
+ * Stored records may lack a path that redact has already. */
+static void paths_add_masks(struct look_paths *paths,
+                            const struct plan_plugin *pair, struct str option,
+                            struct arena *arena)
+{
+    struct str stored =
+        pair->attached == NULL ? STR_LIT("") : pair->attached->options;
+    struct jsonscan_value value;
+    struct jsonscan scan;
+
+    if (!plan_option_find(pair->wanted->spec.options, option, &value) ||
+        value.kind != JSONSCAN_ARRAY) {
+        return;
+    }
+    scan = (struct jsonscan){.at = value.text.ptr,
+                             .end = value.text.ptr + value.text.len};
+    while (jsonscan_next(&scan, NULL, &value) &&
+           paths->count < PATH_COUNT_MAX) {
+        struct str quoted =
+            arena_printf(arena, "\"%.*s\"", STR_ARG(value.text));
+        const char *dot = strrchr(quoted.ptr, '.');
+
+        if (value.kind == JSONSCAN_TEXT && !value.is_escaped &&
+            memmem(stored.ptr, stored.len, quoted.ptr, quoted.len) == NULL) {
+            paths_add(paths, "redact",
+                      &(struct condition){
+                          .field = value.text,
+                          .place = CONDITION_VALUE,
+                          .contains = dot == NULL ? quoted : str_of(dot + 1)},
+                      arena);
+        }
+    }
+}
+
+struct look_paths plan_paths_of(const struct plan_item *item,
+                                struct arena *arena)
+{
+    struct look_paths paths = {0};
+
+    if (item->kind == PLAN_VIEW) {
+        paths_add_view(&paths, item->wanted->view, arena);
+    }
+    for (int32_t i = 0; i < item->lineup->count; i++) {
+        if (str_eq(item->chain[i].wanted->spec.plugin, STR_LIT("redact"))) {
+            paths_add_masks(&paths, &item->chain[i], STR_LIT("mask"), arena);
+            paths_add_masks(&paths, &item->chain[i], STR_LIT("remove"), arena);
+        }
+    }
+    return paths;
+}
+
+void plan_paths_find(struct look_paths *paths,
+                     const struct batch_header *header, struct str payload)
+{
+    const struct condition_reader nobody = {0};
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, header, payload);
+    while (paths->count > 0 && record_iter_next(&iter, &record)) {
+        size_t kept = 0;
+
+        for (size_t i = 0; i < paths->count; i++) {
+            paths->items[kept] = paths->items[i];
+            kept += !where_matches(&paths->items[kept].test, &record, &nobody);
+        }
+        paths->count = kept;
+    }
+}
+
+void plan_paths_warn(const struct look_paths *paths, int32_t records,
+                     struct plan_item *item, struct arena *arena)
+{
+    for (size_t i = 0; records > 0 && i < paths->count; i++) {
+        plan_warn(arena, item,
+                  arena_printf(arena,
+                               "%s names \"%.*s\", which is in 0 of the last "
+                               "%d record%s: check the spelling",
+                               paths->items[i].owner,
+                               STR_ARG(paths->items[i].name), records,
+                               records == 1 ? "" : "s"));
+    }
+}
