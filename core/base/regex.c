@@ -8,6 +8,11 @@
 
 enum {
     REGEX_WORKSPACE_WORDS = 1000, /* for 166 states at one time */
+    /* The limits of backtracking. A step may read the whole name, so the work
+     * is the steps times the bytes of the name. */
+    REGEX_BACKTRACK_WORK = 128 << 20,
+    REGEX_BACKTRACK_STEPS = 500 * 1000,
+    REGEX_BACKTRACK_KIB = 1024,
     /* The time that a search may take. */
     REGEX_SEARCH_NS = 300 * 1000 * 1000,
     REGEX_NAME_NS = 1000,
@@ -49,7 +54,8 @@ enum err regex_compile(struct str expression, struct arena *arena,
 {
     /* The DFA matcher runs a possessive repetition as a match of its own. */
     const uint32_t options = PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF |
-                             PCRE2_DOLLAR_ENDONLY | PCRE2_NO_AUTO_POSSESS;
+                             PCRE2_DOLLAR_ENDONLY | PCRE2_NO_AUTO_POSSESS |
+                             PCRE2_NO_AUTO_CAPTURE | PCRE2_ALT_CIRCUMFLEX;
     pcre2_general_context *memory;
     struct str translated;
     pcre2_code *code;
@@ -86,7 +92,8 @@ static bool regex_has_time(struct regex_search *search, struct str name)
         search->until_ns = search->cpu_ns() + REGEX_SEARCH_NS;
     }
     search->unchecked_ns += REGEX_NAME_NS + (int64_t)name.len * REGEX_BYTE_NS;
-    if (search->unchecked_ns >= REGEX_CHECK_NS && !search->is_spent) {
+    if ((search->backtracks || search->unchecked_ns >= REGEX_CHECK_NS) &&
+        !search->is_spent) {
         search->until_ns += search->unchecked_ns;
         search->unchecked_ns = 0;
         search->is_spent = search->cpu_ns() > search->until_ns;
@@ -94,18 +101,15 @@ static bool regex_has_time(struct regex_search *search, struct str name)
     return !search->is_spent;
 }
 
-enum regex_result regex_match(struct regex_search *search, struct str name)
+static enum regex_result regex_run_dfa(const struct regex *regex,
+                                       struct str name)
 {
-    const struct regex *regex = search->regex;
     int workspace[REGEX_WORKSPACE_WORDS];
     int found;
 
-    if (!regex_has_time(search, name)) {
-        return REGEX_TOO_SLOW;
-    }
-    found = pcre2_dfa_match(
-        regex->code, (PCRE2_SPTR)(name.len == 0 ? "" : name.ptr), name.len, 0,
-        0, regex->match, NULL, workspace, ARRAY_COUNT(workspace));
+    found =
+        pcre2_dfa_match(regex->code, (PCRE2_SPTR)name.ptr, name.len, 0, 0,
+                        regex->match, NULL, workspace, ARRAY_COUNT(workspace));
     if (found < 0) {
         return found == PCRE2_ERROR_DFA_WSSIZE ? REGEX_TOO_COMPLEX
                                                : REGEX_NO_MATCH;
@@ -115,4 +119,40 @@ enum regex_result regex_match(struct regex_search *search, struct str name)
     return pcre2_get_ovector_pointer(regex->match)[1] == name.len
                ? REGEX_MATCH
                : REGEX_NO_MATCH;
+}
+
+static enum regex_result regex_backtrack(const struct regex *regex,
+                                         struct str name)
+{
+    size_t steps = REGEX_BACKTRACK_WORK / (name.len + 1);
+    struct arena scratch = {0};
+    pcre2_general_context *memory =
+        pcre2_general_context_create(regex_allocate, regex_keep, &scratch);
+    pcre2_match_context *limits = pcre2_match_context_create(memory);
+    int found;
+
+    pcre2_set_match_limit(limits, (uint32_t)MIN(steps, REGEX_BACKTRACK_STEPS));
+    pcre2_set_heap_limit(limits, REGEX_BACKTRACK_KIB);
+    found = pcre2_match(regex->code, (PCRE2_SPTR)name.ptr, name.len, 0, 0,
+                        pcre2_match_data_create(1, memory), limits);
+    arena_reset(&scratch);
+    if (found >= 0) {
+        return REGEX_MATCH;
+    }
+    return found == PCRE2_ERROR_NOMATCH ? REGEX_NO_MATCH : REGEX_TOO_COMPLEX;
+}
+
+/* A larger workspace would not serve many alternatives: the DFA matcher's time
+ * grows with the square of its states. Backtracking tries them one by one. */
+enum regex_result regex_match(struct regex_search *search, struct str name)
+{
+    enum regex_result result;
+
+    if (!regex_has_time(search, name)) {
+        return REGEX_TOO_SLOW;
+    }
+    name = name.len == 0 ? STR_LIT("") : name;
+    result = regex_run_dfa(search->regex, name);
+    search->backtracks = result == REGEX_TOO_COMPLEX;
+    return search->backtracks ? regex_backtrack(search->regex, name) : result;
 }

@@ -1,7 +1,7 @@
 /* regex.h - matches whole names against the regular expressions of clients.
  *
- * The syntax is that of RE2, which Kafka uses. The only door to PCRE2. Its DFA
- * matcher never backtracks, so a match takes time in proportion to the name.
+ * The syntax is that of RE2, which Kafka uses. The only door to PCRE2. The time
+ * and the memory of each match are bounded.
  * One thread at a time may use a compiled expression. */
 #ifndef REGEX_REGEX_H
 #define REGEX_REGEX_H
@@ -16,7 +16,7 @@ struct regex;
 enum regex_result {
     REGEX_NO_MATCH, /* also for a name that is not UTF-8 */
     REGEX_MATCH,
-    REGEX_TOO_COMPLEX, /* the workspace is too small for this name */
+    REGEX_TOO_COMPLEX, /* this name needs too many steps */
     REGEX_TOO_SLOW,    /* the search has used up its time; stop it */
 };
 
@@ -28,6 +28,7 @@ struct regex_search {
     int64_t (*cpu_ns)(void); /* the processor time of the thread */
     int64_t until_ns;        /* private from here on */
     int64_t unchecked_ns;
+    bool backtracks; /* the last match did, so it may have been slow */
     bool is_spent;
 };
 

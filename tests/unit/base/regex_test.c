@@ -77,6 +77,19 @@ static void a_pattern_matches_whole_texts(void **state)
         {"\\Aa\\b \\Bé\\z", "a é", "a"},
         {"[[:a](b):]", "ab:]", "a"},
         {".*", "é", "\xff"},
+        {"^*a$?\\b+", "a", "aa"},
+        {"a\\b?b", "ab", "a"},
+        {"(?P<1a>a)(?<a_name_of_more_than_thirty_two_bytes>b)", "ab", "a"},
+        {"\\s+", " \t\n\f\r", "\v"},
+        {"[\\s-a]+", " -a", "\v"},
+        {"\\S[\\S][^\\s]", "\v\v\v", "\v \v"},
+        {"\\v[\\t-\\v]", "\v\n", "\n\n"},
+        {"a{01}b{1,02}", "a{01}b{1,02}", "ab"},
+        {"(?i)(a)\\p{Lu}[\\p{Lu}]", "aéB", "a1B"},
+        {"(?i)\\P{Lu}\\p{^Lu}", "11", "1a"},
+        {"((?i)a)(?i:b)\\p{Lu}", "ABC", "ABc"},
+        {"(?i)(?s-i)\\p{Lu}", "A", "a"},
+        {"(?m)a\\n^", "a\n", "a"},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
@@ -106,6 +119,7 @@ static void wrong_unsupported_and_huge_patterns_are_refused(void **state)
         {")", "unmatched closing parenthesis"},
         {"[a", "without its \"]\""},
         {"[b-a]", "out of order"},
+        {"[\\t-\\s]", "ends with a set"},
         {"*", "write \".*\""},
         {"a**", "at byte 3, "},
         {"a++", "of a repetition"},
@@ -149,17 +163,28 @@ static void wrong_unsupported_and_huge_patterns_are_refused(void **state)
                      REGEX_NO_MATCH);
 }
 
-static void the_workspace_bounds_a_match(void **state)
+static void a_large_pattern_matches_unless_it_is_also_ambiguous(void **state)
 {
     const char *name = repeated("a", 249);
 
-    assert_int_equal(match("(a*){300}b", arena_printf(&arena, "%sb", name).ptr),
-                     REGEX_TOO_COMPLEX);
+    assert_int_equal(match("(a*){300}[bc]", name), REGEX_TOO_COMPLEX);
     assert_int_equal(match("(a+)+b|(a|aa)*c", name), REGEX_NO_MATCH);
     assert_int_equal(match(".*[a-z]+.*\\w{2,}", name), REGEX_MATCH);
-    assert_int_equal(match(repeated("ab|", 80), "ab"), REGEX_MATCH);
-    assert_int_equal(match(repeated("ab|", 170), "ab"), REGEX_TOO_COMPLEX);
-    assert_int_equal(match(repeated("(^ab)|", 40), "ab"), REGEX_MATCH);
+    assert_int_equal(match(".*[a-z]{1,200}", name), REGEX_MATCH);
+    assert_int_equal(match(".*[a-z]{1,200}\\d", name), REGEX_NO_MATCH);
+    assert_int_equal(match(repeated("a|abc|", 680), "abc"), REGEX_MATCH);
+    assert_int_equal(match(repeated("a|abc|", 680), "ab"), REGEX_NO_MATCH);
+    assert_int_equal(match(repeated("(^a+)|", 680), name), REGEX_MATCH);
+    assert_int_equal(match(repeated("(^.*\\d.*)|", 400), name), REGEX_NO_MATCH);
+}
+
+static void the_clock_is_read_after_each_match_of_a_large_pattern(void **state)
+{
+    struct regex_search search = search_of(repeated("ab|", 1000));
+
+    assert_int_equal(regex_match(&search, STR_LIT("ab")), REGEX_MATCH);
+    now_ns += 1000000000;
+    assert_int_equal(regex_match(&search, STR_LIT("ab")), REGEX_TOO_SLOW);
 }
 
 /* Returns how many names it matched, if each takes so long. */
@@ -214,14 +239,19 @@ static const char *random_expression(uint64_t *seed, int depth)
     return out;
 }
 
+/* Every second pattern is too large for the DFA matcher. */
 static void random_patterns_agree_with_the_c_library(void **state)
 {
     uint64_t seed = 22;
     int matched = 0;
+    int refused = 0;
 
     for (int i = 0; i < 500; i++) {
         const char *expression = random_expression(&seed, 0);
-        struct regex_search search = search_of(expression);
+        struct regex_search search =
+            search_of(arena_printf(&arena, "%s%s", repeated("x|", i % 2 * 200),
+                                   expression)
+                          .ptr);
         regex_t reference;
 
         assert_int_equal(regcomp(&reference,
@@ -230,14 +260,19 @@ static void random_patterns_agree_with_the_c_library(void **state)
                          0);
         for (size_t k = 0; k < 30; k++) {
             char name[8] = "";
+            enum regex_result result;
             bool is_match;
 
             for (size_t at = 0; at < k % 6; at++) {
                 name[at] = "aab.-"[fixture_random(&seed) % 5];
             }
             is_match = regexec(&reference, name, 0, NULL, 0) == 0;
-            if (regex_match(&search, str_of(name)) !=
-                (is_match ? REGEX_MATCH : REGEX_NO_MATCH)) {
+            result = regex_match(&search, str_of(name));
+            if (result == REGEX_TOO_COMPLEX && i % 2 == 1) {
+                refused++;
+                break;
+            }
+            if (result != (is_match ? REGEX_MATCH : REGEX_NO_MATCH)) {
                 fail_msg("%s on %s", expression, name);
             }
             matched += is_match;
@@ -246,6 +281,7 @@ static void random_patterns_agree_with_the_c_library(void **state)
         arena_reset(&arena);
     }
     assert_in_range(matched, 1500, 13500);
+    assert_in_range(refused, 0, 5);
 }
 
 int main(void)
@@ -253,7 +289,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pattern_matches_whole_texts),
         cmocka_unit_test(wrong_unsupported_and_huge_patterns_are_refused),
-        cmocka_unit_test(the_workspace_bounds_a_match),
+        cmocka_unit_test(a_large_pattern_matches_unless_it_is_also_ambiguous),
+        cmocka_unit_test(the_clock_is_read_after_each_match_of_a_large_pattern),
         cmocka_unit_test(the_work_of_all_matches_is_bounded),
         cmocka_unit_test(a_simple_pattern_matches_any_number_of_texts),
         cmocka_unit_test(random_patterns_agree_with_the_c_library),
