@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "coordinator/consumer/consumer_classic_core.h"
+#include "coordinator/consumer/consumer_describe_core.h"
 #include "coordinator/consumer/consumer_heartbeat_core.h"
 #include "security/acl/principal_core.h"
 
@@ -56,6 +57,35 @@ coordinator_log_refusal(const struct coordinator_consumer_heartbeat *beat)
                 STR_ARG(beat->ask.group_id), beat->why.text);
 }
 
+/* Refuses a member that may miss topics. It can still leave or change its
+ * expression, and an expired member still learns that it is unknown. */
+static enum err
+coordinator_check_pattern(const struct coordinator_consumer_heartbeat *beat,
+                          const struct consumer_group *group, struct why *why)
+{
+    const struct consumer_group_heartbeat_request *request = &beat->request;
+    struct str expression = request->subscribed_topic_regex;
+    const char *problem;
+
+    if (request->member_epoch != CONSUMER_EPOCH_JOIN) {
+        const struct consumer_member *member =
+            consumer_describe_find(group, request->member_id);
+
+        if (member == NULL || request->member_epoch < 0) {
+            return ERR_NONE;
+        }
+        if (str_is_null(expression)) {
+            expression = member->record.profile.expression;
+        }
+    }
+    problem = matcher_problem(&beat->ask.coordinator->matcher, expression);
+    return problem == NULL ? ERR_NONE
+                           : why_set(why, ERR_INVALID_REGULAR_EXPRESSION,
+                                     "the regular expression %s: simplify it, "
+                                     "or subscribe by names",
+                                     problem);
+}
+
 static enum err coordinator_beat(struct coordinator_consumer_heartbeat *beat,
                                  struct consumer_group *group,
                                  struct consumer_call *call,
@@ -71,8 +101,10 @@ static enum err coordinator_beat(struct coordinator_consumer_heartbeat *beat,
         call->new_member_id = coordinator_new_member_id(beat->ask.coordinator,
                                                         beat->client_id, arena);
     }
-    err = consumer_heartbeat(group, call, &beat->request, &beat->response,
-                             effects);
+    err = coordinator_check_pattern(beat, group, &call->why);
+    err = err ? err
+              : consumer_heartbeat(group, call, &beat->request, &beat->response,
+                                   effects);
     beat->why = call->why;
     if (err && beat->request.member_epoch == CONSUMER_EPOCH_JOIN &&
         beat->why.text[0] != '\0') {

@@ -287,6 +287,10 @@ static enum err group_describe_consumer(
     if (consumers->has_details && hosted != NULL) {
         out->plugin_note = arena_str(arena, str_of(hosted->assigning.note));
         consumer_describe_details(hosted->consumer, arena, out);
+        for (int32_t i = 0; i < out->members_count; i++) {
+            out->members[i].pattern_problem = str_of(matcher_problem(
+                &coordinator->matcher, out->members[i].subscribed_topic_regex));
+        }
     }
     return ERR_NONE;
 }

@@ -22,6 +22,7 @@ struct matcher_pattern {
     struct str expression; /* follows this struct */
     struct list uses;
     bool is_matched;
+    const char *problem; /* NULL: no search has left a name undecided */
     struct matcher_names names;
     struct arena texts; /* of the names */
 };
@@ -84,17 +85,15 @@ static void matcher_search_names(struct matcher_search *search,
                                  const struct matcher_names *names)
 {
     struct regex_search regex = {.cpu_ns = watchdog_cpu_ns};
-    enum regex_result result = REGEX_NO_MATCH;
     struct arena arena = {0};
 
     if (names->count > 0 && regex_compile(search->pattern->expression, &arena,
                                           &regex.regex, NULL)) {
         search->problem = "is not valid";
     }
-    for (int32_t i = 0;
-         regex.regex != NULL && result != REGEX_TOO_SLOW && i < names->count;
-         i++) {
-        result = regex_match(&regex, names->items[i]);
+    for (int32_t i = 0; search->problem == NULL && i < names->count; i++) {
+        enum regex_result result = regex_match(&regex, names->items[i]);
+
         if (result == REGEX_MATCH) {
             matcher_add_name(&search->names, names->items[i]);
         } else if (result != REGEX_NO_MATCH) {
@@ -162,7 +161,7 @@ static void matcher_log(struct matcher *matcher,
         container_of(pattern->uses.next, struct matcher_use, node);
 
     trace_gated(&matcher->lines, env_now_ms(matcher_env(matcher)), 1,
-                "group \"%.*s\" may miss topics, because the regular "
+                "group \"%.*s\" refuses members, because the regular "
                 "expression \"%.*s\" %s: simplify it, or subscribe by names",
                 STR_ARG(first->user->group->id),
                 (int)MIN(pattern->expression.len, MATCHER_LOGGED_BYTES),
@@ -202,6 +201,7 @@ static void matcher_finish(struct work *work)
             matcher != NULL && !list_is_empty(&search->pattern->uses);
 
         if (is_used && search->problem != NULL) {
+            search->pattern->problem = search->problem;
             matcher_log(matcher, search);
         }
         if (is_used && search->has_changed) {
@@ -263,6 +263,15 @@ bool matcher_has_room(const struct matcher *matcher, struct str expression)
 {
     return map_count(&matcher->patterns) < MATCHER_EXPRESSIONS_MAX ||
            map_find(&matcher->patterns, expression) != NULL;
+}
+
+const char *matcher_problem(const struct matcher *matcher,
+                            struct str expression)
+{
+    const struct matcher_pattern *pattern =
+        expression.len == 0 ? NULL : map_find(&matcher->patterns, expression);
+
+    return pattern == NULL ? NULL : pattern->problem;
 }
 
 static struct matcher_use *matcher_add_use(struct matcher *matcher,

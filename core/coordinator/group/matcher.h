@@ -36,6 +36,10 @@ struct matcher {
 
 /* Whether a member may subscribe with the expression. */
 bool matcher_has_room(const struct matcher *matcher, struct str expression);
+/* Why the matches of the expression may have gaps, such as "is too complex";
+ * else NULL. The problem lasts as long as a member has the expression. */
+const char *matcher_problem(const struct matcher *matcher,
+                            struct str expression);
 /* Call it after each event of the group, before its effects are carried out.
  * Matches that are already known go to the group at once, and add effects. */
 void matcher_follow(struct matcher *matcher, struct matcher_user *user,

@@ -313,7 +313,9 @@ static void group_verb_json_members(struct json *row,
                 JSON_TEXT_OR_NULL("host", group_verb_host(member)),
                 JSON_IF(consumer != NULL,
                         JSON_NUMBER("epoch", consumer->member_epoch),
-                        JSON_WORD("type", group_verb_member_type(consumer)))));
+                        JSON_WORD("type", group_verb_member_type(consumer)),
+                        JSON_OPTIONAL(JSON_TEXT("pattern_problem",
+                                                consumer->pattern_problem)))));
     }
     jsonwrite_end(&list);
 }
@@ -417,6 +419,27 @@ static void group_verb_closed_members(
                   stdout);
         }
     }
+}
+
+/* Returns whether the broker could not match the pattern of some member. */
+static bool group_verb_pattern_problems(
+    const struct consumer_group_describe_response_described_group *group)
+{
+    bool has_problem = false;
+
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (group->members[i].pattern_problem.len > 0) {
+            fputs("the pattern of ", stdout);
+            print_field(stdout, group->members[i].member_id);
+            fputc(' ', stdout);
+            print_field(stdout, group->members[i].pattern_problem);
+            fputs(", so its heartbeats are refused: simplify it, or subscribe "
+                  "by names\n",
+                  stdout);
+            has_problem = true;
+        }
+    }
+    return has_problem;
 }
 
 /* A client gets no error for a misspelled topic or a pattern without a match.
@@ -546,7 +569,11 @@ static void group_verb_table(const struct group_state *state,
     if (state->consumer == NULL) {
         return;
     }
-    group_verb_waits(state);
+    if (group_verb_pattern_problems(state->consumer)) {
+        is_idle = false;
+    } else {
+        group_verb_waits(state);
+    }
     group_verb_closed_members(state->consumer);
     if (is_idle) {
         group_verb_subscription(&state->consumer->members[0]);

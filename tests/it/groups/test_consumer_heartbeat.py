@@ -424,9 +424,33 @@ def test_the_number_of_different_patterns_is_bounded(groups):
     settle([Member(raw, "same", SubscribedTopicRegex="t|x5")], 4)
     members[0].leave()
     settle([late], 4)
-    members[1].leave()
-    Member(raw, "complex", SubscribedTopicRegex="|".join(
-        f"(^.*{n}.*)" for n in range(300))).beat()
-    until(lambda: 'group "complex" may miss topics' in groups.broker.log())
     groups.broker.stop()
     groups.broker.assert_clean()
+
+
+def test_a_pattern_with_many_alternatives_gets_its_topics(member, topic):
+    pattern = "".join(f"(^shop{n}-.*)|" for n in range(250)) + f"(^{topic})"
+    settle([member([], SubscribedTopicRegex=pattern)], 4)
+
+
+@pytest.mark.ours
+def test_a_pattern_that_cannot_be_matched_is_an_error(groups):
+    groups.declare().start()
+    raw, pattern = groups.connect(), "t|x(a*){300}[bc]"
+    one, two, named = (Member(raw, "g", SubscribedTopicRegex=p).beat()
+                       for p in (pattern, pattern, "none"))
+    settle([one, two, named], 2, 2, 0)
+    calls.create(raw, "x" + "a" * 99)
+    until(lambda: one.error() == INVALID_EXPRESSION)
+    assert "is too complex" in one.ask()["ErrorMessage"]
+    assert f"the pattern of {one.id} is too complex" in groups.describe("g")
+    told = json.loads(groups.cli("group", "describe", "g", "--json", "--server",
+                                 groups.broker.bootstrap))
+    assert {m["member"] for m in told["members"] if "pattern_problem" in m} == {
+        one.id, two.id}
+    late = Member(raw, "g", SubscribedTopicRegex=pattern)
+    assert (late.error(), named.error()) == (INVALID_EXPRESSION, 0)
+    assert late.error(MemberEpoch=1, **late.joins) == UNKNOWN_MEMBER
+    assert two.leave().epoch == -1
+    settle([one.beat(SubscribedTopicRegex="t"), named], 4, 0)
+    assert "too complex" not in groups.describe("g")
