@@ -45,11 +45,19 @@ static void principal_add_value(struct principal_text *text,
 {
     unsigned char *utf8 = NULL;
     int count = ASN1_STRING_to_UTF8(&utf8, value);
+    int first = 0; /* of the text between the outer spaces */
+    int end = count;
 
     text->is_bad = text->is_bad || count < 0;
+    while (first < end && utf8[first] == ' ') {
+        first++;
+    }
+    while (first < end && utf8[end - 1] == ' ') {
+        end--;
+    }
     for (int i = 0; i < count; i++) {
-        if (escapes && (strchr(",=+<>#;\"\\", utf8[i]) != NULL ||
-                        (utf8[i] == ' ' && (i == 0 || i == count - 1)))) {
+        if (escapes &&
+            (strchr(",=+<>#;\"\\", utf8[i]) != NULL || i < first || i >= end)) {
             principal_add(text, STR_LIT("\\"));
         }
         principal_add(text, str_sub(&utf8[i], 1));

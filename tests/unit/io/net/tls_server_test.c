@@ -362,6 +362,8 @@ static void a_certificate_names_exactly_one_user(void **state)
     check_principal(TLS_PRINCIPAL_DN, full, NULL,
                     "1.2.840.113549.1.9.1=#1603614062,CN=shop,"
                     "O=Müller\\, Inc,C=DE");
+    check_principal(TLS_PRINCIPAL_DN, SUBJECT("O", "   ", "CN", "  a  b  "),
+                    NULL, "CN=\\ \\ a  b\\ \\ ,O=\\ \\ \\ ");
     check_principal(TLS_PRINCIPAL_URI, full, "DNS:a,URI:spiffe://a/shop",
                     "spiffe://a/shop");
     check_principal(TLS_PRINCIPAL_URI, full, NULL, NULL);
