@@ -433,7 +433,8 @@ static enum err protobuf_step(const struct protobuf_reader *reader,
 }
 
 /* Takes one message index for the type, and one for each type around it, off
- * the input. False: they name another message. */
+ * the input. False: they name another message. The prefix does not tell
+ * whether the producer has normalized its schema, so both indexes pass. */
 static bool protobuf_take_indexes(struct str *in,
                                   const struct protobuf_type *type,
                                   int64_t count)
@@ -444,7 +445,9 @@ static bool protobuf_take_indexes(struct str *in,
         return type == NULL && count == 0;
     }
     return protobuf_take_indexes(in, type->parent, count - 1) &&
-           format_varint(in, &index) && format_zigzag(index) == type->index;
+           format_varint(in, &index) &&
+           (format_zigzag(index) == type->index ||
+            format_zigzag(index) == type->normalized_index);
 }
 
 /* Takes a registry's prefix off the value. Its message indexes are a count and

@@ -279,6 +279,7 @@ static void load_scope(struct loader *loader, struct str source,
     struct protobuf_scan messages = {.rest = source};
     struct str bytes;
     uint32_t index = 0;
+    uint32_t maps = 0;
 
     loader->is_damaged |= depth > FORMAT_DEPTH_MAX;
     while (
@@ -292,7 +293,9 @@ static void load_scope(struct loader *loader, struct str source,
 
         type->parent = parent;
         type->index = index++;
+        type->normalized_index = type->index - maps;
         load_map_entry(loader, bytes, type);
+        maps += type->is_map_entry;
         load_scope(loader, bytes, type, depth + 1);
     }
 }

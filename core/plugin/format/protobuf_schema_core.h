@@ -52,6 +52,7 @@ struct protobuf_type {
     /* A message's place, which a registry's prefix has as message indexes. */
     const struct protobuf_type *parent; /* NULL: at the top of its file */
     uint32_t index;
+    uint32_t normalized_index; /* does not count the entries of maps */
     uint32_t file;
     struct protobuf_type *next; /* private */
 };

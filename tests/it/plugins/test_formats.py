@@ -173,6 +173,19 @@ def nested(depth: int) -> bytes:
     return data
 
 
+def test_message_indexes_may_leave_out_the_entries_of_maps(kit: Kit) -> None:
+    formats.compile_proto(kit.path, """syntax = "proto3";
+        message Order {
+          map<string, string> tags = 1;
+          message Item { string id = 1; }
+          message Other { string id = 1; }
+        }""", imports=False)
+    check(kit, [(PREFIX + b"\4\0\0\x0a\1a", {"id": show("a")}),
+                (PREFIX + b"\4\0\2\x0a\1a", {"id": show("a")}),
+                (PREFIX + b"\4\0\4\x0a\1a", {"id": "...names another"})],
+          "protobuf=@x.desc", "message=Order.Item")
+
+
 def test_unusual_and_bad_protobuf(kit: Kit) -> None:
     formats.compile_proto(kit.path, SHOP, imports=False)
     cut = "...cut off or has an overlong number at byte 3; check that"
