@@ -120,6 +120,20 @@ static bool issuer_end_fetch(struct issuer *issuer, struct env *env,
     return has_keys;
 }
 
+/* Does not repeat the lines of the previous fetch. */
+static void issuer_log_skipped(struct issuer *issuer, const struct jwks *keys)
+{
+    struct jwks *before = issuer_keys(issuer);
+    const char *line;
+
+    for (size_t i = 0; (line = jwks_skipped(keys, i)) != NULL; i++) {
+        if (!str_eq(str_of(line), str_of(jwks_skipped(before, i)))) {
+            trace(TRACE_INFO, "security.oauth.jwks: %s", line);
+        }
+    }
+    jwks_unref(before);
+}
+
 void issuer_refresh(struct issuer *issuer, struct env *env, bool lacks_key)
 {
     struct jwks *keys = NULL;
@@ -140,6 +154,7 @@ void issuer_refresh(struct issuer *issuer, struct env *env, bool lacks_key)
                        : "no token is accepted until that works");
         return;
     }
+    issuer_log_skipped(issuer, keys);
     if (jwks_count(keys) == 0) {
         trace(TRACE_WARN,
               "security.oauth.jwks has no signing key of the type EC, or RSA "

@@ -26,6 +26,8 @@ struct jwks {
     struct arena arena;
     size_t count;
     struct jwks_key items[JWKS_KEYS_MAX];
+    size_t skipped_count;
+    const char *skipped[JWKS_KEYS_MAX];
 };
 
 /* Whether it is base64url without padding. cjose aborts on a misplaced "=". */
@@ -173,7 +175,8 @@ enum err jwt_verify(const struct jwt *jwt, const struct jwks *keys,
     return is_found ? why_set(why, ERR_DENIED, "the token's signature is wrong")
                     : why_set(why, ERR_NOT_FOUND,
                               "the token is signed with a key that "
-                              "security.oauth.jwks does not list");
+                              "security.oauth.jwks does not list, or that the "
+                              "broker has skipped");
 }
 
 /* A number of a key, without the padding that some issuers add. Empty: it is
@@ -188,54 +191,104 @@ static struct str jwks_number(const struct jsontree *key, const char *name)
     return jwt_is_digits(text) ? text : STR_NULL;
 }
 
-/* Null: the key has another type or curve, or lacks a member. */
-static struct str jwks_public_json(const struct jsontree *key,
-                                   struct arena *arena)
+/* The bytes of a coordinate. 0: the curve is not supported. */
+static size_t jwks_curve_bytes(const struct jsontree *key)
 {
-    bool is_rsa = str_eq(jwt_text(key, "kty"), STR_LIT("RSA"));
-    struct str first = jwks_number(key, is_rsa ? "n" : "x");
-    struct str second = jwks_number(key, is_rsa ? "e" : "y");
     struct str curve = jwt_text(key, "crv");
 
-    if (first.len == 0 || second.len == 0) {
-        return STR_NULL;
-    }
-    if (is_rsa) {
-        return JSON_PRINT(arena, JSON_WORD("kty", "RSA"), JSON_TEXT("n", first),
-                          JSON_TEXT("e", second));
-    }
-    if (!str_eq(curve, STR_LIT("P-256")) && !str_eq(curve, STR_LIT("P-384")) &&
-        !str_eq(curve, STR_LIT("P-521"))) {
-        return STR_NULL;
-    }
-    return JSON_PRINT(arena, JSON_WORD("kty", "EC"), JSON_TEXT("crv", curve),
-                      JSON_TEXT("x", first), JSON_TEXT("y", second));
+    return str_eq(curve, STR_LIT("P-256"))   ? 32
+           : str_eq(curve, STR_LIT("P-384")) ? 48
+           : str_eq(curve, STR_LIT("P-521")) ? 66
+                                             : 0;
 }
 
-static void jwks_add(struct jwks *keys, const struct jsontree *from,
-                     struct arena *scratch)
+/* cjose needs a coordinate in its full length, but some issuers leave out
+ * leading zeros, or add one. Empty: it is missing or malformed. */
+static struct str jwks_coordinate(const struct jsontree *key, const char *name,
+                                  struct arena *arena)
 {
+    struct str digits = jwks_number(key, name);
+    struct str out = STR_NULL;
+    size_t size = jwks_curve_bytes(key);
+    uint8_t *full = arena_alloc(arena, size);
+    uint8_t *bytes = NULL;
+    char *text = NULL;
+    size_t count = 0;
+    bool fits = true;
+    cjose_err error;
+
+    if (digits.len == 0 || !cjose_base64url_decode(digits.ptr, digits.len,
+                                                   &bytes, &count, &error)) {
+        return STR_NULL;
+    }
+    for (size_t i = 1; i <= count && fits; i++) {
+        if (i <= size) {
+            full[size - i] = bytes[count - i];
+        } else {
+            fits = bytes[count - i] == 0;
+        }
+    }
+    cjose_get_dealloc()(bytes);
+    if (fits && cjose_base64url_encode(full, size, &text, &count, &error)) {
+        out = arena_str(arena, str_sub(text, count));
+        cjose_get_dealloc()(text);
+    }
+    return out;
+}
+
+/* NULL: a number is missing or not valid. */
+static cjose_jwk_t *jwks_import(const struct jsontree *key, bool is_rsa,
+                                struct arena *arena)
+{
+    struct str first =
+        is_rsa ? jwks_number(key, "n") : jwks_coordinate(key, "x", arena);
+    struct str second =
+        is_rsa ? jwks_number(key, "e") : jwks_coordinate(key, "y", arena);
+    struct str json;
+    cjose_err error;
+
+    if (first.len == 0 || second.len == 0) {
+        return NULL;
+    }
+    json = is_rsa ? JSON_PRINT(arena, JSON_WORD("kty", "RSA"),
+                               JSON_TEXT("n", first), JSON_TEXT("e", second))
+                  : JSON_PRINT(arena, JSON_WORD("kty", "EC"),
+                               JSON_TEXT("crv", jwt_text(key, "crv")),
+                               JSON_TEXT("x", first), JSON_TEXT("y", second));
+    return cjose_jwk_import(json.ptr, json.len, &error);
+}
+
+/* Returns NULL, or the reason why it skips the key. */
+static const char *jwks_add(struct jwks *keys, const struct jsontree *from,
+                            struct arena *scratch)
+{
+    bool is_rsa = str_eq(jwt_text(from, "kty"), STR_LIT("RSA"));
     struct str use = jwt_text(from, "use");
-    struct str json = jwks_public_json(from, scratch);
     cjose_err error;
     cjose_jwk_t *key;
 
-    if (str_is_null(json) || (use.len > 0 && !str_eq(use, STR_LIT("sig")))) {
-        return;
+    if (keys->count == JWKS_KEYS_MAX) {
+        return "the set has too many keys";
     }
-    key = cjose_jwk_import(json.ptr, json.len, &error);
+    if (use.len > 0 && !str_eq(use, STR_LIT("sig"))) {
+        return "its \"use\" is not \"sig\"";
+    }
+    if (!is_rsa && jwks_curve_bytes(from) == 0) {
+        return "it is not RSA, or EC with P-256, P-384 or P-521";
+    }
+    key = jwks_import(from, is_rsa, scratch);
     if (key == NULL) {
-        return;
+        return "its numbers are not valid";
     }
-    if (cjose_jwk_get_kty(key, &error) == CJOSE_JWK_KTY_RSA &&
-        cjose_jwk_get_keysize(key, &error) < RSA_BITS_MIN) {
+    if (is_rsa && cjose_jwk_get_keysize(key, &error) < RSA_BITS_MIN) {
         cjose_jwk_release(key);
-        return;
+        return "it has fewer than 2048 bits";
     }
     keys->items[keys->count++] = (struct jwks_key){
         .id = arena_str(&keys->arena, jwt_text(from, "kid")),
         .algorithm = arena_str(&keys->arena, jwt_text(from, "alg")),
         .key = key};
+    return NULL;
 }
 
 static struct jwks *jwks_of(const struct jsontree *list, struct arena *scratch)
@@ -243,9 +296,16 @@ static struct jwks *jwks_of(const struct jsontree *list, struct arena *scratch)
     struct jwks *keys = MEM_NEW(struct jwks);
 
     keys->refs = 1;
-    for (const struct jsontree *at = list->first;
-         at != NULL && keys->count < JWKS_KEYS_MAX; at = at->next) {
-        jwks_add(keys, at, scratch);
+    for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
+        const char *reason = jwks_add(keys, at, scratch);
+        struct str id = jwt_text(at, "kid");
+
+        if (reason != NULL && keys->skipped_count < JWKS_KEYS_MAX) {
+            keys->skipped[keys->skipped_count++] =
+                arena_printf(&keys->arena, "the key \"%.*s\" is skipped: %s",
+                             (int)id.len, id.len == 0 ? "" : id.ptr, reason)
+                    .ptr;
+        }
     }
     return keys;
 }
@@ -271,6 +331,12 @@ enum err jwks_parse(struct str text, struct jwks **out, struct why *why)
 size_t jwks_count(const struct jwks *keys)
 {
     return keys->count;
+}
+
+const char *jwks_skipped(const struct jwks *keys, size_t place)
+{
+    return keys != NULL && place < keys->skipped_count ? keys->skipped[place]
+                                                       : NULL;
 }
 
 struct jwks *jwks_ref(struct jwks *keys)

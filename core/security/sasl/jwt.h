@@ -34,6 +34,9 @@ MUST_USE enum err jwks_parse(struct str text, struct jwks **out,
                              struct why *why);
 /* The number of usable keys. */
 size_t jwks_count(const struct jwks *keys);
+/* A sentence that names a skipped key and the reason; NULL behind the last one.
+ * keys: may be NULL. */
+const char *jwks_skipped(const struct jwks *keys, size_t place);
 /* keys: both accept NULL. */
 struct jwks *jwks_ref(struct jwks *keys);
 void jwks_unref(struct jwks *keys);

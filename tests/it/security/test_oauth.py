@@ -77,6 +77,29 @@ def test_a_token_that_the_issuer_did_not_sign_fails(secure, signers):
         assert token not in secure.broker.log()
 
 
+def test_a_coordinate_may_lack_or_add_leading_zeros(start_secure):
+    key = Key("ec", "P-521")
+    while (x := key.private.public_key().public_numbers().x) >> 520:
+        key = Key("ec", "P-521")
+    listed = [key.jwk(kid=name, x=keys.b64url(start + x.to_bytes(65, "big")))
+              for name, start in (("short", b""), ("long", b"\0\0"),
+                                  ("wrong", b"\1\0"))]
+    with key_server(listed) as server:
+        secure = start_secure(**oauth_settings(server.url))
+        assert [accepts(secure, key.token("app", "ES512", {"kid": k["kid"]}))
+                for k in listed] == [True, True, False]
+    secure.await_log('the key "wrong" is skipped: its numbers are not valid')
+
+
+def test_each_skipped_key_is_logged_with_its_reason(secure):
+    assert accepts(secure, EC.token("app"))
+    for name, reason in (("weak", "it has fewer than 2048 bits"),
+                         ("sealing", 'its "use" is not "sig"'),
+                         ("rsa", "it is not RSA")):
+        assert secure.broker.log().count(
+            f'the key "{name}" is skipped: {reason}') == 1
+
+
 def test_a_token_with_wrong_claims_fails(secure):
     for number, (claims, words) in enumerate([
             ({"iss": "https://other"}, 'iss is "https://other"'),
