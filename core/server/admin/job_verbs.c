@@ -207,12 +207,15 @@ static void job_start_acl_why(struct admin_call *call)
     job_start(call, &kind);
 }
 
-/* As in Kafka, create or delete on the cluster covers every topic. */
+/* As in Kafka, create or delete on the cluster covers every topic. Without
+ * that, a deletion also needs describe. */
 static bool job_require_topic_or_cluster(struct admin_call *call,
                                          enum acl_operation operation)
 {
     return admin_allows(call, access_to_cluster(operation)) ||
-           admin_require_topic(call, operation);
+           (admin_require_topic(call, operation) &&
+            (operation != ACL_DELETE ||
+             admin_require_topic(call, ACL_DESCRIBE)));
 }
 
 static void job_start_topic_create(struct admin_call *call)
