@@ -281,6 +281,17 @@ enum err authorize_creation(struct api_request *r, struct str topic)
                            ACL_CREATE, NULL);
 }
 
+enum err authorize_deletion(struct api_request *r, struct str topic,
+                            struct str *text)
+{
+    enum err err = authorize(r, ACL_TOPIC, topic, text);
+
+    return err ? err
+               : authorize_check(
+                     r, &(struct access){ACL_DESCRIBE, ACL_TOPIC, topic},
+                     ACL_DELETE, text);
+}
+
 /* --- topics --- */
 
 /* The name or the id, as the request has it. The name that belongs to an id

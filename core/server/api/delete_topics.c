@@ -143,19 +143,28 @@ delete_topics_authorize(struct delete_topics *d,
     struct lookup_topic wanted = delete_topics_wanted(named);
     struct str text = STR_LIT("there is no such topic");
     struct delete_topics_response_topic *out;
-    enum err err =
-        !wanted.by_id && lookup_topic(d->r, &wanted) == NULL &&
-                !authorize_lists(d->r, ACL_TOPIC, wanted.name) &&
-                authorize_permits(d->r, ACL_DESCRIBE, ACL_TOPIC, wanted.name)
-            ? ERR_UNKNOWN_TOPIC_OR_PARTITION
-            : authorize_topic(d->r, &wanted, &text);
+    const struct topic *topic = lookup_topic(d->r, &wanted);
+    enum err err;
 
+    if (wanted.by_id) {
+        err = authorize_topic(d->r, &wanted, &text);
+    } else if (topic == NULL &&
+               !authorize_lists(d->r, ACL_TOPIC, wanted.name) &&
+               authorize_permits(d->r, ACL_DESCRIBE, ACL_TOPIC, wanted.name)) {
+        err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    } else {
+        err = authorize_deletion(d->r, wanted.name, &text);
+    }
     if (err == ERR_NONE) {
         return true;
     }
     out = delete_topics_answer(d, named);
     out->error_code = err_wire(err);
     out->error_message = text;
+    if (topic != NULL &&
+        authorize_permits(d->r, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
+        out->name = arena_str(d->r->arena, topic->name);
+    }
     return false;
 }
 

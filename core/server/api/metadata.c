@@ -385,6 +385,11 @@ static void metadata_answer_named(struct metadata *m)
             out->name =
                 str_is_null(item->named.name) ? STR_LIT("") : item->named.name;
         }
+        if (m->body.include_topic_authorized_operations && !item->named.by_id &&
+            item->refused == ERR_NONE && item->denied == ERR_NONE) {
+            out->topic_authorized_operations =
+                authorize_operations(m->r, ACL_TOPIC, out->name);
+        }
     }
 }
 

@@ -12,8 +12,8 @@ import records
 from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
                   DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ,
                   TOPIC, WRITE, acl)
-from secure import (BOSS, PASSWORD, java_settings, properties,  # noqa: F401
-                    secure, start_secure, upsertion, wait_for)
+from secure import (BOSS, PASSWORD, ask_verb, java_settings,  # noqa: F401
+                    properties, secure, start_secure, upsertion, wait_for)
 from test_console import tool
 from test_http import LISTENER, Pages, value
 from test_rights_table import errors, found, make
@@ -119,6 +119,38 @@ def test_an_answer_does_not_link_a_forbidden_id_to_a_name(boss, me, user, pair):
     item, = user.call("DeleteTopics", 6, TimeoutMs=10000,
                       Topics=both[1:])["Responses"]
     assert (item["ErrorCode"], item["Name"]) == (0, None)
+
+
+def test_deleting_by_name_also_needs_describe(boss, me, user, pair):
+    def delete(**topic):
+        return errors(user.call("DeleteTopics", 6, TimeoutMs=10000,
+                                Topics=[topic]))
+
+    acls.create(boss, acl(me, ALL, f"{me}-*"),
+                acl(me, DESCRIBE, f"{me}-*", permission=DENY))
+    assert delete(Name=pair[0].topic) == delete(Name=f"{me}-missing") == {29}
+    assert delete(Name=None, TopicId=pair[0].id) == set()
+    assert "describe" in repr(ask_verb(
+        user, {"verb": "topic.delete", "topic": pair[1].topic}))
+    acls.create(boss, acl(me, DELETE))
+    assert delete(Name=pair[1].topic) == set()
+
+
+def test_a_refused_deletion_by_id_names_a_visible_topic(boss, me, user, pair):
+    acls.create(boss, acl(me, DESCRIBE, pair[0].topic))
+    item, = user.call("DeleteTopics", 6, Topics=[
+        {"Name": None, "TopicId": pair[0].id}])["Responses"]
+    assert (item["ErrorCode"], item["Name"]) == (29, pair[0].topic)
+
+
+def test_a_missing_topic_has_authorized_operations(boss, me, user):
+    acls.create(boss, acl(me, READ, f"{me}*"))
+    answer = user.call(
+        "Metadata", 12, Topics=[{"Name": n} for n in (me, f"{me} x", "hidden")],
+        AllowAutoTopicCreation=False, IncludeTopicAuthorizedOperations=True)
+    assert [(t["ErrorCode"], t["TopicAuthorizedOperations"])
+            for t in answer["Topics"]] == [
+        (3, bits(READ, DESCRIBE)), (17, bits(READ, DESCRIBE)), (29, -2**31)]
 
 
 def test_a_refused_name_does_not_reveal_the_topic_that_it_collides_with(
