@@ -42,6 +42,8 @@ static const struct shown_fixed shown_fixed[] = {
     {"group.coordinator.rebalance.protocols", TOPIC_CONFIG_LIST,
      "classic,consumer", 0,
      "The protocols of consumer groups that the broker supports."},
+    {"inter.broker.protocol.version", TOPIC_CONFIG_STRING, "4.3-IV0", 0,
+     "The version of Kafka whose requests the broker serves; only for tools."},
     {"log.cleaner.enable", TOPIC_CONFIG_BOOLEAN, "true", 0,
      "The broker compacts topics with cleanup.policy=compact."},
     {"log.cleaner.threads", TOPIC_CONFIG_INT, NULL, 1,
