@@ -8,7 +8,7 @@
  *
  * Source: KIP-35, KIP-511, KIP-584, KIP-890. */
 #include "server/api/dispatch.h"
-#include "cluster/controller/features_core.h"
+#include "server/api/api_features.h"
 #include "server/api/handover.h"
 #include "wire/api_versions.h"
 
@@ -64,23 +64,23 @@ static void api_versions_list(struct api_request *r, int16_t only_key,
     }
 }
 
-/* level: the finalized one. */
 static void api_versions_add_feature(const struct api_request *r,
                                      struct api_versions_response *response,
-                                     struct str name, int16_t min, int16_t max,
-                                     int16_t level)
+                                     const struct api_feature *feature)
 {
     /* Java clients that know only version 3 throw at a range from 0. */
-    if (min > 0 || r->version >= 4) {
+    if (feature->min > 0 || r->version >= 4) {
         response->supported_features[response->supported_features_count++] =
             (struct api_versions_response_supported_feature){
-                .name = name, .min_version = min, .max_version = max};
+                .name = feature->name,
+                .min_version = feature->min,
+                .max_version = feature->max};
     }
     response->finalized_features[response->finalized_features_count++] =
         (struct api_versions_response_finalized_feature){
-            .name = name,
-            .min_version_level = level,
-            .max_version_level = level};
+            .name = feature->name,
+            .min_version_level = feature->level,
+            .max_version_level = feature->level};
 }
 
 /* Clients act only on features whose names they know. The level never falls,
@@ -88,22 +88,17 @@ static void api_versions_add_feature(const struct api_request *r,
 static void api_versions_add_features(struct api_request *r,
                                       struct api_versions_response *response)
 {
-    enum { FEATURES_MAX = 3, GROUP_VERSION = 1, TRANSACTION_VERSION = 2 };
-    const struct image *image = controller_image(r->api->options.controller);
-    int16_t level = (int16_t)image->feature_level;
+    int32_t level = controller_image(r->api->options.controller)->feature_level;
+    struct api_feature features[API_FEATURES_MAX];
+    size_t count = api_features_list(level, features);
 
-    response->supported_features = arena_array(
-        r->arena, FEATURES_MAX, sizeof(*response->supported_features));
-    response->finalized_features = arena_array(
-        r->arena, FEATURES_MAX, sizeof(*response->finalized_features));
+    response->supported_features =
+        arena_array(r->arena, count, sizeof(*response->supported_features));
+    response->finalized_features =
+        arena_array(r->arena, count, sizeof(*response->finalized_features));
     response->finalized_features_epoch = level;
-    api_versions_add_feature(r, response, STR_LIT("tidemark.level"),
-                             FEATURES_FIRST_LEVEL, STATE_SCHEMA_VERSION, level);
-    if (level >= STATE_SCHEMA_OF_FEATURES) {
-        api_versions_add_feature(r, response, STR_LIT("transaction.version"), 0,
-                                 TRANSACTION_VERSION, TRANSACTION_VERSION);
-        api_versions_add_feature(r, response, STR_LIT("group.version"), 0,
-                                 GROUP_VERSION, GROUP_VERSION);
+    for (size_t i = 0; i < count; i++) {
+        api_versions_add_feature(r, response, &features[i]);
     }
 }
 

@@ -304,3 +304,10 @@ def test_kafka_features_shows_the_version_of_transactions(bootstrap):
         r"Feature: transaction.version\s+SupportedMinVersion: 0\s+"
         r"SupportedMaxVersion: 2\s+FinalizedVersionLevel: 2\s",
         tool("FeatureCommand", "--bootstrap-server", bootstrap, "describe"))
+
+
+@pytest.mark.ours
+def test_kafka_features_learns_why_a_level_stays(bootstrap):
+    assert "group.version stays at level 1" in tool(
+        "FeatureCommand", "--bootstrap-server", bootstrap, "disable",
+        "--feature", "group.version", code=1)

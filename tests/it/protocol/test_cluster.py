@@ -130,6 +130,49 @@ def test_log_dirs_without_topics_mean_all_or_none(raw, topic, create):
     assert none["Topics"] == []
 
 
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_replica_can_only_stay_in_its_folder(raw, topic, create, version):
+    def move(*paths):
+        answer = raw.call("AlterReplicaLogDirs", version, Dirs=[
+            {"Path": path, "Topics": [{"Name": topic, "Partitions": [0, 0, 5]}]}
+            for path in paths])
+        return sorted((t["TopicName"], p["PartitionIndex"], p["ErrorCode"])
+                      for t in answer["Results"] for p in t["Partitions"])
+
+    create(topic)
+    append(raw, topic, batch([b"x"]))
+    own = raw.call("DescribeLogDirs", 4, Topics=None)["Results"][0]["LogDir"]
+    assert move(own) == [(topic, 0, 0), (topic, 5, 3)]
+    assert move("/x") == move(own, "/x") == [(topic, 0, 57), (topic, 5, 57)]
+
+
+@pytest.mark.parametrize("version", [0, 1, 2])
+def test_features_are_updated_all_or_none(raw, version):
+    def update(*levels, **how):
+        answer = raw.call("UpdateFeatures", version, FeatureUpdates=[
+            {"Feature": name, "MaxVersionLevel": level, **how}
+            for name, level in levels])
+        assert not answer["ErrorCode"] or levels[-1][0] in answer["ErrorMessage"]
+        return answer["ErrorCode"], [
+            (r["Feature"], r["ErrorCode"]) for r in answer.get("Results", [])]
+
+    same = ("group.version", 1)
+    assert update(same) == (0, [("group.version", 0)] * (version < 2))
+    assert update(same, ("unknown", 1)) == update(("unknown", 0)) == (95, [])
+    assert update(("group.version", 0)) == (95, [])
+    assert version == 0 or update(same, UpgradeType=0) == (95, [])
+
+
+@pytest.mark.ours
+def test_web_uis_find_a_version_among_the_configs_of_a_broker(raw):
+    result, = raw.call("DescribeConfigs", 4, Resources=[{
+        "ResourceType": 4, "ResourceName": "1",
+        "ConfigurationKeys": None}])["Results"]
+    assert [(c["Value"], c["ReadOnly"]) for c in result["Configs"]
+            if c["Name"] == "inter.broker.protocol.version"] == [
+        ("4.3-IV0", True)]
+
+
 def trim(raw, topic, offset, version=2, partition=0):
     """(low watermark, error) of a DeleteRecords of one partition."""
     answer = raw.call("DeleteRecords", version, TimeoutMs=10000, Topics=[{

@@ -70,6 +70,8 @@ REQUESTS = {
     "ListConfigResources": lambda v: {},
     "CreatePartitions": lambda v: {"TimeoutMs": 1000, "Topics": []},
     "DeleteRecords": lambda v: {"Topics": []},
+    "AlterReplicaLogDirs": lambda v: {"Dirs": []},
+    "UpdateFeatures": lambda v: {"FeatureUpdates": []},
     "DescribeLogDirs": lambda v: {"Topics": []},
     "ElectLeaders": lambda v: {"TopicPartitions": []},
     "AlterPartitionReassignments": lambda v: {"Topics": []},

@@ -185,6 +185,11 @@ TABLE = {
         row(lambda n: configs(32, n.group), (GROUP, DESCRIBE_CONFIGS))],
     "AlterConfigs": ALTER_CONFIGS_ROWS,
     "IncrementalAlterConfigs": ALTER_CONFIGS_ROWS,
+    "AlterReplicaLogDirs": [row(lambda n: {"Dirs": [{"Path": "/x", "Topics": [
+        {"Name": n.topic, "Partitions": [0]}]}]}, (CLUSTER, ALTER))],
+    "UpdateFeatures": [row(lambda n: {"FeatureUpdates": [
+        {"Feature": "group.version", "MaxVersionLevel": 1}]},
+        (CLUSTER, ALTER))],
     "DescribeLogDirs": [row(lambda n: {"Topics": None}, (CLUSTER, DESCRIBE),
                             error_since=3)],
     "CreatePartitions": [row(lambda n: {"TimeoutMs": 10000, "Topics": [
