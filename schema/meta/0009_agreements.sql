@@ -13,3 +13,6 @@ create table cluster_configs (
     value    text not null,
     primary key (layer, resource, name)
 ) without rowid;
+
+-- Kafka's quota of processor time. It is stored, but not enforced.
+alter table quotas add column request_percentage real;

@@ -135,3 +135,33 @@ def test_a_single_broker_rises_at_its_start_and_never_falls(new_cluster):
         node.settings[LIMIT] = limit
         assert level(node.start()) == wanted
         node.stop()
+
+
+def test_request_percentage_needs_level_9_and_survives_restarts(new_cluster):
+    def alter(node, **values):
+        return node.call("AlterClientQuotas", 1, Entries=[{
+            "Entity": [{"EntityType": "user", "EntityName": "ada"}],
+            "Ops": [{"Key": key, "Value": value or 0, "Remove": value is None}
+                    for key, value in values.items()]}])["Entries"][0]
+
+    def values(node):
+        return [v["Value"] for e in node.call(
+            "DescribeClientQuotas", 1)["Entries"] for v in e["Values"]]
+
+    cluster = new_cluster()
+    one, two, three = cluster
+    three.settings[LIMIT] = 8
+    cluster.start()
+    until("a rate is stored", lambda: alter(
+        one, producer_byte_rate=5, request_percentage=None)["ErrorCode"] == 0)
+    assert "feature level 9" in alter(one, request_percentage=1)["ErrorMessage"]
+    three.stop()
+    del three.settings[LIMIT]
+    cluster.start(three)
+    until("the percentage is stored", lambda: alter(
+        three, request_percentage=1 / 3)["ErrorCode"] == 0)
+    until("it is on disk", lambda: stored_levels([two]) == {9} and two.sql(
+        "select request_percentage from quotas")[0][0] == 1 / 3)
+    two.stop()
+    cluster.start(two)
+    until("all have it", lambda: all(values(n) == [1 / 3, 5] for n in cluster))

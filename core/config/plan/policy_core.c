@@ -113,7 +113,7 @@ struct str policy_value(const struct auth *auth,
     case AUTH_SET_QUOTA:
         quota =
             auth_find_quota(auth, change->quota.user, change->quota.client_id);
-        if (quota == NULL) {
+        if (!auth_quota_has_rates(quota)) {
             return STR_NULL;
         }
         *origin = &quota->origin;
@@ -349,6 +349,9 @@ static void policy_compare_lists(struct policy_work *work)
             AUTH_REMOVE_ACL);
     }
     for (int32_t i = 0; i < auth_count(auth, AUTH_QUOTAS); i++) {
+        if (!auth_quota_has_rates(auth_quota_at(auth, i))) {
+            continue;
+        }
         policy_compare_stored(
             work,
             (struct auth_change){.kind = AUTH_SET_QUOTA,

@@ -382,6 +382,9 @@ static int db_bind(sqlite3_stmt *statement, const struct row *row)
         case ROW_CELL_I64:
             rc = sqlite3_bind_int64(statement, i + 1, cell->i64);
             break;
+        case ROW_CELL_REAL:
+            rc = sqlite3_bind_double(statement, i + 1, cell->real);
+            break;
         case ROW_CELL_TEXT:
             rc =
                 sqlite3_bind_text64(statement, i + 1, cell->text.ptr,

@@ -978,8 +978,14 @@ static const struct db_table db_tables[] = {
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* quotas */
-    {.writes = {{"insert into quotas values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+    {.writes = {{"insert into quotas (user, client_id, produce, consume, "
+                 "declared, changed_at, by_principal, by_client_id, "
+                 "by_address, by_file, by_line) "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_QUOTA_PUT},
+                {"update quotas set request_percentage = ? "
+                 "where user is ? and client_id is ?",
+                 ROW_QUOTA_PERCENTAGE},
                 {"delete from quotas where user is ? and client_id is ?",
                  ROW_QUOTA_DELETE}},
      .read = "select * from quotas",

@@ -17,11 +17,10 @@ static struct str db_keep(struct db_loader *loader, sqlite3_stmt *row,
                : arena_str(&loader->arena, db_blob(row, column));
 }
 
-/* The last seven columns of each table. */
-static struct auth_origin db_origin(struct db_loader *loader, sqlite3_stmt *row)
+/* at: the first of its seven columns. */
+static struct auth_origin db_origin_at(struct db_loader *loader,
+                                       sqlite3_stmt *row, int at)
 {
-    int at = sqlite3_column_count(row) - 7;
-
     return (struct auth_origin){
         .is_declared = sqlite3_column_int(row, at) != 0,
         .at_ms = sqlite3_column_int64(row, at + 1),
@@ -30,6 +29,12 @@ static struct auth_origin db_origin(struct db_loader *loader, sqlite3_stmt *row)
                .address = db_keep(loader, row, at + 4),
                .file = db_keep(loader, row, at + 5),
                .line = sqlite3_column_int(row, at + 6)}};
+}
+
+/* Most tables end with their origin. */
+static struct auth_origin db_origin(struct db_loader *loader, sqlite3_stmt *row)
+{
+    return db_origin_at(loader, row, sqlite3_column_count(row) - 7);
 }
 
 /* Without the row of `security`, the digest would not cover the item. */
@@ -146,7 +151,10 @@ enum err db_load_quota(struct db_loader *loader, sqlite3_stmt *row)
                                .client_id = db_text(row, 1),
                                .produce = sqlite3_column_int64(row, 2),
                                .consume = sqlite3_column_int64(row, 3),
-                               .origin = db_origin(loader, row)};
+                               .origin = db_origin_at(loader, row, 4)};
 
+    if (sqlite3_column_count(row) > 11) {
+        quota.request_percentage = sqlite3_column_double(row, 11);
+    }
     return db_put_item(loader, AUTH_QUOTAS, &quota);
 }

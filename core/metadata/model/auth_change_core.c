@@ -4,6 +4,8 @@
 
 #include "metadata/model/names_core.h"
 
+#include <math.h>
+
 static const struct {
     const char *name;
     int32_t max;
@@ -171,6 +173,19 @@ static const char *auth_rate_text(const char *what, int64_t rate,
                : arena_printf(arena, ", %s: %lld", what, (long long)rate).ptr;
 }
 
+static const char *auth_percentage_text(const struct auth_change *change,
+                                        struct arena *arena)
+{
+    struct str number = auth_quota_percentage(&change->quota, arena);
+
+    if (!change->sets_percentage) {
+        return "";
+    }
+    return arena_printf(arena, ", request_percentage: %s",
+                        str_is_null(number) ? "none" : number.ptr)
+        .ptr;
+}
+
 struct str auth_change_text(const struct auth_change *change,
                             struct arena *arena)
 {
@@ -182,9 +197,10 @@ struct str auth_change_text(const struct auth_change *change,
                             auth_mode_name(change->mode));
     case AUTH_SET_QUOTA:
         return arena_printf(
-            arena, "set %s%s%s", subject,
+            arena, "set %s%s%s%s", subject,
             auth_rate_text("produce", change->quota.produce, arena),
-            auth_rate_text("consume", change->quota.consume, arena));
+            auth_rate_text("consume", change->quota.consume, arena),
+            auth_percentage_text(change, arena));
     case AUTH_SET_PASSWORD:
     case AUTH_SET_CA:
     case AUTH_REPLACE_CA:
@@ -223,7 +239,7 @@ static bool auth_has_subject(const struct auth *auth,
     case AUTH_REMOVE_ACL:
         return auth_find_acl(auth, &c->acl) != NULL;
     case AUTH_SET_QUOTA:
-        return auth_find(auth, AUTH_QUOTAS, &c->quota) != NULL;
+        return auth_quota_has_rates(auth_find(auth, AUTH_QUOTAS, &c->quota));
     case AUTH_SET_CA:
     case AUTH_REPLACE_CA:
         return !str_is_null(auth->ca_certificate);
@@ -457,13 +473,27 @@ static enum err auth_set_quota(struct auth_step *step)
         quota.produce == AUTH_RATE_KEEP ? old.produce : quota.produce;
     quota.consume =
         quota.consume == AUTH_RATE_KEEP ? old.consume : quota.consume;
-    if (quota.produce == 0 && quota.consume == 0) {
-        return auth_step_remove(step, AUTH_QUOTAS, &quota);
+    if (!step->change->sets_percentage) {
+        quota.request_percentage = old.request_percentage;
     }
-    return quota.produce == old.produce && quota.consume == old.consume &&
-                   !auth_origin_is_news(&old.origin, &quota.origin)
-               ? ERR_NONE
-               : auth_step_put(step, AUTH_QUOTAS, &quota);
+    if (!auth_quota_has_rates(&quota)) {
+        if (quota.request_percentage <= 0) {
+            return auth_step_remove(step, AUTH_QUOTAS, &quota);
+        }
+        quota.origin.is_declared = false;
+        quota.origin.by.file = STR_NULL;
+        quota.origin.by.line = 0;
+    }
+    if (quota.produce == old.produce && quota.consume == old.consume &&
+        !auth_origin_is_news(&old.origin, &quota.origin)) {
+        if (!islessgreater(quota.request_percentage, old.request_percentage)) {
+            return ERR_NONE;
+        }
+        if (old.origin.is_declared) { /* the file still owns the rates */
+            quota.origin = old.origin;
+        }
+    }
+    return auth_step_put(step, AUTH_QUOTAS, &quota);
 }
 
 static enum err auth_apply_ca(struct auth_step *step)

@@ -23,8 +23,8 @@ enum auth_change_kind {
     AUTH_REMOVE_ROLE = 9, /* name, role */
     AUTH_ADD_ACL = 10,    /* acl */
     AUTH_REMOVE_ACL = 11, /* acl */
-    /* quota: each rate may be AUTH_RATE_KEEP. With both rates 0, it is removed.
-     */
+    /* quota, sets_percentage. Each rate may be AUTH_RATE_KEEP. A quota without
+     * any value is removed. Conditions ask whether it has rates. */
     AUTH_SET_QUOTA = 12,
     /* certificate, secret. Does nothing if the cluster has a CA: so after the
      * change, read the CA from the image. */
@@ -54,6 +54,7 @@ struct auth_change {
     struct str role;
     struct acl acl;
     struct auth_quota quota;
+    bool sets_percentage; /* else it is kept; from feature level 9 on */
     struct {
         enum auth_mechanism mechanism;
         int32_t iterations;

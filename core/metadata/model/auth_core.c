@@ -201,6 +201,13 @@ static void auth_quota_hash(uint64_t *h, const void *item)
     fingerprint_text(h, quota->client_id);
     fingerprint_int(h, quota->produce);
     fingerprint_int(h, quota->consume);
+    if (quota->request_percentage >
+        0) { /* else the digest is that of level 8 */
+        int64_t bits;
+
+        memcpy(&bits, &quota->request_percentage, sizeof(bits));
+        fingerprint_int(h, bits);
+    }
     auth_hash_origin(h, &quota->origin);
 }
 
@@ -396,6 +403,22 @@ const struct auth_user *auth_find_user(const struct auth *auth, struct str name)
 const struct acl *auth_find_acl(const struct auth *auth, const struct acl *acl)
 {
     return auth_find(auth, AUTH_ACLS, acl);
+}
+
+bool auth_quota_has_rates(const struct auth_quota *quota)
+{
+    return quota != NULL && (quota->produce > 0 || quota->consume > 0);
+}
+
+struct str auth_quota_percentage(const struct auth_quota *quota,
+                                 struct arena *arena)
+{
+    double number = quota->request_percentage;
+
+    /* 15 digits would round the largest double up to infinity. */
+    return number > 0
+               ? arena_printf(arena, "%.*g", number < 1e308 ? 15 : 17, number)
+               : STR_NULL;
 }
 
 const struct auth_quota *auth_find_quota(const struct auth *auth,

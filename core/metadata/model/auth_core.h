@@ -81,6 +81,7 @@ struct auth_quota {
     struct str client_id;
     int64_t produce; /* bytes a second; 0: not set */
     int64_t consume;
+    double request_percentage; /* stored, but not enforced; 0: not set */
     struct auth_origin origin;
 };
 
@@ -142,6 +143,12 @@ const struct auth_superuser *auth_superuser_at(const struct auth *auth,
 const struct auth_user *auth_user_at(const struct auth *auth, int32_t place);
 const struct acl *auth_acl_at(const struct auth *auth, int32_t place);
 const struct auth_quota *auth_quota_at(const struct auth *auth, int32_t place);
+/* False for NULL, and for a quota with only a request_percentage. A config file
+ * cannot declare such a quota, so plans take it for absent. */
+bool auth_quota_has_rates(const struct auth_quota *quota);
+/* Its request_percentage as a JSON number; null if it has none. */
+struct str auth_quota_percentage(const struct auth_quota *quota,
+                                 struct arena *arena);
 
 /* Binary searches for exactly this item; NULL: there is none. */
 const struct auth_superuser *auth_find_superuser(const struct auth *auth,

@@ -99,7 +99,9 @@ void auth_json_write_change(struct json *list, const struct auth_change *change)
         JSON_ADD(&object, JSON_TEXT("user", change->quota.user),
                  JSON_TEXT("client_id", change->quota.client_id),
                  JSON_NUMBER("produce", change->quota.produce),
-                 JSON_NUMBER("consume", change->quota.consume));
+                 JSON_NUMBER("consume", change->quota.consume),
+                 JSON_IF(change->sets_percentage,
+                         JSON_BOOL("removes_percentage", true)));
     } else {
         JSON_ADD(&object, JSON_TEXT("name", change->name));
     }
@@ -152,7 +154,9 @@ enum err auth_json_read_change(const struct jsontree *object,
         .quota = {.user = json_text(object, "user"),
                   .client_id = json_text(object, "client_id"),
                   .produce = jsontree_number(object, "produce"),
-                  .consume = jsontree_number(object, "consume")}};
+                  .consume = jsontree_number(object, "consume")},
+        .sets_percentage =
+            jsontree_member(object, "removes_percentage")->whole != 0};
     if (!json_read_password(object, arena, out)) {
         return why_set(why, ERR_INVALID, "\"salt\" or \"keys\" is not base64");
     }

@@ -17,7 +17,7 @@ void auth_json_write_origin(struct json *object,
 
 /* Adds a change of a user, superuser, role, password, ACL or quota as an
  * object, without its origin. It contains the secret, so it must not be shown
- * or logged. */
+ * or logged. It can remove a request_percentage, but not set one. */
 void auth_json_write_change(struct json *list,
                             const struct auth_change *change);
 /* The reverse. Texts are borrowed or in the arena. It refuses all other

@@ -44,7 +44,7 @@
     COMMAND(24, SET_LINEUP, set_lineup, 7, 0, false)                           \
     COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)                          \
     COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)                      \
-    COMMAND(27, CHANGE_SECURITY, change_security, 8, 0, true)                  \
+    COMMAND(27, CHANGE_SECURITY, change_security, 8, level >= 9, true)         \
     COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)                 \
     COMMAND(29, CHANGE_TRANSACTIONS, change_transactions, 8, 0, false)         \
     COMMAND(30, SET_VIEW, set_view, 8, 0, false)                               \

@@ -53,6 +53,14 @@ void rows_i64(struct rows *rows, int64_t value)
     memcpy(at + 1, &value, sizeof(value));
 }
 
+void rows_real(struct rows *rows, double value)
+{
+    uint8_t *at = rows_take(rows, 1 + sizeof(value));
+
+    at[0] = ROW_CELL_REAL;
+    memcpy(at + 1, &value, sizeof(value));
+}
+
 static void rows_put(struct rows *rows, enum row_cell_type type, struct str s)
 {
     uint32_t len = (uint32_t)s.len;
@@ -173,6 +181,9 @@ static size_t row_cell_read(const uint8_t *at, struct row_cell *cell)
     case ROW_CELL_I64:
         memcpy(&cell->i64, at + 1, sizeof(cell->i64));
         return 1 + sizeof(cell->i64);
+    case ROW_CELL_REAL:
+        memcpy(&cell->real, at + 1, sizeof(cell->real));
+        return 1 + sizeof(cell->real);
     case ROW_CELL_TEXT:
     case ROW_CELL_BLOB:
         memcpy(&len, at + 1, sizeof(len));

@@ -97,6 +97,7 @@
     KIND(ACL_PUT, "acls put", 14)                                              \
     KIND(ACL_DELETE, "acls delete", 7)                                         \
     KIND(QUOTA_PUT, "quotas put", 11)                                          \
+    KIND(QUOTA_PERCENTAGE, "quotas percentage", 3)                             \
     KIND(QUOTA_DELETE, "quotas delete", 2)                                     \
     KIND(TXN_PUT, "transactions put", 13)                                      \
     KIND(TXN_DELETE, "transactions delete", 1)                                 \
@@ -126,6 +127,7 @@ struct rows {
 /* Begins a row; its cells follow, as many as its kind has. */
 void rows_add(struct rows *rows, enum row_kind kind);
 void rows_i64(struct rows *rows, int64_t value);
+void rows_real(struct rows *rows, double value);
 /* A null text becomes NULL. */
 void rows_text(struct rows *rows, struct str text);
 void rows_blob(struct rows *rows, struct str bytes);
@@ -148,11 +150,13 @@ enum row_cell_type {
     ROW_CELL_I64,
     ROW_CELL_TEXT,
     ROW_CELL_BLOB,
+    ROW_CELL_REAL,
 };
 
 struct row_cell {
     enum row_cell_type type;
     int64_t i64;
+    double real;
     struct str text; /* borrowed from the list */
 };
 

@@ -128,6 +128,12 @@ static void security_quota_rows(const struct auth_quota *before,
         security_number_cell(after->consume, rows);
         security_origin_cells(&after->origin, rows);
     }
+    if (after != NULL && after->request_percentage > 0) {
+        rows_add(rows, ROW_QUOTA_PERCENTAGE);
+        rows_real(rows, after->request_percentage);
+        rows_text(rows, after->user);
+        rows_text(rows, after->client_id);
+    }
 }
 
 static void security_effect_rows(const struct auth_effect *effect,
@@ -194,7 +200,9 @@ security_read_change(const struct command_change_security_change *c,
         .quota = {.user = c->quota.user,
                   .client_id = c->quota.client_id,
                   .produce = c->quota.produce,
-                  .consume = c->quota.consume},
+                  .consume = c->quota.consume,
+                  .request_percentage = c->quota.request_percentage},
+        .sets_percentage = c->sets_percentage,
         .password = {.mechanism = (enum auth_mechanism)c->password.mechanism,
                      .iterations = c->password.iterations,
                      .salt = c->password.salt,

@@ -183,6 +183,7 @@ static bool list_quota_row(struct admin_call *call)
 {
     struct security_list *list = call->own;
     const struct auth_quota *quota = auth_quota_at(list->auth, list->place++);
+    struct arena arena = {0};
     struct json row;
 
     if (quota == NULL) {
@@ -193,7 +194,11 @@ static bool list_quota_row(struct admin_call *call)
                      JSON_NULL_IF(quota->produce <= 0,
                                   JSON_NUMBER("produce", quota->produce)),
                      JSON_NULL_IF(quota->consume <= 0,
-                                  JSON_NUMBER("consume", quota->consume)));
+                                  JSON_NUMBER("consume", quota->consume)),
+                     JSON_IF(quota->request_percentage > 0,
+                             JSON_RAW("request_percentage",
+                                      auth_quota_percentage(quota, &arena))));
+    arena_reset(&arena);
     return list_end_row(call, &row, &quota->origin);
 }
 

@@ -1,8 +1,9 @@
 /* alter_client_quotas.c - the AlterClientQuotas request (api key 49).
  *
  * It works in every mode. Invalid entries fail one by one; all valid ones are
- * stored by one change. A key that is not enforced is refused, so nobody relies
- * on a limit that does not exist.
+ * stored by one change. request_percentage is stored but not enforced, because
+ * tools set it together with the rates. Other keys that are not enforced are
+ * refused, so nobody relies on a limit that does not exist.
  *
  * Source: KIP-546. */
 #include "server/api/client_quotas.h"
@@ -10,6 +11,8 @@
 #include "base/map.h"
 #include "security/acl/security_change.h"
 #include "wire/alter_client_quotas.h"
+
+#include <math.h>
 
 /* 2^63: Java's Long.MAX_VALUE as a double, which tools send for "no limit". */
 #define RATE_LIMIT 9223372036854775808.0
@@ -95,6 +98,34 @@ alter_quotas_read_op(const struct alter_client_quotas_request_op_data *in,
     return ERR_NONE;
 }
 
+static enum err alter_quotas_read_percentage(
+    const struct api_request *r,
+    const struct alter_client_quotas_request_op_data *in,
+    struct auth_change *out, struct why *why)
+{
+    if (out->sets_percentage) {
+        return why_set(why, ERR_INVALID_REQUEST,
+                       QUOTA_KEY_PERCENTAGE " is named twice");
+    }
+    out->sets_percentage = true;
+    if (in->remove) {
+        return ERR_NONE;
+    }
+    if (!isfinite(in->value) || in->value <= 0) {
+        return why_set(why, ERR_INVALID_REQUEST,
+                       QUOTA_KEY_PERCENTAGE " must be a number above 0");
+    }
+    if (controller_image(r->api->options.controller)->feature_level <
+        STATE_SCHEMA_OF_AGREEMENTS) {
+        return why_set(
+            why, ERR_INVALID_REQUEST,
+            "%s needs feature level %d: upgrade all brokers, or leave it out",
+            QUOTA_KEY_PERCENTAGE, STATE_SCHEMA_OF_AGREEMENTS);
+    }
+    out->quota.request_percentage = in->value;
+    return ERR_NONE;
+}
+
 /* seen: the entities of the earlier entries. */
 static enum err
 alter_quotas_read(struct api_request *r,
@@ -112,7 +143,9 @@ alter_quotas_read(struct api_request *r,
         err = alter_quotas_read_entity(&in->entity[i], quota, why);
     }
     for (int32_t i = 0; !err && i < in->ops_count; i++) {
-        err = alter_quotas_read_op(&in->ops[i], quota, why);
+        err = str_eq(in->ops[i].key, STR_LIT(QUOTA_KEY_PERCENTAGE))
+                  ? alter_quotas_read_percentage(r, &in->ops[i], out, why)
+                  : alter_quotas_read_op(&in->ops[i], quota, why);
     }
     err = err ? err : auth_change_check(out, why);
     if (!err &&

@@ -7,5 +7,6 @@
 #define QUOTA_TYPE_IP        "ip"
 #define QUOTA_KEY_PRODUCE    "producer_byte_rate"
 #define QUOTA_KEY_CONSUME    "consumer_byte_rate"
+#define QUOTA_KEY_PERCENTAGE "request_percentage"
 
 #endif

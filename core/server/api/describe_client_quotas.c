@@ -89,12 +89,12 @@ static void describe_quotas_add_entity(
 
 static void describe_quotas_add_value(
     struct describe_client_quotas_response_entry_data *out, struct str key,
-    int64_t rate)
+    double value)
 {
-    if (rate > 0) {
+    if (value > 0) {
         out->values[out->values_count++] =
-            (struct describe_client_quotas_response_value_data){
-                .key = key, .value = (double)rate};
+            (struct describe_client_quotas_response_value_data){.key = key,
+                                                                .value = value};
     }
 }
 
@@ -119,14 +119,17 @@ describe_quotas_list(struct api_request *r, const struct quota_filter *filter,
         }
         out = &response->entries[response->entries_count++];
         out->entity = arena_array(r->arena, 2, sizeof(*out->entity));
-        out->values = arena_array(r->arena, 2, sizeof(*out->values));
-        describe_quotas_add_entity(out, STR_LIT(QUOTA_TYPE_USER), quota->user);
+        out->values = arena_array(r->arena, 3, sizeof(*out->values));
+        /* In Kafka's order, for programs that compare whole answers. */
         describe_quotas_add_entity(out, STR_LIT(QUOTA_TYPE_CLIENT_ID),
                                    quota->client_id);
-        describe_quotas_add_value(out, STR_LIT(QUOTA_KEY_PRODUCE),
-                                  quota->produce);
+        describe_quotas_add_entity(out, STR_LIT(QUOTA_TYPE_USER), quota->user);
         describe_quotas_add_value(out, STR_LIT(QUOTA_KEY_CONSUME),
-                                  quota->consume);
+                                  (double)quota->consume);
+        describe_quotas_add_value(out, STR_LIT(QUOTA_KEY_PERCENTAGE),
+                                  quota->request_percentage);
+        describe_quotas_add_value(out, STR_LIT(QUOTA_KEY_PRODUCE),
+                                  (double)quota->produce);
     }
 }
 

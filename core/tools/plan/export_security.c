@@ -132,6 +132,21 @@ static void security_write_acls(const struct auth *auth, FILE *out,
     }
 }
 
+static void security_write_percentage(const struct auth_quota *quota, FILE *out,
+                                      struct arena *arena)
+{
+    fprintf(out, "    -- left out: request_percentage = %s of",
+            auth_quota_percentage(quota, arena).ptr);
+    if (!str_is_null(quota->user)) {
+        fprintf(out, " user \"%s\"", escape_text(arena, quota->user).ptr);
+    }
+    if (!str_is_null(quota->client_id)) {
+        fprintf(out, " client id \"%s\"",
+                escape_text(arena, quota->client_id).ptr);
+    }
+    fputs(", which Tidemark does not enforce\n", out);
+}
+
 static void security_write_quotas(const struct auth *auth, FILE *out,
                                   struct arena *arena)
 {
@@ -146,6 +161,12 @@ static void security_write_quotas(const struct auth *auth, FILE *out,
             str_of(q->consume > 0 ? units_size_text(arena, q->consume) : NULL)};
         const char *before = "    { ";
 
+        if (q->request_percentage > 0) {
+            security_write_percentage(q, out, arena);
+        }
+        if (!auth_quota_has_rates(q)) {
+            continue;
+        }
         for (size_t j = 0; j < ARRAY_COUNT(keys); j++) {
             if (!str_is_null(values[j])) {
                 fprintf(out, "%s%s = ", before, keys[j]);
@@ -164,6 +185,10 @@ size_t export_count_left_out(const struct export *export)
 
     for (int32_t i = 0; auth != NULL && i < auth_count(auth, AUTH_ACLS); i++) {
         count += wanted_check_acl(auth_acl_at(auth, i), NULL) != ERR_NONE;
+    }
+    for (int32_t i = 0; auth != NULL && i < auth_count(auth, AUTH_QUOTAS);
+         i++) {
+        count += auth_quota_at(auth, i)->request_percentage > 0;
     }
     return count;
 }
@@ -246,6 +271,9 @@ void export_write_security_json(const struct export *export, FILE *out)
     for (int32_t i = 0; i < auth_count(auth, AUTH_QUOTAS); i++) {
         const struct auth_quota *quota = auth_quota_at(auth, i);
 
+        if (!auth_quota_has_rates(quota)) {
+            continue;
+        }
         JSON_ROW(out, JSON_WORD("security", "quota"),
                  JSON_TEXT("user", quota->user),
                  JSON_TEXT("client_id", quota->client_id),

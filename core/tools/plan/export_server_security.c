@@ -125,7 +125,7 @@ static void server_take_quota(
         } else {
             server_leave_out(s, arena_printf(arena,
                                              "the quota %.*s = %g of%s, which "
-                                             "Tidemark does not have",
+                                             "Tidemark does not enforce",
                                              STR_ARG(key), value, entity.ptr));
         }
     }

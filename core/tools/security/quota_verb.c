@@ -1,6 +1,7 @@
 /* quota_verb.c - `tidemark quota set`, `remove` and `list`. */
 #include "tools/security/security_commands.h"
 
+#include "base/jsonscan.h"
 #include "base/jsonwrite.h"
 #include "base/units.h"
 #include "tools/security/security_client.h"
@@ -74,6 +75,18 @@ static const struct security_row *quota_find(struct security_client *job,
     return row;
 }
 
+/* Null: the quota has none. The row's tree does not keep fractions. */
+static struct str quota_percentage(const struct security_row *row)
+{
+    struct jsonscan_value value;
+    bool failed = false;
+
+    return jsonscan_find(row->text, STR_LIT("request_percentage"), &value,
+                         &failed)
+               ? value.text
+               : STR_NULL;
+}
+
 static void quota_print_rate(const char *name, int64_t bytes,
                              struct arena *arena)
 {
@@ -112,6 +125,9 @@ static int quota_send(struct security_client *job,
                  JSON_BOOL(result, true));
     } else if (security_client_prints_text(job)) {
         quota_print(&change->quota, job->cli.args->arena);
+        if (change->sets_percentage) {
+            puts("  request_percentage: removed");
+        }
     }
     if (cli_is_ok(&job->cli) && old != NULL) {
         security_row_warn_declared(old->tree, "this quota",
@@ -146,6 +162,8 @@ int quota_verb_remove(const struct args *args)
     }
     if (old == NULL) {
         cli_fail(&job.cli, "there is no such quota: see `tidemark quota list`");
+    } else if (!args_has(args, "produce") && !args_has(args, "consume")) {
+        change.sets_percentage = !str_is_null(quota_percentage(old));
     }
     return quota_send(&job, &change, old, "removed");
 }
@@ -170,20 +188,30 @@ static struct str quota_rate_cell(const struct jsontree *row, const char *name,
 int quota_verb_list(const struct args *args)
 {
     struct security_client job = {.cli.args = args};
-    struct print_table table = {
-        .arena = args->arena,
-        .titles = {"USER", "CLIENT ID", "PRODUCE", "CONSUME", "SOURCE"},
-        .columns = 5};
+    struct print_table table = {.arena = args->arena,
+                                .titles = {"USER", "CLIENT ID", "PRODUCE",
+                                           "CONSUME", "SOURCE", "REQUEST %"},
+                                .columns = 5};
+    const struct security_row *rows =
+        security_client_list(&job, "quota.list", NULL, STR_NULL);
 
-    for (const struct security_row *row =
-             security_client_list(&job, "quota.list", NULL, STR_NULL);
-         row != NULL; row = row->next) {
+    for (const struct security_row *row = rows; row != NULL; row = row->next) {
+        if (!str_is_null(quota_percentage(row))) {
+            table.columns = 6;
+        }
+    }
+    for (const struct security_row *row = rows; row != NULL; row = row->next) {
+        struct str percentage = quota_percentage(row);
         struct str cells[] = {
             quota_name_cell(row->tree, "user"),
             quota_name_cell(row->tree, "client_id"),
             quota_rate_cell(row->tree, "produce", args->arena),
             quota_rate_cell(row->tree, "consume", args->arena),
-            security_row_source(row->tree, args->arena)};
+            security_row_source(row->tree, args->arena),
+            str_is_null(percentage)
+                ? STR_LIT("-")
+                : arena_printf(args->arena, "%.*s (not enforced)",
+                               STR_ARG(percentage))};
 
         security_client_show_row(&job, &table, row, cells);
     }

@@ -2,12 +2,13 @@
 
 The rates are so low that the time which a test takes changes little."""
 import contextlib
+import json
 
 import pytest
 
 import calls
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, Secure, running, wait_for
 from test_console import CONFIGS, tool
 from test_http import LISTENER, Pages, value
 from wire import Closed, Connection
@@ -15,6 +16,7 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 PRODUCE, CONSUME = "producer_byte_rate", "consumer_byte_rate"
+PERCENT = "request_percentage"
 WINDOW_MS = 10000
 
 
@@ -145,11 +147,11 @@ def test_quotas_are_described_by_kafkas_filters(raw, request):
     assert alter(raw, {"user": "eve"}, True, **{PRODUCE: 5})["ErrorCode"] == 0
     ada, anybody = ("user", 0, "ada"), ("user", 2, None)
     assert describe(raw, ada, strict=True) == {("ada",): {CONSUME: 1e9}}
-    assert set(describe(raw, ada)) == {("ada",), ("ada", "x")}
+    assert set(describe(raw, ada)) == {("ada",), ("x", "ada")}
     assert set(describe(raw, anybody, strict=True)) == {("ada",), (None,)}
     assert set(describe(raw, ("user", 1, None))) == {(None,)}
     assert set(describe(raw, anybody, ("client-id", 1, None))) == {
-        ("bob", None)}
+        (None, "bob")}
     assert describe(raw, ("user", 0, "*")) == {}
     assert describe(raw, ("ip", 2, None)) == {}
     assert describe(raw, ada, ada) == describe(raw, ("user", 0, None)) == 42
@@ -159,7 +161,9 @@ def test_quotas_are_described_by_kafkas_filters(raw, request):
 
 def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
     for names, rates, words in (
-            ({"user": "a"}, {"request_percentage": 5}, '"request_percentage"'),
+            ({"user": "a"}, {"controller_mutation_rate": 5}, "mutation_rate"),
+            *(({"user": "a"}, {PERCENT: share}, "above 0")
+              for share in (0, -1, float("inf"), float("nan"))),
             ({"ip": "10.0.0.1"}, {"connection_creation_rate": 5}, '"ip"'),
             ({"user": "*"}, {PRODUCE: 5}, "--entity-default"),
             ({}, {PRODUCE: 5}, "needs a user"),
@@ -172,12 +176,58 @@ def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
 
 def test_removing_a_quota_that_is_not_enforced_succeeds(raw):
     """Tools that declare quotas remove each key that they do not set."""
-    assert alter(raw, {"user": "op"}, request_percentage=None, **{
+    assert alter(raw, {"user": "op"}, controller_mutation_rate=None, **{
         PRODUCE: 2.0 ** 63, CONSUME: 7})["ErrorCode"] == 0
     assert describe(raw, ("user", 0, "op")) == {
         ("op",): {PRODUCE: 2.0 ** 63, CONSUME: 7}}
     assert alter(raw, {"user": "op"}, **{PRODUCE: None, CONSUME: None})[
         "ErrorCode"] == 0
+
+
+def test_request_percentage_is_stored_and_slows_nobody(broker, raw, topic):
+    def values():
+        told = describe(raw, ("client-id", 0, topic))
+        return list(told[topic,].items()) if told else None
+
+    limit(raw, topic, **{PRODUCE: 5, CONSUME: 6, PERCENT: 1e-9})
+    assert values() == [(CONSUME, 6), (PERCENT, 1e-9), (PRODUCE, 5)]
+    limit(raw, topic, **{PRODUCE: None, CONSUME: None})
+    assert values() == [(PERCENT, 1e-9)]
+    with Connection(broker.bootstrap, client_id=topic) as free:
+        assert produce(free, topic, 100000) == 0
+    limit(raw, topic, **{PERCENT: None})
+    assert values() is None
+
+
+def test_commands_show_request_percentage_and_apply_keeps_it(
+        start_broker, tmp_path):
+    def apply(quotas):
+        config.write_text(f"security = {{ quotas = {{ {quotas} }} }}")
+        run("apply", "--yes", "--config", config)
+        assert "quota" not in run("plan", "--config", config)
+
+    config = tmp_path / "config.lua"
+    broker = start_broker()
+    run = Secure(broker).run
+    with Connection(broker.bootstrap) as raw:
+        limit(raw, "etl", **{PERCENT: 12.5})
+        assert "12.5 (not enforced)" in run("quota", "list")
+        assert json.loads(run("quota", "list", "--json"))[PERCENT] == 12.5
+        assert json.loads(run("sql", "--json", f"select {PERCENT} from quotas")
+                          ) == {PERCENT: 12.5}
+        exported = run("export")
+        assert "-- left out: request_percentage = 12.5" in exported
+        assert "client_id =" not in exported
+        apply('{ client_id = "etl", produce = 7 }')
+        assert describe(raw) == {("etl",): {PRODUCE: 7, PERCENT: 12.5}}
+        limit(raw, "etl", **{PERCENT: 20})
+        apply("")
+        assert describe(raw) == {("etl",): {PERCENT: 20}}
+        run("quota", "set", "--client-id", "etl", "--consume", 9)
+        run("quota", "remove", "--client-id", "etl", "--consume")
+        assert describe(raw) == {("etl",): {PERCENT: 20}}
+        run("quota", "remove", "--client-id", "etl")
+        assert describe(raw) == {}
 
 
 def test_kafka_configs_sets_a_quota(broker, raw):
