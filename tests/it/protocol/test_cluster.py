@@ -152,7 +152,8 @@ def test_features_are_updated_all_or_none(raw, version):
         answer = raw.call("UpdateFeatures", version, FeatureUpdates=[
             {"Feature": name, "MaxVersionLevel": level, **how}
             for name, level in levels])
-        assert not answer["ErrorCode"] or levels[-1][0] in answer["ErrorMessage"]
+        if answer["ErrorCode"]:
+            assert levels[-1][0] in answer["ErrorMessage"]
         return answer["ErrorCode"], [
             (r["Feature"], r["ErrorCode"]) for r in answer.get("Results", [])]
 
