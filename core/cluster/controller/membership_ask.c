@@ -257,7 +257,13 @@ static void ask_tell_reason(struct membership *m, const struct why *why)
     int64_t now_ms = env_now_ms(m->env);
     bool is_new = strcmp(why->text, m->told.text) != 0;
 
-    if (now_ms - m->told_ms >= (is_new ? ASK_TELL_MS : ASK_TELL_AGAIN_MS)) {
+    /* A healthy start passes through alarming reasons for a moment. */
+    if (strcmp(why->text, m->reason.text) != 0) {
+        m->reason = *why;
+        m->reason_ms = now_ms;
+    }
+    if ((is_new && now_ms - MAX(m->reason_ms, m->told_ms) >= ASK_TELL_MS) ||
+        now_ms - m->told_ms >= ASK_TELL_AGAIN_MS) {
         m->told = *why;
         m->told_ms = now_ms;
         trace(TRACE_WARN, "cluster: %s", why->text);

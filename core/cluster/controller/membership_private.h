@@ -32,8 +32,10 @@ struct membership {
     bool is_asking;
     struct list contacts;
     uint32_t contacts_count;
-    int32_t refusals; /* rounds in a row */
-    struct why told;  /* why this node waits */
+    int32_t refusals;  /* rounds in a row */
+    struct why reason; /* of the present wait, and since when */
+    int64_t reason_ms;
+    struct why told; /* why this node waits */
     int64_t told_ms;
     bool is_outdated; /* see struct forming_view */
     bool is_excused;
