@@ -75,26 +75,45 @@ static void security_verb_change(struct admin_call *call)
     }
 }
 
-/* The address that this broker has registered for the listener. */
+/* The address that a broker has registered for the listener. */
 static const struct broker_listener *
-security_find_address(const struct controller *controller, const char *name)
+security_find_address(const struct broker *broker, struct str name)
 {
-    const struct broker *self = brokers_find(
-        controller_state(controller)->brokers, controller_node_id(controller));
-
-    for (int32_t i = 0; self != NULL && i < self->listeners_count; i++) {
-        if (str_eq(self->listeners[i].name, str_of(name))) {
-            return &self->listeners[i];
+    for (int32_t i = 0; broker != NULL && i < broker->listeners_count; i++) {
+        if (str_eq(broker->listeners[i].name, name)) {
+            return &broker->listeners[i];
         }
     }
     return NULL;
 }
 
+static void security_write_others(struct json *row,
+                                  const struct brokers *brokers,
+                                  const struct broker_listener *own)
+{
+    struct json others = jsonwrite_array(row, "others");
+
+    for (int32_t i = 0; i < brokers->count; i++) {
+        const struct broker_listener *address =
+            security_find_address(&brokers->items[i], own->name);
+
+        if (address != NULL && address != own) {
+            JSON_ADD(&others,
+                     JSON_OBJECT(NULL, JSON_TEXT("host", address->host),
+                                 JSON_NUMBER("port", address->port)));
+        }
+    }
+    jsonwrite_end(&others);
+}
+
 static void security_write_listener(struct admin_call *call,
                                     const struct settings_listener *listener)
 {
-    const struct broker_listener *address =
-        security_find_address(call->options->controller, listener->name);
+    const struct controller *controller = call->options->controller;
+    const struct brokers *brokers = controller_state(controller)->brokers;
+    const struct broker_listener *address = security_find_address(
+        brokers_find(brokers, controller_node_id(controller)),
+        str_of(listener->name));
     const struct tls_config *tls = listener->tls;
     const char *ca =
         arena_printf(&call->arena, "%s/ca.crt", call->options->data_folder).ptr;
@@ -124,6 +143,7 @@ static void security_write_listener(struct admin_call *call,
         }
     }
     jsonwrite_end(&mechanisms);
+    security_write_others(&row, brokers, address);
     admin_end_row(call, &row);
 }
 

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "tools/cli/print.h"
 #include "io/loop/file.h"
+#include "base/jsonscan.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -86,6 +87,22 @@ static enum err profile_parse(const struct jsontree *object,
     return ERR_NONE;
 }
 
+static enum err profile_file_refuse(struct str text, struct why *why)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_value value;
+
+    if (jsonscan_read(&scan, &value) && jsonscan_ends(&scan)) {
+        return why_set(
+            why, ERR_INVALID,
+            "it is not a JSON object in UTF-8, or it repeats a name");
+    }
+    return why_set(why, ERR_INVALID,
+                   "it is not a JSON object: look for a missing or extra "
+                   "comma, quote or bracket at or before line %d",
+                   text_line_at(text, (size_t)(scan.at - text.ptr)));
+}
+
 static enum err profile_file_parse(struct str raw, struct arena *arena,
                                    struct profile_file *out, struct why *why)
 {
@@ -101,7 +118,7 @@ static enum err profile_file_parse(struct str raw, struct arena *arena,
     /* The parser's own message could quote a password. */
     if (jsontree_parse(str_sub(bytes, length), arena, &tree, NULL) ||
         tree->kind != JSONTREE_OBJECT) {
-        return why_set(why, ERR_INVALID, "it is not a JSON object");
+        return profile_file_refuse(str_sub(bytes, length), why);
     }
     profiles = jsontree_member(tree, "profiles");
     if (profiles->kind != JSONTREE_OBJECT) {

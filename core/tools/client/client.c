@@ -51,9 +51,19 @@ static void client_add(struct client *client, int32_t id, struct str host,
     *last = node;
 }
 
-enum err client_server(struct str text, struct str *host, uint16_t *port,
+static struct str client_without_protocol(struct str text)
+{
+    const char *sign = memmem(text.ptr, text.len, "://", 3);
+
+    return sign == NULL
+               ? text
+               : str_sub(sign + 3, text.len - (size_t)(sign + 3 - text.ptr));
+}
+
+enum err client_server(struct str given, struct str *host, uint16_t *port,
                        struct why *why)
 {
+    struct str text = client_without_protocol(given);
     const char *end = text.ptr + text.len;
     const char *colon = memrchr(text.ptr, ':', text.len);
     int64_t number = 9092;
@@ -73,7 +83,7 @@ enum err client_server(struct str text, struct str *host, uint16_t *port,
     if (host->len == 0 || number < 1 || number > UINT16_MAX) {
         return why_set(why, ERR_INVALID,
                        "\"%.*s\" is not HOST:PORT, such as 127.0.0.1:9092",
-                       STR_ARG(text));
+                       STR_ARG(given));
     }
     *port = (uint16_t)number;
     return ERR_NONE;

@@ -15,7 +15,8 @@ enum { CLIENT_FAILOVER_MS = 15000 }; /* a usual failover is over by then */
 
 struct client;
 
-/* Reads "HOST", "HOST:PORT" or "[ADDRESS]:PORT". host: a part of the text.
+/* Reads "HOST", "HOST:PORT" or "[ADDRESS]:PORT", also behind "SASL_SSL://".
+ * host: a part of the text.
  * Errors: ERR_INVALID. */
 MUST_USE enum err client_server(struct str text, struct str *host,
                                 uint16_t *port, struct why *why);

@@ -82,6 +82,9 @@ static const char *why_hint(const struct audit_event *event, const char *remedy)
     if (remedy == NULL || strncmp(remedy, "tidemark acl allow", 18) != 0) {
         return NULL;
     }
+    if (str_eq(event->principal, STR_LIT(PRINCIPAL_ANONYMOUS))) {
+        return "for everybody without a login; or let the client log in";
+    }
     if (access.operation == ACL_IDEMPOTENT_WRITE) {
         return "or write on any topic";
     }

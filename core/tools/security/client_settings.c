@@ -137,6 +137,13 @@ void client_settings_ask(struct security_client *job,
     }
     profile = job->profile;
     out->server = settings_server(best, profile, arena);
+    out->servers = out->server;
+    for (const struct jsontree *at = jsontree_member(best, "others")->first;
+         at != NULL; at = at->next) {
+        out->servers = arena_printf(arena, "%s,%s", out->servers,
+                                    settings_server(at, profile, arena))
+                           .ptr;
+    }
     out->protocol =
         arena_str(arena, jsontree_member(best, "protocol")->text).ptr;
     out->mechanism = settings_mechanism(best);
@@ -179,7 +186,7 @@ static struct setting_list settings_for(enum client_kind kind,
             settings_jaas(s->user, arena), settings_jaas(s->password, arena));
 
         return (struct setting_list){
-            {{"bootstrap.servers", s->server},
+            {{"bootstrap.servers", s->servers},
              {"security.protocol", s->protocol},
              {"sasl.mechanism", s->mechanism},
              {"sasl.jaas.config", jaas.ptr},
@@ -187,14 +194,14 @@ static struct setting_list settings_for(enum client_kind kind,
              {"ssl.truststore.location", s->ca}}};
     }
     if (kind == CLIENT_LIBRDKAFKA) {
-        return (struct setting_list){{{"bootstrap.servers", s->server},
+        return (struct setting_list){{{"bootstrap.servers", s->servers},
                                       {"security.protocol", s->protocol},
                                       {"sasl.mechanism", s->mechanism},
                                       {"sasl.username", s->user},
                                       {"sasl.password", s->password},
                                       {"ssl.ca.location", s->ca}}};
     }
-    return (struct setting_list){{{"bootstrap_servers", s->server},
+    return (struct setting_list){{{"bootstrap_servers", s->servers},
                                   {"security_protocol", s->protocol},
                                   {"sasl_mechanism", s->mechanism},
                                   {"sasl_plain_username", s->user},
@@ -248,7 +255,7 @@ static void settings_print_profile(const struct client_settings *settings)
     help_print_word(
         str_of(settings->user[0] == '-' ? "default" : settings->user));
     printf(" --server ");
-    help_print_word(str_of(settings->server));
+    help_print_word(str_of(settings->servers));
     printf(" --user ");
     help_print_word(str_of(settings->user));
     if (settings->ca != NULL) {

@@ -9,6 +9,7 @@ struct client_settings {
     const char *user;
     const char *password; /* or a placeholder */
     const char *server;   /* NULL: no listener accepts a password */
+    const char *servers;  /* that one and those of the other brokers */
     const char *protocol; /* Kafka's security.protocol */
     const char *mechanism;
     const char *ca;         /* NULL: not the cluster's own CA */

@@ -1,6 +1,6 @@
 /* profile_verb.c - `tidemark profile add`, `use`, `list` and `remove`.
  *
- * They only change a file of this user, and ask no broker. */
+ * They only change a file of this user. `add` also tries the login. */
 #include "tools/security/security_commands.h"
 
 #include "base/jsonwrite.h"
@@ -13,6 +13,7 @@
 #include "tools/security/security_client.h"
 #include "io/net/tls_client.h"
 #include "io/loop/file.h"
+#include "tools/security/client_properties.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -48,7 +49,8 @@ static enum err profile_check_servers(const char *servers, bool *is_local,
 }
 
 /* NULL: the options fit together. */
-static const char *profile_find_misuse(const struct args *args)
+static const char *profile_find_misuse(const struct args *args,
+                                       bool has_password)
 {
     const char *name = args_value(args, "mechanism");
     enum mechanism mechanism = mechanism_find(str_of(name));
@@ -74,7 +76,7 @@ static const char *profile_find_misuse(const struct args *args)
         return "--user is missing";
     }
     if (args_has(args, "user") && !args_has(args, "password-file") &&
-        !cli_can_ask()) {
+        !has_password && !cli_can_ask()) {
         return "--password-file is missing, and there is no terminal to ask on";
     }
     if (name != NULL && mechanism >= MECHANISM_OAUTHBEARER) {
@@ -125,7 +127,8 @@ static enum err profile_read_password(const struct args *args,
     const char *line;
     struct str typed;
 
-    if (credentials->user == NULL) {
+    if (credentials->user == NULL ||
+        (credentials->password != NULL && path == NULL)) {
         return ERR_NONE;
     }
     if (path != NULL) {
@@ -160,7 +163,10 @@ static struct profile profile_of_args(const struct args *args, bool is_local)
     profile.credentials.uses_tls =
         !args_has(args, "no-tls") &&
         (args_has(args, "tls") || c->ca_file != NULL || c->cert_file != NULL ||
-         c->token_file != NULL || (c->user != NULL && !is_local) ||
+         c->token_file != NULL ||
+         strcasestr(profile.servers, "SSL://") != NULL ||
+         (c->user != NULL && !is_local &&
+          strcasestr(profile.servers, "PLAINTEXT://") == NULL) ||
          mechanism_find(str_of(c->mechanism)) == MECHANISM_PLAIN);
     return profile;
 }
@@ -175,9 +181,28 @@ static bool profile_print_json(const struct args *args, const char *name,
     return args_has(args, "json");
 }
 
-int profile_verb_add(const struct args *args)
+/* A profile may be added before its cluster or its user, so this only warns. */
+static void profile_try(struct profile profile, struct arena *arena)
 {
-    const char *misuse = profile_find_misuse(args);
+    struct metadata_response response;
+    struct client *client = NULL;
+    struct why why = {""};
+
+    profile.credentials.profile = profile.name;
+    if (profile_connect(&profile, &client, &why) != ERR_NONE ||
+        client_metadata(client, &(struct client_topics){0}, arena, &response,
+                        &why) != ERR_NONE) {
+        print_warning(
+            arena_printf(arena, "this profile does not work now: %s", why.text)
+                .ptr);
+    }
+    client_close(client);
+}
+
+/* password: that of --command-config; may be NULL. */
+static int profile_add(const struct args *args, const char *password)
+{
+    const char *misuse = profile_find_misuse(args, password != NULL);
     struct profile_file file;
     struct cli cli = {.args = args};
     struct profile profile;
@@ -194,11 +219,15 @@ int profile_verb_add(const struct args *args)
         return cli_end(&cli);
     }
     profile = profile_of_args(args, is_local);
+    profile.credentials.password = args_has(args, "user") ? password : NULL;
     if (!cli_check(&cli, profile_check_files(&profile.credentials, args->arena,
                                              &cli.why)) ||
         !cli_check(&cli, profile_read_password(args, &profile.credentials,
-                                               &cli.why)) ||
-        !cli_check(&cli, profile_file_edit(args->arena, &file, &cli.why))) {
+                                               &cli.why))) {
+        return cli_end(&cli);
+    }
+    profile_try(profile, args->arena); /* before the file is locked */
+    if (!cli_check(&cli, profile_file_edit(args->arena, &file, &cli.why))) {
         return cli_end(&cli);
     }
     old = profile_file_find(&file, profile.name, NULL);
@@ -215,6 +244,20 @@ int profile_verb_add(const struct args *args)
                word.ptr);
     }
     return cli_end(&cli);
+}
+
+int profile_verb_add(const struct args *args)
+{
+    const char *path = args_value(args, "command-config");
+    const char *password = NULL;
+    struct args all = *args;
+    struct why why;
+
+    if (path != NULL &&
+        client_properties_read(path, &all, &password, &why) != ERR_NONE) {
+        return cli_failed(&why);
+    }
+    return profile_add(&all, password);
 }
 
 static bool profile_edit(struct cli *cli, struct profile_file *file)

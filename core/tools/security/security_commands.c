@@ -162,6 +162,9 @@ static const struct args_option quota_remove_options[] = {
 
 static const struct args_option profile_add_options[] = {
     {"server", "HOST:PORT", "a broker, or several with commas; required"},
+    {"command-config", "FILE",
+     "takes the server, the login and the CA from the\nproperties of a Java or "
+     "librdkafka client"},
     {"ca", "FILE",
      "the CA of the brokers, e.g. a copy of data/ca.crt\n(default: the CAs of "
      "the system)"},
@@ -331,7 +334,8 @@ static const struct args_command security_table[] = {
      .operands_max = 1,
      .about =
          "Saves a cluster and a login under a name. Commands use it with "
-         "--profile NAME.\nIt replaces a profile of the same name.\n\nProfiles "
+         "--profile NAME.\nIt replaces a profile of the same name, and warns "
+         "if the login fails.\n\nProfiles "
          "are in ~/.config/tidemark/profiles.json, which only you can read. "
          "It\ncontains the password, and the paths of all other files.",
      .example = "tidemark profile add prod --server broker1:9092 --ca ca.crt "
