@@ -94,6 +94,7 @@ static const struct args_option cli_produce_options[] = {
     {"records", NULL,
      "lines are records in JSON, as `consume --json` prints\n"
      "them: value, and perhaps key, headers, timestamp"},
+    {"file", "FILE", "send this whole file as one value"},
     {"from-line", "N", "start at this line of the input"},
     {"partition", "N", "the partition (default: by key, or by turns)"},
     {"compression", "CODEC", "none, gzip, snappy, lz4 or zstd (default: none)"},

@@ -168,6 +168,7 @@ static enum err input_blanks(struct input *input, struct why *why)
         err = input_value(input, str_sub(at, (size_t)(next - at)), why);
         at = next + 1;
         input->blank_count--;
+        input->blank_records++;
     }
     input->blank_bytes = 0;
     input->blank_count = 0;

@@ -18,11 +18,13 @@
 #include "tools/cli/input.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
+#include "base/mem.h"
+#include "io/loop/file.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
-enum { PRODUCE_LINGER_MS = 5 };
+enum { PRODUCE_LINGER_MS = 5, PRODUCE_FILE_BYTES_MAX = 100 << 20 };
 
 struct produce_job {
     struct cli cli;
@@ -32,6 +34,8 @@ struct produce_job {
     int64_t added;        /* records */
     int64_t written_line; /* this line and all before it are acknowledged */
     int64_t shown_ms;
+    char *file; /* the bytes of --file, from mem_; NULL: it is not given */
+    size_t file_bytes;
 };
 
 /* Shows progress once a second, where standard error is a terminal. */
@@ -202,6 +206,50 @@ static enum err produce_values(struct produce_job *job, struct why *why)
     return err ? err : sender_flush(job->sender, why);
 }
 
+/* --file: its bytes are one value. */
+static enum err produce_file(struct produce_job *job, struct why *why)
+{
+    enum err err =
+        input_operand(&job->input, str_sub(job->file, job->file_bytes), why);
+
+    return err ? err : sender_flush(job->sender, why);
+}
+
+/* A typo in the name creates a topic, so that gets a note. */
+static enum err produce_open(struct produce_job *job,
+                             const struct sender_options *options,
+                             struct why *why)
+{
+    struct client_topics wanted = {.names = &options->topic, .count = 1};
+    struct client *client = job->cli.client;
+    struct metadata_response before;
+    enum err err =
+        client_metadata(client, &wanted, job->cli.args->arena, &before, why);
+    bool is_new = !err && before.topics_count == 1 &&
+                  client_error(before.topics[0].error_code) ==
+                      ERR_UNKNOWN_TOPIC_OR_PARTITION;
+
+    if (!err || client_is_failover(client, err)) {
+        err = sender_open(client, options, &job->sender, why);
+    }
+    if (!err && is_new) {
+        fprintf(stderr, "note: created topic \"%s\"\n", options->topic.ptr);
+    }
+    return err;
+}
+
+static void produce_note_blanks(const struct input *input)
+{
+    if (input->blank_records > 0) {
+        fprintf(stderr,
+                "note: %" PRId64
+                " blank line%s; `grep '[^[:space:]]'` removes them\n",
+                input->blank_records,
+                input->blank_records == 1 ? " became a record"
+                                          : "s became records");
+    }
+}
+
 /* Prints how many records were written, and with --json where they are. */
 static void produce_summary(const struct produce_job *job)
 {
@@ -251,6 +299,27 @@ static void produce_input_options(struct produce_job *job)
     job->from_line = cli_number(cli, "from-line", 1, INT64_MAX, 1);
 }
 
+static void produce_read_file(struct produce_job *job)
+{
+    struct cli *cli = &job->cli;
+    const struct args *args = cli->args;
+    size_t count;
+    const char *const *paths = args_values(args, "file", &count);
+
+    if (count > 0 &&
+        (count > 1 || args->operand_count > 1 || args_has(args, "keys") ||
+         args_has(args, "records") || args_has(args, "from-line"))) {
+        cli_misuse(cli, "--file sends one whole file as one value: leave out "
+                        "other values, --keys, --records and --from-line; for "
+                        "a record from each line, use < FILE");
+    }
+    if (count > 0 && cli_is_ok(cli)) {
+        cli_check(cli,
+                  disk_read_all(disk_real(), paths[0], PRODUCE_FILE_BYTES_MAX,
+                                &job->file, &job->file_bytes, &cli->why));
+    }
+}
+
 static void produce_options(struct cli *cli, struct sender_options *options)
 {
     const char *codec = args_value(cli->args, "compression");
@@ -285,18 +354,23 @@ int produce_verb(const struct args *args)
     job.input.arg = &job;
     produce_options(cli, &options);
     produce_input_options(&job);
+    produce_read_file(&job);
     if (!cli_open_client(cli)) {
+        mem_free(job.file);
         return cli_end(cli);
     }
     cli_catch_signals();
-    err = sender_open(cli->client, &options, &job.sender, &cli->why);
+    err = produce_open(&job, &options, &cli->why);
     if (!err) {
-        err = args->operand_count == 1 ? produce_lines(&job, &cli->why)
-                                       : produce_values(&job, &cli->why);
+        err = args_has(args, "file")     ? produce_file(&job, &cli->why)
+              : args->operand_count == 1 ? produce_lines(&job, &cli->why)
+                                         : produce_values(&job, &cli->why);
         produce_progress(&job, true);
+        produce_note_blanks(&job.input);
         produce_summary(&job);
         sender_close(job.sender);
     }
+    mem_free(job.file);
     input_free(&job.input);
     cli_check(cli, err);
     return cli_end(cli);
