@@ -26,6 +26,17 @@ static enum err serve_settings(const struct args *args, const char *outcome,
     input->reads_secrets = true;
     input->is_secure = args_has(args, "secure");
     input->sets = args_values(args, "set", &input->set_count);
+    if (args_has(args, "data")) {
+        const char **sets = (const char **)arena_array(
+            args->arena, input->set_count + 1, sizeof(*sets));
+
+        memcpy((void *)sets, (const void *)input->sets,
+               input->set_count * sizeof(*sets));
+        sets[input->set_count++] = arena_printf(args->arena, "node.data_dir=%s",
+                                                args_value(args, "data"))
+                                       .ptr;
+        input->sets = sets;
+    }
     return settings_open(input, outcome, out);
 }
 
@@ -177,6 +188,7 @@ static const struct args_option serve_options[] = {
      "config file; by default ./config.lua if it exists, or\n"
      "else that of the installed service"},
     {"set", "PATH=VALUE", "overrides a setting of the file; can be repeated"},
+    {"data", "FOLDER", "short for --set node.data_dir=FOLDER"},
     {"secure", NULL,
      "gives tls = \"auto\" and sasl = true to each Kafka listener\n"
      "without these keys; by default listens on 0.0.0.0:9092"},

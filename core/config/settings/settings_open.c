@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define SETTINGS_NO_START "a broker would not start"
+
 /* Whether ./config.lua was saved under another name by an editor that hides the
  * end of names; then it has been said. */
 static bool settings_is_misnamed(const char *outcome)
@@ -50,7 +52,8 @@ enum err settings_open(struct settings_input *input, const char *outcome,
     if (input->config_path == NULL && access("config.lua", F_OK) == 0) {
         input->config_path = "config.lua";
     }
-    if (input->config_path == NULL && settings_is_misnamed(outcome)) {
+    if (input->config_path == NULL &&
+        settings_is_misnamed(outcome == NULL ? SETTINGS_NO_START : outcome)) {
         return ERR_INVALID;
     }
     if (input->config_path == NULL) {
@@ -60,7 +63,7 @@ enum err settings_open(struct settings_input *input, const char *outcome,
     err = settings_load(input, out, &report);
     if (outcome == NULL) {
         outcome = err == ERR_INVALID_CONFIG ? "a broker would skip these items"
-                                            : "a broker would not start";
+                                            : SETTINGS_NO_START;
     }
     if (err) {
         settings_tell(report, outcome);

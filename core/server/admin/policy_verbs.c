@@ -5,6 +5,7 @@
 #include "config/apply/policy_change.h"
 #include "config/plan/policy_json.h"
 #include "config/plan/policy_password.h"
+#include "security/acl/authorizer_core.h"
 
 enum {
     VERBS_USERS_MAX = 1000,
@@ -134,6 +135,16 @@ static void verbs_apply(struct admin_call *call)
     policy_change_start(&apply->change);
 }
 
+static bool verbs_sees_no(const struct admin_call *call,
+                          enum acl_resource resource)
+{
+    const struct auth *auth = controller_state(call->options->controller)->auth;
+
+    return authorizer_mode(auth) == AUTH_MODE_ENFORCE &&
+           !authorizer_allows_any(auth, call->principal, ACL_DESCRIBE,
+                                  resource);
+}
+
 static void verbs_caller(struct admin_call *call)
 {
     const struct principal *caller = call->principal;
@@ -142,7 +153,13 @@ static void verbs_caller(struct admin_call *call)
         (void)ADMIN_ROW(
             call, JSON_TEXT("principal", caller->name),
             JSON_TEXT("address", call->peer),
-            JSON_TEXTS("roles", caller->roles, caller->roles_count));
+            JSON_TEXTS("roles", caller->roles, caller->roles_count),
+            JSON_OBJECT(
+                "sees_no", JSON_BOOL("topic", verbs_sees_no(call, ACL_TOPIC)),
+                JSON_BOOL(
+                    "group",
+                    verbs_sees_no(call, ACL_GROUP) &&
+                        !admin_allows(call, access_to_cluster(ACL_DESCRIBE)))));
     }
     admin_done(call);
 }

@@ -136,6 +136,9 @@ bool cli_open_client(struct cli *cli)
     if (server == NULL && cli_connect_secured(cli)) {
         return true;
     }
+    if (server == NULL) {
+        folder_warn_of_other_broker(NULL);
+    }
     if (client_open(server == NULL ? CLI_DEFAULT_SERVER : server, &cli->client,
                     &cli->why)) {
         cli_misuse(cli, "--server: %s", cli->why.text);

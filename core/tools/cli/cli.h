@@ -27,7 +27,7 @@ struct cli {
     struct why why;        /* the reason that cli_check() prints */
     struct client *client; /* set by cli_open_client() */
     char *place;           /* for ask(); set by cli_find_place(); from mem_ */
-    char *client_place;    /* private */
+    char *client_place;    /* for tools/cli: see cli_place_of_client() */
 };
 
 /* Whether no step has failed. */

@@ -163,25 +163,59 @@ static bool folder_is_running(const char *folder)
                NULL) == ERR_NONE;
 }
 
-static char *folder_of_config_if(const char *config,
-                                 bool (*fits)(const char *folder))
+/* NULL: the config has errors. */
+static struct settings *folder_load_quietly(const char *config)
 {
     struct settings_input input = {
         .config_path = config != NULL ? config : settings_default_path(),
         .machine_bytes = machine_memory_bytes(""),
         .only_finds_broker = true};
     struct settings *settings;
-    char *folder = NULL;
     char *report;
 
-    if (settings_load(&input, &settings, &report) == ERR_NONE) {
-        if (fits(settings->node.data_dir)) {
-            folder = mem_dupz(settings->node.data_dir);
-        }
-        settings_free(settings);
-    }
+    (void)!settings_load(&input, &settings, &report);
     mem_free(report);
+    return settings;
+}
+
+static char *folder_of_config_if(const char *config,
+                                 bool (*fits)(const char *folder))
+{
+    struct settings *settings = folder_load_quietly(config);
+    char *folder = settings != NULL && fits(settings->node.data_dir)
+                       ? mem_dupz(settings->node.data_dir)
+                       : NULL;
+
+    settings_free(settings);
     return folder;
+}
+
+static bool folder_is_default_listener(const struct settings_listener *listener)
+{
+    const char *host = listener->bind_host;
+
+    return host == NULL ||
+           (listener->bind_port == 9092 &&
+            (strcmp(host, "127.0.0.1") == 0 || strcmp(host, "0.0.0.0") == 0 ||
+             strcmp(host, "::") == 0));
+}
+
+void folder_warn_of_other_broker(const char *config)
+{
+    struct settings *settings = folder_load_quietly(config);
+    bool is_other = settings != NULL && settings->config_path != NULL;
+
+    for (size_t i = 0; is_other && i < settings->listener_count; i++) {
+        is_other = !folder_is_default_listener(&settings->listeners[i]);
+    }
+    if (is_other) {
+        fprintf(stderr,
+                "warning: this command uses " CLI_DEFAULT_SERVER
+                ", but the broker of %s listens elsewhere: for that broker, "
+                "pass --data %s or --server\n",
+                settings->config_path, settings->node.data_dir);
+    }
+    settings_free(settings);
 }
 
 char *folder_of_secured(const char *config)

@@ -20,6 +20,8 @@ bool folder_is_secured(const char *folder);
 char *folder_of_secured(const char *config);
 /* The same if any broker runs there. */
 char *folder_of_running(const char *config);
+/* Warns if the config's broker does not listen at the default of --server. */
+void folder_warn_of_other_broker(const char *config);
 /* The folder of --data or of the config. Errors: as for folder_find(). */
 char *folder_of_config(const struct args *args);
 /* The folder of the first broker of the list that runs on this machine; from

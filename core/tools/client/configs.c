@@ -4,6 +4,7 @@
 #include "base/units.h"
 #include "metadata/model/topic_config_core.h"
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
 
@@ -22,6 +23,11 @@ bool configs_parse(const struct args *args, const char *text,
     *name = str_sub(text, (size_t)(equal - text));
     *value = str_of(equal + 1);
     if (!units_named(*name, *value, &number)) {
+        if (units_named_hint(*name)[0] != '\0' &&
+            !str_to_i64(*value, &number) && value->ptr[0] != '+') {
+            fprintf(stderr, "hint: %.*s takes a number%s\n", STR_ARG(*name),
+                    units_named_hint(*name));
+        }
         return true;
     }
     if (units_check_months(*value, &why) != ERR_NONE &&

@@ -92,6 +92,8 @@ static const char *doctor_choose_servers(struct doctor *doctor,
 
         address = doctor_read_address(doctor, folder);
         mem_free(folder);
+    } else {
+        folder_warn_of_other_broker(args_value(args, "config"));
     }
     return str_is_null(address) ? CLI_DEFAULT_SERVER : address.ptr;
 }

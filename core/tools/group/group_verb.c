@@ -8,6 +8,7 @@
 #include "tools/cli/print.h"
 #include "tools/client/group_state.h"
 #include "wire/list_groups.h"
+#include "tools/cli/empty_list.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -246,6 +247,9 @@ int group_verb_list(const struct args *args)
     if (cli_open_client(&cli) &&
         cli_check(&cli,
                   group_verb_ask(cli.client, args->arena, &list, &cli.why))) {
+        if (list.count == 0) {
+            empty_list_explain(&cli, "group");
+        }
         group_verb_sum(cli.client, &list);
         group_verb_sort(&list);
         if (args_has(args, "json")) {

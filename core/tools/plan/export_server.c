@@ -12,9 +12,16 @@ enum {
 
 static enum err server_refused(struct str topic, int16_t code, struct why *why)
 {
+    if (client_error(code) == ERR_TOPIC_AUTHORIZATION_FAILED) {
+        return why_set(
+            why, ERR_INVALID,
+            "an export needs the right describe_configs on the topic \"%.*s\": "
+            "ask an administrator for it, or name other topics",
+            STR_ARG(topic));
+    }
     return why_set(why, ERR_INVALID,
                    "the broker does not describe the topic \"%.*s\": %s; "
-                   "check your rights, or try again",
+                   "try again",
                    STR_ARG(topic), err_text(client_error(code)));
 }
 

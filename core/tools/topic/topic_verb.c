@@ -13,6 +13,7 @@
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 #include "tools/plan/consequences.h"
+#include "tools/cli/empty_list.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -197,6 +198,8 @@ int topic_verb_list(const struct args *args)
         if (response.topics_count > 0) {
             qsort(response.topics, (size_t)response.topics_count,
                   sizeof(*response.topics), topic_verb_compare);
+        } else {
+            empty_list_explain(&cli, "topic");
         }
         topic_verb_print_list(args, cli.client, args->arena, &response);
     }
