@@ -175,6 +175,10 @@ static enum err query_run(struct query *query, struct str text,
                 .is_allowed,
         .is_superuser =
             authorizer_is_superuser(query->auth, &query->job->principal),
+        .describes_no_topic = !authorizer_allows_any(
+            query->auth, &query->job->principal, ACL_DESCRIBE, ACL_TOPIC),
+        .describes_no_group = !authorizer_allows_any(
+            query->auth, &query->job->principal, ACL_DESCRIBE, ACL_GROUP),
         .only_topic = jsontree_member(query->job->request, "only_topic")->text,
         .only_group = jsontree_member(query->job->request, "only_group")->text};
     struct sql_options options = {.source = &query->broker,

@@ -13,6 +13,8 @@ struct filter {
     const struct sql_viewer *viewer;
     sqlite3 *stored;
     sqlite3 *copy;
+    bool reads_topics; /* the query that runs */
+    bool reads_groups;
 };
 
 /* --- rows of the broker --- */
@@ -381,6 +383,14 @@ static enum err filter_fill(const struct filter *filter,
                          sqlite3_errstr(rc));
 }
 
+static bool filter_has_column(const struct filter *filter, const char *table,
+                              bool is_stored, const char *column)
+{
+    return sqlite3_table_column_metadata(
+               filter->copy, is_stored ? "main" : "temp", table, column, NULL,
+               NULL, NULL, NULL, NULL) == SQLITE_OK;
+}
+
 enum err filter_admit(struct filter *filter, const char *table, bool is_stored,
                       struct why *why)
 {
@@ -397,7 +407,31 @@ enum err filter_admit(struct filter *filter, const char *table, bool is_stored,
     if (rule->operation != ACL_OPERATION_UNKNOWN) {
         err = viewer->require_cluster(viewer->arg, rule->operation, table, why);
     }
+    filter->reads_topics |=
+        rule->name_is_topic ||
+        filter_has_column(filter, table, is_stored, "topic");
+    filter->reads_groups |=
+        filter_has_column(filter, table, is_stored, "group_id");
     return err || !is_stored ? err : filter_fill(filter, rule, why);
+}
+
+bool filter_hides_all(const struct filter *filter, struct why *note)
+{
+    bool topics = filter->reads_topics && filter->viewer->describes_no_topic;
+    bool groups = filter->reads_groups && filter->viewer->describes_no_group;
+
+    (void)why_set(note, ERR_DENIED,
+                  "this user may describe no %s, so the query sees none; an "
+                  "administrator can grant that with `tidemark acl allow`",
+                  topics && groups ? "topic and no group"
+                  : topics         ? "topic"
+                                   : "group");
+    return topics || groups;
+}
+
+void filter_forget(struct filter *filter)
+{
+    filter->reads_topics = filter->reads_groups = false;
 }
 
 static int filter_copy_schema(const struct filter *filter)

@@ -31,5 +31,10 @@ const struct sql_source *filter_source(const struct filter *filter);
  *         the viewer. */
 MUST_USE enum err filter_admit(struct filter *filter, const char *table,
                                bool is_stored, struct why *why);
+/* Whether the query has opened a table of topics or groups, and the viewer may
+ * describe none. If so, note says it. */
+bool filter_hides_all(const struct filter *filter, struct why *note);
+/* Forgets the tables of a query that has ended. */
+void filter_forget(struct filter *filter);
 
 #endif

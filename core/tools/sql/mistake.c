@@ -140,12 +140,34 @@ static bool mistake_is_foreign_time(struct str text, size_t at)
            (token_is(before, "date timestamp") && token.kind == TOKEN_STRING);
 }
 
+/* A remedy for the word at this place, or NULL. */
+static const char *mistake_word(struct str text, size_t at)
+{
+    struct str rest =
+        at < text.len ? str_sub(text.ptr + at, text.len - at) : STR_LIT("");
+    struct token token = token_take(&rest);
+
+    if (token_is(token, "group") && !token_is(token_take(&rest), "by")) {
+        return "\"group\" is a keyword, and the column is called group_id";
+    }
+    if (token_is(token, "median percentile percentile_cont percentile_disc")) {
+        return "sort the rows and pick one, as in: select lag from lag order "
+               "by lag limit 1 offset (select count(*) / 2 from lag)";
+    }
+    if (token_is(token, "ilike")) {
+        return "write like, which ignores the case of ASCII letters";
+    }
+    return token_is(token, "rlike regexp_like ~") ? "write value regexp 'a|b'"
+                                                  : NULL;
+}
+
 static enum err mistake_by_message(sqlite3 *db, struct str text,
                                    struct sql_mistake *mistake)
 {
     const char *message = sqlite3_errmsg(db);
     struct str table = mistake_after(message, "no such table: ");
     struct str column = mistake_after(message, "no such column: ");
+    const char *remedy = mistake_word(text, mistake->at);
 
     if (!str_is_null(table)) {
         return mistake_table(text, table, mistake);
@@ -158,6 +180,9 @@ static enum err mistake_by_message(sqlite3 *db, struct str text,
                        "%s; write a time as ago('1h') or '2026-01-31 12:00', "
                        "and format it with date(at) or strftime('%%H:%%M', at)",
                        message);
+    }
+    if (remedy != NULL) {
+        return why_set(&mistake->why, ERR_INVALID, "%s; %s", message, remedy);
     }
     if (strcmp(message, "incomplete input") == 0) {
         mistake->at = text.len;
@@ -251,4 +276,54 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
         return why_set(&mistake->why, ERR_DISK, "could not read the tables: %s",
                        sqlite3_errmsg(db));
     }
+}
+
+static bool mistake_is_in_topic(char c)
+{
+    return mistake_is_word(c) || c == '.' || c == '-';
+}
+
+/* The name after FROM or JOIN that includes this place; null: there is none.
+ * Without quotes, "web-orders" is a syntax error and not an unknown table. */
+static struct str mistake_name_at(struct str text, size_t at)
+{
+    struct str rest = text;
+    struct token before = {0};
+    struct token token;
+
+    while ((token = token_take(&rest)).kind != TOKEN_END) {
+        size_t begin = (size_t)(token.text.ptr - text.ptr);
+        size_t end = begin;
+
+        while (token_is(before, "from join") && end < text.len &&
+               mistake_is_in_topic(text.ptr[end])) {
+            end++;
+        }
+        if (begin <= at && at < end) {
+            return str_sub(text.ptr + begin, end - begin);
+        }
+        before = token;
+    }
+    return STR_NULL;
+}
+
+void mistake_explain_topic(sqlite3 *db, struct partition_live *partitions,
+                           struct str text, struct sql_mistake *mistake)
+{
+    struct str name = mistake_after(sqlite3_errmsg(db), "no such table: ");
+    struct partition_range log;
+    struct why ignored;
+
+    name = str_is_null(name) ? mistake_name_at(text, mistake->at) : name;
+    if (str_is_null(name) ||
+        partition_live_range(partitions, name, 0, &log, &ignored)) {
+        return;
+    }
+    (void)why_set(&mistake->why, ERR_INVALID,
+                  str_is_null(log.view_of)
+                      ? "\"%.*s\" is a topic, not a table; write: from records "
+                        "where topic = '%.*s'"
+                      : "\"%.*s\" is a view, not a table; read it with "
+                        "`tidemark consume %.*s`",
+                  STR_ARG(name), STR_ARG(name));
 }

@@ -4,6 +4,7 @@
 #define SQL_MISTAKE_H
 
 #include "tools/sql/permit.h"
+#include "tools/sql/partition_live.h"
 #include "tools/sql/sql.h"
 
 /* Explains the last error of the connection.
@@ -11,5 +12,10 @@
  * denied: of struct permit; empty: nothing was refused. */
 enum err mistake_explain(struct sqlite3 *db, struct str text, size_t at,
                          const char *denied, struct sql_mistake *mistake);
+/* After mistake_explain(): replaces the text if the query has taken a topic for
+ * a table. */
+void mistake_explain_topic(struct sqlite3 *db,
+                           struct partition_live *partitions, struct str text,
+                           struct sql_mistake *mistake);
 
 #endif

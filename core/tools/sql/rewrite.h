@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "tools/sql/sql.h"
 
+struct sqlite3;
 struct sqlite3_stmt;
 
 struct rewritten {
@@ -33,5 +34,9 @@ struct rewritten {
 MUST_USE enum err rewrite_query(struct sqlite3_stmt *query, struct arena *arena,
                                 struct rewritten *out,
                                 struct sql_mistake *mistake);
+
+/* Defines warn_if_unlike(), which rewritten queries call. warning: borrowed;
+ * gets a text if it is empty. */
+void rewrite_register(struct sqlite3 *db, struct why *warning);
 
 #endif

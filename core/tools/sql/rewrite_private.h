@@ -50,6 +50,7 @@ struct term {
     struct str name;    /* of a column, or of a reference to one; else null */
     struct str table;   /* the name or alias of a column's table */
     bool is_merged;     /* by USING, so `*` leaves this column out */
+    bool is_watched;    /* by warn_if_unlike() */
     bool is_query;      /* a query in parentheses */
     struct term *items; /* the columns of that query, or a row's expressions */
     struct term *next;

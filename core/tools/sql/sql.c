@@ -16,6 +16,7 @@
 #include "tools/sql/live.h"
 #include "tools/sql/mistake.h"
 #include "tools/sql/partition_live.h"
+#include "tools/sql/patterns.h"
 #include "tools/sql/permit.h"
 #include "tools/sql/records_json.h"
 #include "tools/sql/records_time.h"
@@ -143,6 +144,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
                  NULL) == SQLITE_OK);
     }
     time_functions_register(sql->db, &sql->warning);
+    rewrite_register(sql->db, &sql->warning);
+    patterns_register(sql->db);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
     sql->history = history_live_open(sql->db, sql->source);
@@ -346,6 +349,18 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     return ERR_NONE;
 }
 
+static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
+{
+    struct why note;
+
+    if (sql->warning.text[0] != '\0') {
+        sink->warn(sql->warning.text);
+    }
+    if (sql->filter != NULL && filter_hides_all(sql->filter, &note)) {
+        sink->warn(note.text);
+    }
+}
+
 /* Runs the query that begins at *at; moves *at behind it. */
 static enum err sql_query(struct sql *sql, struct str text, size_t *at,
                           const struct sql_sink *sink,
@@ -370,12 +385,13 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
                               &mistake->why);
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
-        if (is_good && !err && sql->warning.text[0] != '\0' && sink->warn) {
-            sink->warn(sql->warning.text);
+        if (is_good && !err && sink->warn) {
+            sql_warn(sql, sink);
         }
     }
     if (!is_good) {
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);
+        mistake_explain_topic(sql->db, sql->partitions, text, mistake);
         records_json_explain(sql->db, &sql->read, &mistake->why);
     }
     sqlite3_finalize(query.statement);
@@ -413,6 +429,7 @@ static void sql_end(struct sql *sql)
     (void)sqlite3_exec(sql->db, "rollback", NULL, NULL, NULL);
     if (sql->filter != NULL) {
         (void)sqlite3_exec(sql->stored, "rollback", NULL, NULL, NULL);
+        filter_forget(sql->filter);
     }
     partition_live_forget(sql->partitions);
     group_live_forget(sql->groups);

@@ -46,8 +46,8 @@ struct sql_sink {
     /* False: no more rows are wanted. */
     bool (*row)(void *arg, const struct sql_value *values, size_t count);
     void *arg;
-    /* After the rows of a query that probably does not ask what was meant; at
-     * most once for each query. NULL is accepted. */
+    /* After the rows of a query that probably does not ask what was meant, or
+     * that lacks rights: at most once for each of the two. NULL is accepted. */
     void (*warn)(const char *text);
 };
 

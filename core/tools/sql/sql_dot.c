@@ -20,16 +20,64 @@ static struct str dot_sentence(struct str text)
     return text;
 }
 
+/* The text without Markdown's backticks and links: "[view](views.md)". */
+static struct str dot_plain(struct arena *arena, struct str text)
+{
+    char *out = arena_alloc(arena, text.len + 1);
+    size_t bytes = 0;
+    bool is_code = false;
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.ptr[i] == '`') {
+            is_code = !is_code;
+        } else if (!is_code && text.ptr[i] == ']') {
+            while (i < text.len && text.ptr[i] != ')') {
+                i++;
+            }
+        } else if (is_code || text.ptr[i] != '[') {
+            out[bytes++] = text.ptr[i];
+        }
+    }
+    return str_sub(out, bytes);
+}
+
+/* .tables lists these first. */
+static const char *const dot_common[] = {
+    "records", "topics",  "partitions", "topic_configs", "lag",
+    "groups",  "members", "offsets",    "brokers",       "connections"};
+
+static bool dot_is_common(struct str name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(dot_common); i++) {
+        if (str_eq(name, str_of(dot_common[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void dot_add_table(struct print_table *out,
+                          const struct page_table *table)
+{
+    struct str cells[] = {table->name,
+                          dot_sentence(dot_plain(out->arena, table->about))};
+
+    print_table_add(out, cells);
+}
+
 static int dot_tables(struct arena *arena)
 {
+    const struct page_table *tables = page_tables(arena);
     struct print_table table = {
         .arena = arena, .titles = {"table", "holds"}, .columns = 2};
 
-    for (const struct page_table *at = page_tables(arena); at != NULL;
-         at = at->next) {
-        struct str cells[] = {at->name, dot_sentence(at->about)};
-
-        print_table_add(&table, cells);
+    for (size_t i = 0; i < ARRAY_COUNT(dot_common); i++) {
+        dot_add_table(&table, page_find(tables, str_of(dot_common[i])));
+    }
+    for (const struct page_table *at = tables; at != NULL; at = at->next) {
+        if (!dot_is_common(at->name)) {
+            dot_add_table(&table, at);
+        }
     }
     print_table_out(&table, stdout);
     return ARGS_DONE;
@@ -41,10 +89,10 @@ static void dot_print_schema(struct arena *arena,
     struct print_table columns = {
         .arena = arena, .titles = {"column", "is"}, .columns = 2};
 
-    printf("%s: %.*s\n\n", table->name.ptr, STR_ARG(table->about));
+    printf("%s: %s\n\n", table->name.ptr, dot_plain(arena, table->about).ptr);
     for (const struct page_column *at = table->columns; at != NULL;
          at = at->next) {
-        struct str cells[] = {at->name, at->about};
+        struct str cells[] = {at->name, dot_plain(arena, at->about)};
 
         print_table_add(&columns, cells);
     }

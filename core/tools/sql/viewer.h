@@ -18,6 +18,8 @@ struct sql_viewer {
     void *arg;
     bool may_alter_cluster;
     bool is_superuser;
+    bool describes_no_topic; /* of any possible name */
+    bool describes_no_group;
     /* Null, or the only topic and group whose stored rows the query needs. The
      * table of topics also keeps the topic's views and its dead letters. */
     struct str only_topic;

@@ -384,3 +384,24 @@ def test_jobs_survive_an_upgrade_and_end_with_the_broker(tmp_path):
         with endless(secure, boss) as (_, [job]):
             secure.broker.kill()
             wait_for(lambda: not is_job(job))
+
+
+def test_a_user_who_may_describe_nothing_gets_a_warning(shop):
+    shop.add_user("blind")
+    shop.add_user("sender", "--write", "orders")
+    users = {**shop.users, **{u: shop.remote(u) for u in ("blind", "sender")}}
+    for user, table, lacks in [
+            ("blind", "lag", "topic and no group"), ("blind", "topics", "topic"),
+            ("blind", "partitions", "topic"), ("blind", "members", "group"),
+            ("sender", "lag", "group"), ("sender", "topics", None),
+            ("ann", "lag", None), (BOSS, "lag", None)]:
+        told = users[user].run("sql", f"select * from {table}; select 1",
+                               code=0)[2]
+        assert re.findall("warning: this user may describe no (.*?),",
+                          told) == ([lacks] if lacks else []), user
+
+
+def test_an_unknown_table_does_not_reveal_a_hidden_topic(shop):
+    for topic, text in ("orders", "is a topic"), ("wages", "there is no table"):
+        assert text in shop.users["ann"].run(
+            "sql", f"select * from {topic}", code=1)[2]

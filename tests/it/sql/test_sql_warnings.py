@@ -14,6 +14,7 @@ READABLE = "readable_offsets where committed_at"
 NAMES_AND_TIMES = ("(select name as x from topics union"
                    " select created_at from {}topics) where x")
 SUMS = "(select 1 from lag group by group_id having {})"
+RECORDS = "records where topic = 't' and"
 TEXT, SECONDS, QUOTES = "compared as text", "* 1000", "without quotes"
 
 
@@ -23,7 +24,8 @@ def folder(tmp_path_factory):
     with (serving(tmp_path_factory.mktemp("sql"), {}) as site,
           site.connect() as raw):
         create(raw, "t")
-        append(raw, "t", batch([b'{"n":200,"s":"200"}'] * 3))
+        append(raw, "t", batch(
+            [b'{"n":200,"s":"200","paid":true,"word":"true","to":"ada"}'] * 3))
         assert commit(raw, "g", "t", 1) == 0
         yield site.broker.dir()
 
@@ -78,6 +80,19 @@ def run(folder, *args):
     ("lag where (select lag from lag) = '2'", 1, None),
     ("lag where ifnull(offset, 'none') != 'none'", 1, None),
     (SUMS.format("max(topic) > '1' and sum(lag) > abs('1')"), 1, None),
+
+    (f"{RECORDS} value ->> 'paid' = 'true'", 0, QUOTES),
+    (f"{RECORDS} 'false' != json_extract(value, '$.paid')", 3, QUOTES),
+    (f"{RECORDS} value ->> 'word' = true", 0, "in quotes"),
+    (f"{RECORDS} value ->> 's' = 200", 0, "cast("),
+    (f"{RECORDS} value ->> 's' in (-1, 200)", 0, "cast("),
+    (f"{RECORDS} value ->> 's' > 999", 3, "cast("),
+    (f"{RECORDS} value -> 'n' = 200", 0, "cast("),
+    (f"{RECORDS} value -> 'to' = 'ada'", 0, "write ->>"),
+    (f"{RECORDS} value ->> 'paid' = true and value ->> 'n' = 200", 3, None),
+    (f"{RECORDS} value ->> 'word' = 'true' and value ->> 'to' != 0", 3, None),
+    (f"{RECORDS} value -> 'paid' = 'true' and value -> 'n' != 'null'", 3, None),
+    (f"{RECORDS} cast(value ->> 's' as numeric) = 200", 3, None),
 ])
 def test_a_doubtful_comparison_warns(folder, source, count, warning):
     done = run(folder, "sql", "--csv", f"select count(*) as n from {source}")
