@@ -149,8 +149,8 @@ static void history_print_generations(struct stored_plugin *stored,
             (struct str[]){
                 print_number(arena, source->generation),
                 source->version.len > 0 ? source->version : STR_LIT("-"),
-                str_sub(history_digest(source, digest).ptr,
-                        HISTORY_DIGEST_SHOWN),
+                arena_str(arena, str_sub(history_digest(source, digest).ptr,
+                                         HISTORY_DIGEST_SHOWN)),
                 history_time(arena, source->put_at_ms),
                 history_uses_text(stored, source->generation, false),
                 history_uses_text(stored, source->generation, true)});

@@ -73,6 +73,8 @@ def test_a_rollback_restores_source_and_options_until_the_next_apply(served):
     assert "2.0.0" in served.cli("plugin", "show", "v", "--generation",
                                  "2").stdout
     told = served.cli("plugin", "history", "v").stdout
+    assert [line.split()[2][:8] for line in told.splitlines()[1:3]] == [
+        row["sha256"][:8] for row in served.rows("plugin", "history", "v")[:2]]
     assert re.search(r'v#2 +v#1 +{"key":"\*\*\*","n":1} +.*\n'
                      r'.*v#1 +v#2 +{"key":"\*\*\*","n":2} .*config.lua:2', told)
 
