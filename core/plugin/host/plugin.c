@@ -75,12 +75,14 @@ static enum err plugin_open_with(struct plugin_program *program,
     arena_reset(&plugin->host.scratch);
     load->lacked_memory = err != ERR_NONE && !plugin->vm.expired &&
                           (err == ERR_LIMIT || plugin->vm.was_full);
-    if (err == ERR_LIMIT && !plugin->vm.expired) {
+    if (err == ERR_LIMIT) {
         const struct why reason = *why;
 
-        why_set(why, err,
-                "%s to load: raise limits.plugin_memory, or give it less data",
-                reason.text);
+        why_set(why, err, "%s to load: %s", reason.text,
+                plugin->vm.expired
+                    ? "look for an endless loop, give it less data, or do the "
+                      "work on first use with tm.setup"
+                    : "raise limits.plugin_memory, or give it less data");
     }
     if (err) {
         plugin_close(plugin);

@@ -18,7 +18,28 @@ struct files_names {
     struct arena *arena;
     const char *items[FILES_NAMES_MAX];
     size_t count;
+    struct str wanted;
+    const char *misnamed; /* its file, with another extension; or NULL */
 };
+
+/* Whether the name is like "mine.LUA" or "mine.lua.txt". */
+static bool files_is_misnamed(struct str name)
+{
+    const char *dot = name.len == 0 ? NULL : memchr(name.ptr, '.', name.len);
+    size_t bytes = dot == NULL ? 0 : name.len - (size_t)(dot - name.ptr);
+
+    return bytes >= 4 && strncasecmp(dot, ".lua", 4) == 0 &&
+           !str_eq(str_sub(dot, bytes), STR_LIT(".lua"));
+}
+
+static enum err files_refuse_extension(struct str file, enum err err,
+                                       struct why *why)
+{
+    return why_set(
+        why, err,
+        "the file of a plugin must end in .lua, in lower case: rename \"%.*s\"",
+        STR_ARG(file));
+}
 
 static void files_add_name(void *arg, const char *name, bool is_folder)
 {
@@ -29,6 +50,9 @@ static void files_add_name(void *arg, const char *name, bool is_folder)
         strcmp(name + bytes - 4, ".lua") == 0) {
         names->items[names->count++] =
             arena_str(names->arena, str_sub(name, bytes - 4)).ptr;
+    } else if (!is_folder && files_is_misnamed(str_of(name)) &&
+               str_eq(str_sub(name, strcspn(name, ".")), names->wanted)) {
+        names->misnamed = arena_str(names->arena, str_of(name)).ptr;
     }
 }
 
@@ -43,6 +67,7 @@ static enum err files_not_found(struct disk *disk,
     const char *nearest;
 
     names->arena = arena;
+    names->wanted = name;
     for (size_t i = 0; i < folder_count; i++) {
         bool is_there;
 
@@ -62,6 +87,10 @@ static enum err files_not_found(struct disk *disk,
                                   why) != ERR_NONE) {
             return ERR_DISK;
         }
+    }
+    if (names->misnamed != NULL) {
+        return files_refuse_extension(str_of(names->misnamed), ERR_NOT_FOUND,
+                                      why);
     }
     nearest = complaint_nearest(name, names->items, names->count);
     return why_set(why, ERR_NOT_FOUND,
@@ -240,6 +269,9 @@ enum err plugin_files_find(struct disk *disk,
                            struct arena *arena, struct plugin_files *out,
                            struct why *why)
 {
+    if (files_is_misnamed(name)) {
+        return files_refuse_extension(name, ERR_INVALID, why);
+    }
     if (!plugin_files_is_name(name)) {
         return why_set(
             why, ERR_INVALID,
