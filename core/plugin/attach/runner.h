@@ -67,7 +67,8 @@ struct runner_call {
     int64_t failed_offset; /* ... which is this */
     bool timed_out;        /* or ran out of memory */
     bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
-    const char *message; /* of the first failure */
+    const char *message;                 /* of the first failure */
+    const struct message_group *reasons; /* NULL: no record has failed */
 
     bool is_admitted; /* private from here on */
     bool is_load_over_limit;

@@ -150,6 +150,16 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
         }
         tally->failure = message_keep(&pass->run->reasons, reason);
     }
+    if (pass->is_pending) {
+        message_count(&tally->reasons, pass->run->arena,
+                      (struct message_group){
+                          .reason = message_keep(&pass->run->reasons, reason),
+                          .record = pass->at,
+                          .key = pass->record.key,
+                          .offset = pass->run->is_fetch
+                                        ? chain_verdict_offset(pass)
+                                        : -1});
+    }
     pass->is_pending = false;
     if (policy == CHAIN_ON_ERROR_NULL) {
         pass->record.value = STR_NULL;

@@ -61,3 +61,21 @@ struct str message_keep(struct message_store *store, struct str text)
     store->last = str_sub(copy, text.len);
     return store->last;
 }
+
+void message_count(struct message_group **list, struct arena *arena,
+                   struct message_group failure)
+{
+    for (int i = 0; *list != NULL; i++, list = &(*list)->next) {
+        bool is_same = str_eq((*list)->reason, failure.reason);
+
+        if (is_same || i == MESSAGE_GROUPS_MAX) {
+            (*list)->is_mixed |= !is_same;
+            (*list)->count++;
+            return;
+        }
+    }
+    failure.key = arena_str(arena, failure.key);
+    failure.count = 1;
+    *list = ARENA_NEW(arena, struct message_group);
+    **list = failure;
+}

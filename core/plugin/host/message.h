@@ -29,4 +29,23 @@ struct message_store {
  * bytes of a record, and clients fail on messages that they cannot decode. */
 struct str message_keep(struct message_store *store, struct str text);
 
+enum { MESSAGE_GROUPS_MAX = 5 };
+
+/* The records of a batch that failed for one reason. */
+struct message_group {
+    struct str reason;
+    int32_t record; /* the first one; -1: not a single one */
+    struct str key; /* of that record; may be null */
+    int64_t offset; /* the same, if it is stored */
+    int32_t count;
+    bool is_mixed; /* it also counts records with other reasons */
+    struct message_group *next;
+};
+
+/* Counts one failed record in the list. Beyond MESSAGE_GROUPS_MAX reasons, one
+ * more group takes all others. failure: its key is copied, and its reason is
+ * borrowed. */
+void message_count(struct message_group **list, struct arena *arena,
+                   struct message_group failure);
+
 #endif

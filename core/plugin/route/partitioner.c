@@ -189,20 +189,26 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
                : PARTITIONER_MOVES;
 }
 
-/* The key of the first record that failed; null if none has. */
-static struct str partitioner_find_failed_key(const struct plugin_batch *batch)
+/* The failed records by reason; NULL if there are none. */
+static struct message_group *
+partitioner_group_failures(const struct plugin_batch *batch)
 {
+    struct message_group *groups = NULL;
     struct record_iter iter;
     struct record record;
 
     record_iter_init(&iter, batch->header, batch->payload);
     for (int32_t i = 0; batch->failures > 0 && record_iter_next(&iter, &record);
          i++) {
-        if (i == batch->failed_record) {
-            return record.key;
+        if (batch->homes[i] == PLUGIN_FAILED) {
+            message_count(&groups, batch->store.arena,
+                          (struct message_group){.reason = batch->reasons[i],
+                                                 .record = i,
+                                                 .key = record.key,
+                                                 .offset = -1});
         }
     }
-    return STR_NULL;
+    return groups;
 }
 
 /* Runs the script, or fails for it if it is disabled or cannot be opened.
@@ -225,8 +231,7 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
         partitioner_fail(runner_attachment(runner), batch, absence.text);
     }
     call.failures = batch->failures;
-    call.failed_record = batch->failed_record;
-    call.failed_key = partitioner_find_failed_key(batch);
+    call.reasons = partitioner_group_failures(batch);
     call.timed_out = batch->overruns.count > 0;
     call.ran_away = batch->overruns.runaways > 0;
     runner_leave(runner, &call);

@@ -71,8 +71,7 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     call->records = tally->records;
     call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
-    call->failed_record = tally->failed_record;
-    call->failed_key = tally->failed_key;
+    call->reasons = tally->reasons;
     call->timed_out = tally->overruns.count > 0;
     /* The records of a retry have passed once, so their size is no excuse. */
     call->ran_away =
