@@ -35,8 +35,7 @@ static struct runner_call planner_call(const struct planner *planner,
     return (struct runner_call){.now_ms = MAX(now_ms, (int64_t)1),
                                 .group_id = planner->seating->group_id,
                                 .partition = -1,
-                                .records = 1,
-                                .failed_record = -1};
+                                .records = 1};
 }
 
 void planner_report(const struct planner *planner, const char *message)

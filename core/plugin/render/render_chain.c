@@ -61,10 +61,7 @@ static void render_chain_report(struct render_chain *chain, int32_t at)
     call->records = tally->records;
     call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
-    call->failed_record = tally->failed_record;
-    call->failed_key = tally->failed_key;
-    call->is_stored = true;
-    call->failed_offset = tally->failed_offset;
+    call->reasons = tally->reasons;
     call->timed_out = tally->overruns.count > 0;
     /* One slow record is read again and again. It must not disable the plugin,
      * which would cost all consumers the values of good records. */
