@@ -5,6 +5,7 @@
 #include "plugin/attach/runner.h"
 
 #include "base/jsonscan.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -12,6 +13,13 @@
 #include "plugin/lua/watchdog.h"
 
 #include <pthread.h>
+
+/* A recent reason of failures, for the table plugin_errors. */
+struct runner_reason {
+    uint64_t hash;
+    int64_t second;  /* of its last row; 0: it has none */
+    int32_t unnoted; /* failures since that row */
+};
 
 struct runner {
     _Atomic uint32_t refs;
@@ -32,8 +40,8 @@ struct runner {
     struct why last_failure;
     bool is_failing; /* for all records of its last call */
     struct trace_gate gate;
-    struct trace_gate note_gate; /* of the table plugin_errors */
-    int32_t unnoted;             /* failures since the last note */
+    struct runner_reason reasons[MESSAGE_GROUPS_MAX];
+    struct runner_reason others; /* for all that find no place there */
 };
 
 /* The time of all shadows on this plugin thread, so that many slow shadows
@@ -225,33 +233,69 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
     return *state;
 }
 
-/* Under the lock. One row a second counts the failures since the last row. */
-static void runner_note(struct runner *runner, const struct runner_call *call)
+/* Under the lock. A new reason replaces the one with the oldest row, unless
+ * that row is from this second. */
+static struct runner_reason *runner_find_reason(struct runner *runner,
+                                                struct str text, int64_t second)
+{
+    struct runner_reason *oldest = &runner->reasons[0];
+    uint64_t hash = map_hash(text);
+
+    for (size_t i = 0; i < ARRAY_COUNT(runner->reasons); i++) {
+        if (runner->reasons[i].hash == hash) {
+            return &runner->reasons[i];
+        }
+        if (runner->reasons[i].second < oldest->second) {
+            oldest = &runner->reasons[i];
+        }
+    }
+    if (oldest->second >= second) {
+        return &runner->others;
+    }
+    runner->others.unnoted +=
+        MIN(oldest->unnoted, INT32_MAX - runner->others.unnoted);
+    *oldest = (struct runner_reason){.hash = hash};
+    return oldest;
+}
+
+/* Under the lock. A reason gets one row a second, which counts its failures
+ * since its last row. */
+static void runner_note(struct runner *runner, const struct runner_call *call,
+                        const struct message_group *group)
 {
     const struct plugin_context *context = call->context;
-    uint32_t held;
+    int64_t second = call->now_ms / 1000 + 1;
+    struct runner_reason *reason =
+        group->is_mixed ? &runner->others
+                        : runner_find_reason(runner, group->reason, second);
+    struct why text;
 
-    runner->unnoted += MIN(call->failures, INT32_MAX - runner->unnoted);
-    if (runner->errors == NULL ||
-        !trace_gate_pass(&runner->note_gate, call->now_ms, 1, &held)) {
+    reason->unnoted += MIN(group->count, INT32_MAX - reason->unnoted);
+    if (runner->errors == NULL || reason->second >= second) {
         return;
     }
+    (void)why_set(&text, ERR_INVALID, "%.*s%s", STR_ARG(group->reason),
+                  reason == &runner->others &&
+                          (group->is_mixed || reason->unnoted > group->count)
+                      ? " (and other reasons)"
+                      : "");
     plugin_errors_note(
         runner->errors,
         &(struct plugin_error){
             .topic =
                 str_is_null(call->group_id) ? runner->subject : call->group_id,
             .partition = call->partition,
-            .record = call->failed_record,
-            .key = call->failed_key,
-            .offset = call->is_stored ? call->failed_offset : -1,
+            .record = group->record,
+            .key = group->key,
+            .offset = group->offset,
             .plugin = runner->attachment.plugin,
             .generation = runner->attachment.generation,
             .client_id = context == NULL ? STR_NULL : context->client_id,
             .principal = context == NULL ? STR_NULL : context->principal,
-            .message = str_of(call->message),
-            .count = runner->unnoted});
-    runner->unnoted = 0;
+            .message = str_of(text.text),
+            .count = reason->unnoted});
+    reason->unnoted = 0;
+    reason->second = second;
 }
 
 /* Under the lock. Logs at most one line a second. */
@@ -278,9 +322,18 @@ static void runner_remember(struct runner *runner,
 {
     runner->is_failing = call->failures > 0 && call->failures >= call->records;
     if (call->failures > 0) {
+        struct message_group whole = {.reason = str_of(call->message),
+                                      .record = -1,
+                                      .offset = -1,
+                                      .count = call->failures};
+
         (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
         runner_tell(runner, call);
-        runner_note(runner, call);
+        for (const struct message_group *at =
+                 call->reasons == NULL ? &whole : call->reasons;
+             at != NULL; at = at->next) {
+            runner_note(runner, call, at);
+        }
     }
 }
 

@@ -59,14 +59,10 @@ struct runner_call {
     int32_t partition;                    /* -1: none */
     const struct plugin_context *context; /* may be NULL */
     int32_t records;                      /* 1 for a rebalance */
-    int64_t cpu_ns;        /* serializers only: its part of its chain's time */
-    int32_t failures;      /* errors; a verdict is not one */
-    int32_t failed_record; /* the first; -1: not a single one */
-    struct str failed_key; /* of that record; may be null */
-    bool is_stored;        /* that record has an offset ... */
-    int64_t failed_offset; /* ... which is this */
-    bool timed_out;        /* or ran out of memory */
-    bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
+    int64_t cpu_ns;   /* serializers only: its part of its chain's time */
+    int32_t failures; /* errors; a verdict is not one */
+    bool timed_out;   /* or ran out of memory */
+    bool ran_away;    /* it counts for the breaker (struct plugin_overruns) */
     const char *message;                 /* of the first failure */
     const struct message_group *reasons; /* NULL: no record has failed */
 

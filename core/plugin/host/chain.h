@@ -45,8 +45,6 @@ struct chain_tally {
     int32_t failures;           /* errors of the script; verdicts are not */
     struct plugin_overruns overruns;
     int32_t failed_record;         /* the first failure ... */
-    struct str failed_key;         /* ... the key that the hook saw ... */
-    int64_t failed_offset;         /* ... its offset, at a fetch ... */
     struct str failure;            /* ... and its reason; null: none */
     struct message_group *reasons; /* of all failures */
     int64_t cpu_ns;

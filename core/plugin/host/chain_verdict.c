@@ -144,10 +144,6 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
     /* A record that is not pending failed in another member. */
     if (pass->is_pending && tally->failures++ == 0) {
         tally->failed_record = pass->at;
-        tally->failed_key = arena_str(pass->run->arena, pass->record.key);
-        if (pass->run->is_fetch) {
-            tally->failed_offset = chain_verdict_offset(pass);
-        }
         tally->failure = message_keep(&pass->run->reasons, reason);
     }
     if (pass->is_pending) {

@@ -36,7 +36,7 @@ struct message_group {
     struct str reason;
     int32_t record; /* the first one; -1: not a single one */
     struct str key; /* of that record; may be null */
-    int64_t offset; /* the same, if it is stored */
+    int64_t offset; /* of that record; -1: it is not stored */
     int32_t count;
     bool is_mixed; /* it also counts records with other reasons */
     struct message_group *next;
