@@ -77,6 +77,7 @@ static enum err peek_walk(struct peek *peek, struct segment_list *segments,
             peek->is_cut = !peek_batch(peek, &reader, &batch);
         }
     }
+    peek->has_skipped = reader.has_skipped;
     batch_reader_fini(&reader);
     /* A deleted file is not an error. */
     return err == ERR_NOT_FOUND || err == ERR_UNKNOWN_TOPIC_OR_PARTITION
@@ -93,7 +94,7 @@ enum err peek_records(struct disk *disk, struct peek *peek, struct why *why)
     if (!err && peek->skips_aborted) {
         err = aborted_set_load(disk, peek->folder, &aborted, why);
     }
-    peek->is_cut = false;
+    peek->is_cut = peek->has_skipped = false;
     err = err ? err : peek_walk(peek, &segments, &aborted, why);
     aborted_list_fini(&aborted);
     segment_list_fini(&segments);

@@ -27,7 +27,8 @@ struct peek {
     void (*each_header)(void *arg, const struct batch_header *batch,
                         const struct control_marker *marker);
     void *arg;
-    bool is_cut; /* out: the search ended before `to` */
+    bool is_cut;      /* out: the search ended before `to` */
+    bool has_skipped; /* out: damage has hidden some of the records */
 };
 
 static inline bool peek_wants(const struct peek *peek,
@@ -40,7 +41,7 @@ static inline bool peek_wants(const struct peek *peek,
 }
 
 /* A batch that is damaged, or being written, ends the search in its segment.
- * That does not set is_cut.
+ * That sets has_skipped, not is_cut.
  * Errors: ERR_NOT_FOUND (no such folder), ERR_CORRUPT (a .txnindex), ERR_DISK.
  */
 MUST_USE enum err peek_records(struct disk *disk, struct peek *peek,

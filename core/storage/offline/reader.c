@@ -168,7 +168,9 @@ static enum err reader_open(struct batch_reader *reader, struct why *why)
         return err;
     }
     reader->files++;
+    reader->name = name;
     reader->opened_at = reader->from;
+    reader->is_behind_damage = false;
     err = file_size(reader->file, &end, why);
     scan_init(&reader->scan, reader->file, 0, end);
     reader->scan.headers_only = reader->scan.skims = !reader->stops_at_damage;
@@ -203,6 +205,7 @@ static enum err reader_step_over(struct batch_reader *reader, struct why *why)
                        ": see tidemark log check",
                        reader->segments->folder, reader->from, reader->to);
     }
+    reader->has_skipped |= reader->is_behind_damage;
     reader->from = next;
     reader->has_gap = false;
     return ERR_NONE;
@@ -256,6 +259,21 @@ static enum err reader_resync(struct batch_reader *reader, const char *what,
     return ERR_NONE;
 }
 
+/* Whether a batch behind a hole reaches into the next segment. Its base offset
+ * is wrong then, which the CRC does not show. A compaction may have joined the
+ * two segments, so the folder is listed again. */
+static bool reader_is_too_high(const struct batch_reader *reader,
+                               const struct batch_header *header)
+{
+    struct segment_list *segments = reader->segments;
+    int64_t last = batch_last_offset(header);
+
+    return header->base_offset > reader->low && !reader->name.is_swap &&
+           last >= segment_list_next(segments, reader->name.base) &&
+           segment_list_read(segments, NULL) == ERR_NONE &&
+           last >= segment_list_next(segments, reader->name.base);
+}
+
 /* The next batch of the open file, wanted or not. Errors: ERR_NOT_FOUND (the
  * end of the file), ERR_DAMAGED, ERR_DISK. */
 static enum err reader_step(struct batch_reader *reader, struct scan_batch *out,
@@ -267,10 +285,19 @@ static enum err reader_step(struct batch_reader *reader, struct scan_batch *out,
         enum err err =
             scan_next_in(&reader->scan, reader->low, INT64_MAX, out, &what);
 
+        if (!err && reader_is_too_high(reader, &out->header)) {
+            reader->scan.position = out->position;
+            err = why_set(&what, ERR_CORRUPT,
+                          "its offsets belong to a later segment");
+        }
         if (!err) {
+            reader->has_skipped |= reader->is_behind_damage &&
+                                   out->header.base_offset > reader->from;
+            reader->is_behind_damage = false;
             reader->low = batch_last_offset(&out->header) + 1;
         }
         if (err && reader->stops_at_damage) {
+            reader->is_behind_damage |= err != ERR_NOT_FOUND;
             if (err == ERR_CORRUPT && !scan_next(&reader->scan, out, NULL)) {
                 continue; /* only its offset is wrong */
             }

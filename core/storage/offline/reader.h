@@ -24,11 +24,14 @@ struct batch_reader {
      * ends its segment without an error, and the log may end below `to`. A
      * batch whose offset is out of order is skipped. */
     bool stops_at_damage;
+    bool has_skipped; /* out: damage has hidden offsets that were wanted */
 
     uint32_t files; /* opened so far; the last one stays open until the next */
-    struct scan scan;  /* of that file */
-    struct file *file; /* private from here on; NULL: none is open */
-    int64_t opened_at; /* from, when the file was opened */
+    struct scan scan;         /* of that file */
+    struct file *file;        /* private from here on; NULL: none is open */
+    struct segment_name name; /* of that file */
+    bool is_behind_damage;    /* no good batch has followed it yet */
+    int64_t opened_at;        /* from, when the file was opened */
     int64_t low;  /* the lowest offset that the file's next batch may have */
     bool has_gap; /* the last listing had no file with from */
 };

@@ -140,6 +140,32 @@ static void peek_skips_only_the_batch_with_a_wrong_offset(void **state)
     }
 }
 
+static void peek_tells_that_damage_has_hidden_records(void **state)
+{
+    static const uint64_t places[] = {7, 500}; /* the offset, and a record */
+
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
+        struct seen seen = {0};
+        struct peek peek = {.folder = ONE_FOLDER,
+                            .to = 100,
+                            .bytes_max = UINT64_MAX,
+                            .each = see,
+                            .arg = &seen};
+        struct half_swap swap;
+
+        half_swap_open(&swap, 0);
+        assert_true(
+            simdisk_rot(swap.one.sim, ONE_FOLDER "/00000000000000000060.log",
+                        UINT64_C(5) * HALF_SWAP_BATCH_BYTES + places[i], 0x80));
+        assert_int_equal(peek_records(swap.one.disk, &peek, NULL), ERR_NONE);
+        assert_true(peek.has_skipped);
+        peek.from = 80;
+        assert_int_equal(peek_records(swap.one.disk, &peek, NULL), ERR_NONE);
+        assert_false(peek.has_skipped);
+        one_fini(&swap.one);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +174,7 @@ int main(void)
         cmocka_unit_test(peek_ends_at_what_is_damaged),
         cmocka_unit_test(peek_goes_on_in_the_segment_behind_damage),
         cmocka_unit_test(peek_skips_only_the_batch_with_a_wrong_offset),
+        cmocka_unit_test(peek_tells_that_damage_has_hidden_records),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -38,7 +38,8 @@ static const char *walk(struct half_swap *swap, int64_t from, int64_t to,
     }
     batch_reader_fini(&reader);
     segment_list_fini(&segments);
-    return arena_printf(arena, "%s%s", text,
+    return arena_printf(arena, "%s%s%s", text,
+                        reader.has_skipped ? "skipped " : "",
                         err == ERR_NOT_FOUND ? "end" : err_name(err))
         .ptr;
 }
@@ -113,7 +114,35 @@ static void damage_is_an_error_or_ends_its_segment(void **state)
                             5 * HALF_SWAP_BATCH_BYTES + 500, 1));
     assert_string_equal(walk(&swap, 0, 100, false), "0-64 DAMAGED");
     assert_string_equal(walk(&swap, 66, 100, false), "66-99 end");
-    assert_string_equal(walk(&swap, 0, 100, true), "0-64 80-99 end");
+    assert_string_equal(walk(&swap, 0, 100, true), "0-64 80-99 skipped end");
+    assert_string_equal(walk(&swap, 0, 65, true), "0-64 end");
+    one_fini(&swap.one);
+}
+
+/* No batch follows in its file, so only the next segment shows the damage. */
+static void a_last_batch_with_a_high_offset_hides_no_segment(void **state)
+{
+    struct half_swap swap;
+
+    half_swap_open(&swap, 0);
+    assert_true(simdisk_rot(swap.one.sim,
+                            ONE_FOLDER "/00000000000000000060.log",
+                            19 * HALF_SWAP_BATCH_BYTES + 7, 0x80));
+    assert_string_equal(walk(&swap, 0, 100, false), "0-78 DAMAGED");
+    assert_string_equal(walk(&swap, 80, 100, false), "80-99 end");
+    assert_string_equal(walk(&swap, 0, 100, true), "0-78 80-99 skipped end");
+    one_fini(&swap.one);
+}
+
+static void a_hole_of_a_compaction_is_not_damage(void **state)
+{
+    struct half_swap swap;
+
+    half_swap_open(&swap, 20);
+    do {
+        assert_string_equal(walk(&swap, 0, 90, false), "20-89 end");
+        assert_string_equal(walk(&swap, 0, 90, true), "20-89 end");
+    } while (half_swap_step(&swap));
     one_fini(&swap.one);
 }
 
@@ -134,6 +163,8 @@ int main(void)
         cmocka_unit_test(a_file_that_has_gone_is_searched_again),
         cmocka_unit_test(each_batch_comes_once_at_each_step_of_a_swap),
         cmocka_unit_test(damage_is_an_error_or_ends_its_segment),
+        cmocka_unit_test(a_last_batch_with_a_high_offset_hides_no_segment),
+        cmocka_unit_test(a_hole_of_a_compaction_is_not_damage),
         cmocka_unit_test(a_log_that_ends_early_is_an_error_or_the_end),
     };
 
