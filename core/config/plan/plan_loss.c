@@ -109,8 +109,11 @@ static bool loss_read(struct loss_job *job, int64_t from, int64_t to,
     job->peek.from = from;
     job->peek.to = to;
     job->peek.each = each;
-    return peek_records(job->log->nearest, &job->peek, NULL) == ERR_NONE &&
-           !job->peek.is_cut;
+    if (peek_records(job->log->nearest, &job->peek, NULL) != ERR_NONE) {
+        return false;
+    }
+    job->loss->may_be_more |= job->peek.has_skipped;
+    return !job->peek.is_cut;
 }
 
 static bool loss_take_record(void *arg, const struct batch_header *batch,
