@@ -113,6 +113,7 @@ enum runner_counter {
     RUNNER_PARTS,         /* of these batches */
     RUNNER_DISAGREED,     /* records that a shadow would treat differently */
     RUNNER_SKIPPED,       /* records that a shadow had no time for */
+    RUNNER_ZERO_INDEX,    /* records for which a partitioner read all[0] */
     RUNNER_COUNTERS,
 };
 

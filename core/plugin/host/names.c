@@ -45,6 +45,8 @@ struct names {
         const char *begin; /* its first token ... */
         const char *end;   /* ... and the token behind it */
     } last_use;
+    struct names_use *last_call; /* if the last value was only that call */
+    bool is_from_zero;           /* the last expression: see NAMES_FROM_ZERO */
 };
 
 static void names_expression(struct names *n, struct str path);
@@ -292,9 +294,9 @@ static int names_place_of_record(struct str hook)
                : -1;
 }
 
-/* Marks the record among the parameters from `first` on. A helper may have a
- * hook's name too. So a function counts as a hook if it stands in the plugin's
- * return statement, or if that parameter is called "record". */
+/* Marks the record and the lists among the parameters from `first` on. A helper
+ * may have a hook's name too. So a function counts as a hook if it stands in
+ * the plugin's return statement, or if that parameter is called "record". */
 static void names_mark_record(struct names *n, size_t first, struct str name,
                               struct str path)
 {
@@ -303,6 +305,11 @@ static void names_mark_record(struct names *n, size_t first, struct str name,
     int place = names_place_of_record(is_hook ? hook : name);
     struct names_local *parameter;
 
+    for (size_t i = 1; (int)i < place && first + i < n->count; i++) {
+        if (is_hook || str_eq(n->locals[first + 1].name, STR_LIT("all"))) {
+            n->locals[first + i].path = STR_LIT("all");
+        }
+    }
     if (place < 0 || first + (size_t)place >= n->count) {
         return;
     }
@@ -437,6 +444,7 @@ static void names_suffixed(struct names *n, bool is_target)
     int protects = lexer_is_word(&first, "pcall");
     struct str path = STR_NULL;
     struct names_use *use;
+    const char *call_end = NULL;
     int calls = 0;
 
     if (names_take_sign(n, '(')) {
@@ -454,8 +462,12 @@ static void names_suffixed(struct names *n, bool is_target)
     }
     path = names_indexes(n, path);
     use = names_note_use(n, path, first.line);
+    if (use != NULL && str_eq(path, STR_LIT("all.?")) && n->is_from_zero) {
+        use->access = NAMES_FROM_ZERO;
+    }
     n->protections += protects;
     for (; names_arguments(n); calls++) {
+        call_end = n->lexer.begin;
         (void)names_indexes(n, STR_NULL);
     }
     n->protections -= protects;
@@ -464,12 +476,14 @@ static void names_suffixed(struct names *n, bool is_target)
                       : lexer_is_sign(&n->lexer, '=') ? NAMES_READ
                                                       : NAMES_DISCARDED;
     }
+    n->last_call = calls == 1 && call_end == n->lexer.begin ? use : NULL;
     n->last_use.path = calls == 0 ? path : STR_NULL;
     n->last_use.begin = first.begin;
     n->last_use.end = n->lexer.begin;
 }
 
-static void names_value(struct names *n, struct str path)
+/* Returns the use if the value is one call of the host, or else NULL. */
+static struct names_use *names_value(struct names *n, struct str path)
 {
     bool is_token =
         n->lexer.kind == LEXER_TEXT || n->lexer.kind == LEXER_NUMBER ||
@@ -484,7 +498,9 @@ static void names_value(struct names *n, struct str path)
         names_function(n, false, path);
     } else {
         names_suffixed(n, false);
+        return n->last_call;
     }
+    return NULL;
 }
 
 static bool names_take_prefix(struct names *n)
@@ -514,15 +530,49 @@ static bool names_take_operator(struct names *n)
     return is_operator;
 }
 
+static bool names_is_logical(const struct lexer *token)
+{
+    return lexer_is_word(token, "and") || lexer_is_word(token, "or");
+}
+
+/* Takes a value with its prefixes. before: the operator before it; LEXER_END if
+ * there is none. Returns whether it is 0 or a partition's number. */
+static bool names_operand(struct names *n, struct str path, struct lexer before)
+{
+    struct lexer first = n->lexer;
+    struct names_use *call;
+
+    while (names_take_prefix(n)) {
+        before = first;
+        first = n->lexer;
+    }
+    call = names_value(n, path);
+    if (call == NULL) {
+        return first.kind == LEXER_NUMBER && str_eq(first.text, STR_LIT("0"));
+    }
+    if (lexer_is_word(&before, "not") ||
+        ((before.kind == LEXER_END || names_is_logical(&before)) &&
+         (names_is_logical(&n->lexer) || lexer_is_word(&n->lexer, "then")))) {
+        call->access = NAMES_TESTED;
+    }
+    return str_eq(call->path, STR_LIT("tm.hash.kafka")) ||
+           str_eq(call->path, STR_LIT("tm.hash.librdkafka"));
+}
+
 /* path: of the value among the fields; null: not one of them. */
 static void names_expression(struct names *n, struct str path)
 {
-    do {
-        while (names_take_prefix(n)) {
-        }
-        names_value(n, path);
-        path = STR_NULL;
-    } while (names_take_operator(n));
+    bool is_from_zero = names_operand(n, path, (struct lexer){0});
+    bool is_product = true; /* no operator binds less tightly than % */
+
+    for (struct lexer sign = n->lexer; names_take_operator(n);
+         sign = n->lexer) {
+        is_product &=
+            sign.kind == LEXER_SIGN && strchr("*/%", sign.sign) != NULL;
+        is_from_zero = is_product && sign.sign == '%';
+        (void)names_operand(n, STR_NULL, sign);
+    }
+    n->is_from_zero = is_from_zero;
 }
 
 /* --- statements --- */

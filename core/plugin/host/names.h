@@ -28,12 +28,15 @@ enum names_access {
     NAMES_READ,
     NAMES_ASSIGNED,
     NAMES_DISCARDED, /* called as a statement */
+    NAMES_TESTED,    /* called, and its result is taken as true or false */
+    NAMES_FROM_ZERO, /* indexed with 0, a remainder or a partition's number */
 };
 
 /* A use of a field of one of the host's values. */
 struct names_use {
     /* "tm.hash.md5", also through a local that was set to tm.hash. "record"
-     * stands for that parameter of a hook, and "?" for an index in brackets. */
+     * stands for that parameter of a hook, "all" for both lists of partitions,
+     * and "?" for an index in brackets. */
     struct str path;
     enum names_access access;
     int line;

@@ -176,6 +176,10 @@ struct plugin_batch {
     const bool *available;
     bool skips_keyed;   /* the script is not asked about records with a key */
     bool skips_unkeyed; /* nor about those without: they get KEEP */
+    /* Reading all[0] or available[0] fails the record. Otherwise it gives nil.
+     */
+    bool is_strict;
+    int32_t zero_indexes; /* out: records for which the script read them */
     struct message_store store; /* for the reasons; set its arena */
     int32_t *homes; /* out: for each record a partition or a PLUGIN_ result */
     /* Out: for each record the reason of its failure or verdict. NULL: no

@@ -13,7 +13,36 @@ struct plugin_run {
     int32_t at;      /* the record that the script is called for */
     bool is_pending; /* the script has not answered for it yet */
     bool has_lists;  /* the arguments all and available were made */
+    int32_t zero_at; /* the last record for which it read index 0; or -1 */
 };
+
+/* __index of the lists of partitions. Lua calls it only for a missing index. */
+static int plugin_index_missing(lua_State *lua)
+{
+    struct plugin_run *run = container_of(vm_of(lua), struct plugin, vm)->run;
+
+    if (run == NULL || lua_type(lua, 2) != LUA_TNUMBER ||
+        lua_tonumber(lua, 2) != 0) {
+        return 0;
+    }
+    if (run->zero_at < 0 && !run->batch->is_strict) {
+        luaL_where(lua, 1);
+        tm_log_pitfall(lua, "%s%s", lua_tostring(lua, -1), PLUGIN_ZERO_INDEX);
+    }
+    run->batch->zero_indexes += run->zero_at != run->at;
+    run->zero_at = run->at;
+    return run->batch->is_strict ? luaL_error(lua, "%s", PLUGIN_ZERO_INDEX) : 0;
+}
+
+/* Pushes an empty list with room for so many partitions. */
+static void plugin_push_list(lua_State *lua, int32_t count)
+{
+    lua_createtable(lua, count, 0);
+    lua_createtable(lua, 0, 1);
+    lua_pushcfunction(lua, plugin_index_missing);
+    lua_setfield(lua, -2, "__index");
+    lua_setmetatable(lua, -2);
+}
 
 /* Whether the table at the top has the partitions 0 to count - 1: a script can
  * have written to it. */
@@ -40,7 +69,7 @@ static void plugin_push_all(lua_State *lua, struct plugin *plugin,
         }
         lua_pop(lua, 1);
     }
-    lua_createtable(lua, count, 0);
+    plugin_push_list(lua, count);
     for (int32_t i = 0; i < count; i++) {
         lua_pushinteger(lua, i);
         lua_rawseti(lua, -2, i + 1);
@@ -59,7 +88,7 @@ static void plugin_push_available(lua_State *lua,
         lua_pushvalue(lua, all);
         return;
     }
-    lua_createtable(lua, batch->partitions, 0);
+    plugin_push_list(lua, batch->partitions);
     for (int32_t i = 0, count = 0; i < batch->partitions; i++) {
         if (batch->available[i]) {
             lua_pushinteger(lua, i);
@@ -109,7 +138,9 @@ static const char *plugin_explain_result(lua_State *lua,
     }
     return lua_pushfstring(
         lua, "returned a %s: expected the number of a partition, or nil%s",
-        luaL_typename(lua, result), more);
+        lua_islightuserdata(lua, result) ? "JSON null"
+                                         : luaL_typename(lua, result),
+        more);
 }
 
 /* Takes the result at -2, which is neither a number nor nil. MAY_LJMP. */
@@ -250,7 +281,8 @@ static bool plugin_fail_record(void *arg, struct str reason, bool is_overrun)
 void plugin_partition(struct plugin *plugin, struct plugin_batch *batch)
 {
     int32_t count = batch->header->record_count;
-    struct plugin_run run = {.plugin = plugin, .batch = batch, .at = -1};
+    struct plugin_run run = {
+        .plugin = plugin, .batch = batch, .at = -1, .zero_at = -1};
     struct plugin_loop loop = {.run = plugin_run_records,
                                .fail = plugin_fail_record,
                                .arg = &run,
@@ -260,10 +292,11 @@ void plugin_partition(struct plugin *plugin, struct plugin_batch *batch)
                                .overruns = &batch->overruns};
 
     record_iter_init(&run.iter, batch->header, batch->payload);
-    if (plugin_loop(plugin, &loop)) {
-        return;
+    plugin->run = &run;
+    if (!plugin_loop(plugin, &loop)) {
+        for (int32_t i = run.at + 1; i < count; i++) {
+            plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(loop.why.text));
+        }
     }
-    for (int32_t i = run.at + 1; i < count; i++) {
-        plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(loop.why.text));
-    }
+    plugin->run = NULL;
 }

@@ -17,6 +17,7 @@ struct plugin {
     int close_ref;
     int record_ref;
     int all_ref;            /* the list of partitions */
+    struct plugin_run *run; /* of plugin_partition(); NULL: none */
     size_t loaded_bytes;    /* of the state after init() */
     bool ran_out_of_memory; /* since plugin_is_clogged() */
 };
@@ -75,6 +76,10 @@ void plugin_check_verdict(struct plugin *plugin, bool is_returned);
 /* The end of messages for scripts that try one of these. */
 #define PLUGIN_NO_ROUTING   "sending a record to another topic is not supported"
 #define PLUGIN_NO_SPLITTING "splitting a record into several is not supported"
+
+#define PLUGIN_ZERO_INDEX                                                      \
+    "a list of partitions has no index 0, because Lua counts from 1: add 1, "  \
+    "as in all[hash % #all + 1]"
 
 /* Sets a field of the table at the top, unless text is null. MAY_LJMP. */
 void plugin_set_text(lua_State *lua, const char *name, struct str text);

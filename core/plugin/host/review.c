@@ -122,6 +122,9 @@ static void review_use(struct review *r, const struct names_use *use)
     r->place.line = use->line;
     r->access = use->access;
     review_split(r, use->path);
+    if (review_is(r, 0, "all")) {
+        return;
+    }
     if (review_is(r, 0, "record")) {
         review_record(r);
     } else if (vm_run(&r->vm, review_look_up, r, &why) == ERR_INVALID) {

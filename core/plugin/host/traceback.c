@@ -1,7 +1,10 @@
 /* traceback.c - names the plugin's line in the errors of its libraries. */
 #include "plugin/host/traceback.h"
 
+#include "plugin/host/message.h"
 #include "plugin/lua/vm.h"
+
+#include <lauxlib.h>
 
 /* Lua finds each level by walking from the top of the stack. */
 enum { TRACEBACK_LEVELS_MAX = 100 };
@@ -10,6 +13,31 @@ static bool traceback_is_in(const lua_Debug *at, const char *file)
 {
     return at->source != NULL && at->source[0] == '@' &&
            strcmp(at->source + 1, file) == 0;
+}
+
+/* All other userdata have names of their own. A name for null would change
+ * tostring(tm.NULL), and so the partitions of plugins that hash it. */
+static void traceback_name_null(lua_State *lua)
+{
+    static const char *const phrases[][2] = {
+        {"a userdata value", "JSON null"},
+        {"two userdata values", "two JSON nulls"},
+        {"got light userdata", "got JSON null"},
+        {"got userdata)", "got JSON null)"},
+        {"compare userdata with", "compare JSON null with"},
+        {"number with userdata", "number with JSON null"},
+        {"string with userdata", "string with JSON null"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(phrases); i++) {
+        size_t bytes;
+        const char *text = lua_tolstring(lua, -1, &bytes);
+
+        if (bytes <= MESSAGE_BYTES_MAX && strstr(text, phrases[i][0]) != NULL) {
+            luaL_gsub(lua, text, phrases[i][0], phrases[i][1]);
+            lua_remove(lua, -2);
+        }
+    }
 }
 
 void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry)
@@ -21,6 +49,7 @@ void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry)
     if (lua_type(lua, -1) != LUA_TSTRING || vm_is_over_limit(vm_of(lua))) {
         return;
     }
+    traceback_name_null(lua);
     for (int level = 1;
          level < TRACEBACK_LEVELS_MAX && lua_getstack(lua, level, &at);
          level++) {

@@ -9,7 +9,8 @@
  * plugin's own file, adds " (called from FILE:LINE)" to it.
  *
  * entry: the function that the host called, or NULL. Its first line stands in
- * for a caller that a tail call has removed from the stack. MAY_LJMP. */
+ * for a caller that a tail call has removed from the stack. It also says "JSON
+ * null" where Lua says "userdata". MAY_LJMP. */
 void traceback_extend(lua_State *lua, const char *file, const lua_Debug *entry);
 
 #endif

@@ -260,7 +260,7 @@ static int trial_partition(lua_State *lua)
 {
     struct plugin *plugin = trial_check_plugin(lua, PLUGIN_PARTITIONER);
     int32_t home = PLUGIN_KEEP;
-    struct plugin_batch batch = {.homes = &home};
+    struct plugin_batch batch = {.homes = &home, .is_strict = true};
 
     batch.partitions = (int32_t)luaL_optinteger(lua, 3, TRIAL_PARTITIONS);
     luaL_argcheck(lua, batch.partitions > 0 && batch.partitions <= 10000, 3,

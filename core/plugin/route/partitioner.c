@@ -235,6 +235,7 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
     call.timed_out = batch->overruns.count > 0;
     call.ran_away = batch->overruns.runaways > 0;
     runner_leave(runner, &call);
+    runner_add(runner, RUNNER_ZERO_INDEX, batch->zero_indexes);
     return state != NULL && !call.timed_out;
 }
 

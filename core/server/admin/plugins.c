@@ -289,7 +289,8 @@ static void plugins_stats_one(struct admin_call *call,
         "batches",       "records",    "moved",        "failed",
         "timeouts",      "left_alone", "changed",      "marked",
         "dropped",       "rejected",   "dead_letters", "split_batches",
-        "split_records", "parts",      "disagreed",    "skipped"};
+        "split_records", "parts",      "disagreed",    "skipped",
+        "zero_index"};
     const struct attachment *a = use->attachment;
     struct json row =
         JSON_BEGIN(call->out, JSON_TEXT("topic", use->topic),

@@ -271,6 +271,10 @@ static const struct metric plugins[] = {
      NULL},
     {"tidemark_plugin_skipped_records_total", "counter",
      "Records that a shadow did not see, because it was too slow.", NULL},
+    {"tidemark_plugin_zero_index_records_total", "counter",
+     "Records for which a partitioner read all[0] or available[0], which is "
+     "nil.",
+     NULL},
     {"tidemark_plugin_loaded", "gauge",
      "1 if this broker could load the plugin, else 0.", NULL},
 };

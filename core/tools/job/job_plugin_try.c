@@ -121,9 +121,10 @@ static enum err try_run(struct try_job *job, const struct jsontree *request,
 static int try_command(const struct args *args, const struct jsontree *request)
 {
     struct str topic = str_of(args_value(args, "topic"));
-    struct try_job job = {.receiver = {.topic = topic, .take = try_take},
-                          .kit = {.topic = topic, .logs_all = true},
-                          .decide = {.records_max = 1, .take = try_print}};
+    struct try_job job = {
+        .receiver = {.topic = topic, .take = try_take},
+        .kit = {.topic = topic, .logs_all = true},
+        .decide = {.records_max = 1, .is_strict = true, .take = try_print}};
     struct cli cli = {.args = args};
     int64_t last = cli_number(&cli, "last", 1, TRYOUT_RECORDS_MAX, TRY_RECORDS);
 

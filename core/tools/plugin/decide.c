@@ -153,6 +153,7 @@ static void decide_place(struct decide *decide, struct arena *arena,
     batch->store.arena = arena;
     batch->homes = arena_array(arena, (size_t)batch->header->record_count,
                                sizeof(*batch->homes));
+    batch->is_strict = decide->is_strict;
     batch->skips_keyed = apply_to == ATTACHMENT_UNKEYED;
     batch->skips_unkeyed = apply_to == ATTACHMENT_KEYED;
     begin_ns = decide_now_ns();

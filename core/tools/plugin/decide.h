@@ -53,6 +53,7 @@ struct decide {
     struct decide_plugin serializers[LINEUP_SERIALIZERS_MAX];
     int32_t serializers_count;
     struct decide_plugin partitioner; /* its plugin may be NULL */
+    bool is_strict;                   /* as in struct plugin_batch */
     bool is_declared; /* the settings are the config's, and not made up */
     /* Borrowed; NULL: none. The serializers are this view's: records are only
      * fetched, between its `where` and its `select`. */

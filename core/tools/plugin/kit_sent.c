@@ -7,6 +7,7 @@
 #include "base/memtext.h"
 #include "plugin/host/plugin_shipped.h"
 #include "plugin/host/review.h"
+#include "plugin/host/slips.h"
 #include "plugin/lua/secret_reference.h"
 
 static bool kit_sent_is_file(const struct jsontree *text)
@@ -153,6 +154,7 @@ enum err kit_sent_open(struct kit *kit, const struct jsontree *request,
     row = JSON_BEGIN(stdout, JSON_BOOL("good", !err));
     if (!err) {
         review_program(kit->program, &warnings, &warnings);
+        slips_find(kit->program, &warnings, &warnings);
         kit_sent_write_manifest(&row, plugin_program_manifest(kit->program));
     }
     warned = complaint_report(&warnings);

@@ -31,6 +31,7 @@ struct run_job {
     struct print_table table;
     struct arena arena; /* of its rows */
     int32_t rows;
+    int64_t *counts; /* of the records that each partition would store */
     bool json;
 };
 
@@ -65,10 +66,9 @@ static const char *run_note(struct arena *arena,
                                             : "moves";
 }
 
-/* decide.take */
-static void run_take(void *arg, const struct decision *decision)
+static void run_take_placement(struct run_job *job,
+                               const struct decision *decision)
 {
-    struct run_job *job = arg;
     struct arena *arena = &job->arena;
 
     if (job->json) {
@@ -154,10 +154,9 @@ static struct str run_result(struct run_job *job,
                : STR_LIT("unchanged");
 }
 
-/* decide.take, with serializers */
-static void run_take_verdict(void *arg, const struct decision *decision)
+static void run_take_verdict(struct run_job *job,
+                             const struct decision *decision)
 {
-    struct run_job *job = arg;
     struct arena *arena = &job->arena;
     struct str cells[PRINT_COLUMNS_MAX];
     size_t count = 0;
@@ -182,6 +181,31 @@ static void run_take_verdict(void *arg, const struct decision *decision)
     cells[count] = run_result(job, decision);
     print_table_add(&job->table, cells);
     job->rows++;
+}
+
+/* decide.take */
+static void run_take(void *arg, const struct decision *decision)
+{
+    struct run_job *job = arg;
+
+    if (decision->fate <= CHAIN_MARKED) {
+        job->counts[decision->to]++;
+    }
+    if (job->decide.serializers_count == 0) {
+        run_take_placement(job, decision);
+    } else {
+        run_take_verdict(job, decision);
+    }
+}
+
+/* To stderr, because scripts read one row for each record from stdout. */
+static void run_print_counts(const struct run_job *job)
+{
+    fputs("records per partition:", stderr);
+    for (int32_t i = 0; i < job->decide.partitions; i++) {
+        fprintf(stderr, " %" PRId32 "=%" PRId64, i, job->counts[i]);
+    }
+    fputc('\n', stderr);
 }
 
 /* Prints the rows that there are. */
@@ -251,10 +275,16 @@ static void run_records(struct run_job *job)
                                  .columns = 7};
     }
     job->table.arena = &job->arena;
-    job->decide.take =
-        job->decide.serializers_count == 0 ? run_take : run_take_verdict;
+    job->decide.take = run_take;
+    job->counts =
+        arena_array(job->cli.args->arena, (size_t)job->decide.partitions,
+                    sizeof(job->counts[0]));
     cli_catch_signals();
     cli_check(&job->cli, run_lines(job, &job->cli.why));
+    if (job->decide.partitioner.plugin != NULL && job->decide.records > 1 &&
+        !job->json) {
+        run_print_counts(job);
+    }
     cli_take_code(&job->cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
 }
 
@@ -263,6 +293,7 @@ int plugin_verb_run(const struct args *args)
     struct run_job job = {.cli.args = args,
                           .json = args_has(args, "json"),
                           .decide.records_max = 1,
+                          .decide.is_strict = true,
                           .input.add = run_add};
     struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
                               .logs_all = true,

@@ -119,8 +119,9 @@ static struct str state_share(struct arena *arena, const struct jsontree *row,
 static struct str state_verdicts(struct arena *arena,
                                  const struct jsontree *row)
 {
-    static const char *const names[] = {"changed",  "marked",       "dropped",
-                                        "rejected", "dead_letters", "skipped"};
+    static const char *const names[] = {"changed",   "marked",       "dropped",
+                                        "rejected",  "dead_letters", "skipped",
+                                        "zero_index"};
     struct str text = STR_LIT("");
 
     if (str_eq(jsontree_member(row, "stage")->text,

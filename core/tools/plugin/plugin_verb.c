@@ -6,6 +6,7 @@
 #include "tools/plugin/option_json.h"
 #include "tools/plugin/plugin_verb.h"
 #include "plugin/host/review.h"
+#include "plugin/host/slips.h"
 #include <stdio.h>
 
 /* Prints a plugin that is good. */
@@ -48,14 +49,19 @@ static void plugin_verb_print_json(const char *file,
 static enum err plugin_verb_review(struct kit *kit, struct complaints *warnings)
 {
     const struct value_place place = {kit->files.items[0].name.ptr, 0};
+    const struct plugin_context context = kit_context(kit->topic);
     struct why why;
 
     review_program(kit->program, &kit->complaints, warnings);
+    slips_find(kit->program, &kit->complaints, warnings);
     /* Only now are the kind and so its limit known. */
     if (plugin_open(kit->program, &kit->plugin, &why) == ERR_LIMIT) {
         complaint_add(warnings, place, NULL,
                       "a broker with the default limits refuses it: %s",
                       why.text);
+    }
+    if (kit->plugin != NULL && kit->complaints.count == 0) {
+        slips_try(kit->plugin, &context, &kit->complaints);
     }
     return kit->complaints.count > 0 ? ERR_INVALID : ERR_NONE;
 }

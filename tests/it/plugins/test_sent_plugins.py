@@ -76,6 +76,11 @@ def tried(shop, source, topic="numbers", **members):
     return found
 
 
+def test_index_0_of_the_partitions_is_an_error(shop):
+    (row,) = tried(shop, "return function(_, all) return all[0] end", last=1)
+    assert "add 1" in row["error"]
+
+
 def test_a_serializer_shows_before_after_verdict_and_log(shop):
     found = tried(shop, serializer("""local n = tonumber(record.value)
       print("saw", n)
