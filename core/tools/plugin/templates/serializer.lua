@@ -41,7 +41,7 @@ return {
     if type(value) ~= "table" then
       return tm.reject("the value is not a JSON object")
     end
-    if value[field] == nil then
+    if value[field] == nil or value[field] == tm.NULL then
       return tm.reject(field .. " is missing")
     end
   end,

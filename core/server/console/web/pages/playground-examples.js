@@ -10,12 +10,13 @@ export const EXAMPLES = [
 return {
   api = 1,
   on_produce = function(record)
-    if type(record:json()) ~= "table" then
-      return tm.dead_letter("not a JSON object")
-    end
-    return tm.json.edit(record.value, {
+    local ok, value = pcall(tm.json.edit, record.value, {
       set = { size = record.value_size },
     })
+    if not ok then
+      return tm.dead_letter("not a JSON object")
+    end
+    return value
   end,
 }
 `,
@@ -34,7 +35,8 @@ return {
     field = options.field
   end,
   on_produce = function(record)
-    if record:json(field) == nil then
+    local value = record:json(field)
+    if value == nil or value == tm.NULL then
       return tm.dead_letter(field .. " is missing")
     end
   end,
