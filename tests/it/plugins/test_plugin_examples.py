@@ -19,16 +19,16 @@ OTHERS = ["{}", "[1]", "7", "null"]
 # partition, or: - unchanged, c changed, r rejected, d dropped or a dead letter,
 # ! failed with a reason.
 EXPECTED = {
-    "README.md big-orders": ("total", "11110111 11 111"),
-    "PARTITIONERS.md by-customer": ("customer.id", "12221!!! -- ---"),
-    "PARTITIONERS.md by-customer-v2": ("customer.id", "90003!!! -- ---",
-                                       "vip=42"),
-    "SERIALIZERS.md has-id": ("id", "-------- rr rrr"),
-    "SERIALIZERS.md large": ("total", "dddd-ddd dd ddd"),
-    "DEAD-LETTERS.md in-euros": ("currency", "cccccccc cc !!!"),
-    "FORMATS.md add-currency": ("currency", "-------- cc !!!"),
-    "LIBRARY.md pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
-    "views.md adults": ("born", "dddddddd dd ddd"),
+    "README big-orders": ("total", "11110111 11 111"),
+    "PARTITIONERS by-customer": ("customer.id", "12221!!! -- ---"),
+    "PARTITIONERS by-customer-v2": ("customer.id", "90003!!! -- ---",
+                                    "vip=42"),
+    "SERIALIZERS has-id": ("id", "-------- rr rrr"),
+    "SERIALIZERS large": ("total", "dddd-ddd dd ddd"),
+    "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
+    "FORMATS add-currency": ("currency", "-------- cc !!!"),
+    "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
+    "views adults": ("born", "dddddddd dd ddd"),
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
     "templates partitioner": ("country", "12------ -- ---"),
@@ -52,7 +52,7 @@ def examples():
         for name, source in re.findall(
                 r"```lua\n-- plugins/([\w-]+)\.lua\n(.*?)```", page.read_text(),
                 re.S):
-            found[f"{page.name} {name}"] = source
+            found[f"{page.stem} {name}"] = source
     for files in ("core/docs/tutorial/*", "core/tools/plugin/templates/*",
                   "plugins/by-*"):
         for file in ROOT.glob(f"{files}.lua"):

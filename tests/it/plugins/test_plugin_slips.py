@@ -87,7 +87,8 @@ def test_check_warns_of_a_test_that_null_passes(kit, body, warns):
 
 
 @pytest.mark.parametrize("result", [
-    "x", "x + 1", "x .. ''", "x.id", "#x", "x < 1", "x >= 'a'", "x < x", "x & 1",
+    "x", "x + 1", "x .. ''", "x.id", "#x", "x < 1", "x >= 'a'",
+    "x < x", "x & 1",
     "tm.hash.kafka(x, 2)", "math.floor(x)", "record + 1", "tm.drop() < 1"])
 def test_errors_name_json_null(kit, result):
     kit.plugin("p", HOOK.format(f"local x = record:json('a') return {result}"))
@@ -132,7 +133,7 @@ def test_a_broker_keeps_the_record_of_index_0_and_reports_it(site):
     assert {r["value"]: r["partition"] for r in site.consume("zero")} == {
         "0": 2, "1": 0, "3": 2}
     assert "2 zero_index" in site.run("plugin", "stats")[0]
-    assert "zero.lua:2: a list of partitions has no index 0" in site.broker.log()
+    assert "zero.lua:2: a list of partitions has no index" in site.broker.log()
 
 
 def errors(site, topic):

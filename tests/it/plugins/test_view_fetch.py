@@ -293,7 +293,9 @@ def test_a_plugin_hides_records_and_its_failures_are_skipped(site, raw, topic):
     assert len(read(raw, view)) == 5
     declare(site, topic, 'serializers = { "obey", "lower" }')
     assert read(raw, view) == [(0, b"keep"), (5, view.encode())]
-    assert first_error(site, view) == ("obey", 2, 2)
+    assert first_error(site, view) == ("obey", 2, 1)
+    until(lambda: select(site.broker, "select 1 from plugin_errors where "
+                         f"topic = '{view}' and offset = 3 and count = 1"))
 
 
 @pytest.mark.parametrize("policy", [

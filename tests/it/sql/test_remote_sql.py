@@ -391,7 +391,8 @@ def test_a_user_who_may_describe_nothing_gets_a_warning(shop):
     shop.add_user("sender", "--write", "orders")
     users = {**shop.users, **{u: shop.remote(u) for u in ("blind", "sender")}}
     for user, table, lacks in [
-            ("blind", "lag", "topic and no group"), ("blind", "topics", "topic"),
+            ("blind", "lag", "topic and no group"),
+            ("blind", "topics", "topic"),
             ("blind", "partitions", "topic"), ("blind", "members", "group"),
             ("sender", "lag", "group"), ("sender", "topics", None),
             ("ann", "lag", None), (BOSS, "lag", None)]:
