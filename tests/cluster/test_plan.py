@@ -4,6 +4,7 @@ import time
 
 import calls
 from cluster import until
+from commands import command
 
 TOPICS = """topics = { all = { replication_factor = 3 },
   spread = { partitions = %d, replication_factor = 1, %s } }
@@ -73,3 +74,25 @@ def test_brokers_with_different_defaults_are_named(new_cluster, tmp_path):
                               cluster[1].data).stdout
     until("the plan names broker 3", lambda: (
         "broker 3 runs with 1d; the brokers have different defaults" in plan()))
+
+
+def test_fewer_replicas_are_a_loss(cluster, tmp_path):
+    node = cluster[1]
+    config = tmp_path / "topics.lua"
+    where = ("--config", config, "--data", node.data)
+    config.write_text("topics = { free = {}, t = { replication_factor = 3 } }")
+    node.cli("apply", *where, "--yes")
+    assert ("free = { partitions = 1 },\n"
+            "  t = { partitions = 1, replication_factor = 3 },"
+            ) in node.cli("export", *where).stdout
+
+    fewer = "topics = { free = { replication_factor = 1 }, t = {} }"
+    config.write_text(fewer + " strict = true")
+    done = node.cli("apply", *where, "--yes", status=1)
+    assert "warning: this would delete 2 of 3 replicas" in done.stdout
+    assert "needs --allow-delete" in done.stderr
+    config.write_text(fewer)
+    assert "delete replicas of 1 topic?" in command(
+        "apply", *where, answer="y\nn", code=1).stderr
+    assert "deletes replicas" in node.cli("apply", *where, "--yes").stderr
+    assert "replication_factor = 1" in node.cli("export", *where).stdout

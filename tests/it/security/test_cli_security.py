@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import re
+import socket
 import subprocess
 import uuid
 
@@ -51,6 +52,14 @@ class Laptop:
 @pytest.fixture
 def laptop(tmp_path):
     return Laptop(tmp_path)
+
+
+@pytest.fixture
+def closed():
+    """A port that this test holds, and that refuses connections."""
+    with socket.socket() as holder:
+        holder.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{holder.getsockname()[1]}"
 
 
 @pytest.fixture
@@ -349,10 +358,10 @@ def test_a_saved_default_leaves_local_scripts_alone(secure, laptop, name):
 
 
 @pytest.mark.slow
-def test_a_pasted_password_may_have_blanks_around_it(laptop):
+def test_a_pasted_password_may_have_blanks_around_it(laptop, closed):
     keyboard, terminal = pty.openpty()
     with subprocess.Popen(
-            [clients.PROGRAM, "profile", "add", "p", "--server", "localhost:1",
+            [clients.PROGRAM, "profile", "add", "p", "--server", closed,
              "--user", "u"], env=laptop.env, stdin=terminal,
             stderr=subprocess.PIPE, start_new_session=True) as adder:
         os.close(terminal)
@@ -415,12 +424,13 @@ def test_a_long_consume_logs_in_again(laptop, start_plain):
                 consumer.kill()
 
 
-def test_profiles_are_private_and_survive_each_other(laptop):
+def test_profiles_are_private_and_survive_each_other(laptop, closed):
     adders = [subprocess.Popen(
-        [clients.PROGRAM, "profile", "add", f"p{i}", "--server", "localhost:1"],
+        [clients.PROGRAM, "profile", "add", f"p{i}", "--server", closed],
         env=laptop.env, stdout=subprocess.DEVNULL) for i in range(8)]
     assert [adder.wait() for adder in adders] == [0] * 8
-    laptop.add("prod", "broker.invalid:9092")
+    # This spelling counts as another machine, which implies TLS.
+    laptop.add("prod", closed.replace("127.0.0.1", "127.1"))
     laptop.run("profile", "use", "prod")
     assert laptop.file.stat().st_mode & 0o777 == 0o600
     listed = laptop.run("profile", "list", "--json")
@@ -432,7 +442,7 @@ def test_profiles_are_private_and_survive_each_other(laptop):
     laptop.file.chmod(0o644)
     assert "chmod 600" in laptop.run("profile", "list")
     told = laptop.run("topic", "list", "--profile", "p0", code=1)
-    assert "chmod 600" in told and 'localhost:1 (profile "p0")' in told
+    assert "chmod 600" in told and f'{closed} (profile "p0")' in told
     assert 'did you mean "prod"' in laptop.run("profile", "use", "prd", code=1)
     laptop.run("profile", "remove", "prod")
     assert json.loads(laptop.file.read_text())["current"] is None
@@ -441,3 +451,44 @@ def test_profiles_are_private_and_survive_each_other(laptop):
     laptop.file.write_text('{"profiles": {"a": {"password": "hunter2')
     told = laptop.run("topic", "list", "--profile", "a", code=1)
     assert str(laptop.file) in told and "hunter2" not in told
+
+
+def test_a_new_profile_is_tried(secure, laptop):
+    def add(server, *flags, password=PASSWORD):
+        return laptop.run("profile", "add", "p", "--server", server, "--user",
+                          BOSS, "--password-file", "-", *flags, data=password)
+    ca = ("--ca", secure.ca)
+    prefixed = f"SASL_SSL://{secure.bootstrap}"
+    assert "does not work now" in add(secure.bootstrap, *ca, password="no")
+    assert "not trusted" in add(prefixed)
+    assert "warning" not in add(prefixed, *ca)
+    laptop.run("cluster", "status", "--profile", "p")
+    laptop.file.write_text('{"profiles": {\n"a": {"server": "x"},\n}}')
+    assert "line 3" in laptop.run("profile", "list", code=1)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("client", ["Java", "librdkafka"])
+def test_a_profile_is_read_from_the_printed_settings(secure, laptop, name,
+                                                     client, encoding):
+    user = name + ' é"\\😀'
+    block = re.search(rf"^# {client}.*?\n\n", secure.run("user", "add", user),
+                      re.S | re.M)[0]
+    block = block.replace(" required ", " required \\\n   ")
+    (laptop.path / "c").write_text(block, encoding, newline="\r\n")
+    assert "warning" not in laptop.run("profile", "add", "p",
+                                       "--command-config", "c")
+    saved, = rows(laptop.run("profile", "list", "--json"))
+    assert (saved["user"], saved["tls"]) == (user, True)
+
+
+def test_missing_rights_do_not_look_like_an_empty_cluster(secure, name):
+    secure.run("topic", "create", name)
+    secure.add_user(name)
+    remote = secure.remote(name)
+    for noun in "topic", "group":
+        assert f"may describe no {noun}" in remote.run(noun, "list", code=0)[2]
+        secure.run("acl", "allow", name, "read", f"--{noun}", "unused")
+        assert remote.run(noun, "list", code=0)[2] == ""
+    secure.run("acl", "allow", name, "read", "--topic", name)
+    assert "needs the right describe_configs" in remote.run("export", code=1)[2]

@@ -1,0 +1,103 @@
+"""A plan tries serializers and views on stored records, and an apply changes
+rights and views in a safe order."""
+import json
+import re
+
+import pytest
+
+import test_declared_security
+from test_apply import Site
+
+pytestmark = pytest.mark.ours
+
+
+@pytest.fixture(params=["", '"flip"'], ids=["plain", "encoded"])
+def plan(request, tmp_path, start_broker):
+    site = Site(tmp_path, start_broker())
+
+    def declare(serializers, view):
+        views = f'views = {{ v = {{ from = "t", {view} }} }}' if view else ""
+        site.declare(f"{{ t = {{ partitions = 100, serializers = {{ "
+                     f"{serializers} {request.param} }} }} }} {views}")
+
+    def plan(serializers="", view="", verb=("plan",)):
+        declare(serializers, view)
+        return site.run(*verb, code=2 if verb[0] == "plan" else 0)[0]
+    plan(verb=("apply", "--yes"))
+    site.run("produce", "t", '{"id":1,"email":"a","cards":[{"no":4}]}',
+             '{"id":2,"email":"b"}', '{"id":3,"km":5}')
+    return plan
+
+
+def warnings(text):
+    return re.findall(r"^  \^ .* warning: (.*?)(?:: .*)?$", text, re.M)
+
+
+def test_serializers_are_tried(plan):
+    told = plan('{ "redact", mask = { "emial" } },')
+    assert 'redact: mask ["emial"]; redact changes 0 of the last 3' in told
+    for on in "produce", "fetch":
+        told = plan('{ "redact", mask = { "email", "cards.no", "phnoe" }, '
+                    f'on = "{on}" }},')
+        assert "redact changes 2 of the last 3 records" in told
+        assert warnings(told) == [
+            'redact names "phnoe", which is in 0 of the last 3 records']
+    schema = '{ "json-schema", schema = { required = { "km" } }, %s },'
+    for more, action in (("", " would reject"),
+                         ('on_error = "drop"', " would drop"),
+                         ('mode = "shadow"', ", once it is live, would reject")):
+        assert warnings(plan(schema % more)) == [
+            f"json-schema{action} 2 of the last 3 records"]
+    assert json.loads(plan(schema % "", verb=("plan", "--json")))["trials"] == [
+        {"plugin": "json-schema", "records": 3, "changed": 0, "refused": 2}]
+    plan('{ "redact", mask = { "id" }, on = "fetch" },', "", ("apply", "--yes"))
+    assert "redact no longer runs at a fetch" in warnings(plan())[0]
+
+
+def test_a_field_that_no_record_has_is_named(plan):
+    told = plan(view='select = { "id", "kms", "km" }, where = { '
+                '["value.id"] = 1, ["value.secert"] = { exists = false } }')
+    assert warnings(told) == [
+        f'{part} names "{path}", which is in 0 of the last 3 records'
+        for part, path in (("where", "value.secert"), ("select", "kms"))]
+
+
+def test_a_plan_counts_topics_and_gives_readable_units(tmp_path, start_broker):
+    site = Site(tmp_path, start_broker())
+    site.declare("{ t = { partitioner = 'first', config = { "
+                 "['retention.ms'] = 604800, ['retention.bytes'] = '10GB' } } }")
+    told = site.apply()[0]
+    assert "(10GB)" in told and "604800 (about 10.1m)" in told
+    assert "Plan: 1 to create.\n" in told
+
+
+RIGHTS = """topics = { t = {} }
+views = { v = { from = "t", select = { "%s" } } }
+security = { users = { shop = { password = secret("file:shop.pw") } }, acls = {
+  { principal = "User:shop", cluster = true, allow = "alter" },
+  { principal = "User:%s", topic = "v", allow = "read" },
+  { principal = "User:stays", topic = "%s", allow = "read" } } }
+"""
+
+
+@pytest.mark.parametrize("way", ["apply", "saved", "remote", "reload", "start"])
+def test_a_view_changes_between_the_revocation_and_the_grant(
+        start_broker, tmp_path, way):
+    site = test_declared_security.Site(start_broker, tmp_path,
+                                       RIGHTS % ("id", "old", "v"))
+    before = 0 if way == "start" else len(site.broker.log())
+    site.config.write_text(RIGHTS % ("wage", "new", "v*"))
+    if way == "saved":
+        site.plan("--out", tmp_path / "plan")
+        site.run("apply", tmp_path / "plan")
+    elif way == "remote":
+        site.add_runner()
+        site.remote("apply", "--yes", "--config", site.config)
+    else:
+        {"apply": site.apply, "reload": site.reload,
+         "start": site.broker.restart}[way]()
+    log = site.broker.log()[before:]
+    assert re.findall(r'User:(?:old|new|stays)|view "?v', log.replace(
+        '"', "")) == ["User:stays", "User:old", "User:stays", "view v",
+                      "User:new"], log
+    site.plan(code=0)
