@@ -310,10 +310,15 @@ void args_refuse_doubts(void)
     args_refuses_doubts = true;
 }
 
+bool args_is_by_person(void)
+{
+    return args_refuses_doubts || isatty(STDIN_FILENO);
+}
+
 int args_doubt(const struct args_command *command, const char *option,
                const char *text)
 {
-    if (args_refuses_doubts || isatty(STDIN_FILENO)) {
+    if (args_is_by_person()) {
         return args_misused(command, "--%s: %s", option, text);
     }
     fprintf(stderr, "warning: --%s: %s\n", option, text);

@@ -90,6 +90,8 @@ MUST_USE int args_doubt(const struct args_command *command, const char *option,
                         const char *text);
 /* The commands of this process come from the console. */
 void args_refuse_doubts(void);
+/* Whether a person gave the command. */
+bool args_is_by_person(void);
 
 /* The verb of a command: "list" of "topic list"; null where it has none. */
 struct str args_verb(const struct args_command *command);

@@ -97,6 +97,7 @@ static bool settings_read_file(struct settings_work *work)
         .dotted = "node = { config = { ... } }",
         .take_nil = work->input->only_finds_broker ? NULL : settings_take_nil,
         .arg = work,
+        .warnings = &work->warnings,
     };
     struct value root;
 

@@ -327,6 +327,22 @@ static void load_check_place(struct plugin_taken *p,
     }
 }
 
+static void load_check_durations(const struct plugin_taken *p,
+                                 const struct plugin_manifest *manifest)
+{
+    for (size_t i = 0; i < p->options.table.count; i++) {
+        struct setting_given given = *p->given;
+
+        given.value = &p->options.table.items[i];
+        for (size_t j = 0; j < manifest->options_count; j++) {
+            if (str_eq(manifest->options[j].name, p->options.table.keys[i]) &&
+                str_eq(manifest->options[j].type, STR_LIT("duration"))) {
+                (void)settings_check_months(p->work, &given, false);
+            }
+        }
+    }
+}
+
 /* Loads it with the partitions that the topic will have. is_new: no other topic
  * has had this source, so its lines are reviewed. */
 static void load_try(struct plugin_taken *p, bool is_new)
@@ -344,6 +360,7 @@ static void load_try(struct plugin_taken *p, bool is_new)
         settings_describe_plugin(p->out, plugin_program_manifest(program),
                                  &out->arena);
         load_check_place(p, plugin_program_manifest(program));
+        load_check_durations(p, plugin_program_manifest(program));
         /* Only the broker can load a plugin with its real secrets. */
         if (!p->is_wrong && p->work->input->sender != NULL &&
             settings_allow_secrets(NULL, p->out->spec.options, NULL) ==

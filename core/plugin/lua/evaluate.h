@@ -74,6 +74,7 @@ struct evaluate_input {
      * be NULL. */
     bool (*take_nil)(void *arg, const struct evaluate_nil *lost);
     void *arg;
+    struct complaints *warnings; /* of a file that cannot be watched for nil */
 };
 
 /* Runs the file. *root is a map of the globals, in the arena of complaints.

@@ -85,6 +85,13 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
     if (luaL_loadbufferx(lua, rewritten.ptr, rewritten.len, chunk, "t") !=
         LUA_OK) {
         lua_pop(lua, 1); /* The file is at a limit of Lua: it runs as it is. */
+        if (e->input->warnings != NULL) {
+            complaint_add(
+                e->input->warnings,
+                (struct value_place){e->files[e->file_count - 1].path, 0}, NULL,
+                "this file is too complex to be checked for nil, so a view may "
+                "lose a condition unnoticed: split or simplify it");
+        }
         return;
     }
     lua_remove(lua, -2);

@@ -14,6 +14,8 @@ struct sites_walk {
     const char *file;
     struct lexer now;
     struct lexer last; /* the token before */
+    bool
+        is_literal; /* that token ends a value which a bracket would not call */
 };
 
 static void sites_step(struct sites_walk *walk);
@@ -24,12 +26,6 @@ void nil_sites_insert(struct nil_sites *sites, const char *at, const char *text)
 
     *ARRAY_PUSH_LEAN(sites->arena, sites->insertions, sites->insertions_count) =
         (struct nil_insertion){at, text, order};
-}
-
-static void sites_next(struct sites_walk *walk)
-{
-    walk->last = walk->now;
-    lexer_next(&walk->now);
 }
 
 static bool sites_is_sign(const struct lexer *token, const char *signs)
@@ -60,13 +56,31 @@ static bool sites_ends_operand(const struct lexer *token)
                           " and or not return in if elseif while until ");
 }
 
+static void sites_next(struct sites_walk *walk)
+{
+    const struct lexer *now = &walk->now;
+
+    walk->is_literal =
+        now->kind == LEXER_NUMBER ||
+        sites_is_word(now, " end true false nil ") ||
+        (now->kind == LEXER_TEXT && !sites_ends_operand(&walk->last)) ||
+        (sites_is_sign(now, "~") && sites_ends_operand(now));
+    walk->last = walk->now;
+    lexer_next(&walk->now);
+}
+
+static bool sites_opens_statement(const struct sites_walk *walk)
+{
+    return walk->is_literal && lexer_is_sign(&walk->now, '(');
+}
+
 /* Whether the token follows a whole expression: it closes or separates
  * something, or begins a statement. */
 static bool sites_is_behind(const struct sites_walk *walk)
 {
     const struct lexer *now = &walk->now;
 
-    return sites_is_sign(now, ",;)]}") ||
+    return sites_is_sign(now, ",;)]}") || sites_opens_statement(walk) ||
            (sites_is_sign(now, "~") && now->begin[0] == ':') ||
            (now->kind == LEXER_NAME && sites_ends_operand(&walk->last) &&
             !sites_is_word(now, " and or "));
@@ -142,14 +156,14 @@ static void sites_table(struct sites_walk *walk)
         is_watched |= sites_field(walk);
     }
     sites_next(walk);
+    walk->is_literal = !is_argument;
     if (!is_watched) {
         return;
     }
     nil_sites_insert(sites, begin,
                      is_argument ? "(" NIL_CALL_TABLE : " " NIL_CALL_TABLE);
-    /* A statement that begins with a bracket must not call the result. */
-    if (is_argument || lexer_is_sign(&walk->now, '(')) {
-        nil_sites_insert(sites, walk->last.at, is_argument ? ")" : ";");
+    if (is_argument) {
+        nil_sites_insert(sites, walk->last.at, ")");
     }
 }
 
@@ -261,6 +275,10 @@ static bool sites_assignment(struct sites_walk *walk)
 /* Moves over a token, a whole constructor or a whole assignment. */
 static void sites_step(struct sites_walk *walk)
 {
+    /* The bracket must not call the result of an inserted call. */
+    if (sites_opens_statement(walk)) {
+        nil_sites_insert(walk->sites, walk->now.begin, ";");
+    }
     if (lexer_is_sign(&walk->now, '{')) {
         sites_table(walk);
     } else if (walk->now.kind != LEXER_NAME ||

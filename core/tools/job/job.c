@@ -220,7 +220,9 @@ int job_main(const struct args_group *groups, size_t count)
     job_read_input(&job);
     job_limit(&job);
     ask_as_job();
-    args_refuse_doubts();
+    if (jsontree_member(job.input, "is_console")->whole != 0) {
+        args_refuse_doubts();
+    }
     (void)memtext_open(&job.rows);
     code = job_run(&job, jsontree_member(job.request, "verb")->text);
     job_send(&job);

@@ -24,6 +24,7 @@
 #include "tools/sql/sql_remote.h"
 #include "server/admin/texts.h"
 #include "tools/sql/time_functions.h"
+#include "base/args.h"
 
 #include <sqlite3.h>
 #include <time.h>
@@ -64,12 +65,15 @@ static void sql_now(sqlite3_context *context, int count, sqlite3_value **values)
 /* ago('1d'): the time one day ago. */
 static void sql_ago(sqlite3_context *context, int count, sqlite3_value **values)
 {
-    const struct sql *sql = sqlite3_user_data(context);
+    struct sql *sql = sqlite3_user_data(context);
     const char *text = (const char *)sqlite3_value_text(values[0]);
     int64_t ms;
 
     (void)count;
-    if (text != NULL && units_duration(str_of(text), &ms)) {
+    if (units_check_months(str_of(text), &sql->warning) != ERR_NONE &&
+        args_is_by_person()) {
+        sqlite3_result_error(context, sql->warning.text, -1);
+    } else if (text != NULL && units_duration(str_of(text), &ms)) {
         sqlite3_result_int64(context, sql->now_ms - ms);
     } else if (text != NULL) {
         sqlite3_result_error(

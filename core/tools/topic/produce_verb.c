@@ -225,14 +225,17 @@ static enum err produce_open(struct produce_job *job,
     struct metadata_response before;
     enum err err =
         client_metadata(client, &wanted, job->cli.args->arena, &before, why);
-    bool is_new = !err && before.topics_count == 1 &&
-                  client_error(before.topics[0].error_code) ==
-                      ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    enum err state = !err && before.topics_count == 1
+                         ? client_error(before.topics[0].error_code)
+                         : ERR_NONE;
 
+    if (state == ERR_TOPIC_AUTHORIZATION_FAILED) {
+        return client_topic_error(state, options->topic, STR_NULL, why);
+    }
     if (!err || client_is_failover(client, err)) {
         err = sender_open(client, options, &job->sender, why);
     }
-    if (!err && is_new) {
+    if (!err && state == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
         fprintf(stderr, "note: created topic \"%s\"\n", options->topic.ptr);
     }
     return err;

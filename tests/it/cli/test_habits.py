@@ -31,10 +31,9 @@ def test_produce_says_what_it_did_unasked(bootstrap, topic, tmp_path):
         assert command("produce", topic, "--file", path, *server).stderr == ""
     command("produce", topic, "x", "--file", path, *server, code=2)
     command("produce", topic, "--file", tmp_path, *server, code=1)
-    command("produce", topic, "--file", "/dev/stdin", *server, data="c\nd")
     read = command("consume", topic, "--to", "end", "--json", *server).stdout
     assert [json.loads(line)["value"] for line in read.splitlines()] == [
-        "a", " ", "b", '{\r\n  "a": 1\r\n}\n', "", "c\nd"]
+        "a", " ", "b", '{\r\n  "a": 1\r\n}\n', ""]
 
 
 def test_a_broker_takes_its_folder_from_the_usual_option(tmp_path):

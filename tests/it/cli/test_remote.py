@@ -26,6 +26,7 @@ SUPERUSER = {"log.files", "log.render", "log.aborted", "backup.partitions",
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
          "transactional_id": "hidden", "serial": 1,
+         "topics": ["hidden"], "delete": True,
          "query": "select * from records where topic = 'hidden'",
          "groups": [{"group": "hidden", "topics": [
              {"topic": "hidden", "offsets": [[0, 1, 0]]}]}]}

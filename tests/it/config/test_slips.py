@@ -145,9 +145,10 @@ def test_a_broker_keeps_the_retention_that_is_stored(tmp_path, start_broker):
 
 
 def test_other_months_are_refused_only_by_a_strict_file(tmp_path):
-    text = 'limits = { idle = "6M" } storage = { segment_age = "6M" }'
-    assert check(tmp_path, text, 0).count(MONTHS) == 2
-    assert check(tmp_path, text + " strict = true", 1).count(MONTHS) == 2
+    text = """limits = { idle = "6M" } storage = { segment_age = "6M" }
+      topics = { t = { partitioner = { "time-bucket", every = "6M" } } }"""
+    assert check(tmp_path, text, 0).count(MONTHS) == 3
+    assert check(tmp_path, text + " strict = true", 1).count(MONTHS) == 3
     assert "ms, s, m, h, d or w; -1 is forever" in check(
         tmp_path, 'defaults = { config = { ["retention.ms"] = "1y" } }', 1)
 
@@ -170,6 +171,7 @@ def test_months_in_a_query(bootstrap):
     words = ("sql", "select ago('6M') > ago('1w')", "--server", bootstrap)
     done = command(*words)
     assert MONTHS in done.stderr and done.stdout.split()[-1] == "1"
+    assert MONTHS in command(*words, code=1, answer="").stderr
 
 
 def test_a_broker_says_that_nobody_can_log_in(tmp_path, start_broker):

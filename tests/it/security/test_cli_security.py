@@ -319,6 +319,7 @@ def test_export_needs_no_login_in_its_profile(laptop, start_broker):
 
 def test_a_default_login_stays_with_its_servers(secure, laptop, start_plain):
     other = start_plain("SCRAM-SHA-256")
+    laptop.run("topic", "create", "t", "--data", other.dir())
     seen = []
     with Proxy(other.bootstrap, {"SaslAuthenticate": seen.append}) as proxy:
         laptop.add("p", secure.bootstrap, "--no-tls")

@@ -408,7 +408,7 @@ def test_the_plan_names_clients_that_would_lose_a_right(site):
         who = ("User:shop", s.bootstrap.rpartition(":")[0])
         assert warnings(security(acls=[WRITE])) == [
             (*who, 'would lose read on topic "prices"')]
-        assert "- client User:shop" in s.plan()
+        assert "^ client User:shop" in s.plan()
         assert not warnings(security(acls=[WRITE, READ.replace("prices", "*")]))
         assert warnings(security(acls=[WRITE, READ, """{ principal = "Role:eu",
             topic = "orders.us", deny = "all" }"""])) == [

@@ -3,6 +3,7 @@
 
 #include "base/memtext.h"
 #include "lib/fixture.h"
+#include "tools/cli/folder.h"
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -120,6 +121,28 @@ static void each_question_reads_a_line_and_only_y_agrees(void **state)
     assert_ends(ARGS_FAILED, "wipe? [y/N] all? [y/N] nothing was wiped\n");
 }
 
+static bool warns_of(const char *config)
+{
+    FILE *file = tmpfile();
+    size_t before = memtext_get(&said).len;
+
+    fputs(config, file);
+    fflush(file);
+    folder_warn_of_other_broker(
+        arena_printf(&arena, "/proc/self/fd/%d", fileno(file)).ptr);
+    fclose(file);
+    return memtext_get(&said).len > before;
+}
+
+static void a_config_with_another_address_gets_a_warning(void **state)
+{
+    assert_false(warns_of("topics = {}"));
+    assert_false(warns_of("listeners = { { bind = '127.0.0.1:9092' } }"));
+    assert_false(warns_of("listeners = { { bind = env 'NOT_SET' } }"));
+    assert_true(warns_of("listeners = { { bind = '127.0.0.1:9099' } }"));
+    assert_true(warns_of("listeners = { { bind = '127.0.0.2:9092' } }"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -128,6 +151,7 @@ int main(void)
         TEST(later_steps_do_nothing_after_a_failure),
         TEST(check_reports_each_error_and_keeps_the_first_code),
         TEST(a_number_outside_its_range_is_misuse),
+        TEST(a_config_with_another_address_gets_a_warning),
         TEST(yes_needs_no_terminal),
         TEST(a_question_without_a_terminal_is_misuse),
         TEST(each_question_reads_a_line_and_only_y_agrees),
