@@ -45,19 +45,22 @@ int condition_order(const void *a, const void *b)
 static bool condition_is_in_range(const struct condition *c,
                                   const struct condition_value *field)
 {
+    int gap = c->is_exclusive ? 1 : 0;
+
     return (str_is_null(c->min.text) ||
             (field->kind == c->min.kind &&
-             condition_order(field, &c->min) >= 0)) &&
-           (str_is_null(c->max.text) || (field->kind == c->max.kind &&
-                                         condition_order(field, &c->max) <= 0));
+             condition_order(field, &c->min) >= gap)) &&
+           (str_is_null(c->max.text) ||
+            (field->kind == c->max.kind &&
+             condition_order(&c->max, field) >= gap));
 }
 
-static bool condition_is_listed(const struct condition *c,
-                                const struct condition_value *field)
+static bool condition_passes_list(const struct condition *c,
+                                  const struct condition_value *field)
 {
     return c->values_count == 0 ||
-           bsearch(field, c->values, c->values_count, sizeof(*c->values),
-                   condition_order) != NULL;
+           (bsearch(field, c->values, c->values_count, sizeof(*c->values),
+                    condition_order) == NULL) == c->is_exclusive;
 }
 
 /* A longer text may have been cut, so it is nobody's name. */
@@ -113,7 +116,7 @@ bool condition_passes_bytes(const struct condition *c, struct str bytes,
     struct condition_value field = {
         str_is_null(bytes) ? JSONSCAN_NULL : JSONSCAN_TEXT, bytes};
 
-    if (c->must_be_missing || !condition_is_listed(c, &field)) {
+    if (c->must_be_missing || !condition_passes_list(c, &field)) {
         return false;
     }
     if ((c->min.kind == JSONSCAN_NUMBER || c->max.kind == JSONSCAN_NUMBER) &&
@@ -199,9 +202,25 @@ bool condition_passes_json(const struct condition *c,
         field.kind = str_is_null(start) ? JSONSCAN_NULL : JSONSCAN_TEXT;
         field.text = start;
     }
-    return !c->must_be_missing && condition_is_listed(c, &field) &&
+    return !c->must_be_missing && condition_passes_list(c, &field) &&
            condition_is_in_range(c, &field) &&
            condition_passes_text(c, start, reader) &&
            (c->contains.len == 0 ||
             condition_json_contains(value, start, c->contains));
+}
+
+static bool condition_is_json(struct str bytes)
+{
+    struct jsonscan scan = {.at = bytes.ptr, .end = bytes.ptr + bytes.len};
+    struct jsonscan_value value;
+
+    return jsonscan_read(&scan, &value) && jsonscan_ends(&scan);
+}
+
+bool condition_is_found_in(const struct condition *c, struct str bytes)
+{
+    return condition_bytes_contain(bytes, c->contains) ||
+           (condition_bytes_contain(bytes, STR_LIT("\\")) &&
+            condition_is_json(bytes) &&
+            condition_escaped_contains(bytes, c->contains));
 }

@@ -11,8 +11,9 @@ enum { CONDITION_TEXT_BYTES_MAX = 1024 }; /* of a text in a test */
 enum condition_place {
     CONDITION_KEY,
     CONDITION_HEADER,
-    CONDITION_VALUE, /* all of it, as bytes */
-    CONDITION_JSON,  /* a field of the value */
+    CONDITION_VALUE,        /* all of it, as bytes */
+    CONDITION_JSON,         /* a field of the value */
+    CONDITION_KEY_OR_VALUE, /* only in `--where`, and only with `contains` */
 };
 
 /* A value that a field is compared with. */
@@ -37,6 +38,9 @@ struct condition {
     bool must_be_missing; /* then there is no other test */
     bool must_be_user;
     bool must_be_role;
+    /* The field must not equal the values, min or max. Only `--where` sets it,
+     * so a stored view has no form for it. */
+    bool is_exclusive;
 };
 
 /* The client that reads. Zero has no name and no roles. Texts are borrowed. */
@@ -62,5 +66,8 @@ bool condition_passes_bytes(const struct condition *condition, struct str bytes,
 bool condition_passes_json(const struct condition *condition,
                            const struct jsonscan_value *value,
                            const struct condition_reader *reader);
+/* Whether a key or value has the text of `contains`, also behind JSON's
+ * escapes. bytes: null is accepted. */
+bool condition_is_found_in(const struct condition *condition, struct str bytes);
 
 #endif

@@ -165,6 +165,11 @@ bool where_matches(const struct where *where, const struct record *record,
             (str_is_null(value) || !condition_passes_bytes(c, value, reader))) {
             return false;
         }
+        if (c->place == CONDITION_KEY_OR_VALUE &&
+            !condition_is_found_in(c, record->key) &&
+            !condition_is_found_in(c, value)) {
+            return false;
+        }
     }
     return where->paths.children == NULL ||
            (!str_is_null(value) && where_json_passes(where, value, reader));

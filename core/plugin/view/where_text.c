@@ -1,28 +1,39 @@
 /* where_text.c - see where_text.h.
  *
- * A text becomes the data that a config would give for the same condition. */
+ * A text becomes the data that a config would give for the same condition.
+ * Numbers are added afterwards, because that data would round the long ones. */
 #include "plugin/view/where_text.h"
 
+#include "plugin/lua/lookalike.h"
 #include "plugin/view/condition_take.h"
+#include <stdlib.h>
 
 #define WHERE_TEXT_FORMS                                                       \
-    "write FIELD=A,B, FIELD>=A, FIELD<=A, FIELD^=PREFIX, FIELD*=PART, FIELD "  \
-    "or !FIELD"
+    "write FIELD=A,B, FIELD or !FIELD, or use !=, >, >=, <, <=, ^= (begins "   \
+    "with) or *= (contains)"
 
 struct where_sign {
     const char *sign;
     const char *test; /* NULL: a list of values */
     bool has_numbers;
+    bool is_exclusive;
 };
 
 static const struct where_sign where_signs[] = {
-    {"==", NULL, true},  {"=", NULL, true},       {">=", "min", true},
-    {"<=", "max", true}, {"^=", "prefix", false}, {"*=", "contains", false},
+    {"==", NULL, true, false},        {"=", NULL, true, false},
+    {"!=", NULL, true, true},         {">=", "min", true, false},
+    {">", "min", true, true},         {"<=", "max", true, false},
+    {"<", "max", true, true},         {"^=", "prefix", false, false},
+    {"*=", "contains", false, false},
 };
 
 struct where_text {
     struct str rest;
     bool is_json; /* the field has a type */
+    bool is_exclusive;
+    /* The values that are also numbers, true or false. */
+    struct condition_value *typed;
+    size_t typed_count;
     struct arena *arena;
     struct why *why;
 };
@@ -86,10 +97,9 @@ static enum err where_text_take_quoted(struct where_text *t, struct value *out)
     return ERR_NONE;
 }
 
-/* Reads a word as JSON. typed: stays as it is unless the word is a number, or
- * true or false in a list. */
+/* Notes the word if it is a number, or true or false in a list. */
 static enum err where_text_type(struct where_text *t, struct str word,
-                                bool is_list, struct value *typed)
+                                bool is_list)
 {
     struct jsonscan scan = {.at = word.ptr, .end = word.ptr + word.len};
     struct jsonscan_value json;
@@ -100,15 +110,12 @@ static enum err where_text_type(struct where_text *t, struct str word,
         return ERR_NONE;
     }
     if (json.kind == JSONSCAN_NULL) {
-        return why_set(t->why, ERR_INVALID,
-                       "null counts as missing: write !FIELD, or \"null\" in "
-                       "double quotes for the text");
+        return why_set(
+            t->why, ERR_INVALID,
+            "null counts as missing: write FIELD or !FIELD, or \"null\" in "
+            "double quotes for the text");
     }
-    if (!given_from_json(&json, t->arena, typed)) {
-        return why_set(t->why, ERR_INVALID,
-                       "the number has too many digits to be exact: if the "
-                       "field is text, put the number in double quotes");
-    }
+    t->typed[t->typed_count++] = (struct condition_value){json.kind, word};
     return ERR_NONE;
 }
 
@@ -123,16 +130,15 @@ static bool where_text_has_sign(struct str word)
             memmem(word.ptr, word.len, "header.", strlen("header.")) != NULL);
 }
 
-/* Takes one value as text. typed: the same with its type, if it has another. */
+/* Takes one value as text. */
 static enum err where_text_take_value(struct where_text *t,
                                       const struct where_sign *sign,
-                                      struct value *text, struct value *typed)
+                                      struct value *text)
 {
     bool is_list = sign->test == NULL;
     const char *comma = is_list ? memchr(t->rest.ptr, ',', t->rest.len) : NULL;
     struct str word;
 
-    *typed = (struct value){.kind = VALUE_MISSING};
     if (t->rest.len > 0 && t->rest.ptr[0] == '"') {
         return where_text_take_quoted(t, text);
     }
@@ -155,7 +161,7 @@ static enum err where_text_take_value(struct where_text *t,
     *text =
         (struct value){.kind = VALUE_TEXT, .text = arena_str(t->arena, word)};
     return sign->has_numbers && (t->is_json || !is_list)
-               ? where_text_type(t, word, is_list, typed)
+               ? where_text_type(t, text->text, is_list)
                : ERR_NONE;
 }
 
@@ -183,23 +189,19 @@ static enum err where_text_take_values(struct where_text *t,
 {
     bool is_list = sign->test == NULL;
     struct value text = {0};
-    struct value typed;
 
     /* A value and its comma have two bytes or more, and give two entries. */
+    t->typed = arena_array(t->arena, t->rest.len + 1, sizeof(*t->typed));
+    t->is_exclusive = sign->is_exclusive;
     *out = where_text_table(t, is_list ? VALUE_LIST : VALUE_MAP,
                             is_list ? t->rest.len + 1 : 1);
     do {
-        enum err err = where_text_take_value(t, sign, &text, &typed);
+        enum err err = where_text_take_value(t, sign, &text);
 
         if (err) {
             return err;
         }
-        if (typed.kind != VALUE_MISSING) {
-            where_text_add(out, is_list ? "item" : sign->test, typed);
-        }
-        if (typed.kind == VALUE_MISSING || is_list) {
-            where_text_add(out, is_list ? "item" : sign->test, text);
-        }
+        where_text_add(out, is_list ? "item" : sign->test, text);
     } while (is_list && where_text_skip(t, ","));
     return t->rest.len == 0
                ? ERR_NONE
@@ -232,6 +234,53 @@ static enum err where_text_take_entry(struct where_text *t, struct str *field,
                    "this comparison is not supported: " WHERE_TEXT_FORMS);
 }
 
+/* A bound becomes a number. A list gets its values in both forms. */
+static void where_text_add_types(struct where_text *t, struct condition *c)
+{
+    if (t->typed_count == 0) {
+        return;
+    }
+    if (c->values_count == 0) {
+        *(str_is_null(c->min.text) ? &c->max : &c->min) = t->typed[0];
+        return;
+    }
+    memcpy(t->typed + t->typed_count, c->values,
+           c->values_count * sizeof(*c->values));
+    c->values = t->typed;
+    c->values_count += t->typed_count;
+    qsort(t->typed, c->values_count, sizeof(*t->typed), condition_order);
+}
+
+/* Whether the text begins with a field. "headers." is a common slip. */
+static bool where_text_has_field(struct where_text t)
+{
+    struct str field;
+
+    if (where_text_skip(&t, "!") || where_text_skip(&t, "value.") ||
+        where_text_skip(&t, "header.") || where_text_skip(&t, "headers.")) {
+        return true;
+    }
+    field = where_text_take_field(&t);
+    return str_eq(field, STR_LIT("key")) || str_eq(field, STR_LIT("value"));
+}
+
+/* Takes a text to search for, as if it followed "value*=". */
+static enum err where_text_take_search(struct where_text *t, struct str *field,
+                                       struct value *out)
+{
+    if (t->rest.len == 0 ||
+        (t->rest.ptr[0] != '"' && strpbrk(t->rest.ptr, "=<>") != NULL)) {
+        return why_set(t->why, ERR_INVALID,
+                       "unknown field: use key, value, header.NAME or "
+                       "value.PATH, such as \"value.country\"; to search for "
+                       "this text, put it in double quotes%s",
+                       lookalike_remark(t->arena, where_text_take_field(t)));
+    }
+    *field = STR_LIT("value");
+    return where_text_take_values(t, &(struct where_sign){.test = "contains"},
+                                  out);
+}
+
 static enum err where_text_condition(const char *text, struct arena *arena,
                                      struct condition *out, struct why *why)
 {
@@ -241,14 +290,21 @@ static enum err where_text_condition(const char *text, struct arena *arena,
     struct given_check check = {.complaints = &complaints, .arena = arena};
     struct value value;
     struct given entry = {.check = &check, .value = &value};
-    enum err err = where_text_take_entry(&t, &entry.key, &value);
+    bool has_field = where_text_has_field(t);
+    enum err err = has_field ? where_text_take_entry(&t, &entry.key, &value)
+                             : where_text_take_search(&t, &entry.key, &value);
 
     if (err) {
         return err;
     }
     *out = condition_take(&entry);
-    return check.is_wrong ? complaint_tell(&complaints, ERR_INVALID, why)
-                          : ERR_NONE;
+    if (check.is_wrong) {
+        return complaint_tell(&complaints, ERR_INVALID, why);
+    }
+    out->place = has_field ? out->place : CONDITION_KEY_OR_VALUE;
+    out->is_exclusive = t.is_exclusive;
+    where_text_add_types(&t, out);
+    return ERR_NONE;
 }
 
 enum err where_text_parse(const char *const *texts, size_t count,

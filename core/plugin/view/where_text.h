@@ -1,8 +1,9 @@
 /* where_text.h - conditions in the short form of `--where`.
  *
  *   FIELD=A,B     equals one of the values     FIELD^=TEXT   prefix
- *   FIELD>=A      min                          FIELD*=TEXT   contains
- *   FIELD<=A      max                          FIELD, !FIELD exists, or not
+ *   FIELD!=A,B    equals none of them          FIELD*=TEXT   contains
+ *   FIELD>=A      min; also >                  FIELD, !FIELD exists, or not
+ *   FIELD<=A      max; also <                  TEXT          in key or value
  *
  * A value in double quotes is a JSON text. Without quotes, 42 equals both the
  * number and the text, and so do true and false. Any thread. */

@@ -209,7 +209,7 @@ def test_only_committed_records_are_shown(shop, topic):
     ("records", {"from": "soon"}, "from: expected first, end"),
     ("records", {"before": [-1]}, "request.before: expected"),
     ("records", {"before": [0], "follow": True}, "reads backwards"),
-    ("records", {"where": "nonsense"}, "where: "),
+    ("records", {"where": "non=sense"}, "where: "),
     ("records", {"where": [1]}, "request.where: expected"),
     ("records", {"whole": True}, 'name a "partition"'),
     ("records", {"group": "g"}, "request.group"),

@@ -16,7 +16,7 @@ static void a_text_means_the_same_as_a_config(void **state)
         {"value.a=42,true,'7',007",
          "'value.a':[true,42,'007','42','7','true']"},
         {"value.a=1,2,3", "'value.a':[1,2,3,'1','2','3']"},
-        {"value.a=1.50", "'value.a':[1.5,'1.50']"},
+        {"value.a=1.50", "'value.a':[1.50,'1.50']"},
         {"value.a>=-2.5", "'value.a':{'min':-2.5}"},
         {"key<=100", "'key':{'max':100}"},
         {"key<='100'", "'key':{'max':'100'}"},
@@ -57,14 +57,76 @@ static void several_conditions_on_one_field_must_all_hold(void **state)
     }
 }
 
+static void comparisons_and_words_match_exactly(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *key;
+        const char *value;
+        bool matches;
+    } rows[] = {
+        {"value.a>298", NULL, "{'a':298.5}", true},
+        {"value.a>298", NULL, "{'a':298.0}", false},
+        {"value.a < 10", NULL, "{'a':9}", true},
+        {"value.a<10", NULL, "{'a':10}", false},
+        {"key>9", "10", NULL, true},
+        {"key>b", "b", NULL, false},
+        {"value.a!=1,x", NULL, "{'a':2}", true},
+        {"value.a!=1,x", NULL, "{'a':1.0}", false},
+        {"value.a!=1,x", NULL, "{'a':'x'}", false},
+        {"value.a!=1", NULL, "{'b':2}", false},
+        {"key!=a", "b", NULL, true},
+        {"key!=a", NULL, "b", false},
+        {"value.a=18446744073709551615", NULL, "{'a':18446744073709551615}",
+         true},
+        {"value.a=18446744073709551615", NULL, "{'a':'18446744073709551615'}",
+         true},
+        {"value.a=18446744073709551615", NULL, "{'a':18446744073709551614}",
+         false},
+        {"key>18446744073709551614", "18446744073709551615", NULL, true},
+        {"key<=18446744073709551614", "18446744073709551615", NULL, false},
+        {"ada", "canada", NULL, true},
+        {"ada l", NULL, "{'a':'ada lovelace'}", true},
+        {"ada", "ad", "a", false},
+        {"ada", NULL, NULL, false},
+        {"Müller", NULL, "{'a':'x','b':'M\\u00fcller'}", true},
+        {"ü", NULL, "\\u00f", false},
+        {"'a=b'", NULL, "?a=b", true},
+        {"'key'", "k", "v", false},
+        {"key", "k", "v", true},
+        {"keys", "k", "monkeys", true},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        const char *text = quoted(rows[i].text).ptr;
+        struct record record = {
+            .key = str_of(rows[i].key),
+            .value = rows[i].value == NULL ? STR_NULL : quoted(rows[i].value)};
+        struct where where;
+        struct why why;
+
+        if (where_text_parse(&text, 1, &arena, &where, &why)) {
+            fail_msg("%s", why.text);
+        }
+        if (where_matches(&where, &record, &(struct condition_reader){0}) !=
+            rows[i].matches) {
+            fail_msg("row %zu: %s", i, text);
+        }
+    }
+}
+
 static void a_mistake_is_quoted_with_a_remedy(void **state)
 {
     static const char *const rows[][2] = {
         {"country=DE", "the condition \"country=DE\": unknown field: use key"},
         {"", "unknown field"},
-        {"value.a>1", "not supported: write FIELD=A,B"},
-        {"value.a!=1", "not supported"},
-        {"value.a~=1", "not supported"},
+        {"headers.trace", "did you mean \"header.trace\""},
+        {"!word", "unknown field"},
+        {"YWI=", "put it in double quotes"},
+        {"value.a~=1", "not supported: write FIELD=A,B"},
+        {"value.a<>1", "looks like another condition"},
+        {"value.a>", "a value is missing"},
+        {"value.a!=null", "FIELD or !FIELD"},
         {"!value.a=1", "not supported"},
         {"value.a=>1", "looks like another condition"},
         {"key=1,value.a=2", "its own --where"},
@@ -74,8 +136,7 @@ static void a_mistake_is_quoted_with_a_remedy(void **state)
         {"value.a=\"DE", "close the quote"},
         {"value.a=\"DE\" and key=1", "its own --where"},
         {"value.a=DE and key=1", "its own --where"},
-        {"value.a=null", "write !FIELD"},
-        {"value.a=18446744073709551615", "too many digits"},
+        {"value.a=null", "FIELD or !FIELD"},
         {"value.a^=\"\"", "the text is empty"},
         {"value.a[0]=1", "items.0.sku"},
         {"key=\xff", "\"key=\\xff\": the text is not UTF-8"},
@@ -101,6 +162,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_text_means_the_same_as_a_config),
         cmocka_unit_test(several_conditions_on_one_field_must_all_hold),
+        cmocka_unit_test(comparisons_and_words_match_exactly),
         cmocka_unit_test(a_mistake_is_quoted_with_a_remedy),
     };
 
