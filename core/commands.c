@@ -332,10 +332,12 @@ static const struct args_command cli_table[] = {
               "CONDITION tests a field: key, header.NAME, value, or value.PATH "
               "for JSON\n"
               "  value.country=DE,FR     equals one of these\n"
-              "  'value.total>=100'      at least; also <=\n"
+              "  'value.total>=100'      at least; also >, <= and <\n"
+              "  'value.country!=DE'     exists, and equals none of these\n"
               "  key^=eu-                begins with\n"
               "  'value*=error'          contains\n"
-              "  header.trace            exists; '!header.trace' does not",
+              "  header.trace            exists; '!header.trace' does not\n"
+              "  ada                     is in the key or the value",
      .example = "tidemark consume orders --from 10m --to end --json",
      OPTIONS(cli_consume_options),
      .run = consume_verb},
