@@ -39,6 +39,7 @@ struct settings_listener {
      * client has connected to. */
     const char *advertise_host;
     uint16_t advertise_port; /* 0: the one that was bound */
+    bool advertises_https;   /* a proxy adds TLS to this HTTP listener */
     bool is_http; /* for monitoring: not told to clients of Kafka, who would
                      call it by advertise_host */
     enum settings_console console; /* only with is_http */
@@ -215,7 +216,8 @@ struct settings {
     size_t listener_count;
 
     struct {
-        const char *id; /* the only cluster that the file is for; "": any */
+        const char *id;   /* the only cluster that the file is for; "": any */
+        const char *name; /* for the console; may be "" */
         /* The peers are sorted by id. None: this is a single node. */
         struct mesh_config mesh;
         int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */

@@ -52,6 +52,7 @@ static bool compare_listeners(const struct settings *a,
                   x->console == y->console &&
                   compare_texts(x->advertise_host, y->advertise_host) &&
                   x->advertise_port == y->advertise_port &&
+                  x->advertises_https == y->advertises_https &&
                   x->mechanisms == y->mechanisms && compare_tls(x->tls, y->tls);
     }
     return is_same;

@@ -103,13 +103,18 @@ static void listener_check_advertise(struct settings_work *work, size_t index,
 {
     struct listener_given *given = &work->listeners[index];
     const struct setting_given *field = &given->fields[LISTENER_ADVERTISE];
+    const char *address = given->advertise;
     bool loopback;
     bool any = false;
 
     if (given->advertise[0] == '\0') {
         return;
     }
-    if (!settings_address(&work->out->arena, str_of(given->advertise),
+    if (out->is_http && strncmp(address, "https://", strlen("https://")) == 0) {
+        out->advertises_https = true;
+        address += strlen("https://");
+    }
+    if (!settings_address(&work->out->arena, str_of(address),
                           &out->advertise_host, &out->advertise_port) ||
         strpbrk(out->advertise_host, " \t\r\n/\\,;@") != NULL) {
         complaint_add(&work->complaints, field->value->place, field->path,
@@ -119,7 +124,7 @@ static void listener_check_advertise(struct settings_work *work, size_t index,
         return;
     }
     if (out->advertise_port == 0) {
-        out->advertise_port = out->bind_port;
+        out->advertise_port = out->advertises_https ? 443 : out->bind_port;
     }
     if (listener_is_address(out->advertise_host, &loopback, &any) && any) {
         complaint_add(&work->complaints, field->value->place, field->path,

@@ -97,6 +97,9 @@ const struct setting settings_scalars[] = {
             "Ties the file to the cluster with this id, which the first line "
             "of `tidemark plan` shows. With another cluster, plan, apply, a "
             "start and SIGHUP refuse the file."),
+    SETTING("cluster.name", TEXT, cluster.name, "", 0, 64, NULL, "production",
+            "Name that this broker's console shows on every page. By default "
+            "it shows the cluster's id."),
     {.path = "cluster.peers",
      .type = SETTING_PEERS,
      .initial = "",
@@ -675,7 +678,6 @@ const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 static const char *const settings_later[] = {
     "apply_on_start",
     "cluster.inter_broker",
-    "cluster.name",
     "config_mode",
     "drift",
     "groups.*.assignor.limits",

@@ -324,7 +324,7 @@ static void the_typo_comes_before_what_is_missing(void **state)
 
 static void what_comes_later_is_not_supported_yet(void **state)
 {
-    refused("cluster = { name = 'x' }\n"
+    refused("cluster = { inter_broker = 'x' }\n"
             "config_mode = 'strict'\n"
             "storage = { sqlite = { cache = '64MiB' } }\n"
             "plugins = { on_bad_plugin = 'refuse' }\n"
@@ -333,7 +333,7 @@ static void what_comes_later_is_not_supported_yet(void **state)
             SETS("storage.sqlite=x", "topics.a.b.routes=x"),
             "--set: storage.sqlite: is not supported yet\n"
             "--set: topics.a.b.routes: is not supported yet\n"
-            "config.lua:1: cluster.name: is not supported yet\n"
+            "config.lua:1: cluster.inter_broker: is not supported yet\n"
             "config.lua:2: config_mode: is not supported yet\n"
             "config.lua:3: storage.sqlite: is not supported yet\n"
             "config.lua:4: plugins.on_bad_plugin: is not supported yet\n"
