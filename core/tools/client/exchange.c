@@ -132,6 +132,13 @@ enum err exchange_finish(struct exchange *x, struct why *why)
     return ERR_NONE;
 }
 
+static const char *exchange_default_id = "tidemark-cli";
+
+void exchange_set_default_id(const char *id)
+{
+    exchange_default_id = id;
+}
+
 /* Writes the frame's and the request's header, for x->api and x->version. */
 static void exchange_write_header(struct exchange *x)
 {
@@ -141,7 +148,7 @@ static void exchange_write_header(struct exchange *x)
         .request_api_version = x->version,
         .correlation_id = last_id = (last_id + 1) & INT32_MAX,
         .client_id = str_is_null(x->connection->client_id)
-                         ? STR_LIT("tidemark-cli")
+                         ? str_of(exchange_default_id)
                          : x->connection->client_id,
     };
 

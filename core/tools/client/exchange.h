@@ -71,4 +71,8 @@ void exchange_throttle(struct exchange *x, int32_t throttle_ms);
 /* Whether the answer was read to its end: ERR_MALFORMED. */
 MUST_USE enum err exchange_finish(struct exchange *x, struct why *why);
 
+/* Replaces the client id "tidemark-cli" in this process, before its first
+ * request. id: borrowed. */
+void exchange_set_default_id(const char *id);
+
 #endif
