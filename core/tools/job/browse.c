@@ -275,6 +275,10 @@ static enum err browse_page(struct browse *browse,
 
         start[i] = cursor->offsets != NULL ? browse_cursor_offset(cursor, i)
                                            : range->to;
+        /* No earlier page has read a partition that had no leader then. */
+        if (page.is_backward && start[i] < 0 && (size_t)i < cursor->count) {
+            start[i] = range->to;
+        }
         if (range->to >= 0) {
             start[i] = browse_clamp(start[i], *range);
             *(page.is_backward ? &range->to : &range->from) = start[i];
