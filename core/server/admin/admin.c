@@ -164,7 +164,7 @@ struct admin_call *admin_begin(struct admin *admin,
     call->principal = &caller->principal;
     call->peer = caller->peer;
     call->is_job = caller->is_job;
-    call->is_repeat = caller->is_repeat;
+    call->origin = caller->origin;
     call->channel = channel;
     call->conn = conn;
     call->out = open_memstream(&call->text, &call->bytes);

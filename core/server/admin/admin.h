@@ -88,14 +88,20 @@ MUST_USE enum err admin_open(const struct admin_options *options,
 /* Requests under way end first. admin: NULL is accepted. */
 void admin_close(struct admin *admin, void (*done)(void *arg), void *arg);
 
+enum admin_origin {
+    ADMIN_FROM_CLIENT,
+    ADMIN_FROM_CONSOLE,
+    /* A page of the console repeats a query that the audit log has already. */
+    ADMIN_FROM_REFRESH,
+};
+
 /* Serves fd as admin.sock for a caller on the network, who is about to send a
  * request of line_bytes. Such callers have places of their own. False: a
  * refusal was written to the socket, and it is closed.
- * admin: NULL is accepted. principal, peer: copied. is_repeat: as in struct
- * admin_call. */
+ * admin: NULL is accepted. principal, peer: copied. */
 bool admin_serve_remote(struct admin *admin, int fd,
                         const struct principal *principal, struct str peer,
-                        size_t line_bytes, bool is_repeat);
+                        size_t line_bytes, enum admin_origin origin);
 /* NULL: there is no such verb. */
 const struct admin_verb *admin_find(const struct admin_options *options,
                                     struct str name);
@@ -110,8 +116,7 @@ struct admin_call {
     const struct principal *principal;
     struct str peer; /* its address: "10.0.0.7:5123", or "admin.sock" */
     bool is_job;     /* a job asks that filters its rows: see admin_adopt() */
-    /* A page of the console repeats a query that the audit log has already. */
-    bool is_repeat;
+    enum admin_origin origin; /* other brokers do not learn it */
     struct arena arena;
     void *own;         /* the verb's */
     FILE *out;         /* for the rows: see ADMIN_ROW() */
@@ -203,6 +208,8 @@ MUST_USE bool admin_require_topic(struct admin_call *call,
 /* The same for describe_configs on the cluster. Alter on the cluster passes
  * too, because it may set quotas and export all configs. */
 MUST_USE bool admin_require_cluster_configs(struct admin_call *call);
+/* Fails the call with a denial that no right would lift. */
+void admin_deny(struct admin_call *call, const char *reason, struct str remedy);
 /* The author of the changes that the call makes. On admin.sock the members
  * "user" and "host" name it; others cannot claim a name. In the call's arena.
  */

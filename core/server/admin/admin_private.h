@@ -35,7 +35,7 @@ struct admin_caller {
     struct principal principal;
     struct str peer;
     bool is_job;
-    bool is_repeat;
+    enum admin_origin origin;
 };
 
 extern const struct admin_caller admin_socket_caller;

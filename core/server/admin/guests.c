@@ -114,12 +114,11 @@ static void guests_refuse(int fd, const char *reason)
 
 bool admin_serve_remote(struct admin *admin, int fd,
                         const struct principal *principal, struct str peer,
-                        size_t line_bytes, bool is_repeat)
+                        size_t line_bytes, enum admin_origin origin)
 {
-    struct guest guest = {.caller = {.principal = *principal,
-                                     .peer = peer,
-                                     .is_repeat = is_repeat},
-                          .is_remote = true};
+    struct guest guest = {
+        .caller = {.principal = *principal, .peer = peer, .origin = origin},
+        .is_remote = true};
     struct access alter = access_to_cluster(ACL_ALTER);
     const char *refusal;
 

@@ -160,6 +160,12 @@ enum err job_input_write(struct admin_call *call, const struct job_kind *kind,
         JSON_BOOL("is_long", kind->is_long));
     enum err err = ERR_NONE;
 
+    /* Plugins and quotas must treat records as those of the command line. */
+    if (call->origin == ADMIN_FROM_CONSOLE &&
+        (call->verb->right & ADMIN_CONSOLE_CHANGES) != 0 &&
+        kind->on_topic != ACL_WRITE) {
+        JSON_ADD(&object, JSON_WORD("client_id", "console"));
+    }
     if (kind->gets_secrets) {
         input_write_secrets(call->options, &object);
     }

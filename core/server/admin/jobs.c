@@ -427,7 +427,7 @@ void job_start(struct admin_call *call, const struct job_kind *kind)
     job->timeout_ms = asked_ms > 0 ? MIN(asked_ms, most_ms) : most_ms;
     job->is_plain = !admin_allows(call, access_to_cluster(ACL_ALTER));
     list_init(&job->node);
-    if (!call->is_repeat) {
+    if (call->origin != ADMIN_FROM_REFRESH) {
         job_audit(call);
     }
     if (job_may_run(job, NULL)) {

@@ -28,14 +28,15 @@ static struct str rights_remedy(struct admin_call *call,
         STR_ARG(call->principal->name));
 }
 
-static void rights_audit(struct admin_call *call, const struct access *access)
+/* reason: for a denial without an access. */
+static void rights_audit(struct admin_call *call, const struct access *access,
+                         const char *reason)
 {
     struct audit_event event = {.kind = AUDIT_DENIED,
                                 .principal = call->principal->name,
                                 .address = call->peer,
                                 .request = str_of(call->verb->name),
-                                .reason =
-                                    STR_LIT("only a superuser may do this")};
+                                .reason = str_of(reason)};
 
     if (access != NULL) {
         struct verdict verdict =
@@ -49,26 +50,42 @@ static void rights_audit(struct admin_call *call, const struct access *access)
     audit_record(controller_audit(call->options->controller), &event);
 }
 
-/* Every denial ends here. access: NULL if only superusers may ask. */
-static void rights_deny(struct admin_call *call, const struct access *access)
+/* Every denial ends here. */
+static void rights_answer(struct admin_call *call, struct str text,
+                          struct str remedy)
 {
     struct env *env = loop_env(controller_loop(call->options->controller));
+
+    trace_gated(&call->admin->denials, env_now_ms(env), DENIED_LINES_A_SECOND,
+                "%s from %.*s: %.*s", call->verb->name, STR_ARG(call->peer),
+                STR_ARG(text));
+    text = arena_printf(&call->arena, "%.*s; %.*s", STR_ARG(text),
+                        STR_ARG(remedy));
+    JSON_ROW(call->out, JSON_TEXT("error", text), JSON_BOOL("denied", true));
+    admin_end(call);
+}
+
+/* access: NULL if only superusers may ask. */
+static void rights_deny(struct admin_call *call, const struct access *access)
+{
     struct str text =
         access != NULL
             ? access_denied_text(call->principal, access, &call->arena)
             : arena_printf(&call->arena,
                            "access denied: %.*s is not a superuser",
                            STR_ARG(call->principal->name));
-    struct str remedy = rights_remedy(call, access);
 
-    rights_audit(call, access);
-    trace_gated(&call->admin->denials, env_now_ms(env), DENIED_LINES_A_SECOND,
-                "%s from %.*s: %.*s", call->verb->name, STR_ARG(call->peer),
-                STR_ARG(text));
-    text = arena_printf(&call->arena, "%.*s (for %s); %.*s", STR_ARG(text),
-                        call->verb->name, STR_ARG(remedy));
-    JSON_ROW(call->out, JSON_TEXT("error", text), JSON_BOOL("denied", true));
-    admin_end(call);
+    rights_audit(call, access, "only a superuser may do this");
+    rights_answer(call, text, rights_remedy(call, access));
+}
+
+void admin_deny(struct admin_call *call, const char *reason, struct str remedy)
+{
+    rights_audit(call, NULL, reason);
+    rights_answer(call,
+                  arena_printf(&call->arena, "access denied for %.*s: %s",
+                               STR_ARG(call->principal->name), reason),
+                  remedy);
 }
 
 bool admin_allows(const struct admin_call *call, struct access access)

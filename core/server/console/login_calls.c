@@ -82,6 +82,7 @@ static void login_send(const struct site *site, const struct login *login,
     struct controller *controller = site->console->verbs->controller;
     const struct auth *auth = controller_state(controller)->auth;
     struct principal principal = login_principal(login, "");
+    const char *name = site->console->verbs->settings->cluster.name;
     struct memtext text;
 
     JSON_ROW(
@@ -90,6 +91,9 @@ static void login_send(const struct site *site, const struct login *login,
         JSON_BOOL("superuser", authorizer_is_superuser(auth, &principal)),
         JSON_BOOL("read_only", site->listener->console == CONSOLE_READ_ONLY),
         JSON_BOOL("security", auth_count(auth, AUTH_USERS) > 0),
+        JSON_WORD("cluster", name[0] != '\0'
+                                 ? name
+                                 : controller_state(controller)->cluster_id),
         JSON_NUMBER("broker", controller_node_id(controller)),
         JSON_WORD("version", TIDEMARK_VERSION));
     http_conn_send(conn, &(struct http_answer){.status = 200,

@@ -97,8 +97,9 @@ static bool verb_call_send(struct verb_call *call, const struct login *login,
     }
     http_conn_print_peer(call->conn, peer);
     principal = login_principal(login, peer);
-    if (admin_serve_remote(console->admin, fd, &principal, str_of(peer),
-                           line.len, is_repeat)) {
+    if (admin_serve_remote(
+            console->admin, fd, &principal, str_of(peer), line.len,
+            is_repeat ? ADMIN_FROM_REFRESH : ADMIN_FROM_CONSOLE)) {
         byte_stream_write(call->stream, line);
         byte_stream_end(call->stream);
     }

@@ -3,6 +3,7 @@
 
 #include "base/members.h"
 #include "base/jsonwrite.h"
+#include "tools/client/exchange.h"
 
 enum { COMMAND_MESSAGES_BYTES_MAX = 16 << 10 };
 
@@ -152,8 +153,12 @@ int job_command(struct job *job)
     const struct jsontree *words = jsontree_member(job->input, "words");
     char **argv = (char **)arena_array(&job->arena, members_count(words) + 1,
                                        sizeof(*argv));
+    struct str client_id = jsontree_bytes(job->input, "client_id", &job->arena);
     int argc = 0;
 
+    if (client_id.len > 0) {
+        exchange_set_default_id(client_id.ptr);
+    }
     for (const struct jsontree *at = words->first; at != NULL; at = at->next) {
         argv[argc] = arena_alloc(&job->arena, at->text.len + 1);
         (void)str_copy(at->text, argv[argc++], at->text.len + 1);

@@ -194,9 +194,37 @@ def test_a_link_uses_the_declared_console_and_needs_the_machine(shop):
     assert rows(owner, "select principal, address from audit where "
                 "event = 'change' and resource = 'by-link'") == [
                     [f"User:{owner.session['user']}", "127.0.0.1"]]
-    with shop.connect(BOSS) as boss:
-        (line,) = calls.verb(boss, "console.link")
-    assert "only on a broker's machine" in line["error"]
+    for user in BOSS, "ann":
+        with shop.connect(user) as connection:
+            (line,) = calls.verb(connection, "console.link")
+        assert line["error"].endswith(
+            "a link is given only on a broker's machine; open "
+            "https://kafka.example:443/ and log in with a password")
+
+
+@pytest.mark.parametrize("advertise,start", [
+    ("kafka.example:8443", "https://kafka.example:8443"),
+    ("https://kafka.example:9000", "https://kafka.example:9000"),
+    ("https://kafka.example", "https://kafka.example:443"),
+    ("localhost:19644", "http://localhost:19644")])
+def test_a_link_has_the_scheme_of_its_proxy(start_broker, advertise, start):
+    keys = {**LISTENERS["proxied"], "http": "true", "advertise": advertise}
+    broker = start_broker(**{f"listeners.2.{k}": v for k, v in keys.items()})
+    link, _ = calls.ask(f"{broker.dir()}/admin.sock", {"verb": "console.link"})
+    assert link["url"].startswith(f"{start}/#token=")
+
+
+def test_a_user_learns_its_rights_but_not_which_topics_exist(shop):
+    ann = shop.team.as_user("ann")
+    *lines, _ = ann.call(
+        "rights", {"names": {"topic": ["orders", "wages", "none"]}})
+    assert {line["resource"]: line["operations"] for line in lines} == {
+        "kafka-cluster": [], None: [], "orders": ["read", "describe"],
+        "wages": [], "none": []}
+    for wrong in "orders", [1], ["a"] * 101:
+        *_, end = ann.call("rights", {"names": {"topic": wrong}})
+        assert "at most 100" in end["error"]
+    assert "user.list" not in ann.call("user.list")[0]["error"]
 
 
 def test_a_user_has_only_its_own_rights(shop):
