@@ -199,7 +199,7 @@ static bool broker_serve_verb(void *arg, int fd,
                               struct str peer, size_t line_bytes)
 {
     return admin_serve_remote(((struct server *)arg)->admin, fd, principal,
-                              peer, line_bytes, false);
+                              peer, line_bytes, ADMIN_FROM_CLIENT);
 }
 
 static void broker_open_api(struct server *server)
