@@ -2,14 +2,16 @@
 import json
 import pathlib
 import re
+import shlex
 
 import pytest
 from playwright.sync_api import expect
 
 import calls
 from brokers import BIG, BINARY, HTML, QUOTES, unique
-from browser import go, route, row
+from browser import NARROW, go, route, row
 from records import batch
+from secure import wait_for
 
 SET_HIDDEN = """hidden => {
   Object.defineProperty(document, "hidden",
@@ -122,3 +124,61 @@ def test_a_view_offers_no_produce(broker, console):
     expect(page.get_by_role("button", name="Produce")).to_have_count(0)
     broker.run("produce", topic, *['{"country":"DE"}'] * 150)
     expect(page.get_by_text("200 records, the newest first")).to_be_visible()
+
+
+def test_a_filter_and_its_command_find_the_same_records(broker, raw, console):
+    topic = unique("search")
+    calls.create(raw, topic)
+    calls.append(raw, topic, batch([b'{"n":%d}' % 2**64], key=b"ada"),
+                 batch([b'{"n":2,"to":"canada"}', *[b'{"n":1}'] * 200]))
+    page = console(broker, route("topics", topic, "records"), viewport=NARROW)
+    box = page.get_by_label("Filter", exact=True)
+    for text, offsets in [("ada", [0, 1]), (f"value.n={2**64}", [0]),
+                          ("value.n!=1", [0, 1]), ("ada and value.n<3", [1])]:
+        box.fill(text)
+        box.press("Enter")
+        expect(page.locator("tr.record a")).to_have_text(
+            [str(offset) for offset in offsets[::-1]])
+        words = shlex.split(page.locator(".records-foot code").text_content())
+        assert offsets == [json.loads(line)["offset"]
+                           for line in broker.run(*words[1:]).splitlines()]
+    expect(page.locator("tr.record td:visible").first).to_have_text("0:1")
+
+    box.fill("country=DE")
+    box.press("Enter")
+    expect(box).to_have_accessible_description(re.compile("unknown field"))
+    expect(page.get_by_role("button", name="Try again")).to_have_count(0)
+    box.fill("")
+    box.press("Enter")
+    press(page, "Load older records")
+    expect(page.locator(".records-foot")).to_contain_text("--from -100 ")
+    expect(box).to_have_attribute("aria-invalid", "false")
+
+
+@pytest.mark.slow
+def test_a_partition_is_listed_when_its_leader_returns(start_brokers, console):
+    cluster = start_brokers(3)
+    live = "select broker_id from brokers where state = 'live'"
+    wait_for(lambda: len(cluster.rows(live)) == 3)
+    cluster.run("topic", "create", "t", "--partitions", 3,
+                "--replication-factor", 1)
+    for partition in range(3):
+        cluster.run("produce", "t", "--partition", partition, "a", "b")
+    (lost,) = cluster.rows(
+        "select partition from partitions where topic = 't' and leader = 3")
+    cluster.kill(3)
+    wait_for(lambda: len(cluster.rows(live)) == 2)
+    latest = console(cluster, "topics/t/records")
+    forward = console(cluster, "topics/t/records?from=1")
+    expect(latest.locator("tr.record")).to_have_count(4)
+    expect(forward.locator("tr.record")).to_have_count(2)
+    cluster.restart(3)
+    expect(latest.get_by_text("A leader has returned")).to_be_visible()
+    cluster.run("produce", "t", "--partition", lost["partition"], "c")
+    expect(latest.locator("tr.record")).to_have_count(5)
+    press(latest, "Load older records")
+    expect(latest.get_by_text("7 records, the newest first")).to_be_visible()
+    press(forward, "Load newer records")
+    expect(forward.get_by_text("4 records, the oldest first")).to_be_visible()
+    for page in latest, forward:
+        expect(page.locator(".notice")).to_have_count(0)

@@ -49,24 +49,49 @@ export class Feed {
     if (error.isDenied) this.items = this.waiting = [];
   }
 
-  /** Appends the next page. */
+  /** The cursor of the next older page. The tail may have listed records of a partition that had no leader before. */
+  before() {
+    const oldest = new Map(this.items.map((item) => [item.partition, item.offset]));
+    return this.next?.map((offset, partition) => offset ?? oldest.get(partition) ?? this.position?.[partition] ?? null);
+  }
+
+  /** Whether a partition has a leader again, and no page has read it yet. */
+  get hasReturned() {
+    return this.next?.some((offset, partition) =>
+      offset === null && (this.request.partition ?? partition) === partition && !this.unavailable.includes(partition));
+  }
+
+  /** The reason why the broker refuses the filter, if it does. */
+  get mistake() {
+    return /^where: (.*)/.exec(this.error?.message ?? "")?.[1].replace("give each condition its own --where", "join conditions with `and`");
+  }
+
+  /**
+   * Appends the next page.
+   * @returns {Promise<void>}
+   */
   async load() {
     if (this.isLoading) return;
     const isBackward = this.from === null;
     this.isLoading = true;
     this.page.onChange();
     try {
-      const start = isBackward ? { before: this.next } : { from: this.next ?? this.from };
+      const start = isBackward ? { before: this.before() } : { from: this.next ?? this.from };
       const rows = await call("records", { ...this.request, ...start }, { signal: this.signal });
       const records = rows.filter((row) => "offset" in row);
       const end = rows.find((row) => row.older) ?? {};
+      if (!isBackward && this.next?.some((offset, partition) => offset === null && end.newer[partition] !== null)) {
+        // A partition has a leader again, and only a first page finds `from` in it.
+        Object.assign(this, { items: [], next: null, searched: 0, isLoading: false });
+        return await this.load();
+      }
       // An older page begins with the records that the tail has left out there.
       if (this.items[this.items.length - 1]?.left_out) this.items.pop();
       this.items = [...this.items, ...(isBackward ? records.reverse() : records)].slice(-ITEMS_MAX);
       this.unavailable = rows.find((row) => row.unavailable)?.unavailable ?? [];
-      this.position ??= end.newer;
+      this.position = this.position?.map((offset, partition) => offset ?? end.newer[partition]) ?? end.newer;
       this.next = isBackward ? end.older : end.newer;
-      this.hasMore = isBackward ? end.has_older : end.has_newer;
+      this.hasMore = (isBackward ? end.has_older : end.has_newer) || this.unavailable.length > 0;
       this.searched += end.searched;
       this.error = null;
     } catch (error) {

@@ -11,9 +11,13 @@ import { isInternal, topicPage } from "./topic-frame.js";
 /** @typedef {import("../ui.js").View} View */
 
 const DOWNLOAD_CHARS_MAX = 64 << 20;
+const PAGE_RECORDS = 50;
 const CONDITIONS = [
+  ["ada", "The key or the value contains this text; case matters"],
+  ['"a=b"', "The same for a text that looks like a condition"],
   ["value.country=DE,FR", "A field of a JSON value equals one of these"],
-  ["value.total>=100", "At least; also <="],
+  ["value.country!=DE", "Exists, and has another value"],
+  ["value.total>100", "Above; also >=, < and <="],
   ["key^=eu-", "Begins with"],
   ["value*=error", "Contains"],
   ["header.trace", "Exists; !header.trace does not"],
@@ -63,8 +67,14 @@ function controlsOf(view, restart, actions) {
   const startMs = (start.value === "time" && Date.parse(from ?? "")) || Date.now() - 600_000;
   const time = timeInput(startMs, { "aria-label": "Local time" });
   const partition = select([], { "aria-label": "Partition", onchange: apply });
-  const where = input({ "aria-label": "Filter", class: "mono records-filter", value: view.query.get("where") ?? "",
-    placeholder: "Filter, such as value.country=DE" });
+  const where = input({ "aria-label": "Filter", class: "mono", value: view.query.get("where") ?? "",
+    placeholder: "A word, or value.country=DE", "aria-describedby": "records-mistake" });
+  const mistake = h("div.hint.toned.bad.records-mistake", { id: "records-mistake", "aria-live": "polite" });
+  /** @param {string} [text] */
+  const showMistake = (text) => {
+    where.setAttribute("aria-invalid", String(Boolean(text)));
+    patch(mistake, text && sentence(text));
+  };
   /** @param {number} count */
   const setPartitions = (count) => {
     if (partition.options.length > count) return;
@@ -80,9 +90,9 @@ function controlsOf(view, restart, actions) {
   };
   setPartitions(0);
   showStart();
-  const node = h("form.toolbar.records-controls", { onsubmit }, start, offset, time, partition, where,
+  const node = h("form.toolbar.records-controls", { onsubmit }, start, offset, time, partition, h("div.field.records-filter", where, mistake),
     button("Apply", { type: "submit" }), button("", { icon: "info", label: "About filters", kind: "quiet", onclick: showHelp }), actions);
-  return { node, setPartitions, showLatest: () => ((start.value = "latest"), apply()) };
+  return { node, setPartitions, showMistake, showLatest: () => ((start.value = "latest"), apply()) };
 }
 
 /** @type {WeakMap<Row, HTMLElement>} A record never changes, so its row is built once. */
@@ -100,7 +110,7 @@ function recordRow(record) {
   return h("tr.record", { "data-key": `${partition}:${offset}`, onclick },
     h("td.muted.wide-only", recordTime(record.timestamp)),
     h("td.numeric.wide-only", partition),
-    h("td.numeric", h("a", { href: href(["topics", topic, "records"], { partition, offset }) }, offset)),
+    h("td.numeric", h("span.muted.narrow-only", `${partition}:`), h("a", { href: href(["topics", topic, "records"], { partition, offset }) }, offset)),
     h("td.mono", preview(record, "key")),
     h("td.mono", preview(record, "value")),
     h("td.numeric.muted.wide-only", format.bytes(fieldOf(record, "value")?.size)));
@@ -118,6 +128,7 @@ function rowOf(item, isFiltered) {
 /** @param {Feed} feed @param {string | null} target the topic to which producers write */
 function emptyOf(feed, target) {
   const { where } = feed.request;
+  if (feed.unavailable.length > 0 || feed.hasReturned) return empty({ title: "No records so far", text: "Not all partitions were read." });
   if (where.length > 0) {
     return empty({ title: "No record matches", icon: "filter", text: `${format.plural(feed.searched, "record")} searched.` });
   }
@@ -128,9 +139,10 @@ function emptyOf(feed, target) {
 
 /** @param {Feed} feed @param {string | null} target @param {() => void} restart */
 function listOf(feed, target, restart) {
+  if (feed.mistake) return empty({ title: "Correct the filter to see records", icon: "filter" });
   if (feed.items.length === 0) return feed.error ? failure(feed.error, restart) : feed.isLoading ? loading() : emptyOf(feed, target);
   const head = h("tr", h("th.wide-only.records-time", "Time"), h("th.numeric.wide-only.records-number", "Partition"),
-    h("th.numeric.records-offset", "Offset"), h("th.records-key", "Key"), h("th", "Value"), h("th.numeric.wide-only.records-number", "Size"));
+    h("th.numeric.records-offset", h("span.narrow-only", "Partition:"), "Offset"), h("th.records-key", "Key"), h("th", "Value"), h("th.numeric.wide-only.records-number", "Size"));
   return { head, body: feed.items.map((item) => rowOf(item, feed.request.where.length > 0)) };
 }
 
@@ -147,11 +159,22 @@ function statusOf(feed) {
 }
 
 /** @param {Feed} feed */
-const noticesOf = ({ error, items, unavailable }) => [
+const noticesOf = ({ error, items, unavailable, hasReturned }) => [
   error && !error.isLost && items.length > 0 && notice({ tone: "bad" }, sentence(error.message)),
   unavailable.length > 0 && notice({ tone: "warn", title: "Some records are missing" },
     `No leader answers for ${unavailable.length === 1 ? "partition" : "partitions"} ${unavailable.slice(0, 20).join(", ")}.`),
+  hasReturned && notice({ tone: "warn", title: "A leader has returned" }, "The button below the list loads the records of its partitions."),
 ];
+
+/**
+ * The options with which `consume` covers all listed records.
+ * @param {Feed} feed
+ */
+function rangeOf({ request, from, items, position }) {
+  if (request.where.length > 0) return ["--from", from ?? "first", "--to", "end"];
+  const depths = items.filter((item) => "offset" in item).map((item) => Number(position?.[item.partition] ?? 0) - Number(item.offset));
+  return ["--from", from ?? -Math.max(PAGE_RECORDS, ...depths)];
+}
 
 /** @param {Feed} feed */
 function footOf(feed) {
@@ -163,7 +186,7 @@ function footOf(feed) {
   };
   return [
     h("div", feed.hasMore && button(more, { icon: "down", "aria-busy": feed.isLoading, onclick })),
-    command(topicCommand("consume", topic, [partition !== null && ["--partition", partition], "--from", feed.from ?? -50,
+    command(topicCommand("consume", topic, [partition !== null && ["--partition", partition], rangeOf(feed),
       where.map((condition) => ["--where", condition]), "--json"])),
   ];
 }
@@ -206,13 +229,14 @@ export default async function (view) {
     const list = listOf(feed, target, restart);
     const partitions = feed.position?.length ?? 0;
     controls.setPartitions(partitions);
+    controls.showMistake(feed.mistake);
     table.hidden = list instanceof Node;
     patch(state, list instanceof Node && list);
     patch(head, !(list instanceof Node) && list.head);
     patch(body, !(list instanceof Node) && list.body);
     patch(status, statusOf(feed));
     patch(notices, noticesOf(feed));
-    patch(foot, footOf(feed));
+    patch(foot, !feed.mistake && footOf(feed));
     patch(actions,
       button(feed.isFollowing ? "Pause" : "Follow", { icon: feed.isFollowing ? "pause" : "play", onclick: follow }),
       button("", { icon: "download", label: "Download these records", disabled: feed.items.length === 0, onclick: () => save(feed) }),
