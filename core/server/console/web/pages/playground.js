@@ -13,6 +13,8 @@ import { sourceOf } from "./record-view.js";
 /** @typedef {import("./lua-bench.js").Plugin} Plugin */
 /** @typedef {import("./playground-results.js").Run} Run */
 
+/** The key of the draft's source, while it comes from a link and the user has not chosen Run. */
+const LINKED_DRAFT = "linked:playground";
 const COUNTS = ["20", "50", "200", "1000"];
 const DEFAULT_COUNT = "50";
 const SUGGESTIONS_MAX = 30;
@@ -96,9 +98,9 @@ async function showHowToAttach(plugin, run, signal) {
 }
 
 const reference = () => card({ title: "What a plugin can do" }, facts([
-  [code("on_produce(record)"), ["Runs before a record is stored. Return nothing to keep it, or a string to replace its value."]],
+  [code("on_produce(record, ctx)"), ["Runs before a record is stored. Return nothing to keep it, or a string to replace its value."]],
   [code("on_fetch(record, ctx)"), "Does the same for each consumer, and changes nothing on disk."],
-  [code("partition(key, all)"), "Returns a partition, or nil to keep the producer's choice."],
+  [code("partition(key, all, available, record, ctx)"), "Returns one of all partitions, or nil to keep the producer's choice."],
   [code("record"), ["Has ", code("key"), ", ", code("value"), ", ", code("headers"), " and ", code('record:json("a.b")'), "."]],
   [code("tm.reject(why)"), ["Return it to refuse a record. There are also ", code("tm.dead_letter"), ", ", code("tm.drop"), " and ", code("tm.mark"), "."]],
   [code("print(...)"), "Its lines appear below the record."],
@@ -108,7 +110,8 @@ const reference = () => card({ title: "What a plugin can do" }, facts([
 export default async function (view) {
   const results = resultsCard(view);
   const line = h("div.field");
-  const warning = h("div", view.query.has("source") &&
+  const isLinked = view.query.has("source") || (!view.query.get("plugin") && sessionStorage.getItem(LINKED_DRAFT) !== null);
+  const warning = h("div", isLinked &&
     notice({ tone: "warn", title: "This code came from a link" }, "Read it first. Nothing runs until you choose Run."));
   /** @type {Run | null} */
   let lastRun = null;
@@ -138,6 +141,7 @@ export default async function (view) {
     results.setBusy(false);
   });
   const run = () => {
+    if (sessionStorage.getItem(LINKED_DRAFT) === bench.plugin().source) sessionStorage.removeItem(LINKED_DRAFT);
     patch(warning);
     runs.now();
   };
@@ -148,7 +152,12 @@ export default async function (view) {
     runs.soon();
   };
   const onChange = () => {
-    if (!warning.hasChildNodes()) view.setQuery(NO_LINKED_PLUGIN);
+    if (warning.hasChildNodes()) {
+      sessionStorage.setItem(LINKED_DRAFT, bench.plugin().source);
+    } else {
+      sessionStorage.removeItem(LINKED_DRAFT);
+      view.setQuery(NO_LINKED_PLUGIN);
+    }
     runUnlessLinked();
   };
   const chooseExample = () => {
