@@ -15,9 +15,9 @@ const UNATTENDED_BACKOFF = 50;
 const UNATTENDED_POLL_MAX_MS = 120_000;
 
 /** The login. `security` tells whether the cluster has users with passwords. */
-export const session = { user: "", superuser: false, read_only: false, security: false, broker: 0, version: "" };
+export const session = { user: "", superuser: false, read_only: false, security: false, cluster: "", broker: 0, version: "" };
 
-/** Has the events "lost" and "found" of the connection, "logout", and "refresh". */
+/** Has the events "lost" and "found" of the connection, "logout", "refresh", and "stale" when isStale() changes. */
 export const events = new EventTarget();
 
 export class ApiError extends Error {

@@ -1,12 +1,16 @@
 // The frame around all pages: the side bar, the theme, and "connection lost".
 import { events, logOut } from "./api.js";
 import { ROUTES } from "./routes.js";
-import { badge, button, h, icon, session, toast } from "./ui.js";
+import { badge, button, h, icon, isStale, session, toast } from "./ui.js";
 
 const lost = h("div.lost", { role: "alert", hidden: true }, icon("warning"),
   h("span", h("strong", "Connection lost. "), "The broker does not answer, so this page may be out of date."));
 events.addEventListener("lost", () => (lost.hidden = false));
 events.addEventListener("found", () => (lost.hidden = true));
+
+const stale = h("div.lost", { role: "status", hidden: true }, icon("warning"),
+  h("span", h("strong", "No controller. "), "This broker cannot reach one, so this page may be out of date."));
+events.addEventListener("stale", () => (stale.hidden = !isStale()));
 
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 
@@ -65,5 +69,5 @@ export function frame() {
     /** @type {HTMLElement | null} */ (main.querySelector("[autofocus]"))?.focus({ preventScroll: true });
     shownPath = path;
   };
-  return { node: h("div.frame", skip, side, h("div.content", lost, main)), show };
+  return { node: h("div.frame", skip, side, h("div.content", stale, lost, main)), show };
 }

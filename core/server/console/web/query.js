@@ -1,5 +1,5 @@
 // Writes and runs SQL.
-import { ANSWER_BYTES_MAX, ApiError, call } from "./api.js";
+import { ANSWER_BYTES_MAX, ApiError, call, events } from "./api.js";
 import { fromBase64, toHex } from "./json.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -12,6 +12,12 @@ import { fromBase64, toHex } from "./json.js";
  *   `topics` also has its views and its dead letters, so a query of `lag` still needs `where topic = ...`.
  * @property {string} [onlyGroup] the same for a group
  */
+
+const STALE = "this broker cannot reach the controller, so the rows may be old";
+let wasStale = false;
+
+/** Whether the broker could not reach the controller for the last query. An empty result then proves nothing. */
+export const isStale = () => wasStale;
 
 /** SQL in which all values are quoted. */
 class Sql {
@@ -88,7 +94,7 @@ export async function runSql(text, { signal, rows, onlyTopic, onlyGroup } = {}) 
     if (line.columns) results.push({ columns: line.columns, rows: [], times: new Set() });
     else if (line.warning) warnings.push(line.warning);
     else if (line.mistake) mistakes.push(line);
-    else if (line.stale) warnings.push("this broker cannot reach the controller, so the rows may be old");
+    else if (line.stale) warnings.push(STALE);
     else if (line.row) {
       const result = results[results.length - 1];
       result.rows.push(line.row.map(decode));
@@ -97,6 +103,10 @@ export async function runSql(text, { signal, rows, onlyTopic, onlyGroup } = {}) 
   };
   await call("sql", { query: text, rows, only_topic: onlyTopic, only_group: onlyGroup }, { signal, onRow, bytesMax: ANSWER_BYTES_MAX });
   if (mistakes.length > 0) throw new ApiError(mistakes[0].mistake, mistakes[0]);
+  if (wasStale !== warnings.includes(STALE)) {
+    wasStale = !wasStale;
+    events.dispatchEvent(new Event("stale"));
+  }
   return { results, warnings };
 }
 

@@ -64,8 +64,8 @@ function tilesOf({ brokers, placements, controller }) {
     tile(controller === null ? { label: "Controller", value: "None", hint: "needs a majority of voters", tone: "bad" }
       : { label: "Controller", value: `Broker ${controller}`, hint: "decides the metadata" }),
     tile({ label: "Partitions", value: format.count(countOf(placements, () => true)), hint: moving > 0 ? `${format.count(moving)} moving` : "with internal topics" }),
-    tile({ label: "Out of sync", value: format.count(behind), hint: "partitions lack a copy", tone: behind > 0 ? "warn" : null }),
-    tile({ label: "Offline", value: format.count(offline), hint: "partitions lack a leader", tone: offline > 0 ? "bad" : null }));
+    tile({ label: "Out of sync", value: controller === null ? "Unknown" : format.count(behind), hint: "partitions lack a copy", tone: behind > 0 ? "warn" : null }),
+    tile({ label: "Offline", value: controller === null ? "Unknown" : format.count(offline), hint: "partitions lack a leader", tone: offline > 0 ? "bad" : null }));
 }
 
 /** @param {Row} broker */

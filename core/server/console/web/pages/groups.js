@@ -1,6 +1,8 @@
 // The list of consumer groups.
-import { card, command, empty, format, h, href, live, moment, notice, page, pagedQuery, patch, plainTable, queries, query, segmented, sql, table,
-  tile, tiles } from "../ui.js";
+import {
+  allClear, card, command, empty, format, h, href, live, moment, notice, page, pagedQuery, patch, plainTable, queries, query, segmented,
+  sql, table, tile, tiles,
+} from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN, stateBadge } from "./group-lag.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -8,7 +10,7 @@ import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN, stateBadge } from ".
 
 const FILTERS = [
   { name: "", label: "All", where: sql`1` },
-  { name: "behind", label: "Behind", where: sql`lag > 0`, none: "No group is behind" },
+  { name: "behind", label: "Behind", where: sql`lag > 0`, none: "No group is behind", text: "Only partitions with a leader are counted." },
   { name: "empty", label: "Without members", where: sql`state = 'Empty'`, none: "Every group has members" },
 ];
 
@@ -74,7 +76,7 @@ function groupTable(view) {
       TREND_COLUMN,
     ],
     load: (state) => loadGroups(filter().where, state),
-    empty: () => (filter().none ? empty({ title: filter().none, icon: "ok" }) : noGroups()),
+    empty: () => (filter().none ? allClear({ title: filter().none, text: filter().text }) : noGroups()),
   });
   return list;
 }

@@ -1,6 +1,7 @@
 // The overview: problems first, then the cluster in numbers, its traffic, the groups furthest behind, and the brokers.
 import {
-  badge, button, call, card, columns, command, empty, format, h, href, link, live, page, patch, plainTable, queries, session, sql, tile, tiles,
+  allClear, badge, button, call, card, columns, command, empty, format, h, href, isStale, link, live, page, patch, plainTable, queries,
+  session, sql, tile, tiles,
 } from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
 import { brokerBadge, withHealth } from "./copies.js";
@@ -59,7 +60,7 @@ function tilesOf(totals, brokers, latest) {
       href: href(["brokers"]),
     }),
     tile({ label: "Topics", value: format.count(totals.topics), hint: format.plural(totals.partitions, "partition"), href: href(["topics"]) }),
-    tile({ label: "Groups", value: format.count(totals.groups), hint: `${format.count(totals.active_groups)} with members`, href: href(["groups"]) }),
+    tile({ label: "Groups", value: format.count(totals.groups), hint: !isStale() && `${format.count(totals.active_groups)} with members`, href: href(["groups"]) }),
     tile({ label: "Stored", value: format.bytes(totals.partitions === 0 ? 0 : totals.bytes), hint: "without copies" }),
     tile({ label: "Records produced", value: format.rate(latest.records_in_per_second), hint: format.byteRate(latest.bytes_in_per_second) }),
     tile({ label: "Records fetched", value: format.rate(latest.records_out_per_second), hint: format.byteRate(latest.bytes_out_per_second) }));
@@ -69,7 +70,7 @@ function tilesOf(totals, brokers, latest) {
 function groupsCard(behind, groups) {
   const none = groups === 0
     ? empty({ title: "No groups yet", text: "A group appears when a consumer with a group id reads a topic.", icon: "groups" })
-    : empty({ title: "No group is behind", text: "Every group has read all records of the partitions that have a leader.", icon: "ok" });
+    : allClear({ title: "No group is behind", text: "Every group has read all records of the partitions that have a leader." });
   return card({ title: "Groups furthest behind", actions: groups > 0 && link("All groups", href(["groups"])), flush: true },
     behind.length === 0 ? none : plainTable([
       { key: "group_id", label: "Group", format: (id) => link(h("span.clip", { title: id }, id), href(["groups", id])) },

@@ -1,6 +1,7 @@
 // The list of topics.
-import { button, card, checkbox, command, empty, format, h, href, moment, page, pagedQuery, patch, session, sql, table, tile, tiles }
-  from "../ui.js";
+import {
+  button, card, checkbox, command, empty, format, h, href, isStale, moment, page, pagedQuery, patch, session, sql, table, tile, tiles,
+} from "../ui.js";
 import { HEALTH, HEALTHY, healthBadge } from "./copies.js";
 import { createTopic } from "./topic-actions.js";
 import { kindBadges } from "./topic-frame.js";
@@ -52,7 +53,7 @@ function tilesOf({ all_bytes, all_rate, all_byte_rate, all_partitions, all_views
     tile({
       label: "Partitions",
       value: format.count(all_partitions),
-      hint: all_unhealthy > 0 ? `not healthy in ${format.plural(all_unhealthy, "topic")}` : "all healthy",
+      hint: all_unhealthy > 0 ? `not healthy in ${format.plural(all_unhealthy, "topic")}` : !isStale() && "all healthy",
       tone: all_unhealthy > 0 ? "warn" : null,
     }),
     tile({ label: "Size", value: format.bytes(all_bytes), hint: "without copies" }),

@@ -1,6 +1,8 @@
 // The transactional ids, with the open transactions first, and the partitions that these hold back.
-import { badge, button, call, card, dialog, empty, facts, format, h, href, live, meter, moment, page, pagedQuery, parseJson, query, segmented, sql,
-  table, tile, tiles, toast } from "../ui.js";
+import {
+  allClear, badge, button, call, card, dialog, empty, facts, format, h, href, isStale, live, meter, moment, page, pagedQuery, parseJson,
+  query, segmented, sql, table, tile, tiles, toast,
+} from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
@@ -21,14 +23,14 @@ const STATES = {
 
 const IS_OPEN = sql`state in ('Ongoing', 'PrepareCommit', 'PrepareAbort')`;
 
-/** With a single min(), SQLite takes the other columns from the row that has it: the oldest transaction. */
+/** With a single min(), SQLite takes the other columns from the row that has it: the oldest transaction. Without a leader, `waiting` is null. */
 const HELD = sql`select printf('%s %10d', topic, partition) as place, topic, partition, last_stable_offset, high_watermark,
     high_watermark - last_stable_offset as waiting, transactional_id, min(started_at) as started_at, count(*) as transactions
   from transaction_partitions join transactions using (transactional_id) join partitions using (topic, partition)
-  where topic not glob '__lanes.*' group by topic, partition having waiting > 0`;
+  where topic not glob '__lanes.*' group by topic, partition having waiting > 0 or waiting is null`;
 
-const SUMMARY = sql`select count(*) as ids, total(${IS_OPEN}) as open, max(iif(${IS_OPEN}, max(now() - started_at, 0), null)) as oldest_ms, held, waiting
-  from transactions, (select count(*) as held, total(waiting) as waiting from (${HELD}))`;
+const SUMMARY = sql`select count(*) as ids, total(${IS_OPEN}) as open, max(iif(${IS_OPEN}, max(now() - started_at, 0), null)) as oldest_ms, held, waiting, unknown
+  from transactions, (select count(*) as held, total(waiting) as waiting, total(waiting is null) as unknown from (${HELD}))`;
 
 /** @param {Row} row */
 function partitionsCell({ partitions, first_partitions: first }) {
@@ -113,7 +115,7 @@ function transactionTable(view) {
         cell: (row) => row.state === "Ongoing" && button("Abort", { kind: "danger", small: true, changes: true, onclick: () => abortDialog(row) }) },
     ],
     load: (state) => loadTransactions(onlyOpen(), state),
-    empty: () => (onlyOpen() ? empty({ title: "No transaction is open", icon: "ok" }) : empty({
+    empty: () => (onlyOpen() ? allClear({ title: "No transaction is open" }) : empty({
       title: "No transactions yet",
       icon: "transactions",
       text: "A producer with a transactional.id appears here when it starts. You see the ids that you may describe.",
@@ -134,12 +136,13 @@ function heldTable(view) {
       { key: "partition", label: "Partition", numeric: true },
       { key: "last_stable_offset", label: "Readers wait at", numeric: true, wide: true },
       { key: "high_watermark", label: "End", numeric: true, wide: true },
-      { key: "waiting", label: "Records held back", numeric: true, sortable: true },
+      { key: "waiting", label: "Records held back", numeric: true, sortable: true,
+        cell: ({ waiting }) => (waiting === null ? badge("unknown", "warn") : format.count(waiting)) },
       { key: "transactional_id", label: "Oldest transaction", wide: true, cell: ({ transactional_id: id, transactions }) =>
         h("span.clip", { title: id }, id, transactions > 1 && h("span.muted", ` and ${format.count(transactions - 1)} more`)) },
     ],
     load: (state) => pagedQuery(HELD, state),
-    empty: () => empty({ title: "No partition is held back", icon: "ok" }),
+    empty: () => allClear({ title: "No partition is held back" }),
   });
 }
 
@@ -153,7 +156,8 @@ export default function (view) {
     return row.ids > 0 && tiles(
       tile({ label: "Open", value: format.count(row.open), hint: `of ${format.plural(row.ids, "transactional id")}` }),
       tile({ label: "Oldest", value: format.duration(row.oldest_ms), hint: "open transaction", tone: row.oldest_ms > LONG_MS ? "warn" : "" }),
-      tile({ label: "Held back", value: format.count(row.waiting), hint: `${row.waiting === 1 ? "record" : "records"} in ${format.plural(row.held, "partition")}` }));
+      tile(row.unknown > 0 || isStale() ? { label: "Held back", value: "Unknown", hint: `no ${isStale() ? "controller" : "leader"} answers`, tone: "warn" }
+        : { label: "Held back", value: format.count(row.waiting), hint: `${row.waiting === 1 ? "record" : "records"} in ${format.plural(row.held, "partition")}` }));
   });
   return page({ title: "Transactions" }, summary, card({ flush: true }, transactionTable(view)), held);
 }

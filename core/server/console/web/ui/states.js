@@ -1,6 +1,7 @@
 // The empty, loading and error states, and the parts of a page that refresh.
 import { ApiError, poll } from "../api.js";
 import { h, patch } from "../dom.js";
+import { isStale } from "../query.js";
 import { button } from "./controls.js";
 import { icon } from "./icon.js";
 import { notice, sentence } from "./layout.js";
@@ -11,6 +12,14 @@ import { notice, sentence } from "./layout.js";
 export function empty({ title, text, icon: name = "inbox" }, ...children) {
   return h("div.state", h("div.state-icon", icon(name)), h("h3", title), text && h("p.muted", text), children);
 }
+
+/**
+ * Good news in place of an empty list, unless the broker cannot know it.
+ * @param {{title: Child, text?: Child}} options
+ */
+export const allClear = ({ title, text }) => empty(isStale()
+  ? { title: "This is not known now", text: "The controller does not answer.", icon: "warning" }
+  : { title, text, icon: "ok" });
 
 export const loading = () => h("div.loading", { role: "status", "aria-label": "Loading" }, h("span"), h("span"), h("span"));
 
