@@ -106,6 +106,10 @@ def test_rights_and_a_read_only_console(secure, console):
     user = secure.add_user(unique("ann"), "--read", topic)
     page = console(secure, path, user=user)
     expect(page.locator(".denied")).to_contain_text(f"{topic}.dlq")
+    secure.run("acl", "allow", f"User:{user}", "read", "--topic",
+               f"{topic}.dlq", "--group", f"tidemark.dlq.{topic}")
+    for name in "Replay…", "Write a fix":
+        expect(page.get_by_role("button", name=name)).to_be_disabled()
 
     page = console(secure, path, read_only=True)
     page.get_by_role("button", name="Write a fix").click()

@@ -220,14 +220,13 @@ def test_a_user_sees_and_changes_only_what_its_rights_allow(secure, console):
             f'needs describe on group "{other}"')
         go(page, route("groups", mine))
         expect(tile(page, "Lag")).to_have_text("6")
+        for name in "Reset offsets", "Delete":
+            expect(page.get_by_role("button", name=name)).to_be_disabled()
+        secure.run("acl", "allow", f"User:{user}", "read", "--group", mine)
         press(page, "Reset offsets")
         dialog = page.get_by_role("dialog")
         expect(dialog.locator("tbody tr")).to_have_count(2)
         expect(page.locator("body")).not_to_contain_text(hidden)
-        dialog.get_by_label("to confirm").fill(mine)
-        press(dialog, "Reset")
-        expect(dialog.get_by_role("alert")).to_contain_text("read on group")
-        secure.run("acl", "allow", f"User:{user}", "read", "--group", mine)
         confirm(page, mine, "Reset")
         assert calls.committed(raw, mine) == {
             (topic, 0): 0, (topic, 1): 0, (hidden, 0): 4, (hidden, 1): 10}

@@ -101,7 +101,7 @@ def test_a_broker_without_a_majority_says_so(start_brokers, console):
 
 
 @pytest.mark.slow
-def test_a_user_sees_its_share_and_the_rights_that_it_lacks(secure, console):
+def test_a_user_sees_only_its_share(secure, console):
     own, hidden = unique("own"), unique("hidden")
     user = secure.add_user(unique("ann"), "--read", own, "--group", own)
     with secure.connect("boss") as raw:
@@ -113,9 +113,8 @@ def test_a_user_sees_its_share_and_the_rights_that_it_lacks(secure, console):
     groups = card(page, "Groups furthest behind")
     expect(groups.locator("tbody a")).to_have_text([own])
     expect(tile(page, "Topics")).to_have_text("1")
-    expect(page.locator(".notice").first).to_contain_text(
-        re.compile("Problems were not checked.*alter.*cluster"))
-    expect(card(page, "Brokers")).to_contain_text("describe on the cluster")
+    expect(page.locator(".notice")).to_have_count(0)
+    expect(card(page, "Brokers")).to_have_count(0)
     expect(page.locator("main")).not_to_contain_text(hidden)
 
 

@@ -212,5 +212,18 @@ def test_a_user_without_alter_sees_the_missing_right(secure, console):
     page = console(secure, "plugins", user=user)
     expect(page.locator(".denied")).to_contain_text("alter")
     go(page, route("playground", topic=topic))
+    expect(page.locator(".denied")).to_contain_text("alter")
+
+
+def test_linked_code_keeps_its_warning_until_it_is_run(broker, console):
+    page = console(broker, route("playground", source=MASK))
+    warning = page.get_by_text("This code came from a link")
+    write(page, f"{MASK} -- edited")
+    go(page, "playground")
+    expect(page.locator(".editor")).to_contain_text("-- edited")
+    expect(warning).to_be_visible()
     page.get_by_role("button", name="Run", exact=True).click()
-    expect(card(page, "Records").locator(".denied")).to_contain_text("alter")
+    page.reload()
+    expect(card(page, "What a plugin can do")).to_contain_text(
+        "partition(key, all, available, record, ctx)")
+    expect(warning).to_have_count(0)

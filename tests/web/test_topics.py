@@ -96,7 +96,7 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
     page.keyboard.type("3h")
     submit(dialog)
     expect(row(page, "retention.ms")).to_contain_text("3 h")
-    expect(row(page, "retention.ms")).to_contain_text("127.0.0.1")
+    expect(row(page, "retention.ms")).to_contain_text("console at 127.0.0.1")
     dialog = act(page, "Change retention.ms")
     dialog.get_by_role("button", name="Use the default").click()
     submit(dialog)
@@ -167,9 +167,6 @@ def test_a_reader_sees_the_missing_rights(secure, console):
         expect(page.get_by_text("No such topic")).to_be_visible()
     go(page, route("topics", topic, tab="configs"))
     expect(page.get_by_role("alert")).to_contain_text("needs describe_configs")
-    dialog = act(page, "Add partitions")
-    dialog.locator("button[type=submit]").click()
-    expect(dialog.get_by_role("alert")).to_contain_text("needs alter on topic")
     go(page, "brokers")
     expect(page.get_by_text("needs describe on the cluster")).to_be_visible()
 

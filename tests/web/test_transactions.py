@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 import calls
 import txn
 from brokers import HTML, unique
-from browser import card, route, row, tile
+from browser import card, go, route, row, tile
 from records import batch
 
 LONG_MS = 900_000
@@ -70,11 +70,12 @@ def test_a_user_sees_its_own_ids_and_needs_write_to_abort(secure, console):
         secure.run("acl", "allow", f"User:{user}", "describe",
                    "--transactional-id", mine)
         expect(tile(page, "Open")).to_have_text("1")
-        press(row(page, mine).first, "Abort")
+        abort = page.get_by_role("button", name="Abort")
+        expect(abort).to_be_disabled()
         expect(page.locator("body")).not_to_contain_text(other)
-        dialog = page.get_by_role("dialog")
-        press(dialog, "Abort")
-        expect(dialog.get_by_role("alert")).to_contain_text("needs write on")
+        secure.run("acl", "allow", f"User:{user}", "write",
+                   "--transactional-id", mine)
+        expect(abort).to_be_enabled()
 
         page = console(secure, route("transactions", search=mine),
                        read_only=True)
@@ -82,3 +83,21 @@ def test_a_user_sees_its_own_ids_and_needs_write_to_abort(secure, console):
         expect(page.get_by_role("button", name="Abort")).to_have_count(0)
         one.abort()
         two.abort()
+
+
+@pytest.mark.slow
+def test_nothing_is_called_good_without_a_controller(start_brokers, console):
+    cluster = start_brokers(3)
+    cluster.run("topic", "create", "t")
+    with txn.Producer(cluster.address(), "one") as producer:
+        producer.init()
+    page = console(cluster, "transactions")
+    expect(page.get_by_text("No partition is held back")).to_be_visible()
+    cluster.kill(2)
+    cluster.kill(3)
+    expect(tile(page, "Held back")).to_have_text("Unknown")
+    expect(page.get_by_text("No partition is held back")).to_have_count(0)
+    expect(page.get_by_text("No controller.")).to_be_visible()
+    for path in "transactions?show=open", "groups?show=behind":
+        go(page, path)
+        expect(page.locator(".card").first).to_contain_text("is not known")

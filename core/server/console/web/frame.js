@@ -1,7 +1,7 @@
 // The frame around all pages: the side bar, the theme, and "connection lost".
 import { events, logOut } from "./api.js";
 import { ROUTES } from "./routes.js";
-import { badge, button, h, icon, isStale, session, toast } from "./ui.js";
+import { badge, button, h, icon, isStale, patch, session, toast } from "./ui.js";
 
 const lost = h("div.lost", { role: "alert", hidden: true }, icon("warning"),
   h("span", h("strong", "Connection lost. "), "The broker does not answer, so this page may be out of date."));
@@ -40,10 +40,15 @@ function account() {
     button("", { icon: "logout", label: "Log out", kind: "quiet", onclick: () => logOut().catch((error) => toast(error.message, "bad")) }));
 }
 
+/** @param {string | undefined} current the first part of the path */
+const links = (current) => ROUTES.filter((route) => route.label && !route.denied?.()).map((route) => [
+  route.section && h("div.side-section", route.section),
+  h("a", { href: `#/${route.path}`, "aria-current": route.path === current && "page" }, icon(route.icon ?? ""), route.label),
+]);
+
 export function frame() {
   const main = h("main", { tabindex: -1 });
-  const listed = ROUTES.filter((route) => route.label);
-  const links = listed.map((route) => h("a", { href: `#/${route.path}` }, icon(route.icon ?? ""), route.label));
+  const nav = h("nav", { "aria-label": "Pages", onclick: () => openMenu(false) });
   /** @param {boolean} isOpen */
   const openMenu = (isOpen) => {
     side.classList.toggle("open", isOpen);
@@ -52,8 +57,7 @@ export function frame() {
   const menu = button("", { icon: "menu", label: "Menu", kind: "quiet", onclick: () => openMenu(!side.classList.contains("open")) });
   const side = h("aside.side",
     h("div.side-top", brand(), session.read_only && badge("Read-only", "warn"), menu),
-    h("nav", { "aria-label": "Pages", onclick: () => openMenu(false) },
-      listed.map((route, index) => [route.section && h("div.side-section", route.section), links[index]])),
+    nav,
     account(),
     h("div.side-version", `Version ${session.version} · `, h("a", { href: "licences.txt", target: "_blank" }, "Licences")));
   const skip = h("button.skip", { onclick: () => main.focus() }, "Skip to the page");
@@ -62,7 +66,7 @@ export function frame() {
   /** @param {string | undefined} section the first part of the path @param {import("./dom.js").Child} content */
   const show = (section, content) => {
     const path = location.hash.split("?")[0];
-    listed.forEach((route, index) => links[index].setAttribute("aria-current", route.path === section ? "page" : "false"));
+    patch(nav, links(section));
     main.replaceChildren(h("div.page", content));
     if (path !== shownPath) scrollTo(0, 0);
     if (shownPath !== "") main.focus({ preventScroll: true });

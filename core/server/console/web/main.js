@@ -1,6 +1,7 @@
 // Starts the console: logs in, and shows the page of the URL.
 import { ApiError, events, logIn, resumeLogin } from "./api.js";
 import { frame } from "./frame.js";
+import { watchRights } from "./rights.js";
 import { currentView } from "./routes.js";
 import { button, empty, failure, h, loading, page, refresh } from "./ui.js";
 
@@ -35,10 +36,13 @@ async function showPage() {
   const timer = setTimeout(() => view.signal.aborted || show(section, loading()), LOADING_AFTER_MS);
   let content;
   try {
+    await watchRights(view);
+    if (view.signal.aborted) return;
+    if (route?.denied?.()) throw new ApiError(route.denied(), { denied: true });
     content = route ? await (await route.page()).default(view) : notFound();
   } catch (error) {
     if (!view.signal.aborted && !(error instanceof ApiError)) reportError(error);
-    content = page({ title: route?.label ?? "Error" }, failure(error, () => location.reload()));
+    content = page({ title: route?.label ?? "Error" }, failure(error, error.isDenied ? undefined : () => location.reload()));
   }
   clearTimeout(timer);
   if (!view.signal.aborted) show(section, content);

@@ -1,4 +1,5 @@
 // The list of pages, and their URLs.
+import { lacks } from "./rights.js";
 
 /**
  * @typedef {object} View The argument of a page.
@@ -9,7 +10,7 @@
  */
 /** @typedef {Record<string, string | number | bigint | null | undefined>} Query */
 
-/** A route with a label is in the side bar. */
+/** A route with a label is in the side bar, unless it is `denied`. */
 export const ROUTES = [
   { path: "", page: () => import("./pages/overview.js"), label: "Overview", icon: "overview" },
   { path: "topics", page: () => import("./pages/topics.js"), label: "Topics", icon: "topics" },
@@ -20,10 +21,10 @@ export const ROUTES = [
   { path: "groups/:group", page: () => import("./pages/group.js") },
   { path: "transactions", page: () => import("./pages/transactions.js"), label: "Transactions", icon: "transactions" },
   { path: "sql", page: () => import("./pages/sql.js"), label: "SQL", icon: "sql", section: "Tools" },
-  { path: "playground", page: () => import("./pages/playground.js"), label: "Playground", icon: "playground" },
-  { path: "plugins", page: () => import("./pages/plugins.js"), label: "Plugins", icon: "plugins" },
-  { path: "brokers", page: () => import("./pages/brokers.js"), label: "Brokers", icon: "brokers", section: "Cluster" },
-  { path: "security", page: () => import("./pages/security.js"), label: "Security", icon: "security" },
+  { path: "playground", page: () => import("./pages/playground.js"), label: "Playground", icon: "playground", denied: () => lacks("alter") },
+  { path: "plugins", page: () => import("./pages/plugins.js"), label: "Plugins", icon: "plugins", denied: () => lacks("alter") },
+  { path: "brokers", page: () => import("./pages/brokers.js"), label: "Brokers", icon: "brokers", section: "Cluster", denied: () => lacks("describe") },
+  { path: "security", page: () => import("./pages/security.js"), label: "Security", icon: "security", denied: () => lacks("describe_configs") && lacks("describe") },
 ];
 
 /**

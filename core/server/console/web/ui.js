@@ -5,6 +5,7 @@ export * as format from "./format.js";
 export * from "./json.js";
 export * from "./query.js";
 export * from "./quote.js";
+export { lacks, loadRights } from "./rights.js";
 export { href, navigate } from "./routes.js";
 export * from "./ui/chart.js";
 export * from "./ui/controls.js";

@@ -1,7 +1,7 @@
 // The dead letters of a topic: their reasons, a fix to try on them, and the replay.
 import {
-  ApiError, button, call, card, codeBlock, command, download, empty, failure, format, h, live, loading, loadStyle, meter, moment, notice, patch,
-  plainTable, sentence, tile, tiles,
+  ApiError, button, call, card, codeBlock, command, download, empty, failure, format, h, lacks, live, loading, loadStyle, meter, moment,
+  notice, patch, plainTable, sentence, tile, tiles,
 } from "../ui.js";
 import { letterChange, replayDialog } from "./dead-letters-replay.js";
 import { draftOf, faultOf, latestRun, luaBench } from "./lua-bench.js";
@@ -109,7 +109,7 @@ function lettersAndFix(view) {
   const body = h("div.lua-results", loading());
   const hint = h("span");
   const editor = h("div.stack");
-  const write = button("Write a fix", { icon: "edit", small: true, onclick: () => openEditor() });
+  const write = button("Write a fix", { icon: "edit", small: true, denied: lacks("alter"), onclick: () => openEditor() });
   /** @type {import("./lua-bench.js").Bench | null} */
   let bench = null;
   /** @type {Row} */
@@ -190,9 +190,10 @@ export default async function (view) {
     if (!chosen) return [queueTiles(queue), card({}, empty({ title: "No dead letters are waiting", icon: "ok", text: "Records that a plugin sets aside appear here." }))];
     letters.show(chosen, queue.replayed !== replayed);
     replayed = queue.replayed;
+    const denied = lacks("write", "topic", topic) || lacks("describe_configs", "topic", topic);
     return [
       queueTiles(queue),
-      card({ title: "Reasons", hint: reasonsHint(queue), flush: true, actions: button("Replay…", { kind: "primary", icon: "send", changes: true, onclick: replay }) },
+      card({ title: "Reasons", hint: reasonsHint(queue), flush: true, actions: button("Replay…", { kind: "primary", icon: "send", changes: true, denied, onclick: replay }) },
         reasonsTable(queue, chosen, choose)),
       letters.node,
       h("div.field", h("div.hint", "The same on the command line"), command(topicCommand(["dlq", "show"], topic, ["--reason", chosen.reason]))),

@@ -1,6 +1,7 @@
 // One consumer group: its lag, and the tabs with its partitions, members, rebalances and resets.
-import { badge, button, call, card, code, empty, format, h, href, live, moment, notice, page, patch, queries, sql, stack, tabs, tile, tiles }
-  from "../ui.js";
+import {
+  badge, button, call, card, code, empty, format, h, href, lacks, live, moment, notice, page, patch, queries, sql, stack, tabs, tile, tiles,
+} from "../ui.js";
 import { deleteDialog, resetDialog, undoDialog } from "./group-change.js";
 import { LAG_SUMS, stateBadge, trendOf } from "./group-lag.js";
 import { CHANGE_NAMES, memberTable, partitionTable, rebalanceTable, resetTable, topicTable } from "./group-tables.js";
@@ -67,7 +68,7 @@ function missing(id, last) {
     icon: wasDeleted ? "trash" : "groups",
     text: last && wasDeleted ? [last.by_principal ?? "Somebody", " deleted it ", moment(last.at), ". An undo brings its offsets back."]
       : "A group appears when its first consumer joins, or commits an offset.",
-  }, wasDeleted && button("Bring it back", { icon: "undo", kind: "primary", changes: true, onclick: () => undoDialog(id, last) }),
+  }, wasDeleted && button("Bring it back", { icon: "undo", kind: "primary", changes: true, denied: lacks("read", "group", id), onclick: () => undoDialog(id, last) }),
   button("Show all groups", { href: href(["groups"]), kind: "quiet" })));
 }
 
@@ -84,10 +85,11 @@ function subtitleOf({ type, protocol, protocol_type: kind, generation }) {
 
 /** @param {string} id @param {Row} [last] */
 function actionsOf(id, last) {
+  const denied = lacks("read", "group", id);
   return [
-    button("Reset offsets", { kind: "primary", changes: true, onclick: () => resetDialog(id) }),
-    last && button(`Undo ${CHANGE_NAMES[last.kind].toLowerCase()}`, { icon: "undo", changes: true, "data-key": "undo", onclick: () => undoDialog(id, last) }),
-    button("Delete", { icon: "trash", kind: "danger", changes: true, "data-key": "delete", onclick: () => deleteDialog(id) }),
+    button("Reset offsets", { kind: "primary", changes: true, denied, onclick: () => resetDialog(id) }),
+    last && button(`Undo ${CHANGE_NAMES[last.kind].toLowerCase()}`, { icon: "undo", changes: true, denied, "data-key": "undo", onclick: () => undoDialog(id, last) }),
+    button("Delete", { icon: "trash", kind: "danger", changes: true, denied: lacks("delete", "group", id), "data-key": "delete", onclick: () => deleteDialog(id) }),
   ];
 }
 

@@ -1,5 +1,5 @@
 // The findings of `tidemark doctor`, at the top of the overview.
-import { button, call, card, dialog, format, h, live, notice, sentence, stack } from "../ui.js";
+import { button, call, card, dialog, format, h, lacks, live, notice, sentence, stack } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 
@@ -49,7 +49,7 @@ function checkListeners() {
   }));
 }
 
-export const listenersButton = () => button("Check listeners", { icon: "link", onclick: checkListeners });
+export const listenersButton = () => button("Check listeners", { icon: "link", denied: lacks("alter"), onclick: checkListeners });
 
 /** @param {Row[]} findings */
 function firstOfEachCheck(findings) {
@@ -78,16 +78,6 @@ function draw(findings) {
   ];
 }
 
-/**
- * A denial ends the polling, because the audit log records each denial.
- * @param {import("../ui.js").View} view
- */
-export function problems(view) {
-  /** @type {Row[] | undefined} */
-  let denial;
-  return live(view, async (signal) => denial ?? runDoctor({}, signal).catch((error) => {
-    if (!error.isDenied) throw error;
-    denial = [{ status: "skipped", text: "problems were not checked", remedy: error.message }];
-    return denial;
-  }), draw, CHECK_EVERY_MS);
-}
+/** @param {import("../ui.js").View} view */
+export const problems = (view) =>
+  live(view, async (signal) => (lacks("alter") ? null : runDoctor({}, signal)), (findings) => findings && draw(findings), CHECK_EVERY_MS);

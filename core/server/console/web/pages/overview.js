@@ -1,12 +1,13 @@
 // The overview: problems first, then the cluster in numbers, its traffic, the groups furthest behind, and the brokers.
 import {
-  allClear, badge, button, call, card, columns, command, empty, format, h, href, isStale, link, live, page, patch, plainTable, queries,
-  session, sql, tile, tiles,
+  allClear, badge, button, call, card, columns, command, empty, format, h, href, isStale, lacks, link, live, page, patch, plainTable,
+  queries, session, sql, tile, tiles,
 } from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
 import { brokerBadge, withHealth } from "./copies.js";
 import { historyCharts } from "./history.js";
 import { listenersButton, problems } from "./overview-problems.js";
+import { lacksCreate } from "./topic-actions.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 
@@ -30,22 +31,17 @@ const BROKERS = sql`select broker_id, state, leaving,
     (select count(*) from partitions where leader = broker_id and topic not glob '__*') as leads
   from brokers b order by state = 'live', broker_id`;
 
-/** Returns the function that loads the page. Only users with describe on the cluster get its brokers. */
-function loader() {
-  let mayDescribe = true;
-  /** @param {AbortSignal} signal */
-  return async (signal) => {
-    const asked = !mayDescribe ? [] : call("cluster.quorum", {}, { signal }).catch((error) => {
-      if (!error.isDenied) throw error;
-      mayDescribe = false;
-      return [];
-    });
-    // A superuser's query need not wait to learn whether it may read the brokers.
-    if (!session.superuser) await asked;
-    const [quorum, [[totals], behind, brokers]] = await Promise.all(
-      [asked, queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal })]);
-    return { totals, behind, brokers: brokers?.map((broker) => withHealth(broker, quorum)) };
-  };
+/**
+ * Only users with describe on the cluster get its brokers.
+ * @param {AbortSignal} signal
+ */
+async function load(signal) {
+  const mayDescribe = !lacks("describe");
+  const [quorum, [[totals], behind, brokers]] = await Promise.all([
+    mayDescribe ? call("cluster.quorum", {}, { signal }) : [],
+    queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal }),
+  ]);
+  return { totals, behind, brokers: brokers?.map((broker) => withHealth(broker, quorum)) };
 }
 
 /** @param {Row} totals @param {Row[] | undefined} brokers @param {import("./history.js").Latest} latest */
@@ -82,10 +78,7 @@ function groupsCard(behind, groups) {
 
 /** @param {Row[] | undefined} brokers */
 function brokersCard(brokers) {
-  if (!brokers) {
-    return card({ title: "Brokers", flush: true },
-      empty({ title: "You do not have the right to see this", text: "The list of brokers needs describe on the cluster.", icon: "lock" }));
-  }
+  if (!brokers) return null;
   return card({ title: "Brokers", actions: link(brokers.length > BROKERS_SHOWN ? `All ${brokers.length} brokers` : "Details", href(["brokers"])), flush: true },
     plainTable([
       { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", h("strong", row.broker_id), " ", row.isController && badge("controller", "info")) },
@@ -102,19 +95,19 @@ function firstSteps(brokers) {
   const text = session.superuser
     ? "Point any Kafka client at this broker, or try the command line. This page updates as soon as there is a topic."
     : "The cluster has no topic that you may describe.";
-  return card({}, empty({ title: "No topics yet", text, icon: "topics" },
+  return card({}, empty({ title: "No topics yet", text, icon: "topics" }, !lacksCreate() && [
     h("div.stack",
       command(["tidemark", "topic", "create", "hello", ...server]),
       command(["tidemark", "produce", "hello", ...server]),
       command(["tidemark", "consume", "hello", "--group", "first", ...server])),
-    button("Create a topic", { kind: "primary", icon: "plus", href: href(["topics"]), changes: true })));
+    button("Create a topic", { kind: "primary", icon: "plus", href: href(["topics"]), changes: true })]));
 }
 
 /** @param {import("../ui.js").View} view */
 export default function (view) {
   /** @type {import("./history.js").Latest} */
   let latest = {};
-  /** @type {Awaited<ReturnType<ReturnType<typeof loader>>> | undefined} */
+  /** @type {Awaited<ReturnType<typeof load>> | undefined} */
   let last;
   const found = problems(view);
   const numbers = h("div");
@@ -128,7 +121,7 @@ export default function (view) {
   });
   /** @param {Row[] | undefined} brokers */
   const healthOf = (brokers) => String(brokers?.map(({ health }) => health));
-  const lists = live(view, loader(), (data) => {
+  const lists = live(view, load, (data) => {
     const isEmpty = data.totals.topics === 0 && data.totals.groups === 0;
     if (last && healthOf(last.brokers) !== healthOf(data.brokers)) found.reload();
     last = data;

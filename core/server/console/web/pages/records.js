@@ -1,6 +1,8 @@
 // The records of a topic, as a consumer gets them.
-import { badge, button, card, code, command, dialog, download, empty, facts, failure, format, h, href, input, loadStyle, loading,
-  notice, patch, select, sentence, stringifyJson, timeInput, toast, toolbar } from "../ui.js";
+import {
+  badge, button, card, code, command, dialog, download, empty, facts, failure, format, h, href, input, lacks, loading, loadStyle, notice,
+  patch, select, sentence, stringifyJson, timeInput, toast, toolbar,
+} from "../ui.js";
 import { Feed } from "./record-feed.js";
 import { fieldOf, preview } from "./record-fields.js";
 import { produceRecord } from "./record-produce.js";
@@ -240,7 +242,7 @@ export default async function (view) {
     patch(actions,
       button(feed.isFollowing ? "Pause" : "Follow", { icon: feed.isFollowing ? "pause" : "play", onclick: follow }),
       button("", { icon: "download", label: "Download these records", disabled: feed.items.length === 0, onclick: () => save(feed) }),
-      target === topic && button("Produce", { icon: "send", kind: "primary", changes: true,
+      target === topic && button("Produce", { icon: "send", kind: "primary", changes: true, denied: lacks("write", "topic", topic),
         onclick: () => produceRecord(topic, partitions, () => feed.isFollowing || controls.showLatest()) }));
   };
   const restart = () => {

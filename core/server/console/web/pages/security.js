@@ -1,5 +1,5 @@
 // Users, ACLs, quotas, connections and denials. The page only shows them; each list names the command that changes it.
-import { badge, command, h, href, notice, page, patch, poll, query, sql, tabs } from "../ui.js";
+import { badge, command, h, href, lacks, notice, page, patch, poll, query, sql, tabs } from "../ui.js";
 import { checkForm, denialTable } from "./security-access.js";
 import { aclTable, connectionTable, quotaTable, userTable, USERS } from "./security-lists.js";
 
@@ -10,11 +10,11 @@ const STATUS_EVERY_MS = 10_000;
 const TABS = [
   { name: "users", label: "Users", draw: userTable },
   { name: "acls", label: "ACLs", draw: aclTable },
-  { name: "quotas", label: "Quotas", draw: quotaTable },
+  { name: "quotas", label: "Quotas", draw: quotaTable, denied: () => lacks("alter") && lacks("describe_configs") },
   { name: "connections", label: "Connections", draw: connectionTable },
-  { name: "denials", label: "Denials", draw: denialTable },
+  { name: "denials", label: "Denials", draw: denialTable, denied: () => lacks("alter") },
   { name: "check", label: "Check a right", draw: checkForm },
-];
+].map((tab) => ({ ...tab, denied: tab.denied ?? (() => lacks("describe")) }));
 
 /** The counts have the names of their tabs. */
 const STATUS = sql`select ifnull((select mode from security), 'off') as mode, (select count(*) from (${USERS})) as users,
@@ -38,16 +38,17 @@ function modeNotice(mode) {
 
 /** @param {import("../ui.js").View} view */
 export default function (view) {
-  const tab = TABS.find(({ name }) => name === view.query.get("tab")) ?? TABS[0];
+  const tab = TABS.find(({ name }) => name === view.query.get("tab")) ?? TABS.find(({ denied }) => !denied()) ?? TABS[0];
   const [badges, bar, advice] = [h("span"), h("div"), h("div")];
   /** @param {Row} status */
   const show = (status) => {
     patch(badges, status.mode && modeBadge(status.mode));
     patch(advice, modeNotice(status.mode));
-    patch(bar, tabs(TABS.map(({ name, label }) => ({ label, href: href(["security"], { tab: name }), active: name === tab.name, count: status[name] }))));
+    patch(bar, tabs(TABS.map(({ name, label, denied }) =>
+      ({ label, href: href(["security"], { tab: name }), active: name === tab.name, count: status[name], denied: denied() }))));
   };
   show({});
-  // Every tab needs at least the same right, and shows the error.
-  poll(view.signal, async (signal) => show((await query(STATUS, { signal }))[0]), STATUS_EVERY_MS);
+  // The tab shows any error.
+  if (!lacks("describe")) poll(view.signal, async (signal) => show((await query(STATUS, { signal }))[0]), STATUS_EVERY_MS);
   return page({ title: "Security", badges }, bar, advice, tab.draw(view));
 }

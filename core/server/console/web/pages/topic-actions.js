@@ -1,7 +1,7 @@
 // The dialogs that create and change topics.
 import {
-  call, code, columns, dialog, facts, field, format, h, href, input, live, loading, navigate, notice, patch, plainTable,
-  prose, query, segmented, select, sentence, sql, textarea, timeInput, toast,
+  call, code, columns, dialog, facts, field, format, h, href, input, lacks, live, loading, navigate, notice, patch, plainTable, prose,
+  query, segmented, select, sentence, sql, textarea, timeInput, toast,
 } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -54,6 +54,8 @@ function declaredWarning({ declared, by_file, by_line }, isAffected, effect) {
   return !declared && by_file != null && notice({ tone: "warn", title: "This topic may be declared" },
     "It was created from ", code(placeOf(by_file, by_line)), ". If that file still declares this, ", prose(effect), ".");
 }
+
+export const lacksCreate = () => lacks("create") && lacks("create", "topic", null);
 
 export function createTopic() {
   const name = input({ required: true, maxlength: 249, autofocus: true });

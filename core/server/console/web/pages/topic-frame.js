@@ -1,5 +1,5 @@
 // The heading and the tabs that all pages of a topic share.
-import { badge, button, call, card, empty, failure, h, href, link, page, patch, poll, query, sql, tabs } from "../ui.js";
+import { badge, button, call, card, empty, failure, h, href, lacks, link, page, patch, poll, query, sql, tabs } from "../ui.js";
 import { addPartitions, deleteTopic, placeOf, trimTopic } from "./topic-actions.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -40,14 +40,15 @@ export const kindBadges = ({ name, view_of }) => [
 
 /** @param {string} name @param {string} active @param {boolean} hasDeadLetters */
 function tabsOf(name, active, hasDeadLetters) {
-  /** @param {string} label @param {string} key */
-  const tab = (label, key) => ({ label, href: href(["topics", name], { tab: key }), active: key === active });
-  /** @param {string} label @param {string} key */
-  const subpage = (label, key) => ({ ...tab(label, key), href: href(["topics", name, key]) });
+  /** @param {string} label @param {string} key @param {string} [denied] */
+  const tab = (label, key, denied) => ({ label, href: href(["topics", name], { tab: key }), active: key === active, denied });
+  /** @param {string} label @param {string} key @param {string} denied */
+  const subpage = (label, key, denied) => ({ ...tab(label, key, denied), href: href(["topics", name, key]) });
+  const letters = subpage("Dead letters", "dead-letters", lacks("read", "topic", `${name}.dlq`) || lacks("read", "group", `tidemark.dlq.${name}`));
   return tabs([
-    tab("Overview", ""), subpage("Records", "records"), tab("Partitions", "partitions"), tab("Configs", "configs"),
-    tab("Plugins", "plugins"), tab("Changes", "changes"),
-    ...(hasDeadLetters || active === "dead-letters" ? [subpage("Dead letters", "dead-letters")] : []),
+    tab("Overview", ""), subpage("Records", "records", lacks("read", "topic", name)), tab("Partitions", "partitions"),
+    tab("Configs", "configs", lacks("describe_configs", "topic", name)), tab("Plugins", "plugins", lacks("alter")), tab("Changes", "changes"),
+    ...(hasDeadLetters || letters.active ? [letters] : []),
   ]);
 }
 
@@ -66,12 +67,13 @@ function badgesOf(topic) {
 /** @param {Topic} topic */
 function actionsOf(topic) {
   const changes = true;
+  const lacksDelete = lacks("delete", "topic", topic.name);
   return !isInternal(topic.name) && [
     topic.view_of == null && [
-      button("Add partitions", { icon: "plus", changes, onclick: () => addPartitions(topic) }),
-      button("Trim", { icon: "clock", changes, onclick: () => trimTopic(topic) }),
+      button("Add partitions", { icon: "plus", changes, denied: lacks("alter", "topic", topic.name), onclick: () => addPartitions(topic) }),
+      button("Trim", { icon: "clock", changes, denied: lacksDelete, onclick: () => trimTopic(topic) }),
     ],
-    button("Delete", { icon: "trash", kind: "danger", changes, onclick: () => deleteTopic(topic) }),
+    button("Delete", { icon: "trash", kind: "danger", changes, denied: lacks("delete") && lacksDelete, onclick: () => deleteTopic(topic) }),
   ];
 }
 

@@ -1,6 +1,6 @@
 // The tabs of a topic that show how it is set up: its configs, its plugins, and who changed them.
 import {
-  badge, button, call, card, code, empty, format, h, href, link, live, moment, pagedQuery, plainTable, query, segmented, sql, table,
+  badge, button, call, card, code, empty, format, h, href, lacks, link, live, moment, pagedQuery, plainTable, query, segmented, sql, table,
 } from "../ui.js";
 import { editConfig, placeOf } from "./topic-actions.js";
 import { isInternal, loadTopic } from "./topic-frame.js";
@@ -71,6 +71,7 @@ const CONFIG_COLUMNS = [
     numeric: true,
     cell: (row) => !row.read_only && row.topic.view_of == null && !isInternal(row.topic.name) && button("", {
       icon: "edit", label: `Change ${row.name}`, kind: "quiet", small: true, changes: true, onclick: () => editConfig(row.topic, row),
+      denied: lacks("alter_configs", "topic", row.topic.name),
     }),
   },
 ];

@@ -1,7 +1,7 @@
 // A topic: its overview and its partitions. topic-setup.js has the other tabs.
 import {
-  button, card, code, columns, command, empty, facts, format, h, href, link, live, meter, moment, pagedQuery, patch,
-  plainTable, queries, query, sql, table, tile, tiles,
+  button, card, code, columns, command, empty, facts, format, h, href, lacks, link, live, meter, moment, pagedQuery, patch, plainTable,
+  queries, query, sql, table, tile, tiles,
 } from "../ui.js";
 import { COPY_COLUMNS, HEALTH, HEALTHY, healthBadge } from "./copies.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN, stateBadge } from "./group-lag.js";
@@ -61,7 +61,7 @@ function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }
       label: "Records",
       value: format.count(records),
       hint: records == null ? "no leader answers" : newest_at == null ? "none yet" : ["newest: ", moment(newest_at)],
-      href: href(["topics", name, "records"]),
+      href: lacks("read", "topic", name) ? undefined : href(["topics", name, "records"]),
     }),
     tile({ label: "Size", value: format.bytes(bytes), hint: "without copies" }),
     tile({
@@ -141,7 +141,7 @@ function partitionsTab(view, source) {
         key: "partition",
         label: "Partition",
         sortable: true,
-        format: (partition) => link(partition, href(["topics", topic, "records"], { partition })),
+        format: (partition) => (lacks("read", "topic", topic) ? partition : link(partition, href(["topics", topic, "records"], { partition }))),
       },
       ...COPY_COLUMNS,
       { key: "log_start", label: "First offset", numeric: true, wide: true },

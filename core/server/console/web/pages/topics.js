@@ -3,7 +3,7 @@ import {
   button, card, checkbox, command, empty, format, h, href, isStale, moment, page, pagedQuery, patch, session, sql, table, tile, tiles,
 } from "../ui.js";
 import { HEALTH, HEALTHY, healthBadge } from "./copies.js";
-import { createTopic } from "./topic-actions.js";
+import { createTopic, lacksCreate } from "./topic-actions.js";
 import { kindBadges } from "./topic-frame.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -63,7 +63,7 @@ function tilesOf({ all_bytes, all_rate, all_byte_rate, all_partitions, all_views
 function noTopics() {
   const text = session.superuser ? "Create one here, on the command line, or with any Kafka client."
     : "The cluster has no topic that you may describe.";
-  return empty({ title: "No topics yet", icon: "topics", text }, command(["tidemark", "topic", "create", "orders"]));
+  return empty({ title: "No topics yet", icon: "topics", text }, !lacksCreate() && command(["tidemark", "topic", "create", "orders"]));
 }
 
 /** @param {import("../ui.js").View} view */
@@ -89,6 +89,6 @@ export default function (view) {
       return { rows, total };
     },
   });
-  const actions = button("Create topic", { kind: "primary", icon: "plus", changes: true, onclick: createTopic });
+  const actions = button("Create topic", { kind: "primary", icon: "plus", changes: true, denied: lacksCreate(), onclick: createTopic });
   return page({ title: "Topics", actions }, totals, card({ flush: true }, list));
 }

@@ -1,7 +1,7 @@
 // The transactional ids, with the open transactions first, and the partitions that these hold back.
 import {
-  allClear, badge, button, call, card, dialog, empty, facts, format, h, href, isStale, live, meter, moment, page, pagedQuery, parseJson,
-  query, segmented, sql, table, tile, tiles, toast,
+  allClear, badge, button, call, card, dialog, empty, facts, format, h, href, isStale, lacks, live, loadRights, meter, moment, page,
+  pagedQuery, parseJson, query, segmented, sql, table, tile, tiles, toast,
 } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -77,10 +77,10 @@ function abortDialog(row) {
 }
 
 /** @param {boolean} onlyOpen @param {import("../ui/table.js").TableState} state */
-function loadTransactions(onlyOpen, state) {
+async function loadTransactions(onlyOpen, state) {
   const ofThisId = sql`transactional_id = t.transactional_id`;
   const partitions = sql`from transaction_partitions where ${ofThisId} and topic not glob '__lanes.*'`;
-  return pagedQuery(sql`select transactional_id, state, serial, producer_id, producer_epoch, timeout_ms, started_at, updated_at,
+  const found = await pagedQuery(sql`select transactional_id, state, serial, producer_id, producer_epoch, timeout_ms, started_at, updated_at,
       iif(${IS_OPEN}, max(now() - started_at, 0), null) as age_ms,
       iif(${IS_OPEN}, (select count(*) from transaction_offsets where ${ofThisId}), null) as offsets,
       iif(${IS_OPEN}, (select count(*) ${partitions}), null) as partitions,
@@ -88,6 +88,8 @@ function loadTransactions(onlyOpen, state) {
         from (select topic, partition ${partitions} order by topic, partition limit ${PARTITIONS_SHOWN})), null) as first_partitions
     from transactions t
     where instr(lower(transactional_id), lower(${state.search})) and ${onlyOpen ? IS_OPEN : true}`, state);
+  await loadRights({ transactional_id: found.rows.map((row) => row.transactional_id) }, state.signal);
+  return found;
 }
 
 /** @param {View} view */
@@ -112,7 +114,8 @@ function transactionTable(view) {
         cell: (row) => h("span.nowrap", String(row.producer_id), h("span.muted", ` · epoch ${row.producer_epoch}`)) },
       { key: "updated_at", label: "Last change", sortable: true, wide: true, format: moment },
       { label: "", numeric: true,
-        cell: (row) => row.state === "Ongoing" && button("Abort", { kind: "danger", small: true, changes: true, onclick: () => abortDialog(row) }) },
+        cell: (row) => row.state === "Ongoing" && button("Abort", { kind: "danger", small: true, changes: true, onclick: () => abortDialog(row),
+          denied: lacks("alter") && lacks("write", "transactional_id", row.transactional_id) }) },
     ],
     load: (state) => loadTransactions(onlyOpen(), state),
     empty: () => (onlyOpen() ? allClear({ title: "No transaction is open" }) : empty({

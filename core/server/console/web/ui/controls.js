@@ -11,17 +11,19 @@ import { icon } from "./icon.js";
  * A button, or a link that looks like one. Other options become attributes.
  * @param {Child} text
  * @param {{onclick?: (event: MouseEvent) => unknown, href?: string, kind?: "primary" | "danger" | "quiet",
- *   icon?: string, label?: string, small?: boolean, changes?: boolean} & Props} options
+ *   icon?: string, label?: string, small?: boolean, changes?: boolean, denied?: string} & Props} options
  *   `label` names a button without text. A read-only console hides a button that `changes` something.
+ *   `denied` comes from lacks(): it disables the button, and is its tooltip.
  * @returns {HTMLButtonElement}
  */
-export function button(text, { kind, icon: name, label, small, changes, ...props } = {}) {
+export function button(text, { kind, icon: name, label, small, changes, denied, ...props } = {}) {
   const element = h(props.href ? "a.button" : "button.button", {
     type: props.href ? null : "button",
     class: [kind, small && "small", !text && "square"].filter(Boolean).join(" "),
     title: label,
     "aria-label": label,
     ...props,
+    ...(denied && { disabled: true, title: denied }),
     hidden: props.hidden || (changes && session.read_only),
   }, name && icon(name), text);
   return /** @type {HTMLButtonElement} */ (element);

@@ -62,9 +62,9 @@ export function tile({ label, value, hint, tone, href }) {
     h("div.tile-label", label), h("div.tile-value", value), hint && h("div.hint", hint));
 }
 
-/** @param {{label: string, href: string, active?: boolean, count?: number | null}[]} list */
+/** @param {{label: string, href: string, active?: boolean, count?: number | null, denied?: string}[]} list a denied tab is left out */
 export function tabs(list) {
-  return h("nav.tabs", { "aria-label": "Tabs" }, list.map(({ label, href, active, count }) =>
+  return h("nav.tabs", { "aria-label": "Tabs" }, list.map(({ label, href, active, count, denied }) => (active || !denied) &&
     h("a", { href, "aria-current": active ? "page" : null }, label, count != null && badge(format.count(count)))));
 }
 
