@@ -2,7 +2,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from browser import card, row, tile
+from browser import card, go, row, tile
 
 
 def test_a_single_broker_is_its_own_controller(broker, console):
@@ -41,3 +41,25 @@ def test_a_dead_broker_and_its_copies_show_until_it_returns(
     expect(moves).to_have_count(0)
     expect(tile(page, "Brokers")).to_have_text("3")
     expect(copies).to_have_count(0)
+
+
+def test_each_broker_has_a_page_and_one_count(start_brokers, console):
+    cluster = start_brokers(3, **{"cluster.name": "production"})
+    cluster.apply("topics = { t = { partitions = 6, partitioner = 'last' } }",
+                  last="return { api = 1, partition = function() end }")
+    (own,) = cluster.rows("select count(*) as leads from partitions "
+                          "where topic = 't' and leader = 2")
+    assert cluster.rows("select * from topics where name glob '__lanes.*'")
+    page = console(cluster)
+    second = row(page, cluster.address(2))
+    expect(second).to_contain_text(f"{own['leads']} partition")
+    go(page, "brokers")
+    expect(second.locator("td").nth(2)).to_have_text(str(own["leads"]))
+    expect(tile(page, "Partitions")).to_have_text("6")
+    second.get_by_role("link").click()
+    expect(page).to_have_title("Broker 2 · production · Tidemark")
+    expect(tile(page, "Leads")).to_have_text(str(own["leads"]))
+    expect(card(page, "Listeners")).to_contain_text(cluster.address(2))
+    expect(row(page, "node.id").locator("td").nth(1)).to_have_text("2")
+    go(page, "brokers/9")
+    expect(page.get_by_text("No such broker")).to_be_visible()

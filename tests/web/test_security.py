@@ -49,17 +49,15 @@ def test_a_denial_is_explained_and_its_remedy_works(secure, console):
 def test_each_tab_names_the_right_that_a_user_lacks(secure, console):
     user = secure.add_user(unique("bob"))
     page = console(secure, "security", user=user)
-    for tab in "users", "acls", "quotas", "connections", "denials":
+    expect(page.locator(".denied")).to_contain_text("needs describe on")
+    secure.run("acl", "allow", f"User:{user}", "describe", "--cluster")
+    for tab, right in ("denials", "alter"), ("quotas", "describe_configs"):
         go(page, route("security", tab=tab))
-        expect(page.locator(".tabs [aria-current]")).to_contain_text(
-            tab, ignore_case=True)
-        right = {"denials": "alter", "quotas": "describe_configs"}.get(
-            tab, "describe")
         expect(page.locator(".denied")).to_contain_text(
             f"needs {right} on the cluster")
-    secure.run("acl", "allow", f"User:{user}", "describe", "--cluster")
     go(page, route("security", search="boss"))
     expect(row(page, "boss").first).to_contain_text("superuser")
+    expect(page.locator(".tabs a")).to_have_count(4)
 
 
 @pytest.mark.slow
@@ -81,3 +79,17 @@ def test_without_security_the_page_says_how_to_get_it(broker, console):
     go(page, "security?tab=check&principal=ann&type=cluster&operation=alter")
     page.get_by_role("button", name="Check").click()
     expect(page.get_by_role("alert")).to_contain_text("requests still pass")
+
+
+def test_the_command_for_a_new_user_works(secure, console):
+    name = unique("eve")
+    page = console(secure, route("security", search=name))
+    page.get_by_role("button", name="Add a user").click()
+    dialog = page.get_by_role("dialog")
+    dialog.get_by_label("Name").fill(name)
+    dialog.get_by_label("Topics to read").fill("a, b*")
+    dialog.get_by_label("Groups").fill("c d")
+    secure.run(*shlex.split(dialog.locator(".command").text_content())[1:])
+    assert secure.rows(
+        f"select distinct resource from acls where principal = 'User:{name}' "
+        "order by 1") == [{"resource": r} for r in ("a", "b", "c d")]

@@ -35,7 +35,7 @@ function account() {
   const name = session.user.replace(/^User:/, "");
   return h("div.account",
     h("div.account-name", h("strong", { title: name }, name),
-      h("span", session.superuser && "Superuser · ", `Broker ${session.broker}`)),
+      session.superuser && h("span", "Superuser")),
     button("", { icon: "theme", label: "Switch between light and dark", kind: "quiet", onclick: switchTheme }),
     button("", { icon: "logout", label: "Log out", kind: "quiet", onclick: () => logOut().catch((error) => toast(error.message, "bad")) }));
 }
@@ -56,7 +56,8 @@ export function frame() {
   };
   const menu = button("", { icon: "menu", label: "Menu", kind: "quiet", onclick: () => openMenu(!side.classList.contains("open")) });
   const side = h("aside.side",
-    h("div.side-top", brand(), session.read_only && badge("Read-only", "warn"), menu),
+    h("div.side-top", brand(), session.read_only && badge("Read-only", "warn"), menu,
+      h("div.side-cluster", h("span", `Broker ${session.broker} of cluster `), h("strong", session.cluster))),
     nav,
     account(),
     h("div.side-version", `Version ${session.version} · `, h("a", { href: "licences.txt", target: "_blank" }, "Licences")));

@@ -1,9 +1,9 @@
 // The brokers, and the partitions whose copies are out of sync or move.
 import {
-  badge, call, card, code, command, facts, format, h, href, live, meter, moment, page, pagedQuery, patch, plainTable, queries,
+  badge, call, card, code, command, facts, format, h, href, link, live, meter, moment, page, pagedQuery, patch, plainTable, queries,
   session, sql, table, tile, tiles,
 } from "../ui.js";
-import { COPY_COLUMNS, HEALTH, MOVING, brokerBadge, withHealth } from "./copies.js";
+import { COPY_COLUMNS, HEALTH, IS_COUNTED, MOVING, brokerBadge, withHealth } from "./copies.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
@@ -15,15 +15,15 @@ const BROKERS = sql`select broker_id, rack, state, leaving, registered_at,
   (select nullif(host, '') || ':' || port from broker_listeners l where l.broker_id = b.broker_id order by place) as address
   from brokers b order by broker_id`;
 /** Many partitions have the same brokers, so this has few rows. */
-const PLACEMENTS = sql`select leader, replicas, isr, adding, ${HEALTH} as health, adding != '[]' or removing != '[]' as moves, count(*) as count
-  from main.partitions group by leader, replicas, isr, adding, removing, min_insync`;
+const PLACEMENTS = sql`select leader, replicas, isr, adding, ${HEALTH} as health, adding != '[]' or removing != '[]' as moves, count(*) as count,
+  sum(${IS_COUNTED}) as counted from main.partitions group by leader, replicas, isr, adding, removing, min_insync`;
 const CLUSTER = sql`select cluster_id, created_at, (select max(version) from migrations) as level from cluster`;
 
-/** @param {Row[]} placements @param {(placement: Row) => unknown} counts */
-const countOf = (placements, counts) => placements.reduce((sum, row) => sum + (counts(row) ? row.count : 0), 0);
+/** @param {Row[]} placements @param {(placement: Row) => unknown} counts @param {"count" | "counted"} column only "count" has internal topics */
+const countOf = (placements, counts, column = "count") => placements.reduce((sum, row) => sum + (counts(row) ? row[column] : 0), 0);
 
 /** @param {AbortSignal} signal */
-async function load(signal) {
+export async function loadBrokers(signal) {
   const quorum = await call("cluster.quorum", {}, { signal });
   const [levels, [stored, placements, [cluster]], disks] = await Promise.all([
     call("cluster.levels", {}, { signal }),
@@ -40,15 +40,15 @@ async function load(signal) {
       isVoter: quorum.some((member) => member.id === id && member.voter),
       level: levels.find((level) => level.id === id),
       disk: disks.find((disk) => disk.broker_id === id),
-      leads: countOf(placements, ({ leader }) => leader === id),
-      copies: countOf(placements, ({ replicas }) => isIn(replicas)),
+      leads: countOf(placements, ({ leader }) => leader === id, "counted"),
+      copies: countOf(placements, ({ replicas }) => isIn(replicas), "counted"),
       behind: countOf(placements, ({ replicas, isr, adding }) => isIn(replicas) && !isIn(isr) && !isIn(adding)),
     };
   });
   return { brokers: /** @type {Row[]} */ (brokers), placements, cluster, controller: quorum[0].controller };
 }
 
-/** @param {Awaited<ReturnType<typeof load>>} data */
+/** @param {Awaited<ReturnType<typeof loadBrokers>>} data */
 function tilesOf({ brokers, placements, controller }) {
   const down = brokers.filter(({ isUp }) => !isUp).length;
   const offline = countOf(placements, ({ health }) => health === 0);
@@ -63,7 +63,7 @@ function tilesOf({ brokers, placements, controller }) {
     }),
     tile(controller === null ? { label: "Controller", value: "None", hint: "needs a majority of voters", tone: "bad" }
       : { label: "Controller", value: `Broker ${controller}`, hint: "decides the metadata" }),
-    tile({ label: "Partitions", value: format.count(countOf(placements, () => true)), hint: moving > 0 ? `${format.count(moving)} moving` : "with internal topics" }),
+    tile({ label: "Partitions", value: format.count(countOf(placements, () => true, "counted")), hint: moving > 0 ? `${format.count(moving)} moving` : "without internal topics" }),
     tile({ label: "Out of sync", value: controller === null ? "Unknown" : format.count(behind), hint: "partitions lack a copy", tone: behind > 0 ? "warn" : null }),
     tile({ label: "Offline", value: controller === null ? "Unknown" : format.count(offline), hint: "partitions lack a leader", tone: offline > 0 ? "bad" : null }));
 }
@@ -82,7 +82,8 @@ const BROKER_COLUMNS = [
   {
     label: "Broker",
     cell: ({ broker_id, address, rack, isController, isVoter }) => [
-      h("span.toolbar", h("strong.nowrap", `Broker ${broker_id}`), isController ? badge("controller", "info") : isVoter && badge("voter")),
+      h("span.toolbar", link(h("strong.nowrap", `Broker ${broker_id}`), href(["brokers", broker_id])),
+        isController ? badge("controller", "info") : isVoter && badge("voter")),
       h("div.hint", [address, rack && `rack ${rack}`].filter(Boolean).join(" · ")),
     ],
   },
@@ -100,7 +101,7 @@ const BROKER_COLUMNS = [
   { label: "Started", numeric: true, wide: true, cell: ({ registered_at, isUp }) => (isUp ? moment(registered_at) : h("span.faint", "–")) },
 ];
 
-/** @param {Awaited<ReturnType<typeof load>>} data */
+/** @param {Awaited<ReturnType<typeof loadBrokers>>} data */
 function clusterCard({ cluster, brokers }) {
   const holding = brokers.filter(({ level }) => ["program", "setting"].includes(level?.hold)).map((broker) => broker.broker_id);
   const canRise = brokers.some(({ level }) => level?.supported_level > cluster.level);
@@ -162,7 +163,7 @@ export default function (view) {
       { key: "move_bytes_per_second", label: "Limit", numeric: true, format: (rate) => (rate > 0 ? format.byteRate(rate) : "none") },
     ])));
   const foot = h("div");
-  const head = live(view, load, (data) => {
+  const head = live(view, loadBrokers, (data) => {
     troubles.set(data.placements.some(({ health }) => health < MOVING));
     moves.set(data.placements.some((row) => row.moves));
     patch(foot, clusterCard(data));

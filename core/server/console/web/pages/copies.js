@@ -17,6 +17,9 @@ const HEALTHS = [
 export const MOVING = 3;
 export const HEALTHY = 4;
 
+/** Counts of partitions leave out the internal topics, as the list of topics does. */
+export const IS_COUNTED = sql`topic not glob '__lanes.*'`;
+
 /** The health of a row of `partitions`, as a number. Equal lists spare most rows the parsing. */
 export const HEALTH = sql`case when leader < 0 then 0
   when isr = replicas and min_insync = 1 and adding = '[]' and removing = '[]' then 4

@@ -4,7 +4,7 @@ import {
   queries, session, sql, tile, tiles,
 } from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
-import { brokerBadge, withHealth } from "./copies.js";
+import { IS_COUNTED, brokerBadge, withHealth } from "./copies.js";
 import { historyCharts } from "./history.js";
 import { listenersButton, problems } from "./overview-problems.js";
 import { lacksCreate } from "./topic-actions.js";
@@ -15,10 +15,10 @@ const GROUPS_SHOWN = 6;
 const BROKERS_SHOWN = 6;
 
 const TOTALS = sql`select
-  (select count(*) from topics where name not glob '__*' and view_of is null) as topics,
+  (select count(*) from topics where name not glob '__lanes.*' and view_of is null) as topics,
   (select count(*) from groups) as groups,
   (select count(*) from groups where state != 'Empty') as active_groups,
-  count(*) as partitions, sum(bytes) as bytes from partitions where topic not glob '__*'`;
+  count(*) as partitions, sum(bytes) as bytes from partitions where ${IS_COUNTED}`;
 
 // Only the groups that are shown pay for the timestamps and the rates.
 const BEHIND = sql`select group_id, ${LAG_SUMS}
@@ -28,7 +28,7 @@ const BEHIND = sql`select group_id, ${LAG_SUMS}
 
 const BROKERS = sql`select broker_id, state, leaving,
     (select nullif(host, '') || ':' || port from broker_listeners l where l.broker_id = b.broker_id order by place) as address,
-    (select count(*) from partitions where leader = broker_id and topic not glob '__*') as leads
+    (select count(*) from partitions where leader = broker_id and ${IS_COUNTED}) as leads
   from brokers b order by state = 'live', broker_id`;
 
 /**
@@ -81,7 +81,7 @@ function brokersCard(brokers) {
   if (!brokers) return null;
   return card({ title: "Brokers", actions: link(brokers.length > BROKERS_SHOWN ? `All ${brokers.length} brokers` : "Details", href(["brokers"])), flush: true },
     plainTable([
-      { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", h("strong", row.broker_id), " ", row.isController && badge("controller", "info")) },
+      { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", link(h("strong", row.broker_id), href(["brokers", row.broker_id])), " ", row.isController && badge("controller", "info")) },
       { key: "health", label: "State", cell: brokerBadge },
       { key: "leads", label: "Leads", numeric: true, format: (count) => format.plural(count, "partition") },
       { key: "address", label: "Address", wide: true, format: (address) => h("span.mono.nowrap", address ?? "–") },

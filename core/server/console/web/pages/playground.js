@@ -1,7 +1,7 @@
 // The playground: Lua runs on the latest records of a topic while the user types. It changes nothing.
 import {
-  ApiError, button, call, card, code, codeBlock, command, copy, dialog, download, empty, facts, failure, field, h, href, input, loading,
-  notice, page, patch, queries, query, select, sql, stack, toolbar,
+  ApiError, button, call, card, code, codeBlock, command, copy, dialog, download, empty, facts, failure, field, h, href, input, link,
+  loading, notice, page, patch, queries, query, select, sql, stack, toolbar,
 } from "../ui.js";
 import { draftOf, latestRun, luaBench } from "./lua-bench.js";
 import { configLines, optionWords, withoutSecrets } from "./lua-config.js";
@@ -97,7 +97,7 @@ async function showHowToAttach(plugin, run, signal) {
   });
 }
 
-const reference = () => card({ title: "What a plugin can do" }, facts([
+const reference = () => card({ title: "What a plugin can do", actions: link("All functions", href(["help"], { page: "plugins/LIBRARY.md" })) }, facts([
   [code("on_produce(record, ctx)"), ["Runs before a record is stored. Return nothing to keep it, or a string to replace its value."]],
   [code("on_fetch(record, ctx)"), "Does the same for each consumer, and changes nothing on disk."],
   [code("partition(key, all, available, record, ctx)"), "Returns one of all partitions, or nil to keep the producer's choice."],

@@ -124,7 +124,7 @@ function clientCell({ client_id: client, software, software_version: version }) 
 
 /** @param {Row} connection */
 function loginCell({ principal, mechanism, tls }) {
-  return [clipped(principal?.replace(/^User:/, "") ?? "–"), h("div.hint", `${mechanism ?? "no login"} · ${tls ? "TLS" : "no TLS"}`)];
+  return [clipped(principal?.replace(/^User:/, "") ?? "–"), h("div.hint", h("span.nowrap", mechanism ?? "no login"), " · ", h("span.nowrap", tls ? "TLS" : "no TLS"))];
 }
 
 /** @param {View} view */
@@ -139,7 +139,7 @@ export function connectionTable(view) {
       { key: "address", label: "From", sortable: true, wide: true },
       { key: "broker", label: "To", sortable: true, wide: true, cell: ({ broker, listener }) =>
         [h("div.nowrap", `broker ${broker}`), h("div.hint", listener)] },
-      { key: "requests", label: "Requests", numeric: true, sortable: true },
+      { key: "requests", label: "Requests", numeric: true, sortable: true, wide: true },
       { key: "last_request_at", label: "Last request", sortable: true, wide: true, format: moment },
       { key: "opened_at", label: "Opened", sortable: true, wide: true, format: moment },
     ],

@@ -1,5 +1,5 @@
 // Users, ACLs, quotas, connections and denials. The page only shows them; each list names the command that changes it.
-import { badge, command, h, href, lacks, notice, page, patch, poll, query, sql, tabs } from "../ui.js";
+import { badge, button, columns, command, dialog, field, h, href, input, lacks, notice, page, patch, poll, query, sql, tabs } from "../ui.js";
 import { checkForm, denialTable } from "./security-access.js";
 import { aclTable, connectionTable, quotaTable, userTable, USERS } from "./security-lists.js";
 
@@ -36,6 +36,27 @@ function modeNotice(mode) {
     command(["tidemark", "serve", "--secure"]));
 }
 
+function addUser() {
+  const name = input({ autofocus: true });
+  const rights = { write: input(), read: input(), group: input() };
+  const line = h("div");
+  const draw = () => {
+    const user = name.value.trim() || "NAME";
+    const options = Object.entries(rights).map(([option, box]) =>
+      box.value.split(",").map((text) => text.trim()).filter(Boolean).map((text) => [`--${option}`, text]));
+    patch(line, command(["tidemark", "user", "add", user.startsWith("-") ? [options, "--", user] : [user, options]]));
+  };
+  draw();
+  dialog({
+    title: "Add a user",
+    body: h("div.stack", { oninput: draw },
+      field("Name", name),
+      field("Topics to write", rights.write, "With commas between them; orders* is a prefix"),
+      columns(field("Topics to read", rights.read), field("Groups", rights.group, "A consumer needs one")),
+      field("Run this command", line, "On a broker's machine, or with --profile. It prints the password and the settings for clients.")),
+  });
+}
+
 /** @param {import("../ui.js").View} view */
 export default function (view) {
   const tab = TABS.find(({ name }) => name === view.query.get("tab")) ?? TABS.find(({ denied }) => !denied()) ?? TABS[0];
@@ -50,5 +71,6 @@ export default function (view) {
   show({});
   // The tab shows any error.
   if (!lacks("describe")) poll(view.signal, async (signal) => show((await query(STATUS, { signal }))[0]), STATUS_EVERY_MS);
-  return page({ title: "Security", badges }, bar, advice, tab.draw(view));
+  const actions = button("Add a user", { icon: "plus", changes: true, denied: lacks("alter"), onclick: addUser });
+  return page({ title: "Security", badges, actions }, bar, advice, tab.draw(view));
 }

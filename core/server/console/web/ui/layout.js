@@ -1,4 +1,5 @@
 // The parts of a page that only show something. None has state.
+import { session } from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { icon } from "./icon.js";
@@ -13,7 +14,7 @@ import { icon } from "./icon.js";
  * @param {Child[]} children
  */
 export function page({ title, crumbs, subtitle, badges, actions }, ...children) {
-  document.title = `${title} · Tidemark`;
+  document.title = `${title} · ${session.cluster} · Tidemark`;
   return h("div.stack",
     h("header.heading",
       h("div.heading-text",
