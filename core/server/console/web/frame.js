@@ -57,7 +57,7 @@ export function frame() {
   const menu = button("", { icon: "menu", label: "Menu", kind: "quiet", onclick: () => openMenu(!side.classList.contains("open")) });
   const side = h("aside.side",
     h("div.side-top", brand(), session.read_only && badge("Read-only", "warn"), menu,
-      h("div.side-cluster", h("span", `Broker ${session.broker} of cluster `), h("strong", session.cluster))),
+      h("div.side-cluster", h("span", `Broker ${session.broker} of cluster `), h("strong.mono", session.cluster))),
     nav,
     account(),
     h("div.side-version", `Version ${session.version} · `, h("a", { href: "licences.txt", target: "_blank" }, "Licences")));
