@@ -1,5 +1,6 @@
 """The list of topics, and the page of a topic with its actions."""
 import subprocess
+import time
 
 import pytest
 from playwright.sync_api import expect
@@ -79,7 +80,7 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
     dialog.get_by_role("button", name="Keep the last").click()
     dialog.get_by_label("Records to keep").fill("3")
     expect(dialog).to_contain_text("This deletes 7 records in 1 partition")
-    expect(dialog).to_contain_text(f"have not read all of them: {HTML}")
+    expect(dialog.get_by_role("alert")).to_contain_text(HTML)
     expect(dialog.locator("button[type=submit]")).to_be_disabled()
     calls.append(raw, topic, batch([b"the preview has not counted it"]))
     dialog.get_by_label("to confirm").fill(topic)
@@ -190,3 +191,89 @@ def test_a_declared_topic_warns_before_feature_level_8(
     expect(tile(page, "Partitions")).to_have_text("2")
     expect(act(page, "Add partitions")).to_contain_text(
         f"It is declared in {config}:1")
+
+
+def fill_old(broker, raw):
+    """A topic with 100 keys that are 20 days old. Its group lacks 70."""
+    topic = unique("old")
+    broker.run("topic", "create", topic, "--config", "retention.ms=-1")
+    calls.append(raw, topic, batch(
+        [b"x"] * 100, key=[b"k%d" % n for n in range(100)],
+        timestamp=int(time.time() - 20 * 86400) * 1000))
+    calls.commit(raw, topic, topic, 30)
+    return topic
+
+
+def retention(broker, topic):
+    return broker.rows("select value from topic_configs where name = "
+                       f"'retention.ms' and topic = '{topic}'")[0]["value"]
+
+
+def test_a_change_with_a_warning_needs_consent(broker, raw, console):
+    topic = fill_old(broker, raw)
+    page = console(broker, route("topics", topic, tab="configs"))
+    dialog = act(page, "Delete")
+    alert, consent = dialog.get_by_role("alert"), dialog.get_by_role("checkbox")
+    save = dialog.locator("button[type=submit]")
+    expect(alert).to_contain_text([f"{topic} (70)"])
+    page.keyboard.press("Escape")
+
+    act(page, "Add partitions")
+    page.keyboard.type("4\n\n")
+    expect(alert).to_contain_text("would go to another partition")
+    expect(save).to_be_disabled()
+    consent.check()
+    submit(dialog)
+    assert broker.rows(f"select partitions from topics where name = '{topic}'"
+                       ) == [{"partitions": 4}]
+
+    value = act(page, "Change retention.ms").get_by_label("Value")
+    page.keyboard.type("6M\n")
+    expect(alert).to_contain_text("6m for minutes")
+    value.fill("6m")
+    page.keyboard.type("\n\n")
+    expect(alert).to_contain_text(f"{topic} (70)")
+    value.press("Enter")
+    consent.press("Enter")
+    for choice in "Use the default", "Set a value":
+        consent.check()
+        dialog.get_by_role("button", name=choice).click()
+        expect(consent).to_have_count(0)
+        save.click()
+        expect(alert).to_contain_text("100 records")
+        expect(save).to_be_disabled()
+    consent.check()
+    value.fill("7m")
+    value.fill("6m")
+    value.press("Enter")
+    expect(consent).not_to_be_checked()
+    assert retention(broker, topic) == "-1"
+    consent.check()
+    submit(dialog)
+    assert retention(broker, topic) == "360000"
+
+
+def test_an_edit_during_the_dry_run_is_not_saved(broker, raw, console):
+    topic = fill_old(broker, raw)
+    page = console(broker, route("topics", topic, tab="configs"))
+    dialog = act(page, "Change retention.ms")
+    value = dialog.get_by_label("Value")
+
+    def edit_first(call):
+        value.fill("6m")
+        call.continue_()
+
+    page.route("**/api/topic.alter", edit_first, times=1)
+    page.keyboard.type("60d\n")
+    expect(value).to_have_value("6m")
+    expect(dialog.locator("button[type=submit]")).to_be_enabled()
+    assert retention(broker, topic) == "-1"
+
+
+def test_a_trim_that_would_fail_has_no_preview(broker, raw, console):
+    topic = fill_old(broker, raw)
+    broker.run("topic", "alter", topic, "--config", "cleanup.policy=compact")
+    dialog = act(console(broker, route("topics", topic)), "Trim")
+    dialog.get_by_label("to confirm").fill(topic)
+    expect(dialog.get_by_role("alert")).to_contain_text("compact")
+    expect(dialog.locator("button[type=submit]")).to_be_disabled()

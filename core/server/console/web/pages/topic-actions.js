@@ -1,7 +1,7 @@
 // The dialogs that create and change topics.
 import {
-  call, code, columns, dialog, facts, field, format, h, href, input, lacks, live, loading, navigate, notice, patch, plainTable, prose,
-  query, segmented, select, sentence, sql, textarea, timeInput, toast,
+  call, checkbox, code, columns, dialog, facts, field, format, h, href, input, lacks, live, loading, navigate, notice, patch, plainTable,
+  prose, query, segmented, select, sentence, sql, textarea, timeInput, toast,
 } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -32,6 +32,46 @@ const runs = (action, members, done) => ({
   command: () => (members().topic ? wordsOf(action, members()) : null),
   onSubmit: async () => done(await call(`topic.${action}`, members())),
 });
+
+/**
+ * The warnings of a dry run. They quote names as they are, so backticks in them must not look like a command.
+ * @param {Row[]} rows
+ */
+const warningsOf = (rows) => rows.filter((row) => row.warning).map(({ warning }) =>
+  notice({ tone: "bad", title: `${warning.replace(/^[a-z](?=[a-z]*[ ,])/, (/** @type {string} */ first) => first.toUpperCase())}.` }));
+
+/**
+ * A dialog that alters a topic after a dry run. If that warns, the user must first tick a box, which Enter cannot do.
+ * @param {{title: string, action: string, body: import("../ui.js").Child}} options @param {() => Row} members @param {() => void} done
+ */
+function alterDialog({ body, ...options }, members, done) {
+  const alter = runs("alter", members, done);
+  const consent = checkbox("I accept these consequences");
+  const warnings = h("div.stack");
+  const current = () => JSON.stringify(members());
+  /** The members that the warnings belong to. */
+  let warned = "";
+  const isReady = () => {
+    if (warned === current()) return consent.control.checked;
+    warned = "";
+    consent.control.checked = false;
+    warnings.replaceChildren();
+    return true;
+  };
+  /** @returns {Promise<false | void>} */
+  const onSubmit = async () => {
+    const asked = current();
+    if (asked === warned) return alter.onSubmit();
+    const found = warningsOf(await call("topic.alter", { ...members(), dry_run: true }, { signal }));
+    if (asked !== current()) return false;
+    if (found.length === 0) return alter.onSubmit();
+    warned = asked;
+    warnings.replaceChildren(...found, consent);
+    warnings.scrollIntoView({ block: "nearest" });
+    return false;
+  };
+  const { signal } = dialog({ ...options, body: [body, warnings], command: alter.command, isReady, onSubmit });
+}
 
 /** @param {HTMLInputElement | HTMLSelectElement} control */
 const valueOf = (control) => control.value.trim() || null;
@@ -95,7 +135,7 @@ export function createTopic() {
 /** @param {Topic} topic */
 export function addPartitions(topic) {
   const total = input({ type: "number", min: topic.partitions + 1, value: topic.partitions + 1, required: true, autofocus: true });
-  dialog({
+  alterDialog({
     title: "Add partitions",
     action: "Add partitions",
     body: [
@@ -104,9 +144,8 @@ export function addPartitions(topic) {
       notice({}, "Partitions cannot be removed again. Stored records stay where they are, but new records of the same key " +
         "may go to another partition, and so lose their order with the old ones."),
     ],
-    ...runs("alter", () => ({ topic: topic.name, partitions: valueOf(total) }),
-      () => toast(`${topic.name} has ${format.plural(Number(total.value), "partition")} now`)),
-  });
+  }, () => ({ topic: topic.name, partitions: valueOf(total) }),
+  () => toast(`${topic.name} has ${format.plural(Number(total.value), "partition")} now`));
 }
 
 /** @param {Topic} topic @param {Row} config a row of topic.configs */
@@ -116,7 +155,7 @@ export function editConfig(topic, { name, value, source, about }) {
   let resets = false;
   /** @param {string} choice */
   const choose = (choice) => (box.disabled = resets = choice === "default");
-  dialog({
+  alterDialog({
     title: `Change ${name}`,
     action: "Save",
     body: [
@@ -124,16 +163,14 @@ export function editConfig(topic, { name, value, source, about }) {
       declaredWarning(topic, ({ configs }) => configs.includes(name), "the next `tidemark apply` will restore the file's value"),
       source === "topic" && h("div", segmented([["own", "Set a value"], ["default", "Use the default"]], "own", choose)),
       field("Value", box, unit),
-      /^(retention\.|cleanup\.policy)/.test(name) && notice({}, "This change can delete stored records, and that cannot be undone."),
     ],
-    ...runs("alter", () => ({ topic: topic.name, ...(resets ? { delete_config: name } : { config: `${name}=${box.value.trim()}` }) }),
-      () => toast(resets ? `${name} has its default again` : `Changed ${name}`)),
-  });
+  }, () => ({ topic: topic.name, ...(resets ? { delete_config: name } : { config: `${name}=${box.value.trim()}` }) }),
+  () => toast(resets ? `${name} has its default again` : `Changed ${name}`));
 }
 
 /** The controls that choose the position of a trim. `before()` is null while they are incomplete. */
 function trimPosition() {
-  const age = input({ value: "7d", pattern: "\\d+[smhd]" });
+  const age = input({ value: "7d", pattern: "\\d+[a-zA-Z]+" });
   const time = timeInput();
   const offset = input({ pattern: "\\d+", inputmode: "numeric" });
   const last = input({ pattern: "[1-9]\\d*", inputmode: "numeric", value: "1000" });
@@ -160,15 +197,14 @@ function trimPosition() {
   return { choice, slot, before: () => chosen.before() };
 }
 
-/** @param {Row[]} rows of a dry run that would delete something @param {Row[]} offsets of all groups */
-function trimPreview(rows, offsets) {
+/** @param {Row[]} rows of a dry run that would delete something @param {HTMLElement[]} warnings */
+function trimPreview(rows, warnings) {
   if (rows.length === 0) return notice({}, "No record is before this position, so there is nothing to delete.");
   const total = rows.reduce((sum, row) => sum + BigInt(row.would_delete), 0n);
-  const firsts = new Map(rows.map((row) => [row.partition, row.first_offset]));
-  const groups = [...new Set(offsets.filter((row) => row.offset < firsts.get(row.partition)).map((row) => row.group_id))];
   return [
     notice({ tone: "warn", title: `This deletes ${format.plural(total, "record")} in ${format.plural(rows.length, "partition")}` },
-      "It cannot be undone.", groups.length > 0 && [" These groups have not read all of them: ", someOf(groups), "."]),
+      "It cannot be undone."),
+    warnings,
     plainTable([
       { key: "partition", label: "Partition" },
       { key: "first_offset", label: "New first offset", numeric: true },
@@ -192,9 +228,8 @@ export function trimTopic({ name, partitions }) {
     const { signal } = run.cancel;
     try {
       const all = await call("topic.trim", { ...members(), dry_run: true }, { signal });
-      const offsets = await query(sql`select group_id, partition, "offset" from offsets`, { signal, onlyTopic: name });
       run.rows = all.filter((row) => row.would_delete > 0);
-      patch(preview, trimPreview(run.rows, offsets));
+      patch(preview, trimPreview(run.rows, warningsOf(all)));
       box.update();
     } catch (error) {
       if (!signal.aborted) patch(preview, notice({ tone: "bad" }, sentence(error.message)));
@@ -236,7 +271,9 @@ export function deleteTopic(topic) {
   const { name, views } = topic;
   const isView = topic.view_of != null;
   const losses = h("div");
-  const { signal } = dialog({
+  const warnings = h("div.stack", loading());
+  let isJudged = false;
+  const { signal, update } = dialog({
     title: isView ? "Delete the view" : "Delete the topic",
     action: isView ? "Delete view" : "Delete topic",
     danger: true,
@@ -246,13 +283,23 @@ export function deleteTopic(topic) {
       h("p", isView ? "This deletes the view and its committed offsets. The records of its source stay."
         : "This deletes the topic, its records and its committed offsets. It cannot be undone."),
       views.length > 0 && notice({ tone: "warn" }, "Delete its views first: ", someOf(views.map((view) => view.name)), "."),
+      warnings,
       losses,
     ],
+    isReady: () => isJudged,
     ...runs("delete", () => ({ topic: name }), () => {
       toast(`Deleted ${name}`);
       navigate(href(["topics"]));
     }),
   });
+  // A dry run can also fail because a broker is down, and that must not block the deletion.
+  call("topic.delete", { topic: name, dry_run: true }, { signal })
+    .then(warningsOf, (error) => notice({ tone: "bad" }, sentence(error.message)))
+    .then((found) => {
+      patch(warnings, found);
+      isJudged = true;
+      update();
+    });
   const text = sql`select sum(high_watermark - log_start) as records, sum(bytes) as bytes, max(last_read_at) as read_at,
     (select json_group_array(distinct group_id) from offsets) as groups from partitions`;
   losses.append(live({ signal }, (signal) => query(text, { signal, onlyTopic: name }), ([row]) => facts([
