@@ -1,7 +1,7 @@
 // The dialogs that create and change topics.
 import {
   call, checkbox, code, columns, dialog, facts, field, format, h, href, input, lacks, live, loading, navigate, notice, patch, plainTable,
-  prose, query, segmented, select, sentence, sql, textarea, timeInput, toast,
+  prose, query, segmented, select, sentence, session, sql, textarea, timeInput, toast,
 } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -202,9 +202,8 @@ function trimPreview(rows, warnings) {
   if (rows.length === 0) return notice({}, "No record is before this position, so there is nothing to delete.");
   const total = rows.reduce((sum, row) => sum + BigInt(row.would_delete), 0n);
   return [
-    notice({ tone: "warn", title: `This deletes ${format.plural(total, "record")} in ${format.plural(rows.length, "partition")}` },
-      "It cannot be undone."),
     warnings,
+    h("p", h("strong", `This deletes ${format.plural(total, "record")} in ${format.plural(rows.length, "partition")}.`), " It cannot be undone."),
     plainTable([
       { key: "partition", label: "Partition" },
       { key: "first_offset", label: "New first offset", numeric: true },
@@ -305,6 +304,6 @@ export function deleteTopic(topic) {
   losses.append(live({ signal }, (signal) => query(text, { signal, onlyTopic: name }), ([row]) => facts([
     !isView && ["Records", `${format.count(row.records)} (${format.bytes(row.bytes)})`],
     row.read_at != null && ["Last read", format.ago(row.read_at)],
-    ["Groups", row.groups === "[]" ? "None" : someOf(JSON.parse(row.groups))],
+    ["Groups", row.groups === "[]" ? (session.superuser ? "None" : "None that you may describe") : someOf(JSON.parse(row.groups))],
   ])));
 }
