@@ -79,7 +79,8 @@ def test_a_user_makes_each_change_and_is_its_author(shop):
     assert rows(ann, "topic.trim", topic=topic, before="-1", partition=0,
                 dry_run=True) == [{
                     "topic": topic, "partition": 0, "first_offset": 2,
-                    "end_offset": 3, "would_delete": 2}]
+                    "end_offset": 3, "would_delete": 2}, {
+                    "topic": topic, "warning": "this would delete 2 records"}]
     assert calls.look_up(ann, topic, -2)[0] == 0
     (trimmed,) = rows(ann, "topic.trim", topic=topic, before="-1")
     assert (trimmed["deleted"], calls.look_up(ann, topic, -2)[0]) == (2, 2)
