@@ -157,7 +157,8 @@ enum err job_input_write(struct admin_call *call, const struct job_kind *kind,
         JSON_TEXTS("roles", principal->roles, principal->roles_count),
         JSON_TEXT("peer", call->peer),
         JSON_BOOL("is_admin_socket", principal->is_admin_socket),
-        JSON_BOOL("is_long", kind->is_long));
+        JSON_BOOL("is_long", kind->is_long),
+        JSON_BOOL("is_console", call->origin == ADMIN_FROM_CONSOLE));
     enum err err = ERR_NONE;
 
     /* Plugins and quotas must treat records as those of the command line. */

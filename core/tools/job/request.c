@@ -4,6 +4,8 @@
 #include "base/members.h"
 #include "tools/cli/record_json.h"
 #include "plugin/view/where_text.h"
+#include "base/args.h"
+#include "base/units.h"
 
 #include <inttypes.h>
 
@@ -69,7 +71,8 @@ static enum err request_read_from(struct members *members, int64_t now_ms,
                ? arena_printf(members->arena, "%" PRId64, from->whole)
                : arena_str(members->arena, members_text(members, "from"));
     if (members->err == ERR_NONE &&
-        place_parse(text.ptr, now_ms, &out->place, members->why) != ERR_NONE) {
+        ((args_is_by_person() && units_check_months(text, members->why)) ||
+         place_parse(text.ptr, now_ms, &out->place, members->why))) {
         return why_wrap(members->why, ERR_INVALID, "from");
     }
     out->has_place = true;

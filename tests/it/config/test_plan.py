@@ -106,7 +106,8 @@ def test_a_clients_change_is_drift_and_names_the_client(cluster):
             r"drift, 127\.0\.0\.1:\d+ at "
             r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ\)", drift), drift
         assert left == ("? topic orders  max.message.bytes 2000000 (2MB): not "
-                        "in the file, unmanaged")
+                        'in the file, unmanaged; to remove it, write "default"'
+                        ", or use strict = true")
         assert total == "Plan: 1 to change, 1 unmanaged."
         row = json.loads(cluster.plan("--json")[0])
         assert row["configs"][0]["set"]["drift"] is True
@@ -124,9 +125,10 @@ def test_partitions_are_added_with_a_warning_and_never_removed(cluster):
         create(raw, "b", 3)
         cluster.write("topics = { a = { partitions = 4 },\n"
                       "  b = { partitions = 2 } }\n")
-        grows, refused, total = cluster.plan(code=FAILED)
-        assert grows == (
-            "~ topic a partitions  2 -> 4; warning: 47 % of the last 100 "
+        grows, moves, refused, total = cluster.plan(code=FAILED)
+        assert grows == "~ topic a partitions  2 -> 4"
+        assert moves == (
+            "^ topic a partitions  warning: 47 % of the last 100 "
             "records with a key would go to another partition")
         assert refused.startswith("! topic b partitions  3 -> 2: Kafka cannot "
                                   "remove partitions: declare 3, or ")
@@ -140,12 +142,14 @@ def test_a_topic_is_deleted_only_with_flags(cluster):
         assert re.fullmatch(
             r'- topic old  state = "absent"; \d+ bytes  '
             r"\[needs --allow-delete\]", cluster.plan()[0])
-        assert cluster.plan("--allow-delete")[1] == "Plan: 1 to delete."
+        assert cluster.plan("--allow-delete")[1:] == [
+            "^ topic old  warning: this would delete 1 record",
+            "Plan: 1 to delete."]
         commit(raw, "billing", "old", 1)
-        line, total = cluster.plan("--allow-delete")
+        line, _, total = cluster.plan("--allow-delete")
         assert ", 1 consumer group, last read at 20" in line
         assert (line[-17:], total) == ("  [needs --force]", "Plan: 1 blocked.")
-        assert cluster.plan("--allow-delete", "--force")[1] == (
+        assert cluster.plan("--allow-delete", "--force")[-1] == (
             "Plan: 1 to delete.")
 
 
@@ -155,7 +159,7 @@ def test_a_restart_does_not_make_a_topic_look_unread(cluster):
     cluster.broker.restart()
     cluster.write("topics = { old = { state = 'absent' },\n"
                   "  empty = { state = 'absent' } }\n")
-    _, old, total = cluster.plan("--allow-delete")
+    _, old, _, total = cluster.plan("--allow-delete")
     assert old.endswith("read before a broker stopped  [needs --force]")
     assert total == "Plan: 1 to delete, 1 blocked."
 
