@@ -38,8 +38,14 @@ struct str lookup_refuse_view(struct arena *arena, const struct topic *view)
 
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)
 {
-    uint8_t *key = arena_raw(arena, 4 + topic.len);
+    const char *address = topic.ptr;
+    uint8_t *key;
 
+    /* A huge name must not be copied for each of its partitions. */
+    if (topic.len > TOPIC_NAME_BYTES_MAX) {
+        topic = str_sub((const void *)&address, sizeof(address));
+    }
+    key = arena_raw(arena, 4 + topic.len);
     bytes_put_i32(key, partition);
     if (topic.len > 0) {
         memcpy(key + 4, topic.ptr, topic.len);

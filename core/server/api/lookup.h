@@ -29,7 +29,8 @@ enum err lookup_unknown(const struct lookup_topic *named);
  */
 struct str lookup_refuse_view(struct arena *arena, const struct topic *view);
 
-/* Topic and partition as one run of bytes, for a map. */
+/* Topic and partition as one run of bytes, for a map. A name that is too long
+ * for a topic equals only itself, not a repetition in the request. */
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition);
 
 struct lookup_partition {
