@@ -146,7 +146,8 @@ static void plan_tell_configs(const struct plan_teller *to)
                 to, '?',
                 arena_printf(arena,
                              "%.*s %.*s: not in the file, unmanaged; to remove "
-                             "it, write \"default\", or use strict = true",
+                             "it, write \"default\" (strict = true removes it "
+                             "with its line)",
                              STR_ARG(name), STR_ARG(from)));
             continue;
         }

@@ -107,7 +107,7 @@ def test_a_clients_change_is_drift_and_names_the_client(cluster):
             r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ\)", drift), drift
         assert left == ("? topic orders  max.message.bytes 2000000 (2MB): not "
                         'in the file, unmanaged; to remove it, write "default"'
-                        ", or use strict = true")
+                        " (strict = true removes it with its line)")
         assert total == "Plan: 1 to change, 1 unmanaged."
         row = json.loads(cluster.plan("--json")[0])
         assert row["configs"][0]["set"]["drift"] is True

@@ -47,7 +47,8 @@ static void durations_need_a_unit(void **state)
     assert_int_equal(duration("7d"), 604800000);
     assert_int_equal(duration("12"), -1);
     assert_int_equal(duration("-1s"), -1);
-    assert_int_equal(duration("1w"), -1);
+    assert_int_equal(duration("1w"), duration("7d"));
+    assert_int_equal(duration("1y"), -1);
 }
 
 static void the_end_of_a_name_says_what_its_value_measures(void **state)

@@ -196,7 +196,7 @@ static void creates_topics_and_changes_configs_and_partitions(void **state)
                "~ topic orders: cleanup.policy delete by default -> compact\n"
                "~ topic orders: retention.ms 604800000 (7d) -> 259200000 (3d)\n"
                "~ topic orders partitions: 4 -> 6\n"
-               "Plan: 2 to create, 2 to change.\n");
+               "Plan: 2 to create, 1 to change.\n");
     expect_steps(
         &w,
         "{\"do\":\"topic.create\",\"topic\":\"clicks\",\"partitions\":2,"
@@ -263,7 +263,8 @@ static void leaves_alone_what_the_file_does_not_mention(void **state)
                "__consumer_offsets 1\n"
                "__lanes.a 1\n");
     expect(&w, "? topic a: max.message.bytes 2000000 (2MB): not in the file, "
-               "unmanaged\n"
+               "unmanaged; to remove it, write \"default\" (strict = true "
+               "removes it with its line)\n"
                "? topic b: not in the file, unmanaged\n"
                "Nothing to do: 2 unmanaged.\n");
     expect_steps(&w, "");
@@ -360,7 +361,8 @@ static void finds_what_the_broker_would_refuse(void **state)
            "max.compaction.lag.ms (1000) [error]\n"
            "? topic a.b: not in the file, unmanaged\n"
            "? topic lag: max.compaction.lag.ms 1000 (1s): not in the file, "
-           "unmanaged\n"
+           "unmanaged; to remove it, write \"default\" (strict = true removes "
+           "it with its line)\n"
            "Plan: 1 to change, 3 refused, 2 unmanaged.\n");
     close_world(&w);
 }
@@ -413,7 +415,8 @@ static void shows_what_changes_about_a_plugin(void **state)
                "topics = { a = { partitioner = { 'mine', field = 'x',\n"
                "  token = 'hush' } } }\n",
                "a 1\n__lanes.a 1\n");
-    expect(&w, "~ topic a partitioner: none -> mine 1.0.0@ed31ec29, mode live\n"
+    expect(&w, "~ topic a partitioner: none -> mine 1.0.0@ed31ec29, mode live, "
+               "field \"x\", token ***\n"
                "Plan: 1 to change.\n");
     attach(&w);
     expect(&w, "Nothing to do.\n");
@@ -431,7 +434,7 @@ static void shows_what_changes_about_a_plugin(void **state)
                 "  config = { ['cleanup.policy'] = 'compact' } } }\n");
     expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> none\n"
                "~ topic a: cleanup.policy delete by default -> compact\n"
-               "Plan: 2 to change.\n");
+               "Plan: 1 to change.\n");
     declare(&w, "topics = { a = { partitioner = false } }\n");
     expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> none\n"
                "Plan: 1 to change.\n");
