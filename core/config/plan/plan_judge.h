@@ -6,8 +6,7 @@
  *   {"topics":["a"],"config":{"retention.ms":"1","cleanup.policy":null}}
  *   {"topics":["a"],"partitions":12}
  *   {"topics":["a","b"],"delete":true}
- *   {"topics":["a"],"delete":true,"keep":[70,0]}   a trim: an offset a
- * partition
+ *   {"topics":["a"],"delete":true,"keep":[70,0]}   a trim, by partition
  *   {"changes":[...]}                              as for security.change
  *
  * A config of null goes back to its default. A part that the broker would
@@ -25,6 +24,7 @@ struct consequence {
 struct consequences {
     struct consequence *items;
     size_t count;
+    const char *denial; /* the caller may not make the change; NULL: it may */
 };
 
 /* Copies the texts to the arena. */

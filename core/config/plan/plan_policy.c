@@ -11,7 +11,7 @@
 /* Each client costs a pass over all ACLs. */
 enum { POLICY_CLIENTS_MAX = 2000 };
 /* ACLs and users, times the views whose readers are checked. */
-enum { POLICY_VIEW_CHECKS_MAX = 2000000 };
+enum { POLICY_VIEW_CHECKS_MAX = 2000000, POLICY_VIEWS_SHOWN = 10 };
 
 struct policy_look {
     struct plan *plan;
@@ -19,7 +19,10 @@ struct policy_look {
     struct policy_warning **end;
     struct map clients; /* that were looked at */
     size_t omitted;
-    int64_t checks; /* of the readers of views */
+    struct policy_readers readers;
+    struct policy_readers changed_readers;
+    size_t bypassed; /* unchanged views that get readers of their source */
+    int64_t checks;  /* of the readers of views */
 };
 
 static struct policy_warning *policy_warn(struct policy_look *look,
@@ -179,6 +182,9 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
 {
     struct arena *arena = &own->plan->arena;
     const struct auth *before = own->loss.before;
+    bool names_all = is_changed || authorizer_mode(before) != AUTH_MODE_ENFORCE;
+    const struct policy_readers *candidates =
+        names_all ? &own->readers : &own->changed_readers;
     struct str readers;
 
     if (authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE) {
@@ -192,17 +198,14 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
         }
         return;
     }
-    own->checks += auth_count(own->loss.after, AUTH_ACLS) +
-                   auth_count(own->loss.after, AUTH_USERS);
+    own->checks += (int64_t)candidates->count;
     if (own->checks > POLICY_VIEW_CHECKS_MAX) {
         return;
     }
-    readers = policy_views_bypassers(
-        own->loss.after,
-        is_changed || authorizer_mode(before) != AUTH_MODE_ENFORCE ? NULL
-                                                                   : before,
-        name, view->from, arena);
-    if (readers.len > 0) {
+    readers = policy_views_bypassers(candidates, names_all ? NULL : before,
+                                     name, view->from, arena);
+    if (readers.len > 0 &&
+        (is_changed || ++own->bypassed <= POLICY_VIEWS_SHOWN)) {
         (void)policy_warn(
             own, arena_printf(arena,
                               "%s may read the view %.*s and also its source "
@@ -220,6 +223,10 @@ static void policy_warn_of_views(struct policy_look *own,
     struct topic *stored;
 
     own->loss = policy_loss_open(look->state.auth, &plan->policy);
+    own->readers =
+        policy_views_readers(own->loss.after, NULL, &own->plan->arena);
+    own->changed_readers =
+        policy_views_readers(own->loss.after, &plan->policy, &own->plan->arena);
     for (size_t i = 0; i < plan->count; i++) {
         if (plan->items[i].kind == PLAN_VIEW) {
             (void)map_put(&changed, plan->items[i].topic, own);
@@ -245,6 +252,12 @@ static void policy_warn_of_views(struct policy_look *own,
     if (own->checks > POLICY_VIEW_CHECKS_MAX) {
         (void)policy_warn(
             own, STR_LIT("the readers of further views were not checked"));
+    }
+    if (own->bypassed > POLICY_VIEWS_SHOWN) {
+        (void)policy_warn(
+            own, arena_printf(&own->plan->arena,
+                              "%zu more views get readers of their source",
+                              own->bypassed - POLICY_VIEWS_SHOWN));
     }
     map_fini(&changed);
     policy_loss_close(&own->loss);

@@ -105,11 +105,11 @@ static struct str warnings_loss_text(const struct plan_item *item,
                             text.ptr, (int)loss->unknown_partitions,
                             loss->unknown_partitions == 1 ? "" : "s");
     }
-    return loss->may_be_more
-               ? arena_printf(arena,
-                              "%s; the topic is too large to read all records",
-                              text.ptr)
-               : text;
+    return loss->may_be_more ? arena_printf(arena,
+                                            "%s; the topic is too large to "
+                                            "read all records, or is damaged",
+                                            text.ptr)
+                             : text;
 }
 
 struct plan_warnings plan_warnings_of(const struct plan_item *item,

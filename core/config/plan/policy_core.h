@@ -48,9 +48,8 @@ struct policy_plan {
     struct policy_item *items;
     size_t count;
     size_t counts[POLICY_ACTIONS];
-    size_t
-        early_count;   /* so many come before the topics: policy_order_core.h */
-    size_t declarable; /* unmanaged items that a file could declare */
+    size_t early_count; /* the first items, which precede the topics */
+    size_t declarable;  /* unmanaged items that a file could declare */
     /* Removals and a lower mode that are left out: the config is incomplete. */
     size_t withheld;
     struct policy_warning *warnings;

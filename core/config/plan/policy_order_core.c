@@ -1,17 +1,18 @@
-/* policy_order_core.c - asks the authorizer, for the principal of each change,
- * whether it gains or loses one of the changed topics. */
+/* policy_order_core.c - see policy_order_core.h. */
 #include "config/plan/policy_order_core.h"
 
 #include "config/plan/policy_loss_core.h"
 #include "config/plan/policy_views_core.h"
 #include "security/acl/authorizer_core.h"
 
-/* What the whole plan does to one principal's reading of the changed topics. */
-struct order_reader {
-    bool reads; /* one of them, before the plan */
-    bool gains;
-    bool loses;
-    bool is_new; /* a user that is not stored yet */
+struct order {
+    struct policy_loss rights;
+    const struct map *changed;
+    /* Sets of principals, by their ACLs before and after the plan. */
+    struct map readers; /* one allows reading a changed topic */
+    struct map denied;  /* one denies that */
+    struct map allowed; /* one allows anything */
+    struct arena arena;
 };
 
 struct map policy_order_find_changed(const struct plan *plan,
@@ -40,117 +41,139 @@ struct map policy_order_find_changed(const struct plan *plan,
     return changed;
 }
 
-static bool order_is_acl(const struct auth_change *change)
+static void order_survey(struct order *order, const struct auth *auth)
 {
-    return change->kind == AUTH_ADD_ACL || change->kind == AUTH_REMOVE_ACL;
+    for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
+        const struct acl *acl = auth_acl_at(auth, i);
+        bool allows = acl->permission == ACL_ALLOW;
+
+        if (allows) {
+            (void)map_put(&order->allowed, acl->principal, order);
+        }
+        if (policy_views_covers_read(acl, order->changed)) {
+            (void)map_put(allows ? &order->readers : &order->denied,
+                          acl->principal, order);
+        }
+    }
 }
 
-static struct order_reader order_probe(const struct policy_loss *rights,
-                                       const struct auth_change *change,
-                                       const struct map *changed,
-                                       struct arena *arena)
+/* Whether these rights surely include all that the ACL allows. */
+static bool order_includes(const struct auth *auth, const struct acl *acl)
 {
-    struct access read = {.operation = ACL_READ, .resource = ACL_TOPIC};
-    struct order_reader reader = {0};
-    struct acl named = change->acl;
-    struct principal principal;
     struct str role;
-    void *value;
+    struct principal principal = policy_views_reader_of(acl, &role);
+    struct verdict verdict = authorizer_decide(
+        auth, &principal,
+        &(struct access){acl->operation, acl->resource, acl->name});
+    const struct acl *by = verdict.acl;
 
-    if (change->kind == AUTH_SET_MODE || change->kind == AUTH_SET_QUOTA) {
-        return reader;
-    }
-    if (change->kind == AUTH_ADD_SUPERUSER ||
-        change->kind == AUTH_REMOVE_SUPERUSER) {
-        named.principal = change->name;
-    } else if (!order_is_acl(change)) {
-        named.principal =
-            arena_printf(arena, "User:%.*s", STR_ARG(change->name));
-        reader.is_new = auth_find_user(rights->before, change->name) == NULL;
-    }
-    principal = policy_views_reader_of(&named, &role);
-    for (size_t at = 0; map_next(changed, &at, &read.name, &value);) {
-        bool before =
-            authorizer_decide(rights->before, &principal, &read).is_allowed;
-        bool after =
-            authorizer_decide(rights->after, &principal, &read).is_allowed;
+    return verdict.is_allowed &&
+           (by == NULL ||
+            ((str_eq(by->host, acl->host) || str_eq(by->host, STR_LIT("*"))) &&
+             (acl->pattern == ACL_LITERAL || by->pattern == ACL_PREFIXED ||
+              str_eq(by->name, STR_LIT("*")))));
+}
 
-        reader.reads |= before;
-        reader.gains |= after && (!before || reader.is_new);
-        reader.loses |= before && !after;
+static bool order_role_takes_reader(struct order *order,
+                                    const struct auth_change *change)
+{
+    struct str role =
+        arena_printf(&order->arena, "Role:%.*s", STR_ARG(change->role));
+    struct principal member = {
+        .name = STR_LIT("User:"), .roles = &change->role, .roles_count = 1};
+    bool is_superuser = authorizer_is_superuser(order->rights.before, &member);
+
+    if (change->kind == AUTH_REMOVE_ROLE) {
+        return is_superuser || map_find(&order->readers, role) != NULL ||
+               auth_find_user(order->rights.after, change->name) == NULL;
     }
-    return reader;
+    return !is_superuser && map_find(&order->denied, role) != NULL &&
+           map_find(&order->allowed, role) == NULL &&
+           auth_find_user(order->rights.before, change->name) != NULL;
 }
 
 /* Whether the item may take a reader from a changed topic. */
-static bool order_takes_reader(const struct policy_item *item,
-                               struct order_reader reader,
-                               const struct map *changed)
+static bool order_takes_reader(struct order *order,
+                               const struct policy_item *item)
 {
     const struct auth_change *change = &item->change;
+    const struct acl *acl = &change->acl;
 
     switch (change->kind) {
-    case AUTH_SET_MODE:
-        return change->mode == AUTH_MODE_ENFORCE;
     case AUTH_ADD_ACL:
-        return change->acl.permission == ACL_DENY &&
-               policy_views_covers_read(&change->acl, changed);
+        return acl->permission == ACL_DENY &&
+               policy_views_covers_read(acl, order->changed);
+    case AUTH_REMOVE_ACL:
+        return acl->permission == ACL_ALLOW &&
+               policy_views_covers_read(acl, order->changed) &&
+               !order_includes(order->rights.after, acl);
+    case AUTH_ADD_ROLE:
+    case AUTH_REMOVE_ROLE:
+        return order_role_takes_reader(order, change);
     case AUTH_SET_PASSWORD:
     case AUTH_REMOVE_USER:
-        return reader.reads && item->action != POLICY_ADD;
+    case AUTH_REMOVE_SUPERUSER:
+        return item->action != POLICY_ADD;
     default:
-        return reader.loses;
+        return false;
     }
 }
 
-static bool order_is_late(const struct policy_item *item,
-                          struct order_reader reader, const struct map *changed)
+/* Such an ACL may replace a wider one that goes early. */
+static bool order_adds_no_right(const struct order *order,
+                                const struct auth_change *change)
 {
-    const struct auth_change *change = &item->change;
+    return change->kind == AUTH_ADD_ACL &&
+           (change->acl.permission == ACL_DENY ||
+            order_includes(order->rights.before, &change->acl));
+}
 
-    if (change->kind == AUTH_SET_MODE) {
-        return change->mode != AUTH_MODE_ENFORCE;
+static void order_split(struct order *order, struct policy_plan *policy)
+{
+    size_t count = policy_count_changes(policy);
+    struct policy_item *parts[2]; /* both by is_early */
+    size_t counts[2] = {0};
+    bool takes_any = false;
+
+    parts[false] = arena_array(&order->arena, count, sizeof(*parts[false]));
+    parts[true] = arena_array(&order->arena, count, sizeof(*parts[true]));
+    for (size_t i = 0; i < count; i++) {
+        const struct policy_item *item = &policy->items[i];
+        bool takes = order_takes_reader(order, item);
+        bool is_early = takes || order_adds_no_right(order, &item->change);
+
+        takes_any |= takes;
+        parts[is_early][counts[is_early]++] = *item;
     }
-    if (order_is_acl(change) && change->acl.permission == ACL_DENY) {
-        return item->action == POLICY_REMOVE;
+    policy->early_count = takes_any ? counts[true] : 0;
+    for (size_t i = 0; takes_any && i < count; i++) {
+        policy->items[i] =
+            i < counts[true] ? parts[true][i] : parts[false][i - counts[true]];
     }
-    if (item->action == POLICY_ADD) {
-        return reader.gains &&
-               (!order_is_acl(change) ||
-                policy_views_covers_read(&change->acl, changed));
-    }
-    /* A revocation stays behind the late grant that replaces it. */
-    return reader.gains && !order_takes_reader(item, reader, changed);
 }
 
 void policy_order(struct policy_plan *policy, const struct auth *before,
                   const struct map *changed)
 {
-    size_t count = map_count(changed) == 0 ? 0 : policy_count_changes(policy);
-    struct policy_loss rights = policy_loss_open(before, policy);
-    struct arena arena = {0};
-    struct policy_item *parts[2] = {
-        arena_array(&arena, count, sizeof(struct policy_item)),
-        arena_array(&arena, count, sizeof(struct policy_item))};
-    size_t counts[2] = {0}; /* both by is_late */
-    bool takes_reader = false;
+    struct order order = {.changed = changed};
 
-    for (size_t i = 0; i < count; i++) {
-        const struct policy_item *item = &policy->items[i];
-        struct order_reader reader =
-            order_probe(&rights, &item->change, changed, &arena);
-        bool is_late = order_is_late(item, reader, changed);
-
-        takes_reader |= order_takes_reader(item, reader, changed);
-        parts[is_late][counts[is_late]++] = *item;
+    if (map_count(changed) == 0 || !policy_may_take_rights(policy)) {
+        return;
     }
-    policy->early_count = takes_reader ? counts[false] : 0;
-    for (size_t i = 0; takes_reader && i < count; i++) {
-        policy->items[i] = i < counts[false] ? parts[false][i]
-                                             : parts[true][i - counts[false]];
+    order.rights = policy_loss_open(before, policy);
+    if (authorizer_mode(before) == AUTH_MODE_ENFORCE) {
+        order_survey(&order, before);
+        order_survey(&order, order.rights.after);
+        order_split(&order, policy);
+    } else if (authorizer_mode(order.rights.after) == AUTH_MODE_ENFORCE) {
+        /* So far everybody may read everything, so no grant adds a reader. */
+        policy->early_count = policy_count_changes(policy);
     }
-    policy_loss_close(&rights);
-    arena_reset(&arena);
+    policy_loss_close(&order.rights);
+    map_fini(&order.readers);
+    map_fini(&order.denied);
+    map_fini(&order.allowed);
+    arena_reset(&order.arena);
 }
 
 struct policy_plan policy_order_slice(const struct policy_plan *policy,

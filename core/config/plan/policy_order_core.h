@@ -2,8 +2,8 @@
  * topics.
  *
  * Security normally comes last, so a new reader never sees an old, wider view.
- * But a reader that loses its right must not see a new, wider one either. So if
- * there is such a reader, only the changes that add readers stay last.
+ * But a reader that loses its right must not see a new, wider one either. So
+ * such revocations come early. No change that gives a client a new right does.
  * Pure; any thread. */
 #ifndef POLICY_POLICY_ORDER_CORE_H
 #define POLICY_POLICY_ORDER_CORE_H

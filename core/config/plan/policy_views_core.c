@@ -58,45 +58,93 @@ struct principal policy_views_reader_of(const struct acl *acl, struct str *role)
     return reader;
 }
 
-static void bypassers_check_acl(struct bypassers *b, const struct acl *acl)
+/* The only user that the changes are about; null: they may concern others. */
+static struct str readers_find_user(const struct policy_plan *plan,
+                                    struct arena *arena)
 {
-    if (acl->resource == ACL_TOPIC && acl->permission == ACL_ALLOW) {
-        struct str role;
-        struct principal reader = policy_views_reader_of(acl, &role);
+    struct str user = STR_NULL;
 
-        bypassers_check(b, acl->principal, &reader);
+    for (size_t i = 0; i < policy_count_changes(plan); i++) {
+        const struct auth_change *change = &plan->items[i].change;
+        struct str name =
+            change->name.len == 0
+                ? change->acl.principal
+                : arena_printf(arena, "User:%.*s", STR_ARG(change->name));
+
+        if (name.len < strlen("User:") ||
+            memcmp(name.ptr, "User:", strlen("User:")) != 0 ||
+            str_eq(name, STR_LIT("User:*")) ||
+            change->kind == AUTH_REMOVE_SUPERUSER ||
+            (i > 0 && !str_eq(name, user))) {
+            return STR_NULL;
+        }
+        user = name;
+    }
+    return user;
+}
+
+static void readers_add(struct policy_readers *readers, const struct acl *acl,
+                        struct str only, struct arena *arena)
+{
+    if (str_is_null(only) || str_eq(acl->principal, only)) {
+        struct policy_reader *reader = &readers->items[readers->count++];
+
+        reader->name = acl->principal;
+        reader->principal =
+            policy_views_reader_of(acl, ARENA_NEW(arena, struct str));
     }
 }
 
-struct str policy_views_bypassers(const struct auth *auth,
+struct policy_readers policy_views_readers(const struct auth *auth,
+                                           const struct policy_plan *plan,
+                                           struct arena *arena)
+{
+    struct str only = plan == NULL ? STR_NULL : readers_find_user(plan, arena);
+    struct policy_readers readers = {
+        .auth = auth,
+        .items = arena_array(arena,
+                             (size_t)auth_count(auth, AUTH_ACLS) +
+                                 (size_t)auth_count(auth, AUTH_USERS),
+                             sizeof(*readers.items))};
+
+    for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
+        const struct acl *acl = auth_acl_at(auth, i);
+
+        if (acl->resource == ACL_TOPIC && acl->permission == ACL_ALLOW) {
+            readers_add(&readers, acl, only, arena);
+        }
+    }
+    /* A user may have one right by each of two roles. */
+    for (int32_t i = 0; i < auth_count(auth, AUTH_USERS); i++) {
+        struct acl user = {
+            .principal = arena_printf(arena, "User:%.*s",
+                                      STR_ARG(auth_user_at(auth, i)->name))};
+
+        readers_add(&readers, &user, only, arena);
+    }
+    return readers;
+}
+
+struct str policy_views_bypassers(const struct policy_readers *readers,
                                   const struct auth *before, struct str view,
                                   struct str source, struct arena *arena)
 {
-    struct bypassers b = {.auth = auth,
+    struct bypassers b = {.auth = readers->auth,
                           .before = before,
                           .view = {ACL_READ, ACL_TOPIC, view},
                           .source = {ACL_READ, ACL_TOPIC, source},
                           .arena = arena,
                           .text = STR_LIT("")};
-    struct arena scratch = {0};
 
-    for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
-        bypassers_check_acl(&b, auth_acl_at(auth, i));
-    }
-    /* A user may have one right by each of two roles. */
-    for (int32_t i = 0; i < auth_count(auth, AUTH_USERS); i++) {
-        struct principal reader = {
-            .name = arena_printf(&scratch, "User:%.*s",
-                                 STR_ARG(auth_user_at(auth, i)->name))};
-
-        bypassers_check(&b, reader.name, &reader);
+    for (size_t i = 0; i < readers->count; i++) {
+        bypassers_check(&b, readers->items[i].name,
+                        &readers->items[i].principal);
     }
     if (map_count(&b.names) > VIEWS_NAMES_SHOWN) {
         b.text = arena_printf(arena, "%s and %zu more", b.text.ptr,
                               map_count(&b.names) - VIEWS_NAMES_SHOWN);
     }
     map_fini(&b.names);
-    arena_reset(&scratch);
     return b.text;
 }
 
@@ -112,7 +160,11 @@ bool policy_views_covers_read(const struct acl *acl, const struct map *views)
     if (acl->operation != ACL_READ && acl->operation != ACL_ALL) {
         return false;
     }
-    while (map_next(views, &at, &filter.name, &value)) {
+    if (acl->pattern == ACL_LITERAL && !str_eq(acl->name, STR_LIT("*"))) {
+        return acl->resource == ACL_TOPIC && map_find(views, acl->name) != NULL;
+    }
+    while (acl->resource == ACL_TOPIC &&
+           map_next(views, &at, &filter.name, &value)) {
         if (acl_matches(acl, &filter)) {
             return true;
         }

@@ -8,11 +8,26 @@
 #include "config/plan/policy_core.h"
 #include "security/acl/principal_core.h"
 
-/* "Role:eu, User:ann and 2 more", in the arena; empty: there is none. It looks
- * at the principals of ACLs and at stored users, but not at superusers. That
- * takes a decision for each ACL and user. before: its bypassers are left out;
- * may be NULL. */
-struct str policy_views_bypassers(const struct auth *auth,
+struct policy_reader {
+    struct str name;
+    struct principal principal;
+};
+
+struct policy_readers {
+    const struct auth *auth;
+    struct policy_reader *items;
+    size_t count;
+};
+
+/* The principals of ACLs and the stored users, in the arena. plan: if all its
+ * changes are about one user, only that user; may be NULL. */
+struct policy_readers policy_views_readers(const struct auth *auth,
+                                           const struct policy_plan *plan,
+                                           struct arena *arena);
+/* Those of them that may read both, without superusers: "Role:eu, User:ann and
+ * 2 more", in the arena; empty: there is none. before: leaves out those that
+ * could read both then; may be NULL. */
+struct str policy_views_bypassers(const struct policy_readers *readers,
                                   const struct auth *before, struct str view,
                                   struct str source, struct arena *arena);
 

@@ -84,9 +84,9 @@ security = { users = { shop = { password = secret("file:shop.pw") } }, acls = {
 def test_a_view_changes_between_the_revocation_and_the_grant(
         start_broker, tmp_path, way):
     site = test_declared_security.Site(start_broker, tmp_path,
-                                       RIGHTS % ("id", "old", "v"))
+                                       RIGHTS % ("id", "old", "v*"))
     before = 0 if way == "start" else len(site.broker.log())
-    site.config.write_text(RIGHTS % ("wage", "new", "v*"))
+    site.config.write_text(RIGHTS % ("wage", "new", "v"))
     if way == "saved":
         site.plan("--out", tmp_path / "plan")
         site.run("apply", tmp_path / "plan")
@@ -101,3 +101,27 @@ def test_a_view_changes_between_the_revocation_and_the_grant(
         '"', "")) == ["User:stays", "User:old", "User:stays", "view v",
                       "User:new"], log
     site.plan(code=0)
+
+
+ROLES = """topics = { t = {}, pii = { serializers = { %s } } }
+views = { v = { from = "t", select = "%s" } }
+security = { users = { old = { roles = { %s } }, new = { roles = { %s } } },
+  acls = { { principal = "Role:eu", topic = "v", allow = "read",
+             host = "127.0.0.0/8" }, %s } }
+"""
+
+
+@pytest.mark.parametrize("way", ["apply", "reload"])
+def test_no_new_right_comes_with_an_early_revocation(start_broker, tmp_path,
+                                                     way):
+    site = test_declared_security.Site(start_broker, tmp_path,
+                                       ROLES % ("", "id", "'eu'", "", ""))
+    before = len(site.broker.log())
+    site.config.write_text(ROLES % (
+        '{ "redact", mask = { "a" }, on = "fetch" }', "wage", "", "'eu'",
+        '{ principal = "User:new", topic = "pii", allow = "read" }'))
+    getattr(site, way)()
+    log = site.broker.log()[before:].replace('"', "")
+    order = re.findall(r"\b(?:old|new|view v|redact)\b", log)
+    assert (order[0], set(order[1:-2]), order[-2:]) == (
+        "old", {"view v", "redact"}, ["new", "new"]), log
