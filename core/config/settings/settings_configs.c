@@ -174,13 +174,8 @@ static bool settings_store_config(struct settings_work *work,
                       settings_reset_hint(given->value));
         return false;
     }
-    /* If a client creates the topic, or no default is stored, all records stay.
-     */
-    if (settings_check_months(
-            work, given, topic_config_deletes_records(str_of(config->name))) &&
-        strcmp(config->name, "retention.ms") == 0) {
-        text = "-1";
-    }
+    (void)settings_check_months(
+        work, given, topic_config_deletes_records(str_of(config->name)));
     out->name = arena_str(arena, str_of(config->name)).ptr;
     out->value = arena_str(arena, str_of(text)).ptr;
     return true;
@@ -231,6 +226,7 @@ void settings_store_configs(struct settings_work *work,
     }
     if (out->count > 0) {
         settings_check_together(work, &given->given, out);
+        settings_replace_months(given, out);
         qsort(out->items, out->count, sizeof(*out->items),
               settings_compare_configs);
     }

@@ -274,6 +274,10 @@ bool settings_check_months(struct settings_work *work,
  */
 const struct setting_config_given *
 settings_find_months(const struct setting_config_given *configs);
+/* Gives these configs values that delete nothing. They count if a client
+ * creates the topic, or if no default is stored. */
+void settings_replace_months(const struct setting_config_given *given,
+                             struct settings_configs *configs);
 /* Replaces such defaults by those with which this broker last ran. */
 void settings_keep_stored_defaults(struct settings_work *work);
 

@@ -22,8 +22,8 @@ static void slips_refuse(struct settings_work *work, struct value_place place,
 {
     if (slips_only_warn(work)) {
         complaint_add(&work->warnings, place, path,
-                      "%s; until then the broker skips this item, and keeps "
-                      "what is stored",
+                      "%s; until you correct it, the broker skips this item "
+                      "and keeps the stored one",
                       text);
     } else {
         complaint_add(&work->slips, place, path, "%s", text);
@@ -44,19 +44,27 @@ static bool slips_widens_view(const struct evaluate_nil *lost)
            (slips_has(lost, 2, "where") ||
             (slips_has(lost, 2, "select") && lost->depth == 3) ||
             (slips_has(lost, 2, "serializers") &&
-             (lost->depth == 3 || slips_has(lost, 3, ""))));
+             (lost->depth == 3 || slips_has(lost, lost->depth - 1, ""))));
+}
+
+/* Whether it looks like a part of a view, in a table that was copied. */
+static bool slips_is_copied_view(const struct evaluate_nil *lost)
+{
+    const char *name = lost->path[0].ptr;
+
+    return lost->depth == 1 &&
+           (slips_has(lost, 0, "where") || slips_has(lost, 0, "select") ||
+            strncmp(name, "value.", strlen("value.")) == 0 ||
+            strncmp(name, "header.", strlen("header.")) == 0);
 }
 
 /* Whether the entry is often optional, but may hide data: a serializer or its
  * option, a part of an ACL, or a part of a view in a table that was copied. */
 static bool slips_may_reveal(const struct evaluate_nil *lost)
 {
-    const char *first = lost->path[0].ptr;
-
     if (lost->depth == 1) {
-        return slips_has(lost, 0, "where") || slips_has(lost, 0, "select") ||
-               strncmp(first, "value.", strlen("value.")) == 0 ||
-               strncmp(first, "header.", strlen("header.")) == 0;
+        return slips_is_copied_view(lost) || slips_has(lost, 0, "key") ||
+               slips_has(lost, 0, "value") || slips_has(lost, 0, "serializers");
     }
     return ((slips_has(lost, 0, "views") || slips_has(lost, 0, "topics")) &&
             slips_has(lost, 2, "serializers")) ||
@@ -93,7 +101,10 @@ bool settings_take_nil(void *arg, const struct evaluate_nil *lost)
         (void)map_put(&work->widened_views, lost->path[1], work);
         slips_refuse(work, lost->place, path, why.text);
     } else {
-        complaint_add(&work->warnings, lost->place, path, "%s", why.text);
+        complaint_add(slips_is_copied_view(lost) && !slips_only_warn(work)
+                          ? &work->doubts
+                          : &work->warnings,
+                      lost->place, path, "%s", why.text);
     }
     return true;
 }
@@ -140,6 +151,22 @@ settings_find_months(const struct setting_config_given *configs)
         configs = configs->next;
     }
     return configs;
+}
+
+void settings_replace_months(const struct setting_config_given *given,
+                             struct settings_configs *configs)
+{
+    static const char century_ms[] = "3153600000000";
+
+    for (const struct setting_config_given *at = settings_find_months(given);
+         at != NULL; at = settings_find_months(at->next)) {
+        for (size_t i = 0; i < configs->count; i++) {
+            if (strcmp(configs->items[i].name, at->name) == 0) {
+                configs->items[i].value =
+                    strcmp(at->name, "retention.ms") == 0 ? "-1" : century_ms;
+            }
+        }
+    }
 }
 
 static void slips_keep_default(struct settings *settings,

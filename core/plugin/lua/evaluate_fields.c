@@ -43,7 +43,7 @@ static struct str fields_rewrite(struct nil_sites *sites, struct str source,
     struct str rewritten;
 
     fputs("local " FIELDS_CALL ", " NIL_CALL_TABLE ", " NIL_CALL_FIELD
-          ", " NIL_CALL_ENTRY " = ... return function(...) ",
+          ", " NIL_CALL_ENTRY ", " NIL_CALL_LAST " = ... return function(...) ",
           out);
     for (size_t i = 0; i < count; i++) {
         struct str access = places[i]->source;
@@ -99,7 +99,7 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
     lua_pushinteger(lua, (lua_Integer)count);
     lua_pushcclosure(lua, fields_note, 2);
     evaluate_nils_push_calls(lua);
-    lua_call(lua, 4, 1);
+    lua_call(lua, 5, 1);
 }
 
 void evaluate_fields_report(const struct evaluate *e)

@@ -40,9 +40,23 @@ static void nils_note(lua_State *lua, int table, size_t number)
     lua_pop(lua, 2);
 }
 
+static bool nils_is_spread(struct str source)
+{
+    return str_eq(source, STR_LIT("...")) ||
+           memmem(source.ptr, source.len, "unpack", strlen("unpack")) != NULL;
+}
+
 /* (number, ...) gives the values, with a marker in place of each nil. */
 static int nils_field(lua_State *lua)
 {
+    const struct nil_sites *sites = &evaluate_of(lua)->sites;
+    size_t number = (size_t)lua_tointeger(lua, 1);
+
+    /* A function that ends without `return` gives no value at all. */
+    if (lua_gettop(lua) == 1 && number < sites->count &&
+        !nils_is_spread(sites->items[number].source)) {
+        lua_pushnil(lua);
+    }
     for (int i = 2; i <= lua_gettop(lua); i++) {
         if (lua_isnil(lua, i)) {
             lua_pushlightuserdata(lua,
@@ -85,6 +99,16 @@ static int nils_entry(lua_State *lua)
     return MAX(lua_gettop(lua) - 3, 0);
 }
 
+/* (value) gives the value, and () gives it again. */
+static int nils_last(lua_State *lua)
+{
+    if (lua_gettop(lua) > 0) {
+        lua_replace(lua, lua_upvalueindex(1));
+    }
+    lua_pushvalue(lua, lua_upvalueindex(1));
+    return 1;
+}
+
 void evaluate_nils_push_calls(lua_State *lua)
 {
     if (!luaL_getsubtable(lua, LUA_REGISTRYINDEX, NILS_LOST)) {
@@ -97,6 +121,8 @@ void evaluate_nils_push_calls(lua_State *lua)
     lua_pushcfunction(lua, nils_table);
     lua_pushcfunction(lua, nils_field);
     lua_pushcfunction(lua, nils_entry);
+    lua_pushnil(lua);
+    lua_pushcclosure(lua, nils_last, 1);
 }
 
 static void nils_report(struct evaluate *e, struct nil_site *site,

@@ -87,7 +87,8 @@ void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
 void evaluate_fields_report(const struct evaluate *e);
 
 /* evaluate_nils.c: remembers the entries that were nil. */
-/* Pushes the functions TABLE, FIELD and ENTRY of nil_sites.h. MAY_LJMP. */
+/* Pushes the functions TABLE, FIELD, ENTRY and LAST of nil_sites.h. MAY_LJMP.
+ */
 void evaluate_nils_push_calls(lua_State *lua);
 /* Reports the lost entries of the table on top of the stack. path: of the
  * table, with room for one more name. MAY_LJMP. */

@@ -14,8 +14,8 @@ struct sites_walk {
     const char *file;
     struct lexer now;
     struct lexer last; /* the token before */
-    bool
-        is_literal; /* that token ends a value which a bracket would not call */
+    bool is_literal;   /* it ends a value that a bracket would not call */
+    bool is_optional;  /* it ends `or nil`, perhaps with brackets */
 };
 
 static void sites_step(struct sites_walk *walk);
@@ -65,6 +65,10 @@ static void sites_next(struct sites_walk *walk)
         sites_is_word(now, " end true false nil ") ||
         (now->kind == LEXER_TEXT && !sites_ends_operand(&walk->last)) ||
         (sites_is_sign(now, "~") && sites_ends_operand(now));
+    walk->is_optional =
+        lexer_is_sign(now, ')')
+            ? walk->is_optional
+            : lexer_is_word(now, "nil") && lexer_is_word(&walk->last, "or");
     walk->last = walk->now;
     lexer_next(&walk->now);
 }
@@ -112,7 +116,8 @@ static bool sites_watch(struct sites_walk *walk, const char *call,
                         !sites_is_word(&first, " true false function not "));
 
     sites_skip_expression(walk);
-    if (!is_computed || lexer_is_word(&walk->last, "nil")) {
+    if (!is_computed || walk->is_optional ||
+        lexer_is_word(&walk->last, "nil")) {
         return false;
     }
     nil_sites_insert(
@@ -170,8 +175,9 @@ static void sites_table(struct sites_walk *walk)
 /* `a.b[c]`: the table a.b and the key c, as Lua source. */
 struct sites_target {
     struct str table; /* null: it is a plain name */
-    struct str key;   /* null: it has a call, which must not run twice */
+    struct str key;   /* null: it has a call or several lines */
     bool is_name;     /* the key follows a dot */
+    bool runs_once;   /* the table has such a key */
 };
 
 /* Reads `[...]`, and ends on its last token. */
@@ -188,13 +194,14 @@ static struct str sites_read_key(struct sites_walk *walk, const char *limit)
             sites_is_sign(&walk->now, "({") ||
             (walk->now.kind == LEXER_TEXT && sites_ends_operand(&walk->last));
     }
-    return has_call || walk->now.begin < begin
+    return has_call || walk->now.begin < begin ||
+                   memchr(begin, '\n', (size_t)(walk->now.begin - begin)) !=
+                       NULL
                ? STR_NULL
                : str_sub(begin, (size_t)(walk->now.begin - begin));
 }
 
-/* Reads names and keys, and ends behind them. False: their source cannot be
- * repeated. */
+/* Reads names and keys, and ends behind them. False: they are too long. */
 static bool sites_read_target(struct sites_walk *walk, struct sites_target *out)
 {
     const struct lexer first = walk->now;
@@ -203,10 +210,10 @@ static bool sites_read_target(struct sites_walk *walk, struct sites_target *out)
 
     *out = (struct sites_target){.key = first.text};
     sites_next(walk);
-    while (sites_is_sign(&walk->now, ".[") && !str_is_null(out->key) &&
-           walk->now.at < limit) {
+    while (sites_is_sign(&walk->now, ".[") && walk->now.at < limit) {
         out->table =
             str_sub(first.begin, (size_t)(walk->last.at - first.begin));
+        out->runs_once |= str_is_null(out->key);
         out->is_name = walk->now.sign == '.';
         if (out->is_name) {
             sites_next(walk);
@@ -214,8 +221,19 @@ static bool sites_read_target(struct sites_walk *walk, struct sites_target *out)
         out->key = out->is_name ? walk->now.text : sites_read_key(walk, limit);
         sites_next(walk);
     }
-    return first.kind == LEXER_NAME && walk->last.at < limit &&
-           walk->last.line == first.line;
+    return first.kind == LEXER_NAME && walk->last.at < limit;
+}
+
+/* The source that gives the table again. */
+static struct str sites_repeat(struct nil_sites *sites, struct str table,
+                               bool runs_once)
+{
+    if (!runs_once && memchr(table.ptr, '\n', table.len) == NULL) {
+        return table;
+    }
+    nil_sites_insert(sites, table.ptr, NIL_CALL_LAST "(");
+    nil_sites_insert(sites, table.ptr + table.len, ")");
+    return STR_LIT(NIL_CALL_LAST "()");
 }
 
 /* ahead: on the bracket behind table.insert. False: it is not watched. */
@@ -227,12 +245,14 @@ static bool sites_append(struct sites_walk *walk, struct sites_walk ahead)
 
     sites_next(&ahead);
     begin = ahead.now.begin;
-    if (!sites_read_target(&ahead, &list) || str_is_null(list.key) ||
-        !lexer_is_sign(&ahead.now, ',')) {
+    if (!sites_read_target(&ahead, &list) || !lexer_is_sign(&ahead.now, ',')) {
         return false;
     }
-    arguments = arena_printf(walk->sites->arena, "%.*s, nil, ",
-                             (int)(ahead.last.at - begin), begin);
+    list.table = sites_repeat(walk->sites,
+                              str_sub(begin, (size_t)(ahead.last.at - begin)),
+                              list.runs_once || str_is_null(list.key));
+    arguments =
+        arena_printf(walk->sites->arena, "%.*s, nil, ", STR_ARG(list.table));
     *walk = ahead;
     while (lexer_is_sign(&walk->now, ',')) {
         sites_next(walk);
@@ -261,6 +281,7 @@ static bool sites_assignment(struct sites_walk *walk)
     }
     *walk = ahead;
     sites_next(walk);
+    target.table = sites_repeat(walk->sites, target.table, target.runs_once);
     quote = target.is_name ? "\"" : "";
     key = str_is_null(target.key) ? STR_LIT("nil") : target.key;
     (void)sites_watch(walk, NIL_CALL_ENTRY,

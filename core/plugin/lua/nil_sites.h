@@ -3,7 +3,8 @@
  *
  *   { a = x, f() }         TABLE{ a = FIELD(0, (x)), FIELD(1, f()) }
  *   t.u[k] = x             t.u[k] = ENTRY(2, t.u, k, (x))
- *   table.insert(t, x)     table.insert(t, ENTRY(3, t, nil, x))
+ *   t[f()].u = x           LAST(t[f()]).u = ENTRY(3, LAST(), "u", (x))
+ *   table.insert(t, x)     table.insert(t, ENTRY(4, t, nil, x))
  *
  * A literal gets no call, nor does an expression that ends with `nil`. Lines
  * keep their numbers. */
@@ -17,6 +18,7 @@
 #define NIL_CALL_TABLE "tidemark_table"
 #define NIL_CALL_FIELD "tidemark_field"
 #define NIL_CALL_ENTRY "tidemark_entry"
+#define NIL_CALL_LAST  "tidemark_last"
 
 struct nil_site {
     struct value_place place;

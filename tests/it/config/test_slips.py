@@ -38,6 +38,8 @@ def check(folder, text, code):
     'view = { from = "rides", where = team.where@ }',
     'view = { from = "rides", select = team.tenant@ }',
     'view = (function(f) return { from = "rides", select = f@ } end)(team.x)',
+    "local all = { [name] = view } all[name:lower()].where.key = team.tenant@",
+    "view.select = (team.tenant@)", "view.serializers = { find({})@ }",
     "view.select = team.tenant@", "view.serializers = team.mask@",
     "view.serializers = { team.mask@ }", TENANT + "@",
     "view.serializers = {} table.insert(view.serializers, team.mask@)"])
@@ -52,6 +54,7 @@ def test_a_nil_in_a_view_is_an_error_unless_it_is_meant(tmp_path, statement):
 
 @pytest.mark.parametrize("statement", [
     "for k, v in pairs { select = team.tenant } do view[k] = v end",
+    "for k, v in pairs { key = team.tenant } do view.where[k] = v end",
     "topics[name] = { serializers = team.mask }",
     'security = { acls = { { principal = "User:a", topic = "t", allow = "read",'
     ' host = ({})[name] } } }'])
@@ -132,14 +135,16 @@ topics = { plain = {}, own = { config = { ["retention.ms"] = "TIME" } },
 def test_a_broker_keeps_the_retention_that_is_stored(tmp_path, start_broker):
     site = Site(tmp_path, start_broker, DURATIONS.replace("TIME", "52w"))
     site.restart(DURATIONS.replace("TIME", "6M").replace('"a"', '"b"')
-                 + "topics.new = topics.own")
-    assert site.broker.log().count(MONTHS) == 5
-    assert site.run("plan", code=1).stderr.count(MONTHS) == 5
+                 + """topics.new = { config = { ["retention.ms"] = "6M",
+                        ["min.compaction.lag.ms"] = "6M" } }""")
+    assert site.broker.log().count(MONTHS) == 6
+    assert site.run("plan", code=1).stderr.count(MONTHS) == 6
     for topic in "plain", "own", "checked.dlq":
         assert site.retention(topic) == 364 * 86400000
     assert "new" not in site.run("topic", "list").stdout
     command("produce", "new", "x", "--server", site.broker.bootstrap)
     assert site.retention("new") == -1
+    assert "3153600000000" in site.run("topic", "configs", "new").stdout
     site.run("produce", "checked", '{"b":"secret"}')
     assert "secret" not in site.run("consume", "checked", "--to", "end").stdout
 
