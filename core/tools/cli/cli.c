@@ -128,6 +128,13 @@ bool cli_open_client(struct cli *cli)
         cli->client_place = mem_dupz(folder);
         return cli_check(cli, folder_connect(folder, &cli->client, &cli->why));
     }
+    if (server != NULL && strcasestr(server, "SSL://") != NULL &&
+        (profile == NULL || !profile->credentials.uses_tls)) {
+        cli_misuse(
+            cli,
+            "--server: TLS needs a profile: see `tidemark profile add --help`");
+        return false;
+    }
     if (profile != NULL) {
         cli->client_place = folder_of_profile(profile);
         return cli_check(cli,

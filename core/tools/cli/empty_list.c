@@ -46,8 +46,8 @@ void empty_list_explain(struct cli *cli, const char *noun)
              empty_list_take, (void *)&noun, &why) != ERR_NONE) &&
         empty_list_is_filtered(cli)) {
         fprintf(stderr,
-                "note: ACLs are enforced, so the list lacks each %s that this "
-                "client may not describe: log in with --profile, or see "
+                "note: ACLs are enforced, so the list has only the %ss that "
+                "this client may describe: log in with --profile, or see "
                 "`tidemark doctor`\n",
                 noun);
     }

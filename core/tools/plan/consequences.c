@@ -58,6 +58,8 @@ consequences_find(struct cli *cli, struct json_member change, const char *risk)
 
     if (place != NULL && ask_is_remote(place)) {
         err = ask(place, request, consequences_take, &answer, &why);
+        answer.found.denial =
+            err == ERR_DENIED ? arena_str(arena, str_of(why.text)).ptr : NULL;
     } else if (place != NULL) {
         err = jsontree_parse(request, arena, &tree, &why);
         err = err ? err : consequences_judge(place, tree, &answer, &why);

@@ -180,6 +180,10 @@ bool security_client_judge(struct security_client *job)
         &job->cli, JSON_ARRAY("changes", JSON_SPLICE(memtext_get(&text))),
         "this may affect clients or the readers of views");
     memtext_free(&text);
+    if (job->consequences.denial != NULL) {
+        cli_fail(&job->cli, "%s", job->consequences.denial);
+        return false;
+    }
     if (args_has(job->cli.args, "dry-run")) {
         job_print_dry_run(job);
         return false;

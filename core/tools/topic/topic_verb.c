@@ -289,7 +289,11 @@ static void topic_verb_warn(struct cli *cli)
         JSON_GROUP(JSON_TEXTS("topics", names, args->operand_count),
                    JSON_BOOL("delete", true)),
         "groups may not have read these records");
-    consequences_print(&found);
+    if (found.denial != NULL && args_has(args, "dry-run")) {
+        cli_fail(cli, "%s", found.denial);
+    } else {
+        consequences_print(&found);
+    }
 }
 
 /* --dry-run: DeleteTopics cannot only validate. */

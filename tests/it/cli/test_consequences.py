@@ -180,6 +180,10 @@ def test_the_owner_of_a_topic_gets_counts_but_no_foreign_names(site):
     site.run("acl", "allow", "owner", "alter_configs", "--topic", "t")
     assert "the groups <hidden> (90), billing (70)" in site.remote("owner").run(
         "topic", "alter", "t", "--config", "retention.ms=6m", "--dry-run")[2]
+    for words in "topic delete alone", "acl allow owner all --cluster":
+        site.run("acl", "allow", "owner", "describe", "--topic", "alone")
+        assert "access denied" in site.remote("owner").run(
+            *words.split(), "--dry-run", code=1)[2]
     with site.connect("owner") as raw:
         for change in ({"topics": ["t", "alone"], "config": {}},
                        {"topics": ["t"], "delete": True},

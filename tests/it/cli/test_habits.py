@@ -39,3 +39,8 @@ def test_produce_says_what_it_did_unasked(bootstrap, topic, tmp_path):
 def test_a_broker_takes_its_folder_from_the_usual_option(tmp_path):
     assert "data in 2026" in command("config", "check", "--data", "2026",
                                      cwd=tmp_path).stdout
+
+
+def test_a_server_with_tls_is_never_asked_without(bootstrap):
+    assert "TLS needs a profile" in command(
+        "topic", "list", "--server", f"SSL://{bootstrap}", code=2).stderr

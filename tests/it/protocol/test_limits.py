@@ -273,3 +273,14 @@ def test_groups_beyond_the_limit_do_not_fill_the_log(start_broker):
     told = broker.log()
     assert 2 <= told.count("limits.groups (1) is reached") <= 5 * seconds + 1
     assert "like it since the last such line" in told
+
+
+def test_a_huge_name_is_not_copied_for_each_partition(tight):
+    def peak():
+        status = pathlib.Path(f"/proc/{tight.pid()}/status").read_text()
+        return int(status.split("VmHWM:")[1].split()[0]) << 10
+    before = peak()
+    with Connection(tight.bootstrap) as raw:
+        raw.call("DescribeLogDirs", 2, Topics=[
+            {"Topic": "t" * 30000, "Partitions": list(range(5000))}])
+    assert peak() - before < 64 * MIB
