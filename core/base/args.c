@@ -352,6 +352,8 @@ static const struct {
     {" -p ", "partition", "--partition N"},
     {" -y --execute ", "yes", "--yes"},
     {" --add-config ", "delete-config", "--config KEY=VALUE"},
+    {" --replication-factor ", "delete-config",
+     "replication_factor in config.lua, and `tidemark apply`"},
     {" --if-not-exists ", "if-absent", "--if-absent"},
     {" --if-exists ", "if-present", "--if-present"},
 };

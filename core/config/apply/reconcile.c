@@ -229,6 +229,9 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
         if (action == RECONCILE_WARN && !reconcile->has_warned) {
             reconcile_log_difference(item, &warnings);
         }
+        if (action == RECONCILE_RUN && !reconcile->has_warned) {
+            reconcile_log_warnings(item);
+        }
         phases[i] = action == RECONCILE_RUN
                         ? reconcile_phase_of(reconcile, item)
                         : RECONCILE_PHASES;

@@ -114,9 +114,18 @@ static void reconcile_log_line(void *arg, const struct plan_line *line)
 {
     size_t *lines = arg;
 
-    if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
+    if (line->mark != PLAN_MARK_WARNING &&
+        (*lines)++ < RECONCILE_WARNINGS_MAX) {
         trace(TRACE_WARN, "%.*s: %.*s (not applied)", STR_ARG(line->what),
               STR_ARG(line->text));
+    }
+}
+
+void reconcile_log_warnings(const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        trace(TRACE_WARN, "%ss.%s: %s", plan_item_noun(item), item->topic.ptr,
+              item->warnings[i].ptr);
     }
 }
 

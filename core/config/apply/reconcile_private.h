@@ -84,6 +84,8 @@ void reconcile_log_change(const struct reconcile_change *change);
 void reconcile_log_error(const struct reconcile_change *change);
 /* Warns about an item that is not carried out. lines: counts the warnings. */
 void reconcile_log_difference(const struct plan_item *item, size_t *lines);
+/* Logs the warnings of an item that is about to run. */
+void reconcile_log_warnings(const struct plan_item *item);
 /* Warns that the views wait for a higher feature level. */
 void reconcile_log_level(const struct settings *settings, int level);
 /* Ends these warnings with the remedy. */

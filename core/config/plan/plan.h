@@ -104,7 +104,8 @@ struct plan_trial {
     struct str plugin;
     int32_t records;
     int32_t changed;
-    int32_t refused; /* rejected, dropped, diverted or marked */
+    int32_t refused;    /* rejected, dropped, diverted or marked */
+    bool spares_stored; /* it changes records only when they are produced */
 };
 
 struct plan_item {

@@ -8,6 +8,7 @@
 #include "config/plan/plan_warnings.h"
 #include "metadata/model/auth_json.h"
 #include "plugin/lua/value.h"
+#include "config/plan/policy_slips.h"
 
 struct judge {
     struct plan_look *look;
@@ -154,6 +155,26 @@ static bool judge_is_removal(enum auth_change_kind kind)
            kind == AUTH_REMOVE_SUPERUSER || kind == AUTH_REMOVE_USER;
 }
 
+static void judge_check_acl(struct judge *judge,
+                            const struct auth_change *change)
+{
+    struct consequences *found = &judge->found;
+    struct str text = change->kind == AUTH_ADD_ACL
+                          ? policy_slips_check(&judge->look->state,
+                                               &change->acl, judge->arena)
+                          : STR_NULL;
+
+    if (str_is_null(text)) {
+        return;
+    }
+    text = value_escape(judge->arena, text);
+    /* A command has an ACL for each operation. */
+    if (found->count == 0 ||
+        !str_eq(found->items[found->count - 1].text, text)) {
+        plan_judge_add(found, STR_NULL, text, judge->arena);
+    }
+}
+
 static void judge_security(struct judge *judge, const struct jsontree *changes)
 {
     struct arena *arena = judge->arena;
@@ -171,6 +192,7 @@ static void judge_security(struct judge *judge, const struct jsontree *changes)
                                                                : POLICY_ADD;
             policy->counts[item->action]++;
             policy->count++;
+            judge_check_acl(judge, &item->change);
         }
     }
     plan_policy_warn(judge->look, &plan);

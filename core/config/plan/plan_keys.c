@@ -7,6 +7,7 @@
 
 #include "base/murmur2.h"
 #include "base/must.h"
+#include "config/plan/plan_private.h"
 
 /* The topic before or after the change. */
 struct keys_side {
@@ -19,6 +20,11 @@ struct keys_job {
     struct plan_item *item; /* that gets the result */
     struct keys_side before;
     struct keys_side after;
+    /* Of the new partitioner: */
+    int32_t answers;
+    int32_t first_answer;
+    bool answers_differ;
+    bool reads_index_0;
 };
 
 /* False: the records cannot be placed as the plan wants it. */
@@ -98,6 +104,9 @@ static const int32_t *keys_ask(struct keys_job *job,
                               sizeof(*batch.homes));
     plugin_partition(side->partitioner.state, &batch);
     job->sample.is_over |= batch.overruns.count > 0;
+    if (side == &job->after) {
+        job->reads_index_0 |= batch.zero_indexes > 0;
+    }
     return batch.homes;
 }
 
@@ -126,6 +135,8 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     int32_t from = keys_settle(&job->before, before, key);
     int32_t to = keys_settle(&job->after, after, key);
 
+    job->first_answer = job->answers++ == 0 ? after : job->first_answer;
+    job->answers_differ |= after != job->first_answer;
     /* A record without a key has an order only if plugins give it a place. */
     if (str_is_null(key) && (from < 0 || (to < 0 && !fails))) {
         return;
@@ -183,6 +194,32 @@ static bool keys_take_batch(void *arg, const struct batch_header *header,
     return plan_sample_goes_on(&job->sample);
 }
 
+static void keys_warn_of_slips(const struct keys_job *job, struct arena *arena)
+{
+    enum { ANSWERS_MIN = 20 }; /* fewer may be equal by chance */
+
+    if (job->reads_index_0) {
+        plan_warn(arena, job->item,
+                  STR_LIT("the partitioner reads index 0 of a list, which is "
+                          "nil: add 1"));
+    } else if (job->answers < ANSWERS_MIN || job->answers_differ ||
+               job->after.partitions == 1) {
+        return;
+    } else if (job->first_answer >= 0) {
+        plan_warn(arena, job->item,
+                  arena_printf(arena,
+                               "the partitioner sends all of the last %d "
+                               "records to partition %d",
+                               job->answers, job->first_answer));
+    } else if (job->first_answer == PLUGIN_KEEP) {
+        plan_warn(arena, job->item,
+                  arena_printf(arena,
+                               "the partitioner returns no partition for any "
+                               "of the last %d records",
+                               job->answers));
+    }
+}
+
 void plan_keys_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena)
@@ -209,6 +246,9 @@ void plan_keys_count(const struct plan_look *look,
         job.item->why =
             STR_LIT("keys move if a client does not hash them as Java's do; "
                     "librdkafka needs partitioner=murmur2_random for that");
+    }
+    if (used->partitioner != NULL && job.after.partitioner.state != NULL) {
+        keys_warn_of_slips(&job, arena);
     }
     plan_sample_close(&job.before.partitioner);
     plan_sample_close(&job.after.partitioner);

@@ -189,6 +189,32 @@ static void loss_find_disordered(struct loss_job *job)
     job->peek.bytes_max = bytes_max;
 }
 
+static bool loss_take_first_batch(void *arg, const struct batch_header *batch,
+                                  const struct record *record)
+{
+    struct loss_job *job = arg;
+
+    (void)record;
+    job->to = batch_last_offset(batch) + 1;
+    return false;
+}
+
+/* A batch that only begins beyond the limit is not counted, unless it is the
+ * first one: a log that is too large must not look safe. */
+static void loss_find_oversized(struct loss_job *job,
+                                const struct peek_segments *segments,
+                                uint64_t limit)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < segments->count; i++) {
+        bytes += segments->bases[i] >= job->from ? segments->items[i].bytes : 0;
+    }
+    if (job->to == job->from && bytes > limit) {
+        (void)loss_read(job, job->from, job->log->end, loss_take_first_batch);
+    }
+}
+
 static void loss_find_expired(struct loss_job *job,
                               const struct look_topic *used, int64_t now_ms)
 {
@@ -218,6 +244,7 @@ static void loss_find_expired(struct loss_job *job,
                            (uint64_t) new.retention_bytes);
 
         job->to = MAX(job->to, MIN(kept, job->log->end));
+        loss_find_oversized(job, &segments, (uint64_t) new.retention_bytes);
     }
     loss_leave_out_gaps(job, used->topic);
     if (is_shorter && job->to < job->log->end) {

@@ -214,6 +214,27 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
     }
 }
 
+static void policy_warn_of_new_view(struct policy_look *own,
+                                    const struct settings_topic *view)
+{
+    struct arena *arena = &own->plan->arena;
+    const struct acl *acl =
+        own->checks > POLICY_VIEW_CHECKS_MAX ||
+                authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE
+            ? NULL
+            : policy_views_find_prefix(&own->readers, own->loss.before,
+                                       str_of(view->name), view->view->from);
+
+    if (acl != NULL) {
+        (void)policy_warn(
+            own, arena_printf(arena,
+                              "%.*s may not read %s, but gets the new view %s "
+                              "through the ACL for \"%.*s\"",
+                              STR_ARG(acl->principal), view->view->from.ptr,
+                              view->name, STR_ARG(acl_name_text(acl, arena))));
+    }
+}
+
 static void policy_warn_of_views(struct policy_look *own,
                                  const struct plan_look *look)
 {
@@ -236,6 +257,10 @@ static void policy_warn_of_views(struct policy_look *own,
         const struct settings_topic *view = &look->settings->views[i];
         bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
 
+        if (is_changed &&
+            topics_find(&look->state.topics, str_of(view->name)) == NULL) {
+            policy_warn_of_new_view(own, view);
+        }
         if (!view->absent && (is_changed || changes_rights)) {
             policy_warn_of_view(own, str_of(view->name), view->view,
                                 is_changed);

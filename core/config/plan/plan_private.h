@@ -63,6 +63,14 @@ void plan_compare_lineup(struct plan_work *work,
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);
 
+/* plan_masks_core.c: warns of serializers that would hide less. */
+void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
+/* The text of a member of a JSON object; empty: there is none. */
+struct str plan_member(struct str object, struct str name);
+/* The first text of a JSON array that `others` lacks, with its quotes; null:
+ * there is none. */
+struct str plan_find_missing(struct str list, struct str others);
+
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */
 struct str plan_origin_text(const struct plan_item *item,

@@ -209,10 +209,13 @@ static void plan_tell_plugins(const struct plan_teller *to)
     for (size_t i = 0; i < item->trials_count; i++) {
         const struct plan_trial *trial = &item->trials[i];
 
-        text = arena_printf(arena, "%s; %s changes %d of the last %d record%s",
-                            text.ptr, value_escape(arena, trial->plugin).ptr,
-                            trial->changed, trial->records,
-                            trial->records == 1 ? "" : "s");
+        text = arena_printf(
+            arena, "%s; %s changes %d of the last %d record%s%s", text.ptr,
+            value_escape(arena, trial->plugin).ptr, trial->changed,
+            trial->records, trial->records == 1 ? "" : "s",
+            trial->spares_stored
+                ? ", if they are sent again: stored records stay as they are"
+                : "");
     }
     if (item->kind == PLAN_LINEUP && item->why.len > 0) {
         text = arena_printf(arena, "%s; %s", text.ptr,

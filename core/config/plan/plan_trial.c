@@ -149,7 +149,9 @@ static void trial_report(const struct trial_job *job, struct plan_item *item)
         *trial = (struct plan_trial){
             .plugin = plugin->spec->plugin,
             .records = job->records,
-            .changed = MAX(plugin->changed[false], plugin->changed[true])};
+            .changed = MAX(plugin->changed[false], plugin->changed[true]),
+            .spares_stored =
+                plugin->changed[false] > 0 && plugin->changed[true] == 0};
         for (int fate = CHAIN_KEEP + 1; fate < CHAIN_FATES; fate++) {
             trial->refused += plugin->fates[fate];
             trial_warn(job, plugin, actions[fate], plugin->fates[fate], item);

@@ -171,20 +171,13 @@ static bool plan_only_removes(const struct plan_item *item)
     return true;
 }
 
-/* The text of a member of a JSON object; empty: there is none. */
-static struct str plan_member(struct str object, struct str name)
-{
-    struct jsonscan_value value;
-
-    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
-}
-
-/* Whether the changed view surely shows nothing that it hides now. */
-static bool plan_only_narrows(const struct plan_item *item)
+/* Whether the new definition surely shows nothing that the old one hides. */
+static bool plan_definition_narrows(const struct plan_item *item)
 {
     struct str now = item->definition_now;
     struct str wanted = item->wanted->definition;
     struct str select = plan_member(now, STR_LIT("select"));
+    struct str wanted_select = plan_member(wanted, STR_LIT("select"));
     struct str where = plan_member(now, STR_LIT("where"));
     struct str wanted_where = plan_member(wanted, STR_LIT("where"));
     struct jsonscan scan = {.at = where.ptr, .end = where.ptr + where.len};
@@ -196,11 +189,16 @@ static bool plan_only_narrows(const struct plan_item *item)
             return false;
         }
     }
-    return plan_only_appends(item) &&
-           (select.len == 0 ||
-            str_eq(select, plan_member(wanted, STR_LIT("select")))) &&
+    return (select.len == 0 ||
+            (wanted_select.len > 0 &&
+             str_is_null(plan_find_missing(wanted_select, select)))) &&
            (!item->wanted->view->has_tombstones ||
             str_eq(plan_member(now, STR_LIT("tombstones")), STR_LIT("true")));
+}
+
+static bool plan_only_narrows(const struct plan_item *item)
+{
+    return plan_only_appends(item) && plan_definition_narrows(item);
 }
 
 /* item: changes or deletes a view. source: changes the source's serializers. */
@@ -263,28 +261,6 @@ static void plan_order_views(struct plan_work *work)
     map_fini(&sources);
 }
 
-static void plan_warn_of_lost_masks(struct arena *arena, struct plan_item *item)
-{
-    for (size_t i = 0; i < item->chain_count && !uuid_is_zero(item->topic_id);
-         i++) {
-        const struct attachment *now = item->chain[i].attached;
-        const struct settings_plugin *wanted = item->chain[i].wanted;
-
-        if (now != NULL && now->mode == ATTACHMENT_LIVE &&
-            (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
-            (wanted == NULL ||
-             (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0 ||
-             !str_eq(wanted->spec.words.mode, STR_LIT("live")))) {
-            plan_warn(
-                arena, item,
-                arena_printf(arena,
-                             "%s no longer runs at a fetch, so readers get "
-                             "everything that it hides in stored records",
-                             now->plugin.ptr));
-        }
-    }
-}
-
 /* The controller refuses to delete a topic that has views. */
 static void plan_keep_sources(struct plan_work *work)
 {
@@ -334,6 +310,15 @@ void plan_compare_views(struct plan_work *work)
     }
     plan_order_views(work);
     for (size_t i = 0; i < work->count; i++) {
-        plan_warn_of_lost_masks(work->arena, &work->items[i]);
+        struct plan_item *item = &work->items[i];
+
+        plan_warn_of_masks(work->arena, item);
+        if (item->kind == PLAN_VIEW && !str_is_null(item->definition_now) &&
+            !plan_definition_narrows(item)) {
+            plan_warn(
+                work->arena, item,
+                STR_LIT(
+                    "its readers may get records or fields that it hides now"));
+        }
     }
 }

@@ -179,3 +179,24 @@ bool policy_views_grants_read(const struct policy_item *item,
            item->change.acl.permission == ACL_ALLOW &&
            policy_views_covers_read(&item->change.acl, views);
 }
+
+const struct acl *policy_views_find_prefix(const struct policy_readers *readers,
+                                           const struct auth *before,
+                                           struct str view, struct str source)
+{
+    struct access of_view = {ACL_READ, ACL_TOPIC, view};
+    struct access of_source = {ACL_READ, ACL_TOPIC, source};
+
+    for (size_t i = 0; i < readers->count; i++) {
+        const struct principal *reader = &readers->items[i].principal;
+        struct verdict verdict = authorizer_decide(before, reader, &of_view);
+
+        if (verdict.reason == VERDICT_ALLOWED &&
+            !str_eq(verdict.acl->name, view) &&
+            authorizer_decide(readers->auth, reader, &of_view).is_allowed &&
+            !authorizer_decide(readers->auth, reader, &of_source).is_allowed) {
+            return verdict.acl;
+        }
+    }
+    return NULL;
+}

@@ -31,6 +31,12 @@ struct str policy_views_bypassers(const struct policy_readers *readers,
                                   const struct auth *before, struct str view,
                                   struct str source, struct arena *arena);
 
+/* An ACL of `before` whose prefix or "*" opens a new view to a reader that may
+ * not read the source; NULL: there is none. */
+const struct acl *policy_views_find_prefix(const struct policy_readers *readers,
+                                           const struct auth *before,
+                                           struct str view, struct str source);
+
 /* A client with only the ACL's principal, at an address of its host. role: room
  * that the result borrows. */
 struct principal policy_views_reader_of(const struct acl *acl,

@@ -90,6 +90,31 @@ static void views_check_one(struct settings_work *work,
     }
 }
 
+/* A loop that fills one table again and again gives each view the last values.
+ * seen: the earlier views, by line and definition. */
+static void views_check_twin(struct settings_work *work, struct map *seen,
+                             struct settings_topic *view)
+{
+    const struct settings_topic *twin;
+
+    if (view->serializers == NULL || view->view->where.count == 0 ||
+        map_find(seen, STR_LIT("")) != NULL) {
+        return;
+    }
+    twin = map_put(seen,
+                   arena_printf(work->complaints.arena, "%d %.*s", view->line,
+                                STR_ARG(view->definition)),
+                   view);
+    if (twin != NULL) {
+        (void)map_put(seen, STR_LIT(""), view); /* one warning is enough */
+        complaint_add(&work->warnings,
+                      (struct value_place){view->file, view->line}, "views",
+                      "%s and %s have the same conditions; if a loop fills "
+                      "their `where`, create that table inside the loop",
+                      twin->name, view->name);
+    }
+}
+
 /* Removes `where` from the views with a nil, which are skipped. It may have
  * become empty, and that would be a second error. */
 static void views_drop_conditions(const struct settings_work *work)
@@ -120,6 +145,7 @@ void settings_check_views(struct settings_work *work)
     char into[TOPIC_NAME_BYTES_MAX];
     struct view_declared *views;
     struct map keys = {0};
+    struct map seen = {0};
 
     if (work->views == NULL) {
         return;
@@ -138,7 +164,9 @@ void settings_check_views(struct settings_work *work)
     for (size_t i = 0; i < out->view_count; i++) {
         views_check_one(work, &views[i], &out->views[i]);
         views_check_name(work, &keys, &views[i], &out->views[i]);
+        views_check_twin(work, &seen, &out->views[i]);
     }
+    map_fini(&seen);
     map_fini(&keys);
     settings_sort_topics(out->views, out->view_count);
 }

@@ -95,12 +95,20 @@ static enum err input_json(struct input *input, struct str line,
     return input_add(input, &out, why);
 }
 
+bool input_is_envelope(struct str line)
+{
+    static const struct str begin = {"{\"topic\":", 9};
+    static const struct str offset = {"\"offset\":", 9};
+
+    return line.len > begin.len &&
+           memcmp(line.ptr, begin.ptr, begin.len) == 0 &&
+           memmem(line.ptr, line.len, offset.ptr, offset.len) != NULL;
+}
+
 /* Whether a line comes from `consume --json`, also where it is damaged. partly:
  * set to whether it is a record with fewer members. */
 static bool input_is_printed(struct input *input, struct str line, bool *partly)
 {
-    static const struct str begin = {"{\"topic\":", 9};
-    static const struct str offset = {"\"offset\":", 9};
     struct record_json in = {.complete = false};
     bool readable;
 
@@ -108,8 +116,7 @@ static bool input_is_printed(struct input *input, struct str line, bool *partly)
     if (line.len == 0 || line.ptr[0] != '{') {
         return false;
     }
-    if (line.len > begin.len && memcmp(line.ptr, begin.ptr, begin.len) == 0 &&
-        memmem(line.ptr, line.len, offset.ptr, offset.len) != NULL) {
+    if (input_is_envelope(line)) {
         return true;
     }
     arena_reset(&input->arena);

@@ -47,6 +47,8 @@ MUST_USE enum err input_line(struct input *input, struct str line,
 /* A value of the command line: it is not looked at, but for its form. */
 MUST_USE enum err input_operand(struct input *input, struct str value,
                                 struct why *why);
+/* Whether the line begins as those of `consume --json` do. */
+bool input_is_envelope(struct str line);
 /* Gives back what was allocated, that of lines too. */
 void input_free(struct input *input);
 

@@ -160,9 +160,10 @@ static enum err properties_to_options(const struct map *values,
     if (map_find(values, STR_LIT("ssl.truststore.location")) != NULL &&
         (store == NULL || strcasecmp(store, "PEM") != 0) &&
         !args_has(args, "ca")) {
-        return why_set(why, ERR_INVALID,
-                       "the truststore is not of the type PEM: export its CA "
-                       "with `keytool -exportcert -rfc`, and add --ca FILE");
+        return why_set(
+            why, ERR_INVALID,
+            "ssl.truststore.type is not PEM, without quotes: export its CA "
+            "with `keytool -exportcert -rfc`, and add --ca FILE");
     }
     args->given = memcpy(
         arena_array(args->arena, count + ARRAY_COUNT(properties_options) + 1,
@@ -171,6 +172,11 @@ static enum err properties_to_options(const struct map *values,
     for (size_t i = 0; i < ARRAY_COUNT(properties_options); i++) {
         properties_give(args, properties_options[i].option,
                         map_find(values, str_of(properties_options[i].key)));
+    }
+    if (args_has(args, "mechanism") && !args_has(args, "user")) {
+        return why_set(why, ERR_INVALID,
+                       "sasl.jaas.config or sasl.username names no user: look "
+                       "for odd blanks or quotes, or add --user");
     }
     if (protocol != NULL && !args_has(args, "tls") &&
         !args_has(args, "no-tls")) {

@@ -20,6 +20,8 @@
 #include "tools/client/client_topic.h"
 #include "base/mem.h"
 #include "io/loop/file.h"
+#include "tools/client/configs.h"
+#include "base/units.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -34,6 +36,8 @@ struct produce_job {
     int64_t added;        /* records */
     int64_t written_line; /* this line and all before it are acknowledged */
     int64_t shown_ms;
+    int64_t begun_ms;  /* since 1970 */
+    int64_t oldest_ms; /* that, or an earlier timestamp of a record */
     char *file; /* the bytes of --file, from mem_; NULL: it is not given */
     size_t file_bytes;
 };
@@ -64,7 +68,15 @@ static enum err produce_add(void *arg, const struct sender_record *record,
 {
     struct produce_job *job = arg;
 
-    job->added++;
+    if (job->added++ == 0 && job->input.form == INPUT_VALUES &&
+        input_is_envelope(record->record.value)) {
+        fputs("note: this looks like the output of `consume --json`; to copy "
+              "its records, add --json\n",
+              stderr);
+    }
+    if (record->record.timestamp >= 0) {
+        job->oldest_ms = MIN(job->oldest_ms, record->record.timestamp);
+    }
     return sender_add(job->sender, record, why);
 }
 
@@ -241,6 +253,32 @@ static enum err produce_open(struct produce_job *job,
     return err;
 }
 
+/* A copy keeps its timestamps, so retention may delete it within minutes. */
+static void produce_warn_of_age(const struct produce_job *job, struct str topic)
+{
+    struct describe_configs_response_result configs;
+    struct arena *arena = job->cli.args->arena;
+    int64_t retention_ms;
+    struct why why;
+
+    if (job->oldest_ms < job->begun_ms &&
+        configs_ask(job->cli.client, topic, arena, &configs, &why) ==
+            ERR_NONE &&
+        str_to_i64(configs_value(&configs, STR_LIT("retention.ms")),
+                   &retention_ms) &&
+        retention_ms >= 0 && job->begun_ms - job->oldest_ms > retention_ms &&
+        !str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
+                STR_LIT("compact")) &&
+        !str_eq(configs_value(&configs, STR_LIT("message.timestamp.type")),
+                STR_LIT("LogAppendTime"))) {
+        fprintf(stderr,
+                "warning: some records are older than the retention of \"%s\" "
+                "(%s), so the broker may delete them at once: raise its "
+                "retention.ms, and check that they are still there\n",
+                topic.ptr, units_duration_readable(arena, retention_ms));
+    }
+}
+
 static void produce_note_blanks(const struct input *input)
 {
     if (input->blank_records > 0) {
@@ -355,6 +393,7 @@ int produce_verb(const struct args *args)
     enum err err;
 
     job.input.arg = &job;
+    job.begun_ms = job.oldest_ms = input_now_ms();
     produce_options(cli, &options);
     produce_input_options(&job);
     produce_read_file(&job);
@@ -370,6 +409,9 @@ int produce_verb(const struct args *args)
                                          : produce_values(&job, &cli->why);
         produce_progress(&job, true);
         produce_note_blanks(&job.input);
+        if (!err) {
+            produce_warn_of_age(&job, options.topic);
+        }
         produce_summary(&job);
         sender_close(job.sender);
     }

@@ -232,3 +232,17 @@ def test_a_cluster_that_cannot_count_still_gets_a_question(start_broker):
         assert "could not be checked" in command(
             *alter, "retention.ms=1d", answer="n", code=1).stderr
         assert command(*alter, "retention.ms=9d", answer="n").stderr == ""
+
+
+def test_a_first_batch_beyond_the_size_is_counted(site):
+    alter = ("topic", "alter", "t", "--dry-run", "--config")
+    assert LOST in site.run(*alter, "retention.bytes=10")
+    assert "warning" not in site.run(*alter, "retention.bytes=1MB")
+
+
+def test_an_acl_that_is_probably_not_meant_is_named(site):
+    site.run("topic", "create", "t.dlq")
+    for words, warning in (("deny anna read write --topic t", 'mean "ana"'),
+                           ("deny ana read --topic alone.*", "no topic now"),
+                           ("allow ana read --topic t.dlq", "no mask of t")):
+        assert site.run("acl", *words.split(), "--dry-run").count(warning) == 1

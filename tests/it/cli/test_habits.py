@@ -44,3 +44,16 @@ def test_a_broker_takes_its_folder_from_the_usual_option(tmp_path):
 def test_a_server_with_tls_is_never_asked_without(bootstrap):
     assert "TLS needs a profile" in command(
         "topic", "list", "--server", f"SSL://{bootstrap}", code=2).stderr
+
+
+def test_a_copy_that_retention_would_delete_gets_a_warning(bootstrap, create,
+                                                           topic):
+    old = '{"topic":"t","offset":0,"timestamp":1700000000000,"value":"v"}'
+    create(topic)
+    create(topic + "-kept", **{"retention.ms": "-1"})
+
+    def copy(*words):
+        return command("produce", *words, "--server", bootstrap, data=old).stderr
+    assert "older than the retention" in copy(topic, "--json")
+    assert copy(topic + "-kept", "--json") == ""
+    assert "add --json" in copy(topic)

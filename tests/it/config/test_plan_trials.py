@@ -125,3 +125,41 @@ def test_no_new_right_comes_with_an_early_revocation(start_broker, tmp_path,
     order = re.findall(r"\b(?:old|new|view v|redact)\b", log)
     assert (order[0], set(order[1:-2]), order[-2:]) == (
         "old", {"view v", "redact"}, ["new", "new"]), log
+
+
+def test_a_mask_or_a_view_that_hides_less_gets_a_warning(plan):
+    redact = '{ "redact", on = "fetch", %s },'
+    assert "stored records stay as they are" in plan(
+        '{ "redact", mask = { "id" } },')
+    first = redact % 'mask = { "email", "id", "km" }'
+    assert "stored records stay" not in plan(first, verb=("apply", "--yes"))
+    assert warnings(plan(redact % 'remove = { "id" }, except = { "User:a" }')
+                    ) == ['redact no longer hides "email" "km"', "redact hides "
+                          'nothing from new exceptions, such as "User:a"']
+    plan(first, 'select = { "id", "km" }', ("apply", "--yes"))
+    wider = "its readers may get records or fields that it hides now"
+    assert wider in warnings(plan(first, 'select = { "id", "email" }'))
+    assert wider not in warnings(plan(first, 'select = { "id" }'))
+
+
+def test_the_usual_slips_of_a_partitioner_are_named(tmp_path, start_broker):
+    site = Site(tmp_path, start_broker())
+    site.run("produce", "t", "--keys", ":", *(f"{i}:v" for i in range(30)))
+    for body, warning in (("return all[key % #all]", "add 1"),
+                          ("return all[2]", "30 records to partition 1"),
+                          ("", "no partition for any")):
+        site.declare("{ t = { partitions = 3, partitioner = inline "
+                     f"'return function(key, all) {body} end' }} }}")
+        assert warning in site.run("plan", code=2)[0]
+
+
+def test_a_new_view_below_a_prefix_is_named(start_broker, tmp_path):
+    text = RIGHTS % ("id", "old", "v*")
+    site = test_declared_security.Site(start_broker, tmp_path, text)
+    site.config.write_text(text + 'views.v2 = { from = "t" }')
+    assert "User:stays may not read t, but gets the new view v2" in site.plan()
+    site.config.write_text(site.config.read_text().replace('"id"', '"wage"'))
+    site.reload()
+    assert "views.v: its readers may get" in site.broker.log()
+    assert "covers 2 views" in site.run("acl", "allow", "x", "read", "--topic",
+                                        "v*")

@@ -49,7 +49,7 @@ def test_a_nil_in_a_view_is_an_error_unless_it_is_meant(tmp_path, statement):
     assert "is nil, so the view would show more" in told
     assert "1 error, a broker would skip these items" in told
     meant = statement.replace("@", " or nil")
-    assert check(tmp_path, "strict = true " + LOOP % ("", meant), 0) == ""
+    assert "nil" not in check(tmp_path, "strict = true " + LOOP % ("", meant), 0)
 
 
 @pytest.mark.parametrize("statement", [
@@ -60,6 +60,11 @@ def test_a_nil_in_a_view_is_an_error_unless_it_is_meant(tmp_path, statement):
     ' host = ({})[name] } } }'])
 def test_a_nil_that_may_reveal_data_gets_a_warning(tmp_path, statement):
     assert "may reveal data" in check(tmp_path, LOOP % ("", statement), 0)
+
+
+def test_a_table_that_a_loop_fills_again_gets_a_warning(tmp_path):
+    assert "have the same conditions" in check(tmp_path, "local w = {} " + (
+        LOOP % ("", "w.key = name view.where = w")), 0)
 
 
 def test_watching_for_nil_does_not_change_what_lua_does(tmp_path):

@@ -1,0 +1,106 @@
+/* plan_masks_core.c - warns of serializers that would hide less.
+ *
+ * Plugins do not declare what they hide. So it reads the options of redact, and
+ * suspects every other plugin that runs at a fetch. */
+#include "config/plan/plan_private.h"
+
+enum { MASKS_SHOWN_BYTES = 1000 };
+
+struct str plan_member(struct str object, struct str name)
+{
+    struct jsonscan_value value;
+
+    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
+}
+
+struct str plan_find_missing(struct str list, struct str others)
+{
+    struct jsonscan scan = {.at = list.ptr, .end = list.ptr + list.len};
+    struct jsonscan_value value;
+
+    while (list.len > 0 && list.ptr[0] == '[' &&
+           jsonscan_next(&scan, NULL, &value) && value.kind == JSONSCAN_TEXT) {
+        struct str quoted = str_sub(value.text.ptr - 1, value.text.len + 2);
+
+        if (memmem(others.ptr, others.len, quoted.ptr, quoted.len) == NULL) {
+            return quoted;
+        }
+    }
+    return STR_NULL;
+}
+
+static void masks_compare_redact(struct arena *arena, struct plan_item *item,
+                                 struct str before, struct str after)
+{
+    struct str hidden = arena_printf(
+        arena, "%.*s%.*s", STR_ARG(plan_member(after, STR_LIT("mask"))),
+        STR_ARG(plan_member(after, STR_LIT("remove"))));
+    struct str lists[] = {plan_member(before, STR_LIT("mask")),
+                          plan_member(before, STR_LIT("remove"))};
+    struct str reader =
+        plan_find_missing(plan_member(after, STR_LIT("except")),
+                          plan_member(before, STR_LIT("except")));
+    size_t kept = hidden.len;
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        struct str field;
+
+        while (hidden.len - kept < MASKS_SHOWN_BYTES &&
+               !str_is_null(field = plan_find_missing(lists[i], hidden))) {
+            hidden = arena_printf(arena, "%s %.*s", hidden.ptr, STR_ARG(field));
+        }
+    }
+    if (hidden.len > kept) {
+        plan_warn(
+            arena, item,
+            arena_printf(arena, "redact no longer hides%s", hidden.ptr + kept));
+    }
+    if (!str_is_null(reader)) {
+        plan_warn(arena, item,
+                  arena_printf(
+                      arena,
+                      "redact hides nothing from new exceptions, such as %.*s",
+                      STR_ARG(reader)));
+    }
+}
+
+static void masks_compare(struct arena *arena, struct plan_item *item,
+                          const struct attachment *now,
+                          const struct settings_plugin *wanted)
+{
+    bool stays =
+        wanted != NULL && str_eq(wanted->spec.words.mode, STR_LIT("live"));
+    bool at_fetch = (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+
+    if (at_fetch &&
+        (!stays || (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0)) {
+        plan_warn(arena, item,
+                  arena_printf(arena,
+                               "%s no longer runs at a fetch, so readers get "
+                               "everything that it hides in stored records",
+                               now->plugin.ptr));
+    } else if (str_eq(now->plugin, STR_LIT("redact"))) {
+        masks_compare_redact(arena, item, now->options,
+                             stays ? wanted->spec.options : STR_LIT("{}"));
+    } else if (at_fetch) {
+        plan_warn(
+            arena, item,
+            arena_printf(
+                arena,
+                "%s runs at a fetch, so readers may get data that it hides now",
+                now->plugin.ptr));
+    }
+}
+
+void plan_warn_of_masks(struct arena *arena, struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count && !uuid_is_zero(item->topic_id);
+         i++) {
+        const struct plan_plugin *pair = &item->chain[i];
+
+        if (!pair->is_same && pair->attached != NULL &&
+            pair->attached->mode == ATTACHMENT_LIVE) {
+            masks_compare(arena, item, pair->attached, pair->wanted);
+        }
+    }
+}
