@@ -24,6 +24,7 @@
 #include "tools/client/member.h"
 #include "tools/client/place.h"
 #include "tools/client/receiver.h"
+#include "plugin/view/where_miss.h"
 #include "plugin/view/where_text.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -49,6 +50,7 @@ struct consume_job {
     struct where where; /* in the arena of args */
     int64_t left;       /* records still wanted; -1: no limit */
     int64_t partition;  /* -1: all */
+    struct where_miss miss;
     bool json;
     bool keys;
     bool headers;
@@ -121,11 +123,10 @@ static void consume_line(const struct consume_job *job,
 /* receiver_cb: writes a record that matches; false when no more are wanted. */
 static bool consume_take(void *arg, const struct receiver_record *in)
 {
-    static const struct condition_reader no_reader;
     struct consume_job *job = arg;
 
     job->uncommitted = true;
-    if (!where_matches(&job->where, in->record, &no_reader)) {
+    if (!where_miss_test(&job->miss, in->record)) {
         return !client_stop;
     }
     if (job->json) {
@@ -500,6 +501,17 @@ static enum err consume_run(struct consume_job *job, struct why *why)
     return err;
 }
 
+static void consume_tell_miss(struct where_miss *miss)
+{
+    struct str cause = where_miss_explain(miss);
+
+    if (!str_is_null(cause)) {
+        fprintf(stderr,
+                "tidemark: %" PRId64 " record%s read, none matched: %s\n",
+                miss->count, miss->count == 1 ? "" : "s", cause.ptr);
+    }
+}
+
 static void consume_options(struct consume_job *job)
 {
     struct cli *cli = &job->cli;
@@ -551,6 +563,7 @@ int consume_verb(const struct args *args)
     }
     cli_catch_signals();
     streams_allow_exact();
+    job.miss.where = &job.where;
     job.receiver.client = job.cli.client;
     job.receiver.topic = job.topic;
     job.receiver.take = consume_take;
@@ -559,6 +572,10 @@ int consume_verb(const struct args *args)
         job.member = member_open(job.cli.client, str_of(group), job.topic);
     }
     err = consume_run(&job, &job.cli.why);
+    if (!err) {
+        consume_tell_miss(&job.miss);
+    }
+    where_miss_fini(&job.miss);
     member_close(job.member);
     arena_reset(&job.arena);
     cli_check(&job.cli, err);

@@ -270,6 +270,39 @@ def test_consume_prints_the_records_that_match(cli, topic):
     assert "land=DE" in said and "value.PATH" in said
 
 
+def test_consume_says_why_no_record_matches(cli, topic):
+    def consume(*conditions):
+        process = cli.start("consume", topic, "--to", "end",
+                            *(f"--where={text}" for text in conditions))
+        out, err = process.communicate(timeout=100)
+        assert process.returncode == 0
+        return out, err
+
+    made(cli, topic)
+    assert consume("key=a") == ("", "")
+    cli.run("produce", topic, "--key", "k1", "no JSON", json.dumps({
+        "tenant": "a", "total": 9, "price": "120", "paid": True,
+        "items": [{"sku": "s1"}]}))
+    for *conditions, cause in [
+        ("value.tenant=a and value.total>5", "its own --where"),
+        ("value.tenant=a OR b", "FIELD=A,B"),
+        ("k1", "value.tenat=a", 'no record has the field "value.tenat"'),
+        ("header.h=1", 'no record has the field "header.h"'),
+        ("vaule.id", 'searched for the text "vaule.id"'),
+        ("value.price>=100", '"value.price" is a text'),
+        ("value.items.sku=s1", "value.items.0.sku"),
+        ("value.paid=True", "lower case"),
+        ("key=k1*", "^="),
+        ("value.paid=false", 'meets the condition on "value.paid"'),
+        ("value.total>9", 'meets the condition on "value.total"'),
+        ("JSON", "value.total=9", "all conditions"),
+    ]:
+        out, err = consume(*conditions)
+        assert out == "" and err.count("\n") == 1
+        assert "2 records read" in err and cause in err
+    assert consume("value.tenant=a")[1] == ""
+
+
 def test_keys_headers_and_bytes_are_kept(cli, topic):
     made(cli, topic, 4)
     cli.run("produce", topic, "--keys", "\\t", "--header", "h=1", "--header",
