@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 import calls
+import txn
 from brokers import BIG, BINARY, HTML, QUOTES, unique
 from browser import NARROW, go, route, row
 from records import batch
@@ -182,3 +183,21 @@ def test_a_partition_is_listed_when_its_leader_returns(start_brokers, console):
     expect(forward.get_by_text("4 records, the oldest first")).to_be_visible()
     for page in latest, forward:
         expect(page.locator(".notice")).to_have_count(0)
+
+
+def test_a_search_without_a_match_is_explained(broker, raw, console):
+    topic = unique("held")
+    calls.create(raw, topic)
+    calls.append(raw, topic, batch([b"{}"]))
+    with txn.Producer(broker.address(), topic, timeout_ms=900_000) as stuck:
+        stuck.init().send(topic, b"{}")
+        calls.append(raw, topic, batch([b'{"n":1}']))
+        page = console(
+            broker, route("topics", topic, "records", where="value.n=1"))
+        note = page.get_by_text("partition 0 at offset 1")
+        expect(note).to_be_visible()
+        expect(page.locator(".records-state")).to_contain_text(
+            'No record has the field "value.n"')
+        stuck.abort()
+        expect(page.locator("tr.record")).to_have_count(1)
+        expect(note).to_have_count(0)

@@ -32,6 +32,7 @@ struct browse {
     const struct browse_request *request;
     struct browse_logs logs;
     struct browse_cursor positions; /* of a tail; from mem_ */
+    struct where_miss filter;
     struct pace pace;
     int32_t unavailable_count; /* as it was printed last */
 };
@@ -212,7 +213,7 @@ static struct page browse_new_page(struct browse *browse, int64_t deadline_ms)
     struct page page = {
         .client = browse->client,
         .topic = logs->topic,
-        .where = &browse->request->where,
+        .filter = &browse->filter,
         .field_bytes_max = browse->request->field_bytes_max,
         .is_backward = true,
         .wanted = browse->request->count,
@@ -224,16 +225,48 @@ static struct page browse_new_page(struct browse *browse, int64_t deadline_ms)
     return page;
 }
 
+/* A cursor with the offsets at which open transactions begin, in the arena of
+ * the logs. NULL: there are none, or the leaders do not tell. */
+static const int64_t *browse_find_held(struct browse *browse)
+{
+    struct browse_logs *logs = &browse->logs;
+    size_t count = (size_t)logs->topic->partitions_count;
+    int64_t *ends = arena_array(&logs->arena, count, sizeof(*ends));
+    int64_t *stable = arena_array(&logs->arena, count, sizeof(*stable));
+    int64_t *held = arena_array(&logs->arena, count, sizeof(*held));
+    bool is_held = false;
+    struct why why;
+
+    /* In this order, an append in between does not look like a transaction. */
+    if (place_find_known(browse->client, &logs->live, PLACE_END, ends,
+                         &logs->arena, &why) ||
+        place_find_known(browse->client, &logs->live, PLACE_STABLE_END, stable,
+                         &logs->arena, &why)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        held[i] = BROWSE_NO_OFFSET;
+    }
+    for (int32_t i = 0; i < logs->live.partitions_count; i++) {
+        if (stable[i] >= 0 && stable[i] < ends[i]) {
+            held[logs->live.partitions[i].partition_index] = stable[i];
+            is_held = true;
+        }
+    }
+    return is_held ? held : NULL;
+}
+
 /* Prints the cursors for the pages before and after this one. start: where it
  * has begun in each partition. A partition that is away keeps its offset. */
 static void browse_print_ends(struct browse *browse, const struct page *page,
-                              const int64_t *start)
+                              const int64_t *start, const int64_t *held)
 {
     struct browse_logs *logs = &browse->logs;
     size_t count = (size_t)logs->topic->partitions_count;
     int64_t *stop = arena_array(&logs->arena, count, sizeof(*stop));
     const int64_t *older = page->is_backward ? stop : start;
     const int64_t *newer = page->is_backward ? start : stop;
+    struct str cause = where_miss_explain(&browse->filter);
     bool has_older = false;
     bool has_newer = false;
     struct json row = JSON_BEGIN(stdout, JSON_NONE);
@@ -249,10 +282,14 @@ static void browse_print_ends(struct browse *browse, const struct page *page,
     }
     browse_add_cursor(&row, "older", older, count);
     browse_add_cursor(&row, "newer", newer, count);
+    if (held != NULL) {
+        browse_add_cursor(&row, "held", held, count);
+    }
     JSON_ADD(&row, JSON_BOOL("has_older", has_older),
              JSON_BOOL("has_newer", has_newer),
              JSON_NUMBER("searched", page->searched_count),
-             JSON_BOOL("is_partial", page->is_partial));
+             JSON_BOOL("is_partial", page->is_partial),
+             JSON_IF(!str_is_null(cause), JSON_TEXT("cause", cause)));
     jsonwrite_end_row(&row);
 }
 
@@ -267,6 +304,7 @@ static enum err browse_page(struct browse *browse,
         from->offsets != NULL ? from : &browse->request->before;
     int32_t count = logs->topic->partitions_count;
     int64_t *start = arena_array(&logs->arena, (size_t)count, sizeof(*start));
+    const int64_t *held = browse_find_held(browse);
     enum err err;
 
     page.is_backward = from->offsets == NULL;
@@ -290,7 +328,7 @@ static enum err browse_page(struct browse *browse,
         return err;
     }
     page_print(&page);
-    browse_print_ends(browse, &page, start);
+    browse_print_ends(browse, &page, start, held);
     return ERR_NONE;
 }
 
@@ -414,7 +452,8 @@ static enum err browse_tail(struct browse *browse,
 enum err browse_run(struct client *client, const struct browse_request *request,
                     struct why *why)
 {
-    struct browse browse = {.client = client, .request = request};
+    struct browse browse = {
+        .client = client, .request = request, .filter.where = &request->where};
     int64_t deadline_ms = client_now_ms() + BROWSE_SEARCH_MS;
     struct browse_cursor from = {0};
     enum err err = browse_find_ranges(&browse, deadline_ms, why);
@@ -429,6 +468,7 @@ enum err browse_run(struct client *client, const struct browse_request *request,
     if (!err && request->follows) {
         err = browse_tail(&browse, &from, why);
     }
+    where_miss_fini(&browse.filter);
     arena_reset(&browse.logs.arena);
     return err == ERR_TOPIC_AUTHORIZATION_FAILED
                ? client_topic_error(err, request->topic, STR_NULL, why)

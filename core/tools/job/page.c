@@ -23,7 +23,6 @@ struct page_search {
 /* receiver_cb */
 static bool page_take(void *arg, const struct receiver_record *in)
 {
-    static const struct condition_reader no_reader;
     struct page_search *search = arg;
     struct page *page = search->page;
     struct merge_row *row;
@@ -34,7 +33,7 @@ static bool page_take(void *arg, const struct receiver_record *in)
         return true;
     }
     page->searched_count++;
-    if (!where_matches(page->where, in->record, &no_reader)) {
+    if (!where_miss_test(page->filter, in->record)) {
         return true;
     }
     must(fseeko(search->line.out, 0, SEEK_SET) == 0);

@@ -4,13 +4,13 @@
 
 #include "tools/job/merge_core.h"
 #include "tools/client/client.h"
-#include "plugin/view/where_core.h"
+#include "plugin/view/where_miss.h"
 
 /* Borrows everything. */
 struct page {
     struct client *client;
     const struct metadata_response_topic *topic; /* with all its partitions */
-    const struct where *where;
+    struct where_miss *filter;
     size_t field_bytes_max; /* see record_json_write_fields() */
     bool is_backward;
     int32_t wanted;

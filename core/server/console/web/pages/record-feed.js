@@ -8,6 +8,9 @@ const FOLLOWED_ITEMS_MAX = 200;
 const ITEMS_MAX = 1000;
 const RETRY_MS = 2000;
 
+/** @param {string | undefined} text a message about `--where` */
+const forFilterField = (text) => text?.replace("give each condition its own --where", "join conditions with `and`");
+
 export class Feed {
   /**
    * Without `from`, it lists the newest records first and follows. With it, the oldest come first.
@@ -30,6 +33,10 @@ export class Feed {
     this.position = null;
     /** @type {number[]} */
     this.unavailable = [];
+    /** @type {Cursor} Where open transactions began when the last page was loaded. */
+    this.held = [];
+    /** @type {string | undefined} Why the last page probably had no match. */
+    this.cause = undefined;
     /** @type {any} */
     this.error = null;
     this.searched = 0;
@@ -63,7 +70,13 @@ export class Feed {
 
   /** The reason why the broker refuses the filter, if it does. */
   get mistake() {
-    return /^where: (.*)/.exec(this.error?.message ?? "")?.[1].replace("give each condition its own --where", "join conditions with `and`");
+    return forFilterField(/^where: (.*)/.exec(this.error?.message ?? "")?.[1]);
+  }
+
+  /** The places at which open transactions begin, unless the tail has passed them. */
+  get heldPlaces() {
+    return this.held.flatMap((offset, partition) =>
+      (offset === null || (this.position?.[partition] ?? 0) > offset ? [] : [`partition ${partition} at offset ${offset}`]));
   }
 
   /**
@@ -92,6 +105,8 @@ export class Feed {
       this.position = this.position?.map((offset, partition) => offset ?? end.newer[partition]) ?? end.newer;
       this.next = isBackward ? end.older : end.newer;
       this.hasMore = (isBackward ? end.has_older : end.has_newer) || this.unavailable.length > 0;
+      this.held = end.held ?? [];
+      this.cause = forFilterField(end.cause);
       this.searched += end.searched;
       this.error = null;
     } catch (error) {

@@ -132,8 +132,10 @@ function emptyOf(feed, target) {
   const { where } = feed.request;
   if (feed.unavailable.length > 0 || feed.hasReturned) return empty({ title: "No records so far", text: "Not all partitions were read." });
   if (where.length > 0) {
-    return empty({ title: "No record matches", icon: "filter", text: `${format.plural(feed.searched, "record")} searched.` });
+    const text = [`${format.plural(feed.searched, "record")} searched. `, feed.cause && sentence(feed.cause)];
+    return empty({ title: "No record matches", icon: "filter", text });
   }
+  if (feed.heldPlaces.length > 0) return empty({ title: "No records so far", text: "Records may appear when the transaction ends." });
   if (feed.from !== null) return empty({ title: "No records from here on", text: "Choose an earlier start, or follow the topic." });
   return empty({ title: "No records yet", text: "New records appear here as they arrive." },
     target && command(topicCommand("produce", target, [], "hello")));
@@ -161,10 +163,13 @@ function statusOf(feed) {
 }
 
 /** @param {Feed} feed */
-const noticesOf = ({ error, items, unavailable, hasReturned }) => [
+const noticesOf = ({ error, items, unavailable, hasReturned, heldPlaces }) => [
   error && !error.isLost && items.length > 0 && notice({ tone: "bad" }, sentence(error.message)),
   unavailable.length > 0 && notice({ tone: "warn", title: "Some records are missing" },
     `No leader answers for ${unavailable.length === 1 ? "partition" : "partitions"} ${unavailable.slice(0, 20).join(", ")}.`),
+  heldPlaces.length > 0 && notice({ tone: "warn", title: "An open transaction hides newer records" },
+    `Reading stops in ${heldPlaces.slice(0, 20).join(", ")}${heldPlaces.length > 20 ? " and more" : ""}. `,
+    code("tidemark consume --uncommitted"), " also prints the rest. See ", h("a", { href: href(["transactions"]) }, "open transactions"), "."),
   hasReturned && notice({ tone: "warn", title: "A leader has returned" }, "The button below the list loads the records of its partitions."),
 ];
 
