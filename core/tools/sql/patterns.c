@@ -75,6 +75,28 @@ static bool patterns_read(sqlite3_context *context, sqlite3_value *value,
     return it->text.ptr != NULL;
 }
 
+/* Sets the result. Warns if JSON's escapes may have hidden a match. */
+static void patterns_answer(sqlite3_context *context, sqlite3_value *pattern,
+                            struct str value, bool matches)
+{
+    struct why *warning = sqlite3_user_data(context);
+    const unsigned char *at = sqlite3_value_text(pattern);
+
+    sqlite3_result_int(context, matches);
+    if (matches || at == NULL || warning->text[0] != '\0') {
+        return;
+    }
+    while (*at != '\0' && *at < 0x80) {
+        at++;
+    }
+    if (*at != '\0' && memmem(value.ptr, value.len, "\\u", 2) != NULL) {
+        (void)why_set(warning, ERR_INVALID,
+                      "a value has JSON escapes such as \\u00f6, which the "
+                      "pattern's non-ASCII characters do not match; search a "
+                      "field, as in value ->> 'city' like ...");
+    }
+}
+
 static void patterns_match(sqlite3_context *context, sqlite3_value **values,
                            struct str escape, bool is_glob)
 {
@@ -92,7 +114,7 @@ static void patterns_match(sqlite3_context *context, sqlite3_value **values,
                           : sqlite3_strlike(pattern.text.ptr, value.text.ptr,
                                             PATTERNS_PRIVATE + PATTERNS_ESCAPE);
 
-        sqlite3_result_int(context, differs == 0);
+        patterns_answer(context, values[0], value.text, differs == 0);
     }
     sqlite3_free(pattern.copy);
     sqlite3_free(value.copy);
@@ -188,7 +210,8 @@ static void patterns_regexp(sqlite3_context *context, int count,
         enum regex_result result = regex_match(&search, value.text);
 
         if (result == REGEX_MATCH || result == REGEX_NO_MATCH) {
-            sqlite3_result_int(context, result == REGEX_MATCH);
+            patterns_answer(context, values[0], value.text,
+                            result == REGEX_MATCH);
         } else {
             sqlite3_result_error(context,
                                  "the regular expression is too complex for a "
@@ -202,7 +225,7 @@ static void patterns_regexp(sqlite3_context *context, int count,
     }
 }
 
-void patterns_register(sqlite3 *db)
+void patterns_register(sqlite3 *db, struct why *warning)
 {
     static const struct {
         const char *name;
@@ -218,7 +241,7 @@ void patterns_register(sqlite3 *db)
 
     for (size_t i = 0; i < ARRAY_COUNT(functions); i++) {
         must(sqlite3_create_function(
-                 db, functions[i].name, functions[i].arguments, flags, NULL,
+                 db, functions[i].name, functions[i].arguments, flags, warning,
                  functions[i].call, NULL, NULL) == SQLITE_OK);
     }
 }

@@ -6,8 +6,10 @@
 #define SQL_PATTERNS_H
 
 struct sqlite3;
+struct why;
 
-/* Replaces like and glob, and adds regexp. */
-void patterns_register(struct sqlite3 *db);
+/* Replaces like and glob, and adds regexp. warning: borrowed; gets a text if it
+ * is empty. */
+void patterns_register(struct sqlite3 *db, struct why *warning);
 
 #endif

@@ -160,3 +160,21 @@ void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
     doubt_operand(r, a, b->type, is_ordered);
     doubt_operand(r, b, a->type, is_ordered);
 }
+
+void doubt_path(struct rewrite *r)
+{
+    struct token token = rewrite_token(r, r->at);
+    const char *at =
+        token.kind == TOKEN_STRING ? token_value(token, r->arena).ptr : "";
+
+    /* Dots behind a double quote may be part of a name. */
+    for (; *at != '\0' && *at != '"'; at++) {
+        size_t digits = *at == '.' ? strspn(at + 1, "0123456789") : 0;
+
+        if (digits > 0 && (at[digits + 1] == '.' || at[digits + 1] == '\0')) {
+            rewrite_warn(r, "a number behind a dot is a name in a JSON path; "
+                            "write an array's index in brackets, as in "
+                            "'$.items[0].sku', or a name in double quotes");
+        }
+    }
+}

@@ -284,6 +284,9 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
         left->last = r->at++;
         return left;
     }
+    if (token_is(sign, "-> ->>")) {
+        doubt_path(r);
+    }
     if (level == LEVEL_EQUAL) {
         expr_test(r, left, sign);
     } else if (level == LEVEL_ORDER) {

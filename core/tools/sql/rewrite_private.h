@@ -124,6 +124,9 @@ struct term *expr_read_all(struct rewrite *r, size_t end);
  * The result of the comparison stays the same. */
 void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
                    bool is_ordered);
+/* Warns if the next token is a JSON path with an index in the form of
+ * `--where`: 'items.0.sku'. */
+void doubt_path(struct rewrite *r);
 
 /* ---- rewrite_times.c ---- */
 

@@ -149,7 +149,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
     }
     time_functions_register(sql->db, &sql->warning);
     rewrite_register(sql->db, &sql->warning);
-    patterns_register(sql->db);
+    patterns_register(sql->db, &sql->warning);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
     sql->history = history_live_open(sql->db, sql->source);

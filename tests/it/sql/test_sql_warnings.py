@@ -25,7 +25,8 @@ def folder(tmp_path_factory):
           site.connect() as raw):
         create(raw, "t")
         append(raw, "t", batch(
-            [b'{"n":200,"s":"200","paid":true,"word":"true","to":"ada"}'] * 3))
+            [b'{"n":200,"s":"200","paid":true,"word":"true","to":"ada",'
+             b'"items":[{"sku":"s1"}],"city":"K\\u00f6ln"}'] * 3))
         assert commit(raw, "g", "t", 1) == 0
         yield site.broker.dir()
 
@@ -89,6 +90,14 @@ def run(folder, *args):
     (f"{RECORDS} value ->> 's' > 999", 3, "cast("),
     (f"{RECORDS} value -> 'n' = 200", 0, "cast("),
     (f"{RECORDS} value -> 'to' = 'ada'", 0, "write ->>"),
+    (f"{RECORDS} value ->> 'items.0.sku' = 's1'", 0, "brackets"),
+    (f"{RECORDS} value -> '$.items.0' is not null", 0, "brackets"),
+    (f"{RECORDS} value ->> '$.items[0].sku' = 's1'", 3, None),
+    (f"{RECORDS} value ->> '$.a.2fa' is null", 3, None),
+    (f"{RECORDS} value like '%Köln%'", 0, "escapes"),
+    (f"{RECORDS} value regexp 'Köln'", 0, "escapes"),
+    (f"{RECORDS} value like '%Bonn%'", 0, None),
+    (f"{RECORDS} value ->> 'city' like '%Köln%'", 3, None),
     (f"{RECORDS} value ->> 'paid' = true and value ->> 'n' = 200", 3, None),
     (f"{RECORDS} value ->> 'word' = 'true' and value ->> 'to' != 0", 3, None),
     (f"{RECORDS} value -> 'paid' = 'true' and value -> 'n' != 'null'", 3, None),
