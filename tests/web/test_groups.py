@@ -291,3 +291,29 @@ def test_a_reset_on_three_brokers_while_one_is_dead(start_brokers, console):
     expect(page.get_by_role("dialog")).to_contain_text("3 records read again")
     confirm(page, "g", "Reset")
     expect(tile(page, "Lag")).to_have_text("6")
+
+
+@pytest.mark.slow
+def test_lag_is_a_lower_bound_with_a_partition_offline(start_brokers, console):
+    def warnings():
+        rows = cluster.ask("sql", node, query="select sum(lag) from lag")
+        return [line["warning"] for line in rows if "warning" in line]
+
+    cluster = start_brokers(3)
+    cluster.run("topic", "create", "orders", "--partitions", 3,
+                "--replication-factor", 1)
+    for partition in range(3):
+        cluster.run("produce", "orders", "a", "b", "--partition", partition)
+    cluster.run("group", "reset", "billing", "--topic", "orders", "--to", 0,
+                "--yes")
+    node = cluster.ask("cluster.quorum")[0]["controller"]
+    assert warnings() == []
+    cluster.kill(node % 3 + 1)
+    (warning,) = warnings()
+    assert "no leader" in warning
+    page = console(cluster, "groups", node=node)
+    expect(row(page, "billing")).to_contain_text("at least 4")
+    go(page, "groups/billing")
+    expect(tile(page, "Lag")).to_have_text("at least 4")
+    go(page, "topics")
+    expect(row(page, "orders")).to_contain_text("at least 4")

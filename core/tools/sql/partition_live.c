@@ -69,6 +69,7 @@ struct partition_live {
     struct arena disks_arena;
     size_t asked;
     bool has_all;
+    bool has_unknown_lag;
 };
 
 static struct live_topic *live_add_topic(struct partition_live *live,
@@ -244,6 +245,8 @@ static void live_call(sqlite3_context *context, int count,
         topic->partitions[index].cells[function->column] != LIVE_UNKNOWN) {
         sqlite3_result_int64(context,
                              topic->partitions[index].cells[function->column]);
+    } else if (function->column == LIVE_RECORDS_END) {
+        function->live->has_unknown_lag = true; /* only `lag` reads it */
     }
 }
 
@@ -302,6 +305,14 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
     return live;
 }
 
+bool partition_live_take_unknown_lag(struct partition_live *live)
+{
+    bool was_unknown = live->has_unknown_lag;
+
+    live->has_unknown_lag = false;
+    return was_unknown;
+}
+
 void partition_live_forget(struct partition_live *live)
 {
     map_fini(&live->topics);
@@ -310,6 +321,7 @@ void partition_live_forget(struct partition_live *live)
     live->last = NULL;
     live->asked = 0;
     live->has_all = false;
+    live->has_unknown_lag = false;
 }
 
 void partition_live_close(struct partition_live *live)

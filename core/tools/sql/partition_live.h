@@ -39,6 +39,8 @@ MUST_USE enum err partition_live_range(struct partition_live *live,
                                        struct str topic, int64_t partition,
                                        struct partition_range *out,
                                        struct why *why);
+/* Whether the lag of a partition was unknown since the last call. */
+bool partition_live_take_unknown_lag(struct partition_live *live);
 /* The next call asks the broker anew. */
 void partition_live_forget(struct partition_live *live);
 /* After the connection was closed. live: NULL is accepted. */

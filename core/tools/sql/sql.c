@@ -360,6 +360,11 @@ static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
     if (sql->warning.text[0] != '\0') {
         sink->warn(sql->warning.text);
     }
+    if (partition_live_take_unknown_lag(sql->partitions)) {
+        sink->warn(
+            "no leader answers for some partitions, so their lag is NULL and "
+            "sums of lag may be too low; see `tidemark cluster status`");
+    }
     if (sql->filter != NULL && filter_hides_all(sql->filter, &note)) {
         sink->warn(note.text);
     }

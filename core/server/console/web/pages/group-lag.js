@@ -9,8 +9,14 @@ const KEEPS_UP_MS = 15_000;
 const GROWTH_MIN = 0.05;
 const GROWTH_MIN_SHARE = 0.02;
 
+/** Counts the partitions that a sum of lag leaves out. */
+export const LEADERLESS = sql`count(*) - count(end_offset) as leaderless`;
+
+/** @param {Row} sums */
+export const lagText = ({ lag, leaderless }) => `${leaderless > 0 && lag != null ? "at least " : ""}${format.count(lag)}`;
+
 /** The columns that trendOf() needs. A rate is known only if all partitions have one. */
-export const LAG_SUMS = sql`sum(lag) as lag, sum(lost) as lost, max(behind_ms) as behind_ms,
+export const LAG_SUMS = sql`sum(lag) as lag, sum(lost) as lost, max(behind_ms) as behind_ms, ${LEADERLESS},
   iif(count(produced_per_second) = count(*), sum(produced_per_second), null) as produced,
   sum(consumed_per_second) as consumed`;
 
@@ -26,7 +32,8 @@ export function stateBadge(state) {
  * @param {Row} sums
  * @returns {{text: string, hint?: string, tone?: "ok" | "warn"}}
  */
-export function trendOf({ lag, lost, behind_ms: behindMs, produced, consumed }) {
+export function trendOf({ lag, lost, behind_ms: behindMs, produced, consumed, leaderless }) {
+  if (leaderless > 0) return { text: "Unknown", hint: `${format.plural(leaderless, "partition")} without a leader`, tone: "warn" };
   if (lag == null) return { text: "–" };
   if (lag === 0) return { text: "Up to date", tone: "ok" };
   if (consumed === 0) return { text: "Not reading", hint: "its offsets do not advance", tone: "warn" };
@@ -68,5 +75,5 @@ export const LAG_COLUMN = {
   hint: "Records that the group has not read yet",
   numeric: true,
   sortable: true,
-  cell: ({ lag, lost }) => [lost > 0 && [badge(`${format.compact(lost)} lost`, "bad"), " "], format.count(lag)],
+  cell: ({ lag, lost, leaderless }) => [lost > 0 && [badge(`${format.compact(lost)} lost`, "bad"), " "], lagText({ lag, leaderless })],
 };

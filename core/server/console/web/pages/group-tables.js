@@ -1,6 +1,6 @@
 // The tables on the page of a group.
 import { badge, card, empty, format, h, href, moment, pagedQuery, parseJson, sql, table } from "../ui.js";
-import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
+import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, LEADERLESS, TREND_COLUMN } from "./group-lag.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
@@ -133,8 +133,8 @@ export function memberTable(view) {
       { label: "Protocol", wide: true, cell: ({ epoch }) => (epoch === null ? "classic" : `epoch ${format.count(epoch)}`) },
       { key: "joined_at", label: "Joined", sortable: true, wide: true, format: moment },
     ],
-    load: (state) => pagedQuery(sql`select member_id, client_id, client_host, instance_id, state, joined_at, assignment, target, epoch, lag
-      from members left join (select owner, sum(lag) as lag from lag where group_id = ${id} group by owner) on owner = member_id
+    load: (state) => pagedQuery(sql`select member_id, client_id, client_host, instance_id, state, joined_at, assignment, target, epoch, lag, leaderless
+      from members left join (select owner, sum(lag) as lag, ${LEADERLESS} from lag where group_id = ${id} group by owner) on owner = member_id
       where group_id = ${id}
         and instr(lower(printf('%s %s %s %s', client_id, member_id, client_host, instance_id)), lower(${state.search}))`, state),
     empty: () => empty({ title: "No members", icon: "groups", text: "No consumer of this group is running. Its offsets stay until one joins." }),

@@ -3,7 +3,7 @@ import {
   badge, button, call, card, code, empty, format, h, href, lacks, live, moment, notice, page, patch, queries, sql, stack, tabs, tile, tiles,
 } from "../ui.js";
 import { deleteDialog, resetDialog, undoDialog } from "./group-change.js";
-import { LAG_SUMS, stateBadge, trendOf } from "./group-lag.js";
+import { LAG_SUMS, lagText, stateBadge, trendOf } from "./group-lag.js";
 import { CHANGE_NAMES, memberTable, partitionTable, rebalanceTable, resetTable, topicTable } from "./group-tables.js";
 import { historyCharts } from "./history.js";
 
@@ -30,7 +30,7 @@ async function loadSummary(id, signal) {
   const [[group], [sums], [last]] = await queries([
     sql`select state, type, protocol, protocol_type, generation, (select count(*) from group_members where group_id = ${id}) as members
       from groups where group_id = ${id}`,
-    sql`select ${LAG_SUMS}, count(distinct topic) as topics, count(*) as partitions, count(*) - count(end_offset) as leaderless
+    sql`select ${LAG_SUMS}, count(distinct topic) as topics, count(*) as partitions
       from lag where group_id = ${id}`,
     sql`select kind, at, by_principal from offsets_history where group_id = ${id} order by number desc limit 1`,
   ], { signal });
@@ -43,7 +43,7 @@ async function loadSummary(id, signal) {
 function lagTiles(sums) {
   const { text, hint, tone } = trendOf(sums);
   return tiles(
-    tile({ label: "Lag", value: format.count(sums.lag), hint: `${sums.lag === 1 ? "record" : "records"} in ${format.plural(sums.partitions, "partition")}` }),
+    tile({ label: "Lag", value: lagText(sums), hint: `${sums.lag === 1 ? "record" : "records"} in ${format.plural(sums.partitions, "partition")}` }),
     tile({ label: "Time behind", value: format.duration(sums.behind_ms), hint: "age of the oldest unread record" }),
     tile({ label: "Trend", value: text, hint, tone }),
     tile({ label: "Reads", value: format.rate(sums.consumed), hint: sums.produced != null && `${format.rate(sums.produced)} are written` }));

@@ -3,7 +3,7 @@ import {
   allClear, card, command, empty, format, h, href, live, moment, notice, page, pagedQuery, patch, plainTable, queries, query, segmented,
   sql, table, tile, tiles,
 } from "../ui.js";
-import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN, stateBadge } from "./group-lag.js";
+import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, LEADERLESS, TREND_COLUMN, stateBadge } from "./group-lag.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
@@ -29,9 +29,10 @@ const groupLink = (id) => h("a.clip", { href: href(["groups", id]), title: id },
  * @param {import("../ui.js").Query} where @param {import("../ui/table.js").TableState} state
  */
 async function loadGroups(where, state) {
-  const { rows, total } = await pagedQuery(sql`select group_id, state, type, protocol_type, ifnull(members, 0) as members, topics, topic, lag
+  const { rows, total } = await pagedQuery(sql`select group_id, state, type, protocol_type, ifnull(members, 0) as members, topics, topic, lag, leaderless
     from groups
-    left join (select group_id, count(distinct topic) as topics, min(topic) as topic, sum(lag) as lag from lag group by group_id) using (group_id)
+    left join (select group_id, count(distinct topic) as topics, min(topic) as topic, sum(lag) as lag, ${LEADERLESS}
+      from lag group by group_id) using (group_id)
     left join (select group_id, count(*) as members from group_members group by group_id) using (group_id)
     where instr(lower(group_id), lower(${state.search})) and ${where}`, state);
   const behind = rows.filter(({ lag }) => lag > 0).map((row) => row.group_id);
@@ -39,7 +40,7 @@ async function loadGroups(where, state) {
     : await query(sql`select group_id, ${LAG_SUMS} from lag where group_id in ${behind} group by group_id`, state);
   const byGroup = new Map(sums.map((row) => [row.group_id, row]));
   // The first lag stays, because the rows are sorted by it.
-  return { total, rows: rows.map((row) => ({ behind_ms: row.lag === 0 ? 0 : null, ...byGroup.get(row.group_id), ...row })) };
+  return { total, rows: rows.map((row) => ({ behind_ms: row.lag === 0 && !row.leaderless ? 0 : null, ...byGroup.get(row.group_id), ...row })) };
 }
 
 /** @param {Row} row */

@@ -2,6 +2,7 @@
 import {
   button, card, checkbox, command, empty, format, h, href, isStale, moment, page, pagedQuery, patch, session, sql, table, tile, tiles,
 } from "../ui.js";
+import { LEADERLESS, lagText } from "./group-lag.js";
 import { HEALTH, HEALTHY, healthBadge } from "./copies.js";
 import { createTopic, lacksCreate } from "./topic-actions.js";
 import { kindBadges } from "./topic-frame.js";
@@ -22,8 +23,8 @@ function listOf(search, showsInternal) {
       from topics t, (select null as view_of) where ${matches})
     left join (select topic, sum(bytes) as bytes, sum(high_watermark - log_start) as records, max(newest_at) as newest_at,
       min(${HEALTH}) as health from partitions where ${matches} group by topic) using (topic)
-    left join (select topic, count(*) as readers, max(lag) as lag
-      from (select topic, sum(lag) as lag from lag where ${matches} group by group_id, topic) group by topic) using (topic)
+    left join (select topic, count(*) as readers, max(lag) as lag, max(leaderless) as leaderless
+      from (select topic, sum(lag) as lag, ${LEADERLESS} from lag where ${matches} group by group_id, topic) group by topic) using (topic)
     left join (select topic, max(value) filter (where metric = 'records_in_per_second') as rate,
       max(value) filter (where metric = 'bytes_in_per_second') as byte_rate from history_latest group by topic) using (topic)`;
 }
@@ -42,7 +43,7 @@ const COLUMNS = [
   { key: "rate", label: "Produced", hint: "Records a second", numeric: true, sortable: true, wide: true, format: format.rate },
   { key: "newest_at", label: "Last record", numeric: true, sortable: true, wide: true, format: moment },
   { key: "readers", label: "Groups", hint: "Consumer groups that read it", numeric: true, sortable: true, wide: true },
-  { key: "lag", label: "Lag", hint: "Unread records of the group that is furthest behind", numeric: true, sortable: true },
+  { key: "lag", label: "Lag", hint: "Unread records of the group that is furthest behind", numeric: true, sortable: true, cell: lagText },
 ];
 
 /** @param {Row} row any row of the list @param {number} total @param {string} search */
