@@ -47,6 +47,7 @@ struct names {
     } last_use;
     struct names_use *last_call; /* if the last value was only that call */
     bool is_from_zero;           /* the last expression: see NAMES_FROM_ZERO */
+    bool is_number;              /* the last expression was a single number */
 };
 
 static void names_expression(struct names *n, struct str path);
@@ -463,7 +464,7 @@ static void names_suffixed(struct names *n, bool is_target)
     path = names_indexes(n, path);
     use = names_note_use(n, path, first.line);
     if (use != NULL && str_eq(path, STR_LIT("all.?")) && n->is_from_zero) {
-        use->access = NAMES_FROM_ZERO;
+        use->access = n->is_number ? NAMES_ZERO : NAMES_FROM_ZERO;
     }
     n->protections += protects;
     for (; names_arguments(n); calls++) {
@@ -562,6 +563,7 @@ static bool names_operand(struct names *n, struct str path, struct lexer before)
 /* path: of the value among the fields; null: not one of them. */
 static void names_expression(struct names *n, struct str path)
 {
+    bool is_number = n->lexer.kind == LEXER_NUMBER;
     bool is_from_zero = names_operand(n, path, (struct lexer){0});
     bool is_product = true; /* no operator binds less tightly than % */
 
@@ -570,9 +572,11 @@ static void names_expression(struct names *n, struct str path)
         is_product &=
             sign.kind == LEXER_SIGN && strchr("*/%", sign.sign) != NULL;
         is_from_zero = is_product && sign.sign == '%';
+        is_number = false;
         (void)names_operand(n, STR_NULL, sign);
     }
     n->is_from_zero = is_from_zero;
+    n->is_number = is_number;
 }
 
 /* --- statements --- */

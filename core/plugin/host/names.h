@@ -29,7 +29,8 @@ enum names_access {
     NAMES_ASSIGNED,
     NAMES_DISCARDED, /* called as a statement */
     NAMES_TESTED,    /* called, and its result is taken as true or false */
-    NAMES_FROM_ZERO, /* indexed with 0, a remainder or a partition's number */
+    NAMES_FROM_ZERO, /* indexed with a remainder or a partition's number */
+    NAMES_ZERO,      /* indexed with the constant 0 */
 };
 
 /* A use of a field of one of the host's values. */

@@ -41,8 +41,12 @@ void slips_find(const struct plugin_program *program, struct complaints *errors,
              use != NULL; use = use->next) {
             const struct value_place place = {file, use->line};
 
-            if (use->access == NAMES_FROM_ZERO) {
+            if (use->access == NAMES_ZERO) {
                 complaint_add(errors, place, NULL, "%s", PLUGIN_ZERO_INDEX);
+            } else if (use->access == NAMES_FROM_ZERO) {
+                /* The code around it may rule out 0. */
+                complaint_add(warnings, place, NULL, "this index may be 0; %s",
+                              PLUGIN_ZERO_INDEX);
             } else if (slips_is_bare_test(use)) {
                 complaint_add(
                     warnings, place, NULL,

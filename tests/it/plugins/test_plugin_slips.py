@@ -22,8 +22,7 @@ def kit(tmp_path):
 
 @pytest.mark.parametrize("body, is_good", [
     ("return all[tm.hash.murmur2(key) % #all]", False),
-    ("return all[(record:json('n') + 1) % #all]", False),
-    ("return available[tm.hash.kafka(record:json('n'), #available)]", False),
+    ("return available[tm.hash.kafka(key, #available)]", False),
     ("if key == 'vip' then return all[0] end", False),
     ("local i = tm.hash.crc32(key) % #all return all[i]", False),
     ("return all[tm.hash.murmur2(key) % #all + 1]", True),
@@ -39,6 +38,19 @@ def test_check_finds_index_0(kit, body, is_good):
     (row,) = kit.rows("check", "p", code=0 if is_good else 1)
     assert [(e["line"], "add 1" in e["message"]) for e in row["errors"]] == (
         [] if is_good else [(2, True)])
+
+
+@pytest.mark.parametrize("body", [
+    "local h = tm.hash.murmur2(key) "
+    "if h % #all == 0 then return all[#all] end return all[h % #all]",
+    "return all[(record:json('n') + 1) % #all]",
+    "return available[tm.hash.kafka(record:json('n'), #available)]",
+])
+def test_check_only_warns_of_an_index_that_may_be_0(kit, body):
+    kit.plugin("p", HOOK.format(body))
+    (row,) = kit.rows("check", "p")
+    assert [(w["line"], "add 1" in w["message"])
+            for w in row["warnings"]] == [(2, True)]
 
 
 def test_index_0_fails_in_run_and_in_a_test(kit):
