@@ -93,3 +93,13 @@ def test_the_command_for_a_new_user_works(secure, console):
     assert secure.rows(
         f"select distinct resource from acls where principal = 'User:{name}' "
         "order by 1") == [{"resource": r} for r in ("a", "b", "c d")]
+
+
+def test_a_quota_shows_its_request_percentage(broker, raw, console):
+    client = unique("client")
+    raw.call("AlterClientQuotas", 1, ValidateOnly=False, Entries=[{
+        "Entity": [{"EntityType": "client-id", "EntityName": client}],
+        "Ops": [{"Key": "request_percentage", "Value": 12.5,
+                 "Remove": False}]}])
+    page = console(broker, route("security", tab="quotas", search=client))
+    expect(row(page, client)).to_contain_text("12.5% (not enforced)")

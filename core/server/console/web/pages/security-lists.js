@@ -108,6 +108,8 @@ export function quotaTable(view) {
       { key: "client_id", label: "Client id", sortable: true, format: entity("client id") },
       { key: "produce", label: "Produce", hint: "On each broker", numeric: true, sortable: true, format: format.byteRate },
       { key: "consume", label: "Consume", hint: "On each broker", numeric: true, sortable: true, format: format.byteRate },
+      { key: "request_percentage", label: "Request time", hint: "Kafka's request_percentage is stored, but limits nothing", numeric: true,
+        format: (percent) => (percent == null ? "–" : `${percent}% (not enforced)`) },
       SOURCE_COLUMN,
       { key: "changed_at", label: "Changed", sortable: true, wide: true, format: moment },
     ],
