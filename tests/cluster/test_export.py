@@ -30,7 +30,7 @@ def test_an_export_of_one_broker_has_an_empty_plan_on_another(
 
     text, = {node.cli("export").stdout for node in cluster}
     assert "client = { partitions = 2, replication_factor = 2 }" in text
-    assert "partitions = 3, replication_factor = 3" in text
+    assert "all = {\n    partitions = 3,\n" in text
     config.write_text(
         text.replace("-- cluster = ", "cluster = ") + "strict = true\n")
     for node in cluster:

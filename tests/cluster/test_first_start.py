@@ -1,4 +1,6 @@
-"""A first start is not a crash for the topics that are created after it."""
+"""A first start is neither a crash nor a loss of disks."""
+import time
+
 import calls
 import network
 import pytest
@@ -34,3 +36,16 @@ def test_an_uncommitted_tail_is_cut_without_a_warning(new_cluster):
           lambda: cluster.read("t") == [(0, b"committed"), (1, b"kept")])
     assert "before a crash" not in said(other)
     assert not list(cluster.folder.rglob("*.cut"))
+
+
+@pytest.mark.slow
+def test_a_late_broker_causes_no_word_of_lost_disks(new_cluster):
+    cluster = new_cluster(3)
+    for node in cluster[1], cluster[2]:
+        node.spawn()
+        node.wait_says("forms only when every peer answers")
+    time.sleep(2.5)  # the log takes a new reason after two seconds
+    cluster[3].spawn()
+    for node in cluster:
+        node.wait_says("serves at")
+        assert "disks are lost" not in said(node)

@@ -162,6 +162,22 @@ def test_an_operator_works_from_another_machine(secure, boss):
             (secure[1].data / "seal.key").read_bytes())
 
 
+def test_a_new_user_gets_all_brokers_and_the_counts_of_all(secure):
+    added = json.loads(secure[2].cli("user", "add", "new", "--json").stdout)
+    assert sorted(added["settings"]["java"]["bootstrap.servers"].split(",")
+                  ) == sorted(secure.bootstrap.split(","))
+    owner = Laptop(secure, "owner")
+    secure[1].cli("acl", "allow", "owner", "all", "--topic", "owned")
+    await_metadata(secure)
+    owner.cli("topic", "create", "owned", "--partitions", 3,
+              "--replication-factor", 1)
+    for partition in range(3):
+        owner.cli("produce", "owned", "a", "b", "--partition", partition)
+    assert "this would delete 6 records" in owner.cli(
+        "topic", "alter", "owned", "--config", "retention.ms=0", "--dry-run")
+    owner.cli("topic", "delete", "owned", "--yes")
+
+
 def test_a_tunnel_ends_with_either_broker(secure):
     """It comes last, because it stops the brokers."""
     def tunnel(near, far):
@@ -190,19 +206,3 @@ def test_a_tunnel_ends_with_either_broker(secure):
         ends = tunnel(secure[1], secure[2]), tunnel(secure[2], secure[1])
         secure[1].stop()
         assert [end.recv(1) for end in ends] == [b"", b""]
-
-
-def test_a_new_user_gets_all_brokers_and_the_counts_of_all(secure):
-    added = json.loads(secure[2].cli("user", "add", "new", "--json").stdout)
-    assert sorted(added["settings"]["java"]["bootstrap.servers"].split(",")
-                  ) == sorted(secure.bootstrap.split(","))
-    owner = Laptop(secure, "owner")
-    secure[1].cli("acl", "allow", "owner", "all", "--topic", "owned")
-    await_metadata(secure)
-    owner.cli("topic", "create", "owned", "--partitions", 3,
-              "--replication-factor", 1)
-    for partition in range(3):
-        owner.cli("produce", "owned", "a", "b", "--partition", partition)
-    assert "this would delete 6 records" in owner.cli(
-        "topic", "alter", "owned", "--config", "retention.ms=0", "--dry-run")
-    owner.cli("topic", "delete", "owned", "--yes")

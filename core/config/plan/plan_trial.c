@@ -58,7 +58,7 @@ static void trial_pass(struct trial_job *job, const struct chain_result *plain,
     struct chain_member members[LINEUP_SERIALIZERS_MAX];
     struct chain_input input =
         plan_sample_input(&job->sample, &plain->header, plain->payload);
-    struct chain_result result;
+    struct chain_result result = {0};
 
     input.members = members;
     input.members_count = job->count;

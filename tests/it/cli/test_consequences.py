@@ -197,8 +197,8 @@ def test_alter_asks_a_person_and_warns_a_script(bootstrap, raw, topic):
         told = command("topic", "alter", topic, "--server", bootstrap,
                        "--config", f"retention.ms={value}", *flags, **how)
         now = command("topic", "configs", topic, "--server", bootstrap).stdout
-        days = int(re.search(r"^retention.ms \D+(\d+)", now, re.M)[1]) / 86400000
-        return LOST in told.stderr, "[y/N]" in told.stderr, days
+        ms = int(re.search(r"^retention.ms \D+(\d+)", now, re.M)[1])
+        return LOST in told.stderr, "[y/N]" in told.stderr, ms / 86400000
     calls.create(raw, topic)
     fill(raw, topic)
     assert alter("1d", answer="", code=1) == (True, True, 7)

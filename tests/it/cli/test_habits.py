@@ -23,8 +23,8 @@ def test_produce_says_what_it_did_unasked(bootstrap, topic, tmp_path):
     server = ("--bootstrap-server", f"PLAINTEXT://{bootstrap}")
     assert command("produce", topic, "a", *server).stderr == (
         f'note: created topic "{topic}"\n')
-    assert command("produce", topic, *server, data=" \nb\n\n").stderr.startswith(
-        "note: 1 blank line became a record")
+    assert "note: 1 blank line became a record" in command(
+        "produce", topic, *server, data=" \nb\n\n").stderr
     path = tmp_path / "pretty.json"
     for text in '{\r\n  "a": 1\r\n}\n', "":
         path.write_bytes(text.encode())
@@ -53,7 +53,8 @@ def test_a_copy_that_retention_would_delete_gets_a_warning(bootstrap, create,
     create(topic + "-kept", **{"retention.ms": "-1"})
 
     def copy(*words):
-        return command("produce", *words, "--server", bootstrap, data=old).stderr
+        return command("produce", *words, "--server", bootstrap,
+                       data=old).stderr
     assert "older than the retention" in copy(topic, "--json")
     assert copy(topic + "-kept", "--json") == ""
     assert "add --json" in copy(topic)

@@ -45,7 +45,8 @@ def test_serializers_are_tried(plan):
     schema = '{ "json-schema", schema = { required = { "km" } }, %s },'
     for more, action in (("", " would reject"),
                          ('on_error = "drop"', " would drop"),
-                         ('mode = "shadow"', ", once it is live, would reject")):
+                         ('mode = "shadow"',
+                          ", once it is live, would reject")):
         assert warnings(plan(schema % more)) == [
             f"json-schema{action} 2 of the last 3 records"]
     assert json.loads(plan(schema % "", verb=("plan", "--json")))["trials"] == [
@@ -65,7 +66,8 @@ def test_a_field_that_no_record_has_is_named(plan):
 def test_a_plan_counts_topics_and_gives_readable_units(tmp_path, start_broker):
     site = Site(tmp_path, start_broker())
     site.declare("{ t = { partitioner = 'first', config = { "
-                 "['retention.ms'] = 604800, ['retention.bytes'] = '10GB' } } }")
+                 "['retention.ms'] = 604800, "
+                 "['retention.bytes'] = '10GB' } } }")
     told = site.apply()[0]
     assert "(10GB)" in told and "604800 (about 10.1m)" in told
     assert "Plan: 1 to create.\n" in told

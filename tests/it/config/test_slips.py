@@ -48,8 +48,8 @@ def test_a_nil_in_a_view_is_an_error_unless_it_is_meant(tmp_path, statement):
     assert told.startswith("config.lua:8: views.rides."), told
     assert "is nil, so the view would show more" in told
     assert "1 error, a broker would skip these items" in told
-    meant = statement.replace("@", " or nil")
-    assert "nil" not in check(tmp_path, "strict = true " + LOOP % ("", meant), 0)
+    meant = LOOP % ("", statement.replace("@", " or nil"))
+    assert "nil" not in check(tmp_path, "strict = true " + meant, 0)
 
 
 @pytest.mark.parametrize("statement", [

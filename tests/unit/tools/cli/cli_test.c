@@ -4,6 +4,7 @@
 #include "base/memtext.h"
 #include "lib/fixture.h"
 #include "tools/cli/folder.h"
+#include "base/must.h"
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -126,6 +127,7 @@ static bool warns_of(const char *config)
     FILE *file = tmpfile();
     size_t before = memtext_get(&said).len;
 
+    must(file != NULL);
     fputs(config, file);
     fflush(file);
     folder_warn_of_other_broker(
