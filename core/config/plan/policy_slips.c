@@ -70,12 +70,17 @@ static struct str slips_check_denial(const struct state *state,
                                      const struct acl *acl, struct arena *arena)
 {
     struct str meant = slips_guess(state->auth, acl->principal);
+    struct str source = topic_name_without_dlq(acl->name);
 
     if (!str_is_null(meant)) {
         return arena_printf(arena,
                             "the denial names %.*s, which matches no stored "
                             "user; did you mean \"%.*s\"?",
                             STR_ARG(acl->principal), STR_ARG(meant));
+    }
+    /* A topic may get its dead letters later. */
+    if (!str_is_null(source) && topics_find(&state->topics, source) != NULL) {
+        return STR_NULL;
     }
     return acl->resource != ACL_TOPIC || slips_covers_any(&state->topics, acl)
                ? STR_NULL

@@ -47,8 +47,9 @@ static void measure_list_topic(struct topic *topic, void *arg)
 static int64_t measure_topic(struct history_measure *m,
                              const struct topic *topic)
 {
-    struct history_report_line line = {.key = {HISTORY_TOPIC, topic->name},
-                                       .topic_id = topic->id};
+    struct history_report_line line = {
+        .key = {.kind = HISTORY_TOPIC, .topic = topic->name},
+        .topic_id = topic->id};
     int64_t *counters = line.counters;
 
     for (int32_t i = 0; i < topic->partitions_count; i++) {

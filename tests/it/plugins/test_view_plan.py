@@ -101,13 +101,15 @@ def test_the_life_of_a_view(site, start_broker):
 
     second = ORDERS + view(f"select = 'email', serializers = {{ {MASK} }}",
                            "orders.eu")
-    changed, old_offsets, total = site.plan(second)
+    changed, *warnings, total = site.plan(second)
     assert changed.startswith(
         '~ view orders.eu  where value.country ["DE"] -> not set, select not '
         'set -> ["email"], serializers none -> redact')
     assert changed.endswith("shows 2 of the last 3 records; warning: a plugin "
                             "or select fails for 1")
-    assert "applies to old offsets too" in old_offsets
+    assert len(warnings) == 2
+    assert "that it hides now" in " ".join(warnings)
+    assert "applies to old offsets too" in " ".join(warnings)
     assert total == "Plan: 1 to change."
     item = json.loads(site.run("plan", "--json", code=2))
     assert (item["kind"], item["view_of"], item["after"]["select"],

@@ -234,7 +234,8 @@ def test_a_change_that_another_rule_overrules_is_reported(secure, name):
     assert "warning" not in acl("allow", "read", "--topic", "ab")
     assert 'is still allowed: an ACL allows read on topic "ab"' in acl(
         "remove", "read", "--topic", "ab")
-    assert "warning" not in acl("deny", "all", "--topic", "ac")
+    denied = acl("deny", "all", "--topic", "ac")
+    assert denied.count("warning") == 1 and "matches no topic now" in denied
     assert "is still denied: an ACL denies" in acl(
         "allow", "write", "--topic", "ac", "--host", "10.0.0.0/8")
     acl("allow", "create", "--cluster")
