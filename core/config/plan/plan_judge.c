@@ -6,9 +6,9 @@
 #include "base/members.h"
 #include "config/plan/plan_look_private.h"
 #include "config/plan/plan_warnings.h"
+#include "config/plan/policy_slips.h"
 #include "metadata/model/auth_json.h"
 #include "plugin/lua/value.h"
-#include "config/plan/policy_slips.h"
 
 struct judge {
     struct plan_look *look;

@@ -104,3 +104,37 @@ void plan_warn_of_masks(struct arena *arena, struct plan_item *item)
         }
     }
 }
+
+static bool masks_exempts(const struct lineup *serializers, struct str quoted)
+{
+    for (int32_t i = 0; i < lineup_count(serializers); i++) {
+        const struct attachment *at = &serializers->items[i];
+        struct str except = plan_member(at->options, STR_LIT("except"));
+
+        if (at->mode == ATTACHMENT_LIVE &&
+            str_eq(at->plugin, STR_LIT("redact")) &&
+            memmem(except.ptr, except.len, quoted.ptr, quoted.len) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct str plan_find_unmasked(const struct topics *topics, struct str role,
+                              struct arena *arena)
+{
+    struct str quoted = arena_printf(arena, "\"Role:%.*s\"", STR_ARG(role));
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        if (masks_exempts(topic->serializers, quoted)) {
+            return topic->name;
+        }
+    }
+    for (size_t at = 0; topics_next_view(topics, &at, &topic);) {
+        if (masks_exempts(topic->serializers, quoted)) {
+            return topic->name;
+        }
+    }
+    return STR_NULL;
+}

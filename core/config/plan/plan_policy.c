@@ -1,12 +1,14 @@
 /* plan_policy.c - adds the declared security to a plan, and warns of the
- * clients that it would harm, and of views that would hide nothing. */
+ * clients that it would harm, and of views and masks that would hide nothing.
+ */
 #include "config/plan/plan_look_private.h"
 
+#include "config/plan/plan_private.h"
 #include "config/plan/policy_loss_core.h"
+#include "config/plan/policy_order_core.h"
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
 #include "plugin/view/topic_view_core.h"
-#include "config/plan/policy_order_core.h"
 
 /* Each client costs a pass over all ACLs. */
 enum { POLICY_CLIENTS_MAX = 2000 };
@@ -288,6 +290,33 @@ static void policy_warn_of_views(struct policy_look *own,
     policy_loss_close(&own->loss);
 }
 
+static void policy_warn_of_roles(struct policy_look *own,
+                                 const struct topics *topics)
+{
+    const struct policy_plan *policy = &own->plan->policy;
+    struct arena *arena = &own->plan->arena;
+    struct map roles = {0};
+
+    for (size_t i = 0; i < policy_count_changes(policy); i++) {
+        const struct auth_change *change = &policy->items[i].change;
+        struct str topic = change->kind == AUTH_ADD_ROLE &&
+                                   map_put(&roles, change->role, own) == NULL
+                               ? plan_find_unmasked(topics, change->role, arena)
+                               : STR_NULL;
+
+        if (!str_is_null(topic)) {
+            (void)policy_warn(
+                own,
+                arena_printf(arena,
+                             "%.*s gets the role %.*s, which reads without "
+                             "a mask, for example in %.*s",
+                             STR_ARG(change->name), STR_ARG(change->role),
+                             STR_ARG(topic)));
+        }
+    }
+    map_fini(&roles);
+}
+
 void plan_policy_warn(const struct plan_look *look, struct plan *plan)
 {
     struct policy_look own = {.plan = plan, .end = &plan->policy.warnings};
@@ -299,6 +328,7 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan)
         policy_warn_of_losses(&own, look);
     }
     policy_warn_of_views(&own, look);
+    policy_warn_of_roles(&own, &look->state.topics);
 }
 
 /* Whether the plan adds an ACL that no broker would look at. */

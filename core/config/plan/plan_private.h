@@ -65,6 +65,9 @@ void plan_compare_views(struct plan_work *work);
 
 /* plan_masks_core.c: warns of serializers that would hide less. */
 void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
+/* One topic or view whose mask does not apply to the role; null: none. */
+struct str plan_find_unmasked(const struct topics *topics, struct str role,
+                              struct arena *arena);
 /* The text of a member of a JSON object; empty: there is none. */
 struct str plan_member(struct str object, struct str name);
 /* The first text of a JSON array that `others` lacks, with its quotes; null:

@@ -246,3 +246,22 @@ def test_an_acl_that_is_probably_not_meant_is_named(site):
                            ("deny ana read --topic alone.*", "no topic now"),
                            ("allow ana read --topic t.dlq", "no mask of t")):
         assert site.run("acl", *words.split(), "--dry-run").count(warning) == 1
+
+
+@pytest.mark.parametrize("kind, source", [("topics", ""),
+                                          ("views", "from = 'compacted',")])
+def test_a_role_that_lifts_a_mask_is_named(site, kind, source):
+    file = site.data.parent.parent / f"{kind}.lua"
+    masked = f"""{kind} = {{ masked_{kind} = {{ {source} serializers = {{
+      {{ "redact", on = "fetch", mask = {{ "email" }},
+         except = {{ "Role:{kind}" }} }} }} }} }}
+    """
+    file.write_text(masked)
+    site.run("apply", "--yes", "--config", file.name)
+    warning = f"without a mask, for example in masked_{kind}"
+    alter = "user", "alter", "ana", "--dry-run", "--role"
+    assert warning in site.run(*alter, kind)
+    assert "mask" not in site.run(*alter, kind[:-1])
+    file.write_text(masked + f"""security = {{
+      users = {{ ana = {{ roles = {{ "{kind}" }} }} }} }}""")
+    assert warning in site.run("plan", "--config", file.name, code=2)
