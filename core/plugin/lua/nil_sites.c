@@ -175,16 +175,25 @@ static void sites_table(struct sites_walk *walk)
 /* `a.b[c]`: the table a.b and the key c, as Lua source. */
 struct sites_target {
     struct str table; /* null: it is a plain name */
-    struct str key;   /* null: it has a call or several lines */
+    struct str key;   /* null: it has a call, or cannot be copied */
     bool is_name;     /* the key follows a dot */
     bool runs_once;   /* the table has such a key */
 };
+
+/* A copy must not move the line numbers, and is kept as a C string. */
+static bool sites_can_copy(struct str source)
+{
+    return memchr(source.ptr, '\n', source.len) == NULL &&
+           memchr(source.ptr, '\r', source.len) == NULL &&
+           memchr(source.ptr, '\0', source.len) == NULL;
+}
 
 /* Reads `[...]`, and ends on its last token. */
 static struct str sites_read_key(struct sites_walk *walk, const char *limit)
 {
     const char *begin = walk->now.at;
     bool has_call = false;
+    struct str key;
 
     for (int depth = 1; depth > 0 && walk->now.at < limit;) {
         sites_next(walk);
@@ -194,11 +203,11 @@ static struct str sites_read_key(struct sites_walk *walk, const char *limit)
             sites_is_sign(&walk->now, "({") ||
             (walk->now.kind == LEXER_TEXT && sites_ends_operand(&walk->last));
     }
-    return has_call || walk->now.begin < begin ||
-                   memchr(begin, '\n', (size_t)(walk->now.begin - begin)) !=
-                       NULL
-               ? STR_NULL
-               : str_sub(begin, (size_t)(walk->now.begin - begin));
+    if (has_call || walk->now.begin < begin) {
+        return STR_NULL;
+    }
+    key = str_sub(begin, (size_t)(walk->now.begin - begin));
+    return sites_can_copy(key) ? key : STR_NULL;
 }
 
 /* Reads names and keys, and ends behind them. False: they are too long. */
@@ -228,7 +237,7 @@ static bool sites_read_target(struct sites_walk *walk, struct sites_target *out)
 static struct str sites_repeat(struct nil_sites *sites, struct str table,
                                bool runs_once)
 {
-    if (!runs_once && memchr(table.ptr, '\n', table.len) == NULL) {
+    if (!runs_once && sites_can_copy(table)) {
         return table;
     }
     nil_sites_insert(sites, table.ptr, NIL_CALL_LAST "(");
