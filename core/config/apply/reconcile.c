@@ -17,7 +17,11 @@
 #include "config/settings/settings_create.h"
 #include "config/plan/policy_order_core.h"
 
-enum { RECONCILE_RETRY_MS = 20, RECONCILE_CONFLICTS_MAX = 100 };
+enum {
+    RECONCILE_RETRY_MS = 20,
+    RECONCILE_CONFLICTS_MAX = 100,
+    RECONCILE_CREATOR_ROUNDS = 25,
+};
 
 static void reconcile_round(struct reconcile *reconcile);
 
@@ -411,6 +415,13 @@ static void reconcile_retry(struct env_timer *timer)
     reconcile_round(container_of(timer, struct reconcile, retry));
 }
 
+/* Lets another change finish, and then compares again. */
+static void reconcile_yield(struct reconcile *reconcile)
+{
+    reconcile->conflicts++;
+    env_timer_set(reconcile->env, &reconcile->retry, RECONCILE_RETRY_MS);
+}
+
 static void reconcile_ran(struct steps_queue *queue)
 {
     struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
@@ -432,8 +443,7 @@ static void reconcile_ran(struct steps_queue *queue)
     if (result->is_refused) {
         reconcile_end(reconcile);
     } else if (has_conflict) {
-        reconcile->conflicts++;
-        env_timer_set(reconcile->env, &reconcile->retry, RECONCILE_RETRY_MS);
+        reconcile_yield(reconcile);
     } else {
         reconcile_round(reconcile);
     }
@@ -519,6 +529,27 @@ static void reconcile_tried(struct work *work)
     reconcile_preflight(container_of(work, struct reconcile, work));
 }
 
+/* In a new cluster, another broker may have just created a topic, and attaches
+ * its partitioner next. This one should not take records before that. */
+static bool reconcile_awaits_creator(const struct reconcile *reconcile,
+                                     const struct plan *plan)
+{
+    if (reconcile->options.occasion != RECONCILE_CLUSTER_START ||
+        controller_starts(reconcile->options.controller) > 1 ||
+        reconcile->conflicts >= RECONCILE_CREATOR_ROUNDS) {
+        return false;
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (plan_item_is_partitioner(item) && item->attached == NULL &&
+            reconcile_judge(reconcile, item) == RECONCILE_WARN) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void reconcile_round(struct reconcile *reconcile)
 {
     struct plan *plan =
@@ -527,6 +558,11 @@ static void reconcile_round(struct reconcile *reconcile)
                                       .is_for_broker = true});
 
     arena_reset(&reconcile->round);
+    if (reconcile_awaits_creator(reconcile, plan)) {
+        plan_free(plan);
+        reconcile_yield(reconcile);
+        return;
+    }
     if (!reconcile->has_warned &&
         reconcile->options.occasion != RECONCILE_AUTO_CREATE &&
         reconcile_state(reconcile)->schema_version >=

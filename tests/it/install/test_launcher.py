@@ -254,3 +254,17 @@ def test_a_caller_that_is_killed_takes_no_node_with_it(launcher):
     with Connection(address) as raw:
         raw.call("ApiVersions", 0)
     launcher.run("rm", handle)
+
+
+@pytest.mark.slow
+def test_a_new_cluster_does_not_differ_from_its_config(launcher, tmp_path):
+    """In about one start of ten, a broker sees a topic before its creator has
+    attached the partitioner."""
+    config = tmp_path / "config.lua"
+    config.write_text("topics = { a = { partitions = 3, partitioner = "
+                      "inline 'return function() return 0 end' } }")
+    for _ in range(60):
+        handle = launcher.run("start", "3", CONFIG=str(config)).split()[-1]
+        logs = [log.read_text() for log in pathlib.Path(handle).glob("*/log")]
+        assert len(logs) == 3 and "not applied" not in "".join(logs)
+        launcher.run("rm", handle)
