@@ -149,6 +149,9 @@ static const char man_end[] =
     "holds the data of the service.\n"
     "SQLite can read \\fImeta.db\\fR in it while the broker runs.\n"
     ".SH SEE ALSO\n"
+    "\\fBtidemark\\-broker\\fR starts and stops clusters for tests.\n"
+    "Without arguments, it lists its verbs.\n"
+    ".PP\n"
     ".BR systemctl (1),\n"
     ".BR journalctl (1),\n"
     ".BR sqlite3 (1)\n";
