@@ -522,4 +522,5 @@ def test_a_group_with_a_lua_assignor_moves_one_member_at_a_time(
                 assert group.settle(*STEPS)["AssignorName"] == "steps"
                 group.flow()
         group.wait_read()
+        group.flow()  # a former owner's late commit may have set an offset back
         wait_committed(group)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -160,7 +161,9 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 		if polling.Err() != nil {
 			return nil
 		}
-		if err := fetches.Err(); err != nil {
+		// Without a coordinator, the client reports every 20th failed attempt.
+		if err := fetches.Err(); err != nil &&
+			!strings.Contains(err.Error(), "still retrying") {
 			return err
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
