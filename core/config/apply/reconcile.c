@@ -530,7 +530,7 @@ static void reconcile_tried(struct work *work)
 }
 
 /* In a new cluster, another broker may have just created a topic, and attaches
- * its partitioner next. This one should not take records before that. */
+ * its partitioner next. This broker should not be ready before that. */
 static bool reconcile_awaits_creator(const struct reconcile *reconcile,
                                      const struct plan *plan)
 {

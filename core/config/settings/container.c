@@ -138,9 +138,8 @@ static void container_check_roles(struct settings_work *work)
                           strstr(roles, "controller") == NULL)) {
         complaint_add(&work->complaints, CONTAINER_PLACE, "KAFKA_PROCESS_ROLES",
                       "each node is a broker and a controller: write "
-                      "broker,controller, remove the "
-                      "separate controllers, and list all brokers "
-                      "in " CONTAINER_VOTERS);
+                      "broker,controller, remove the separate controllers, "
+                      "and list all brokers in " CONTAINER_VOTERS);
     }
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
         const char *servers = container_get(work, others[i]);

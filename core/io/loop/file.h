@@ -163,7 +163,7 @@ MUST_USE enum err disk_sync_folder(struct disk *disk, const char *path,
 char *disk_parent(const char *path);
 struct stat;
 /* The path if it exists on the real disk, or else the nearest folder above it;
- * from mem_. */
+ * from mem_*(). */
 char *disk_find_nearest(const char *path, struct stat *info);
 /* The path from the root, in the arena. Links among its folders are resolved.
  * It stays as it is if its folder does not exist. path: NULL gives null. */

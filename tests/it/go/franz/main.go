@@ -162,9 +162,10 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 			return nil
 		}
 		// Without a coordinator, the client reports every 20th failed attempt.
-		if err := fetches.Err(); err != nil &&
-			!strings.Contains(err.Error(), "still retrying") {
-			return err
+		for _, failure := range fetches.Errors() {
+			if !strings.Contains(failure.Err.Error(), "still retrying") {
+				return failure.Err
+			}
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			lines.Say("record", r.Partition, r.Offset, lines.Pack(r.Value))

@@ -417,8 +417,8 @@ static void expiry_script(struct node *node)
         look(node, look_count_deliver);
         break;
     case 6:
-        if (look_offsets == 3 &&
-            ++polls < 300) { /* the removal awaits a sync */
+        /* The removal waits for a sync. */
+        if (look_offsets == 3 && ++polls < 300) {
             node->step--;
             look(node, look_count_deliver);
             break;
