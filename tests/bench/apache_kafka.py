@@ -1,11 +1,12 @@
 """Fetches Apache Kafka with Maven, and prepares its nodes on loopback."""
 import base64
+import functools
 import pathlib
 import re
 import shutil
 import subprocess
 
-from options import ROOT
+from options import OUT, ROOT
 from results import progress
 
 POM = pathlib.Path(__file__).with_name("pom.xml")
@@ -77,3 +78,14 @@ def prepare(folder: str, node: int, port: int,
          *CLASSPATH, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID,
          "-c", file)
     return ["java", *JVM, *CLASSPATH, "kafka.Kafka", file]
+
+
+@functools.cache
+def load_program(name: str) -> tuple[str, ...]:
+    """Compiles NAME.java against Kafka's own client, and returns its command.
+    With only the quick compiler, the client is steady within a run."""
+    fetch()
+    jars = f"{HOME}/libs/*"
+    call("compile the Java load", "javac", "-proc:none", "-cp", jars, "-d",
+         str(OUT), str(pathlib.Path(__file__).with_name(f"{name}.java")))
+    return ("java", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}:{OUT}", name)

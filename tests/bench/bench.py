@@ -49,6 +49,7 @@ CASES = {
     "plugins": plugins.run,
     "murmur2": partial(splitting.run, 1, 100),
     "cluster_murmur2": partial(splitting.run, 3, 100),
+    "java_split": partial(splitting.run, 1, 100, 1000, client=splitting.JAVA),
     "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
     "validators": validators.run,
     "views": views.run,

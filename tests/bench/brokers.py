@@ -50,6 +50,18 @@ def idle_memory(pids):
                                  ("idle_rss_mb", "Rss"))}
 
 
+def reset_peak_memory(pids: list[int]) -> None:
+    for pid in pids:
+        pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def peak_memory_mb(pids: list[int]) -> float:
+    """The most resident memory since the start, or since the last reset."""
+    text = "".join(pathlib.Path(f"/proc/{pid}/status").read_text()
+                   for pid in pids)
+    return sum(map(int, re.findall(r"VmHWM:\s+(\d+)", text))) / 1024
+
+
 def wakeups(pid):
     """How often its threads were given a core."""
     return sum(int(path.read_text().split()[2]) for path in
@@ -147,13 +159,13 @@ class Floor(Process):
     """What any broker must do: check a CRC, append, sendfile."""
     name = "floor"
 
-    def __init__(self, sync=False):
+    def __init__(self, sync=False, checks=False):
         super().__init__()
-        self.sync = sync
+        self.mode = "check" if checks else "sync" if sync else "async"
 
     def command(self):
-        return [OUT / "floor", str(self.port), self.dir,
-                "sync" if self.sync else "async", str(self.partitions)]
+        return [OUT / "floor", str(self.port), self.dir, self.mode,
+                str(self.partitions)]
 
 
 class Tidemark(Process):

@@ -46,6 +46,8 @@ class Case:
     sync = False
     kafka = True
     floor = True
+    floor_checks = False  # the floor reads and checks the batches of a fetch
+    is_long = False  # it has one turn, unless PAIRS is set
     keeps = False  # data and broker are used for all runs
     repeats = 1  # multiplies the turns, for runs that are short and noisy
     goals = ()
@@ -140,6 +142,12 @@ class Consume(Case):
         return load(broker, "consume", count, self.size)
 
 
+class CheckedConsume(Consume):
+    """Beside a floor that checks a backlog, as Tidemark does."""
+    kafka = False
+    floor_checks = True
+
+
 class Tiny(Case):
     """One record a request, 50 requests a write, 200 on their way."""
     title = "produce one record a request"
@@ -161,7 +169,7 @@ class Commit(Case):
     disk when they are answered, and so are the floor's here."""
     title = "commit offsets of 16 groups"
     sync = True
-    goals = (Goal("rate", "kafka", least=1.2),
+    goals = (Goal("rate", "kafka", least=2),
              Goal("cpu_ns", "kafka", most=0.5))
 
     def run(self, broker, scale):
@@ -209,7 +217,7 @@ class Start(Case):
     kafka = False
     keeps = True
     IDLE_S = 3
-    goals = (Goal("start_ms", None, most=10),
+    goals = (Goal("start_ms", None, most=8),
              Goal("idle_private_mb", None, most=6))
 
     def run(self, broker, scale):
@@ -246,8 +254,10 @@ CASES = {
     "start": Start(),
     "produce100": Produce(100, 2_000_000, goals=produce_goals(1.2)),
     "produce1k": Produce(1024, 500_000, goals=produce_goals(1.2)),
-    "consume100": Consume(100, 3_000_000, path_goals(1.3)),
-    "consume1k": Consume(1024, 700_000, path_goals(1.3)),
+    "consume100": Consume(100, 3_000_000, ()),
+    "consume1k": Consume(1024, 700_000, ()),
+    "checked100": CheckedConsume(100, 3_000_000, path_goals(1.3)),
+    "checked1k": CheckedConsume(1024, 700_000, path_goals(1.3)),
     "durable100": Produce(100, 1_000_000, idempotent=True,
                           goals=(Goal("rate", "floor", least=0.8),
                                  Goal("rate", None, least=1e6,

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 import warmup
 from brokers import Floor, Kafka, Tidemark
 from cases import Case, small_batches
-from options import PAIRS, SCALE, SHORT, WITH_KAFKA
+from options import LONG_PAIRS, PAIRS, SCALE, SHORT, WITH_KAFKA
 from results import Row, progress, short, spread
 
 Turn = dict[str, dict[str, float]]  # figures by broker
@@ -17,6 +17,7 @@ FIGURES = {
     "median_ms": "median, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms",
     "start_syncs": "syncs of a start", "sync_ms": "one sync of the disk, ms",
     "pause_ms": "until the next write, ms",
+    "peak_mb": "peak memory, MiB",
     "idle_private_mb": "idle memory, private, MiB",
     "idle_rss_mb": "idle memory, resident, MiB",
     "idle_wakeups_s": "idle wake-ups a second"}
@@ -76,7 +77,7 @@ class Singles:
             return figures
 
         members = [self.new_tidemark(case.sync),
-                   *[Floor(case.sync)] * case.floor]
+                   *[Floor(case.sync, case.floor_checks)] * case.floor]
         is_warm, turns = True, []
         try:
             if WITH_KAFKA and case.kafka:
@@ -85,7 +86,8 @@ class Singles:
                 members.append(self.kafka)
                 is_warm = warmup.before_case(
                     self.kafka.pids, lambda: once(self.kafka, case.warm))
-            count = PAIRS if SHORT else PAIRS * case.repeats
+            count = (LONG_PAIRS if case.is_long
+                     else PAIRS if SHORT else PAIRS * case.repeats)
             for i in range(count):
                 progress(f"turn {i + 1} of {count}")
                 turns.append({broker.name: once(broker) for broker in

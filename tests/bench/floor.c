@@ -1,15 +1,17 @@
 /* floor.c - the least that any broker must do: check a CRC, append, send files.
  *
- *   floor PORT FOLDER sync|async [PARTITIONS]
+ *   floor PORT FOLDER sync|async|check [PARTITIONS]
  *
  * One thread serves one partition on loopback, under any topic name. Each round
  * reads from all ready clients, writes once, syncs once if asked to, and then
  * answers. It speaks only to the load programs of this folder, and aborts on a
- * request that they do not send. It starts with an empty log.
+ * request that they do not send. It starts with an empty log. With `check` it
+ * does not sync, but reads the batches of a fetch and checks their CRC.
  *
  * With more partitions it is only a write-ahead log: all partitions share the
  * offsets and one file. It overwrites that file in a circle, because a sync is
  * cheapest when the file's length stays the same. Nothing can be fetched. */
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "wire/apis.h"
@@ -62,7 +64,7 @@ struct client {
 };
 
 static uint16_t port;
-static bool syncs;
+static bool syncs, checks;
 static int32_t partitions_count;
 static struct sink records, commits;
 static struct boundary *boundaries; /* the last is the end of the log */
@@ -192,6 +194,24 @@ static void serve_produce(struct client *client, struct reader *r)
     append(reader_bytes(r, false));
 }
 
+/* Small pieces stay in the processor's cache. */
+static void check_batch(const struct boundary *batch)
+{
+    static uint8_t piece[128 << 10];
+    uint32_t crc = 0, stored = 0;
+
+    for (off_t at = batch->position; at < batch[1].position;) {
+        size_t bytes = MIN(sizeof(piece), (size_t)(batch[1].position - at));
+        size_t from = at == batch->position ? BATCH_ATTRIBUTES_AT : 0;
+
+        check(pread(records.fd, piece, bytes, at) == (ssize_t)bytes, "pread");
+        stored = from > 0 ? bytes_get_u32(piece + BATCH_CRC_AT) : stored;
+        crc = crc32c(crc, piece + from, bytes - from);
+        at += (off_t)bytes;
+    }
+    must(crc == stored);
+}
+
 static void serve_fetch(struct client *client, struct reader *r)
 {
     struct writer *w = &client->answers;
@@ -210,6 +230,10 @@ static void serve_fetch(struct client *client, struct reader *r)
     must(first != NULL);
     while (last < boundaries + batches_count &&
            (last == first || last[1].position - first->position <= bytes_max)) {
+        if (checks) {
+            sink_flush(&records);
+            check_batch(last);
+        }
         last++;
     }
     client->fetch_from = first->position;
@@ -487,12 +511,14 @@ int main(int count, char **words)
 
     port = count == 4 || count == 5 ? parse_number(words[1]) : 0;
     partitions_count = count == 5 ? parse_number(words[4]) : 1;
+    syncs = port > 0 && strcmp(words[3], "sync") == 0;
+    checks = port > 0 && strcmp(words[3], "check") == 0;
     if (port == 0 || partitions_count == 0 ||
-        (strcmp(words[3], "sync") != 0 && strcmp(words[3], "async") != 0)) {
-        fprintf(stderr, "usage: floor PORT FOLDER sync|async [PARTITIONS]\n");
+        (!syncs && !checks && strcmp(words[3], "async") != 0)) {
+        fprintf(stderr,
+                "usage: floor PORT FOLDER sync|async|check [PARTITIONS]\n");
         return 2;
     }
-    syncs = strcmp(words[3], "sync") == 0;
     check(chdir(words[2]) == 0, words[2]);
     sink_open(&records, "records");
     sink_open(&commits, "commits");

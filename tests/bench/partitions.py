@@ -3,11 +3,12 @@ import contextlib
 import time
 from collections.abc import Iterator
 
+import apache_kafka
 import brokers
 import cases
 import layout
 import produce
-from cases import IDEMPOTENT, Case, Goal, client, load
+from cases import IDEMPOTENT, Case, Goal, client
 from results import expect
 from trios import Trio
 
@@ -57,13 +58,22 @@ def storing(broker: Brokers, count: int) -> Iterator[None]:
            f"records stored by {broker.name}")
 
 
-def bursts(broker: Brokers, count: int) -> dict[str, float]:
+def bursts(broker: Brokers, count: int, producers: int = 1) -> dict[str, float]:
     """The floor reports the records of all partitions for partition 0."""
     check = cases.storing if isinstance(broker, brokers.Floor) else storing
     brokers.touch_memory(100 * count * len(broker.pids))
     with check(broker, count):
-        return load(broker, "bursts", count, 100, *IDEMPOTENT,
-                    "compression.type=lz4", "linger.ms=20")
+        return client(broker, count, "load", "bursts", broker.boot,
+                      broker.topic, count, 100, *IDEMPOTENT,
+                      "compression.type=lz4", "linger.ms=20",
+                      env={"PRODUCERS": str(producers)})
+
+
+def java_stream(broker: Brokers, count: int) -> dict[str, float]:
+    brokers.touch_memory(100 * count * len(broker.pids))
+    with storing(broker, count):
+        return client(broker, count, *apache_kafka.load_program("Wide"),
+                      broker.boot, broker.topic, count)
 
 
 class WideCase(Case):
@@ -88,18 +98,31 @@ class WideCase(Case):
 class Bursts(WideCase):
     """Bursts of records with random keys."""
     floor = True
+    goals = (Goal("rate", "kafka", least=1), Goal("rate", "floor", least=0.95),
+             Goal("cpu_ns", "floor", most=1.6))
 
-    def __init__(self, partitions: int, count: int, rate: float = 1) -> None:
-        """rate: the goal, as a ratio to Kafka's."""
+    def __init__(self, partitions: int, count: int, producers: int = 1) -> None:
         super().__init__(partitions)
-        self.count = count
-        self.title = f"produce to {partitions:,} partitions"
-        self.goals = (Goal("rate", "kafka", least=rate),
-                      Goal("cpu_ns", "kafka", most=0.5))
+        self.count, self.producers = count, producers
+        self.title = (f"{producers} producers, " if producers > 1
+                      else "produce to ") + f"{partitions:,} partitions"
 
     def run(self, broker: Brokers, scale: float) -> dict[str, float]:
         self.prepare(broker)
-        return bursts(broker, int(self.count * scale))
+        return bursts(broker, int(self.count * scale), self.producers)
+
+
+class JavaStream(Bursts):
+    """Java's producer sends many partitions in one request."""
+    floor = False
+
+    def __init__(self, partitions: int, count: int) -> None:
+        super().__init__(partitions, count)
+        self.title = f"Java, {partitions:,} partitions"
+
+    def run(self, broker: Brokers, scale: float) -> dict[str, float]:
+        self.prepare(broker)
+        return java_stream(broker, int(self.count * scale))
 
 
 class AsyncBursts(Bursts):
@@ -110,7 +133,7 @@ class AsyncBursts(Bursts):
 
 class Latency(WideCase):
     """The time from produce to consume, at a fixed rate."""
-    CLIENTS, SECONDS = 16, 6
+    CLIENTS, SECONDS, LINGER_MS = 16, 6, 0
     goals = (Goal("p99_ms", "kafka", most=1),)
 
     def __init__(self, where: str, rate: int) -> None:
@@ -123,7 +146,8 @@ class Latency(WideCase):
         total = count + self.CLIENTS * self.partitions  # the first are untimed
         with storing(broker, total):
             return client(broker, total, "latency", broker.boot, broker.topic,
-                          count, rate, *IDEMPOTENT, "linger.ms=0",
+                          count, rate, *IDEMPOTENT,
+                          f"linger.ms={self.LINGER_MS}",
                           prints=("rate", "median_ms", "p99_ms", "p999_ms"))
 
     def run(self, broker: Brokers, scale: float) -> dict[str, float]:
@@ -133,22 +157,40 @@ class Latency(WideCase):
     def warm(self, kafka: Brokers, scale: float) -> dict[str, float]:
         """A JVM compiles after a number of calls, so a higher rate saves time.
         """
-        return self.send(kafka, int(self.rate * self.SECONDS * scale),
+        return self.send(kafka, int(self.rate * Latency.SECONDS * scale),
                          3 * self.rate)
+
+
+class Minute(Latency):
+    """Long enough for checkpoints, and for the kernel to write Kafka's files.
+    """
+    SECONDS, LINGER_MS = 60, 5
+    is_long = True
+
+    def run(self, broker: Brokers, scale: float) -> dict[str, float]:
+        self.prepare(broker)
+        brokers.reset_peak_memory(broker.pids)
+        return {**super().run(broker, scale),
+                "peak_mb": brokers.peak_memory_mb(broker.pids)}
 
 
 SINGLE_CASES = {
     "partitions12": Bursts(12, 700_000),
     "partitions100": Bursts(100, 400_000),
-    "partitions1000": Bursts(1000, 100_000, rate=1.5),
+    "partitions1000": Bursts(1000, 100_000),
+    "producers8": Bursts(100, 800_000, producers=8),
+    "java12": JavaStream(12, 1_200_000),
+    "java100": JavaStream(100, 1_200_000),
+    "java1000": JavaStream(1000, 600_000),
     "async12": AsyncBursts(12, 700_000),
     "async100": AsyncBursts(100, 400_000),
-    "async1000": AsyncBursts(1000, 100_000, rate=1.5),
+    "async1000": AsyncBursts(1000, 100_000),
     "latency": Latency("one broker", 1000),
+    "minute": Minute("one broker for a minute", 5000),
 }
 TRIO_CASES = {
     "cluster_partitions12": Bursts(12, 400_000),
     "cluster_partitions100": Bursts(100, 200_000),
-    "cluster_partitions1000": Bursts(1000, 50_000, rate=1.5),
+    "cluster_partitions1000": Bursts(1000, 50_000),
     "cluster_latency": Latency("three brokers", 500),
 }

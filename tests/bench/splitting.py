@@ -1,29 +1,44 @@
 """What a partitioner costs in time and space if it splits every batch.
 
 librdkafka places random keys by CRC32, and the plugin murmur2 places them
-elsewhere. Each turn also sends the same load to a topic without a plugin."""
+elsewhere. For Java it is the other way round. Each turn also sends the same
+load to a topic without a plugin."""
 import contextlib
+import dataclasses
 import pathlib
 import statistics
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import brokers
 from options import PAIRS, ROOT, SCALE, TMP
-from partitions import Brokers, bursts, open_topic
-from results import Row, progress, short, spread
+from partitions import Brokers, bursts, java_stream, open_topic
+from results import Row, above, progress, short, spread
 from trios import TidemarkTrio
 
-RECORDS = 100_000
-GOAL_PARTITIONS, GOAL_RATIO = 100, 1 / 3
+GOAL_PARTITIONS = 100
+GOAL_RATIOS = {1: 0.5, 3: 0.33}  # by the number of brokers
+GOAL_PART_NS, GOAL_JAVA_RECORD_NS = 4000, 15_000
 TOPICS = {"plain": "without", "split": "with"}
 CONFIG = """
 plugins = { path = "%(plugins)s" }
 topics = {
   plain = { partitions = %(partitions)d },
-  split = { partitions = %(partitions)d, partitioner = "murmur2" },
+  split = { partitions = %(partitions)d, partitioner = "%(plugin)s" },
 }
 """
+
+
+@dataclasses.dataclass
+class Client:
+    name: str
+    send: Callable[[Brokers, int], dict[str, float]]
+    plugin: str
+    records: int
+
+
+LIBRDKAFKA = Client("librdkafka", bursts, "murmur2", 200_000)
+JAVA = Client("Java", java_stream, "crc32", 300_000)
 
 
 class Single(brokers.Tidemark):
@@ -38,13 +53,13 @@ class Single(brokers.Tidemark):
 
 
 @contextlib.contextmanager
-def serving(count: int, partitions: int) -> Iterator[Brokers]:
+def serving(count: int, partitions: int, plugin: str) -> Iterator[Brokers]:
     """Starts one broker or three, with both topics."""
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(dir=TMP))
         config = pathlib.Path(folder, "config.lua")
         config.write_text(CONFIG % {"plugins": ROOT / "plugins",
-                                    "partitions": partitions})
+                                    "partitions": partitions, "plugin": plugin})
         if count == 1:
             broker = Single(str(config))
             stack.callback(broker.end)
@@ -56,45 +71,70 @@ def serving(count: int, partitions: int) -> Iterator[Brokers]:
         yield broker
 
 
-def segment_bytes(broker: Brokers) -> float:
-    """The size of one copy of the topic."""
-    files = pathlib.Path(broker.dir).glob(f"**/{broker.topic}-*/*.log")
-    return sum(file.stat().st_size for file in files) / len(broker.pids)
+def stored(broker: Brokers) -> tuple[float, float]:
+    """The bytes and the batches of one copy of the topic."""
+    size = batches = 0
+    for file in pathlib.Path(broker.dir).glob(f"**/{broker.topic}-*/*.log"):
+        data, at = file.read_bytes(), 0
+        size += len(data)
+        while at < len(data):
+            at += 12 + int.from_bytes(data[at + 8:at + 12], "big")
+            batches += 1
+    return size / len(broker.pids), batches / len(broker.pids)
 
 
-def measure(broker: Brokers, topic: str) -> dict[str, float]:
-    broker.topic, count = topic, int(RECORDS * SCALE)
-    before = segment_bytes(broker)
-    figures = bursts(broker, count)
-    return {**figures, "bytes": (segment_bytes(broker) - before) / count}
+def measure(broker: Brokers, client: Client, topic: str) -> dict[str, float]:
+    broker.topic, count = topic, int(client.records * SCALE)
+    before = stored(broker)
+    figures = client.send(broker, count)
+    after = stored(broker)
+    return {**figures, "bytes": (after[0] - before[0]) / count,
+            "part_ns": figures["cpu_ns"] * count / (after[1] - before[1])}
 
 
-def make_row(count: int, partitions: int) -> Row:
+def missed_goals(count: int, client: Client, turns: list[dict],
+                 ratio: float) -> list[str]:
+    cpu_ns, part_ns = (statistics.median(turn["split"][name] for turn in turns)
+                       for name in ("cpu_ns", "part_ns"))
+    if client is JAVA:
+        return above(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
+    least = GOAL_RATIOS[count]
+    return ([f"a second >= {least} x no plugin"] * (ratio < least)
+            + above(part_ns, GOAL_PART_NS, "CPU ns for a part") * (count == 1))
+
+
+def make_row(client: Client, count: int, partitions: int) -> Row:
     turns = []
-    with serving(count, partitions) as broker:
+    with serving(count, partitions, client.plugin) as broker:
         for broker.topic in TOPICS:
             open_topic(broker)
-            bursts(broker, partitions * 10)  # opens the plugin's journal too
+            client.send(broker, partitions * 10)  # opens the journals too
         for i in range(PAIRS):
             progress(f"{partitions} partitions, turn {i + 1} of {PAIRS}")
-            turns.append({topic: measure(broker, topic)
+            turns.append({topic: measure(broker, client, topic)
                           for topic in sorted(TOPICS, reverse=i % 2 == 1)})
+        peak_mb = brokers.peak_memory_mb(broker.pids)
 
     def median(topic: str, figure: str) -> str:
         return short(statistics.median(turn[topic][figure] for turn in turns))
 
     ratios = [turn["split"]["rate"] / turn["plain"]["rate"] for turn in turns]
-    row = Row({"brokers": str(count), "partitions": str(partitions),
+    row = Row({"client": client.name, "brokers": str(count),
+               "partitions": f"{partitions:,}",
                "records a second": median("split", "rate"),
                "ratio to no plugin": spread(ratios)}, turns)
     for figure, title in (("cpu_ns", "CPU ns"), ("bytes", "stored bytes")):
         for topic, word in TOPICS.items():
             row.cells[f"{title} {word}"] = median(topic, figure)
-    if partitions == GOAL_PARTITIONS and statistics.median(ratios) < GOAL_RATIO:
-        row.missed.append(f"a second >= {GOAL_RATIO:.3g} x no plugin")
+    row.cells["CPU ns a part"] = median("split", "part_ns")
+    row.cells["peak MiB"] = short(peak_mb)
+    if partitions == GOAL_PARTITIONS or client is JAVA:
+        row.missed = missed_goals(count, client, turns,
+                                  statistics.median(ratios))
     return row
 
 
-def run(count: int, *partitions: int) -> Iterator[Row]:
+def run(count: int, *partitions: int,
+        client: Client = LIBRDKAFKA) -> Iterator[Row]:
     for some in partitions:
-        yield make_row(count, some)
+        yield make_row(client, count, some)

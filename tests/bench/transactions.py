@@ -3,7 +3,6 @@
 Both brokers have their defaults: Tidemark syncs each step, and Kafka none."""
 import functools
 import os
-import pathlib
 import statistics
 import subprocess
 from collections.abc import Iterator
@@ -14,7 +13,7 @@ import brokers
 import layout
 import partitions
 from cases import Case, Goal, client, load
-from options import OUT, PAIRS, ROOT, SCALE
+from options import PAIRS, ROOT, SCALE
 from results import Row, expect, progress, spread
 
 SMALL, LARGE = 10, 10_000  # records of a transaction
@@ -22,18 +21,6 @@ SECONDS = 2.0
 PRODUCERS_MAX = 16
 READ_RATIO_MIN = 0.95
 Figures = dict[str, float]
-
-
-@functools.cache
-def java() -> tuple[str, ...]:
-    """Compiles the load program against Kafka's own client. With only the quick
-    compiler, the client is steady within a run."""
-    apache_kafka.fetch()
-    jars = f"{apache_kafka.HOME}/libs/*"
-    apache_kafka.call(
-        "compile the Java load", "javac", "-proc:none", "-cp", jars, "-d",
-        str(OUT), str(pathlib.Path(__file__).with_name("Transactions.java")))
-    return ("-XX:TieredStopAtLevel=1", "-cp", f"{jars}:{OUT}", "Transactions")
 
 
 @functools.cache
@@ -50,7 +37,8 @@ def librdkafka() -> dict[str, str]:
 def commit(broker: partitions.Brokers, in_java: bool, producers: int,
            records: int, seconds: float) -> Figures:
     """Checks that each transaction has stored its records and one marker."""
-    program = ("java", *java()) if in_java else ("transactions",)
+    program = (apache_kafka.load_program("Transactions") if in_java
+               else ("transactions",))
 
     def stored() -> int:
         return layout.record_count(broker.port, broker.topic)

@@ -7,11 +7,13 @@
  *   consume   partition 0 from its start, checking offsets and sizes
  *   read      the same for a log of transactions, whose markers take offsets
  *
+ * With PRODUCERS=N in the environment, so many producers share the records.
  * Prints the records a second, or fails at the first error.
  *
  * Only `make bench` installs librdkafka. So this file is outside the folders
  * that the Makefile builds by wildcard, and linters see it as empty on a
  * machine without the library. */
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +26,7 @@
 enum {
     POOL_BYTES = 2 << 20, /* more than a batch, so none has a value twice */
     VALUE_BYTES_MIN = 80,
+    PRODUCERS_MAX = 64,
     BURST = 10000,
     CHUNK = 1000, /* records between two polls */
 };
@@ -83,20 +86,11 @@ static void send_record(const struct load *load, char *value)
     }
 }
 
-/* Returns the rate. The first record is not timed: it waits for a connection
- * and a producer id. */
-static double produce(const struct load *load)
+static void *send_records(void *arg)
 {
+    const struct load *load = arg;
     size_t values = POOL_BYTES / load->value_bytes;
-    struct timespec began;
 
-    check(values > 0, "BYTES must be at most 2 MiB");
-    for (size_t i = 0; i < values; i++) {
-        write_value(pool + i * load->value_bytes, load->value_bytes);
-    }
-    send_record(load, pool);
-    check_error(rd_kafka_flush(load->client, TIMEOUT_MS));
-    (void)clock_gettime(CLOCK_MONOTONIC, &began);
     for (size_t i = 1; i < load->count; i++) {
         send_record(load, pool + i % values * load->value_bytes);
         if (load->in_bursts && i % BURST == 0) {
@@ -106,7 +100,36 @@ static double produce(const struct load *load)
         }
     }
     check_error(rd_kafka_flush(load->client, TIMEOUT_MS));
-    return (double)(load->count - 1) / seconds_since(&began);
+    return NULL;
+}
+
+/* Returns the rate of all producers. The first record of each is not timed: it
+ * waits for a connection and a producer id. */
+static double produce(struct load *loads, size_t producers)
+{
+    size_t bytes = loads->value_bytes, timed = 0;
+    pthread_t threads[PRODUCERS_MAX];
+    struct timespec began;
+
+    check(bytes <= POOL_BYTES, "BYTES must be at most 2 MiB");
+    for (size_t i = 0; i < POOL_BYTES / bytes; i++) {
+        write_value(pool + i * bytes, bytes);
+    }
+    for (size_t i = 0; i < producers; i++) {
+        send_record(&loads[i], pool);
+        check_error(rd_kafka_flush(loads[i].client, TIMEOUT_MS));
+        timed += loads[i].count - 1;
+    }
+    (void)clock_gettime(CLOCK_MONOTONIC, &began);
+    for (size_t i = 1; i < producers; i++) {
+        check(pthread_create(&threads[i], NULL, send_records, &loads[i]) == 0,
+              "cannot start a thread");
+    }
+    (void)send_records(loads);
+    for (size_t i = 1; i < producers; i++) {
+        (void)pthread_join(threads[i], NULL);
+    }
+    return (double)timed / seconds_since(&began);
 }
 
 /* Returns the rate, timed from the first record. */
@@ -128,10 +151,10 @@ static double consume(const struct load *load)
         }
         for (ssize_t i = 0; i < got; i++, offset++) {
             check_error(records[i]->err);
-            check((load->has_markers ||
-                   records[i]->offset == (int64_t)offset) &&
-                      records[i]->len == load->value_bytes,
-                  "a record has the wrong offset or size");
+            check(
+                (load->has_markers || records[i]->offset == (int64_t)offset) &&
+                    records[i]->len == load->value_bytes,
+                "a record has the wrong offset or size");
             rd_kafka_message_destroy(records[i]);
         }
     }
@@ -144,17 +167,26 @@ int main(int count, char **words)
     struct load load = {.in_bursts = strcmp(mode, "bursts") == 0,
                         .has_markers = strcmp(mode, "read") == 0};
     bool consumes = load.has_markers || strcmp(mode, "consume") == 0;
+    const char *many = consumes ? NULL : getenv("PRODUCERS");
+    size_t producers = many == NULL ? 1 : strtoul(many, NULL, 10);
+    struct load loads[PRODUCERS_MAX];
 
     check(consumes || load.in_bursts || strcmp(mode, "produce") == 0,
           "usage: load produce|bursts|consume|read BOOTSTRAP TOPIC COUNT "
           "BYTES [PROPERTY=VALUE ...]");
     load.count = strtoul(words[4], NULL, 10);
     load.value_bytes = strtoul(words[5], NULL, 10);
-    check(load.count >= 2, "COUNT must be at least 2");
+    check(load.count >= 2 * producers, "COUNT must be at least 2 a client");
     check(load.value_bytes >= VALUE_BYTES_MIN, "BYTES must be at least 80");
-    load.client = open_client(consumes, words[2], words + 6);
-    load.topic = open_topic(load.client, words[3], NULL);
-    printf("%.1f\n", consumes ? consume(&load) : produce(&load));
+    check(producers >= 1 && producers <= PRODUCERS_MAX,
+          "PRODUCERS must be from 1 to 64");
+    for (size_t i = 0; i < producers; i++) {
+        loads[i] = load;
+        loads[i].count = (load.count + i) / producers;
+        loads[i].client = open_client(consumes, words[2], words + 6);
+        loads[i].topic = open_topic(loads[i].client, words[3], NULL);
+    }
+    printf("%.1f\n", consumes ? consume(loads) : produce(loads, producers));
     (void)fflush(stdout);
     _Exit(0); /* closing the client would only add idle time to the run */
 }
