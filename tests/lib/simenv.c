@@ -207,6 +207,7 @@ static void simenv_work(struct env *env, struct work *work)
     int64_t now_us = sim->clock->now_us;
 
     must(work->run != NULL && work->done != NULL);
+    work_begin(work);
     if (lane == NULL) {
         lane = MEM_NEW(struct simlane);
         map_put(&sim->lanes, key, lane);

@@ -28,7 +28,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700, FILE_DIRECT_BYTES = 4096 };
+enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700 };
 
 /* What a person can do about it; "" where the text of the error says it. */
 static const char *real_remedy(int number)
@@ -117,6 +117,14 @@ static enum err real_close(struct file *file, struct why *why)
     return err;
 }
 
+static void real_use_cache(struct file *file)
+{
+    if (file->is_direct) {
+        file->is_direct = false;
+        (void)fcntl(file->fd, F_SETFL, 0);
+    }
+}
+
 /* O_DIRECT wants position, size and memory aligned. False: the read was refused
  * or short, and the caller goes on through the page cache. */
 static bool real_read_direct(struct file *file, uint64_t position, void *into,
@@ -153,8 +161,7 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
         if (errno == EIO) {
             return real_failed("read", file->path, why);
         }
-        file->is_direct = false;
-        (void)fcntl(file->fd, F_SETFL, 0);
+        real_use_cache(file);
     }
     while (*got < bytes) {
         ssize_t count = TEMP_FAILURE_RETRY(
@@ -175,6 +182,7 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
 static enum err real_write_rest(struct file *file, uint64_t *position,
                                 const char *at, size_t bytes, struct why *why)
 {
+    real_use_cache(file); /* the rest is not aligned */
     while (bytes > 0) {
         ssize_t count =
             TEMP_FAILURE_RETRY(pwrite(file->fd, at, bytes, (off_t)*position));
@@ -203,6 +211,10 @@ static enum err real_write(struct file *file, uint64_t position,
             file->fd, &parts[at], MIN(count - at, IOV_MAX), (off_t)position));
         size_t rest;
 
+        if (written < 0 && errno == EINVAL && file->is_direct) {
+            real_use_cache(file);
+            continue;
+        }
         if (parts[at].iov_len > 0 ? real_wrote_nothing(written) : written < 0) {
             return real_failed("write", file->path, why);
         }

@@ -208,6 +208,7 @@ static void soon_run_round(struct loop *loop, struct list *round,
             list_push(&loop->postponed, node);
         } else {
             task->queued = false;
+            loop->in_place.has_worked = true;
             task->run(task);
         }
     }
@@ -240,7 +241,9 @@ static void loop_submit(struct loop *loop, struct work_pool *pool,
     work->home = loop;
     loop->jobs++;
     uv_ref((uv_handle_t *)&loop->wake); /* it may be about to end */
-    work_submit(pool, work);
+    if (pool != loop->loops->pool || !in_place_hold(loop, work)) {
+        work_submit(pool, work);
+    }
 }
 
 static void loop_work(struct env *env, struct work *work)

@@ -46,10 +46,27 @@ struct work {
     uint64_t client; /* any number that stands for it; 0: the key does */
     /* Its duration says nothing about the disk: never work_load.oldest. */
     bool may_be_slow;
+    /* Only for env_work(): one sync of a few bytes, for which clients wait. On
+     * a quick disk, an idle loop runs it itself. */
+    bool is_small_sync;
+    /* May be NULL. On the loop, just before the job leaves it: within
+     * env_work(), or for a small sync some turns later. */
+    void (*begin)(struct work *work);
     void *home; /* private from here on */
     struct work *next;
+    int64_t took_us;
     struct mail mail;
 };
+
+enum { WORK_SMALL_SYNC_BYTES = 256 << 10 };
+
+/* For an env. */
+static inline void work_begin(struct work *work)
+{
+    if (work->begin != NULL) {
+        work->begin(work);
+    }
+}
 
 /* The client of the few jobs that others depend on, such as the quorum's syncs.
  * Such a job waits only for earlier jobs of its key: it goes before all other

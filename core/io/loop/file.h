@@ -117,8 +117,10 @@ MUST_USE enum err file_read(struct file *file, uint64_t position, void *into,
 /* The same, where fewer bytes are ERR_TORN. */
 MUST_USE enum err file_read_whole(struct file *file, uint64_t position,
                                   void *into, size_t bytes, struct why *why);
-/* From now on reads come from the device, and leave the page cache as it is.
- * Does nothing where the file system cannot do that. Only for FILE_READ. */
+/* From now on reads and writes go straight to the device. Writes still need a
+ * sync. Their position, sizes and memory should be multiples of
+ * FILE_DIRECT_BYTES. If the file system refuses, the page cache is used. */
+enum { FILE_DIRECT_BYTES = 4096 };
 void file_bypass_cache(struct file *file);
 /* Tells the files of a volume apart; 0 where nobody knows. */
 uint64_t file_inode(const struct file *file);

@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "io/loop/loop_private.h"
+#include "io/loop/standby.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -55,6 +56,7 @@ static void loop_prepare(uv_prepare_t *prepare)
 
     env_soon_run(loop);
     env_fences_leave(loop); /* those that waited for postponed tasks */
+    in_place_prepare(loop);
 }
 
 static void loop_check(uv_check_t *check)
@@ -137,8 +139,17 @@ static void loop_fini(struct loop *loop)
 static void loop_run(struct loop *loop)
 {
     loop_here = loop;
-    uv_run(&loop->uv, UV_RUN_DEFAULT);
+    do {
+        uv_run(&loop->uv, UV_RUN_DEFAULT);
+    } while (in_place_step(loop));
     loop_here = NULL;
+    standby_close(loop->in_place.standby);
+}
+
+void loop_run_turn(struct loop *loop)
+{
+    loop_here = loop;
+    uv_run(&loop->uv, UV_RUN_ONCE);
 }
 
 static void *loop_thread(void *arg)

@@ -1,14 +1,17 @@
-/* loop_private.h - what loop.c, env.c, mail.c and work.c share. */
+/* loop_private.h - what the files of loops and threads share. */
 #ifndef RUN_LOOP_PRIVATE_H
 #define RUN_LOOP_PRIVATE_H
 
 #include "io/loop/loop.h"
+#include "io/loop/sync_pace_core.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <uv.h>
 
 enum { LOOPS_SIGNALS = 4 };
 
+struct standby;
+struct work_lane;
 struct work_pool;
 
 /* The time that a turn may spend on mail, or on tasks that may wait. Zero is a
@@ -17,6 +20,17 @@ struct loop_slice {
     unsigned count; /* of mails or tasks */
     uint64_t end_ns;
     bool is_over;
+};
+
+/* The syncs that a loop runs itself: see in_place.c. */
+struct in_place {
+    struct sync_pace pace;
+    struct standby *standby; /* NULL: none was needed yet */
+    struct work *held;       /* waits for an idle turn; may be NULL */
+    int64_t held_us;
+    bool has_worked;  /* a task has run in this turn */
+    bool has_stopped; /* uv_run() returns for the held job */
+    bool is_running;
 };
 
 struct loop {
@@ -33,13 +47,14 @@ struct loop {
     struct heap timers;   /* of env_timer, by due time */
     int64_t armed_ms;     /* what timer waits for; INT64_MAX: nothing */
     bool is_firing;
-    struct list soon;          /* of env_task */
-    struct list postponed;     /* tasks that a long turn has left */
-    struct mail *fences;       /* that leave when this turn ends */
-    struct mail *held_fences;  /* that wait for postponed tasks */
-    struct env_task release;   /* is queued behind those tasks */
-    struct mail *undelivered;  /* left by a long turn; oldest first */
-    uint64_t jobs;             /* submitted here and not done yet */
+    struct list soon;         /* of env_task */
+    struct list postponed;    /* tasks that a long turn has left */
+    struct mail *fences;      /* that leave when this turn ends */
+    struct mail *held_fences; /* that wait for postponed tasks */
+    struct env_task release;  /* is queued behind those tasks */
+    struct mail *undelivered; /* left by a long turn; oldest first */
+    uint64_t jobs;            /* submitted here and not done yet */
+    struct in_place in_place;
     _Atomic(struct mail *) in; /* newest first */
 };
 
@@ -63,6 +78,18 @@ struct loops {
 
 extern const struct env_ops env_loop_ops;
 
+static inline int64_t loop_clock_us(void)
+{
+    return (int64_t)(uv_hrtime() / 1000);
+}
+
+/* in_place.c. False: the caller gives the job to a disk thread. */
+bool in_place_hold(struct loop *loop, struct work *work);
+/* Before the loop sleeps. With a held job, uv_run() returns after this turn. */
+void in_place_prepare(struct loop *loop);
+/* After uv_run(). False: the loop has ended. */
+bool in_place_step(struct loop *loop);
+
 /* env.c: the parts of a turn. */
 void env_timers_fire(struct loop *loop);
 void env_soon_run(struct loop *loop);
@@ -76,6 +103,8 @@ void mail_deliver(struct loop *loop);
 
 /* loop.c: lets the loop end, if it is to stop and nothing is in flight. */
 void loop_end_maybe(struct loop *loop);
+/* Runs one turn on the standby's thread. */
+void loop_run_turn(struct loop *loop);
 /* A thread that takes no signals. stack_bytes: 0 is the system's default. */
 MUST_USE int loop_thread_start(pthread_t *thread, size_t stack_bytes,
                                void *(*run)(void *), void *arg);
@@ -90,5 +119,13 @@ void work_pool_set_niceness(struct work_pool *pool, int niceness);
 void work_pool_close(struct work_pool *pool);
 struct work_load work_pool_load(struct work_pool *pool);
 void work_submit(struct work_pool *pool, struct work *work);
+/* Reserves the job's key, so that its loop can run it. NULL: other jobs keep
+ * the disk busy, or an earlier job of the key may not be done. */
+struct work_lane *work_pool_claim(struct work_pool *pool, struct work *work);
+void work_pool_release(struct work_pool *pool, struct work_lane *lane);
+/* Calls run(), and measures a small sync. */
+void work_run_timed(struct work *work);
+/* On the job's loop: calls done(). */
+void work_finish(struct work *work, bool was_in_place);
 
 #endif

@@ -42,7 +42,6 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "io/loop/loop_private.h"
-#include <unistd.h>
 
 #include <unistd.h>
 
@@ -237,15 +236,54 @@ static struct work_lane *work_lane_take(struct work_pool *pool)
     return container_of(ready, struct work_lane, ready);
 }
 
-static void work_delivered(struct mail *mail)
+void work_finish(struct work *work, bool was_in_place)
 {
-    struct work *work = container_of(mail, struct work, mail);
     struct loop *home = work->home;
 
+    if (work->is_small_sync) {
+        sync_pace_note(&home->in_place.pace, work->took_us, was_in_place,
+                       loop_clock_us());
+    }
     must(home->jobs > 0);
     home->jobs--;
     work->done(work);
     loop_end_maybe(home);
+}
+
+static void work_delivered(struct mail *mail)
+{
+    work_finish(container_of(mail, struct work, mail), false);
+}
+
+void work_run_timed(struct work *work)
+{
+    int64_t began_us = work->is_small_sync ? loop_clock_us() : 0;
+
+    work->run(work);
+    work->took_us = work->is_small_sync ? loop_clock_us() - began_us : 0;
+}
+
+static void work_lane_begin(struct work_pool *pool, struct work_lane *lane,
+                            const struct work *work)
+{
+    lane->is_running = true;
+    lane->number = ++pool->begun_count;
+    if (!work->may_be_slow) {
+        list_push(&pool->running, &lane->ready);
+    }
+}
+
+/* The lane's job has ended. False: it has no other job, and is freed. */
+static bool work_lane_end(struct work_pool *pool, struct work_lane *lane)
+{
+    list_remove(&lane->ready);
+    lane->is_running = false;
+    if (lane->first == NULL) {
+        work_lane_free(pool, lane);
+        return false;
+    }
+    work_lane_ready(pool, lane);
+    return true;
 }
 
 /* Runs the lane's next job. Releases the lock meanwhile. */
@@ -258,28 +296,18 @@ static void work_run(struct work_pool *pool, struct work_lane *lane)
     running = work->client == WORK_URGENT ? &pool->running_urgent_count
                                           : &pool->running_count;
     lane->first = work->next;
-    lane->is_running = true;
-    lane->number = ++pool->begun_count;
-    if (!work->may_be_slow) {
-        list_push(&pool->running, &lane->ready);
-    }
+    work_lane_begin(pool, lane, work);
     ++*running;
     work_unlock(pool);
-    work->run(work);
+    work_run_timed(work);
     work->mail.deliver = work_delivered;
     mail_send(work->home, &work->mail);
     work_lock(pool);
     --*running;
     pool->finished_count += running == &pool->running_count;
-    list_remove(&lane->ready);
-    lane->is_running = false;
-    if (lane->first == NULL) {
-        work_lane_free(pool, lane);
-        return;
-    }
-    work_lane_ready(pool, lane);
     /* An urgent job after an ordinary one leaves room for a second thread. */
-    if (lane->first->client == WORK_URGENT && work_runnable(pool) > 1) {
+    if (work_lane_end(pool, lane) && lane->first->client == WORK_URGENT &&
+        work_runnable(pool) > 1) {
         pthread_cond_signal(&pool->change);
     }
 }
@@ -347,6 +375,7 @@ void work_submit(struct work_pool *pool, struct work *work)
     struct work_lane *lane;
     bool is_ready = false;
 
+    work_begin(work);
     work->next = NULL;
     work_lock(pool);
     lane = work_lane_get(pool, work->key);
@@ -365,6 +394,34 @@ void work_submit(struct work_pool *pool, struct work *work)
     if (is_ready) {
         pthread_cond_signal(&pool->change);
     }
+}
+
+struct work_lane *work_pool_claim(struct work_pool *pool, struct work *work)
+{
+    struct loop *home = work->home;
+    struct work_lane *lane = NULL;
+
+    work_lock(pool);
+    if (pool->running_count == 0 && atomic_load(&home->in) == NULL) {
+        lane = work_lane_get(pool, work->key);
+        if (lane->is_running || lane->first != NULL) {
+            lane = NULL;
+        } else {
+            work_lane_begin(pool, lane, work);
+        }
+    }
+    work_unlock(pool);
+    return lane;
+}
+
+void work_pool_release(struct work_pool *pool, struct work_lane *lane)
+{
+    work_lock(pool);
+    if (work_lane_end(pool, lane)) {
+        work_thread_maybe(pool);
+        pthread_cond_signal(&pool->change);
+    }
+    work_unlock(pool);
 }
 
 struct work_load work_pool_load(struct work_pool *pool)

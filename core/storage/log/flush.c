@@ -10,6 +10,7 @@
 enum {
     FLUSH_POINT_MS = 1000,
     FLUSH_POINT_BYTES = 64 << 20,
+    FLUSH_SMALL_BYTES = 16 << 10,
     FLUSH_RETRY_MS = 200,
     FLUSH_POINT_CLIENT = 1, /* the points of all logs: nobody waits for them */
 };
@@ -624,6 +625,17 @@ struct small_files_point flush_point_at(struct flush *flush,
     return point;
 }
 
+/* Whether the captured job syncs only a few new bytes of one segment. */
+static bool flush_job_is_small(const struct flush *flush)
+{
+    const struct flush_job *job = &flush->job;
+
+    return job->item_count == 1 && !job->items[0].indexes && !job->folder &&
+           job->files == NULL && !wal_holds(&flush->wal.member) &&
+           job->mark.base == flush->synced.base &&
+           job->mark.position - flush->synced.position <= FLUSH_SMALL_BYTES;
+}
+
 static void flush_kick(struct flush *flush)
 {
     struct flush_job *job = &flush->job;
@@ -639,6 +651,7 @@ static void flush_kick(struct flush *flush)
     flush_capture(flush);
     job->point = flush_point_at(flush, job->mark);
     job->leaves_wal = flush_wal_must_leave(flush);
+    job->base.work.is_small_sync = flush_job_is_small(flush);
     job->base.run = flush_job_run;
     job->base.done = flush_job_done;
     flush->busy = true;

@@ -510,15 +510,15 @@ static void wal_job_done(struct work *work)
     }
 }
 
-static void wal_job_start(struct wal *wal, bool discards)
+/* The job takes the queue as late as it can. */
+static void wal_job_begin(struct work *work)
 {
+    struct wal *wal = container_of(work, struct wal, job.work);
     struct wal_buffer empty = wal->job.records;
     struct list *node;
 
     wal->job.records = wal->queue;
     wal->queue = empty;
-    wal->job.discards = discards;
-    wal->job.keeps_spare = wal->policy.is_on;
     counter_add(&wal->counts.syncs, wal->job.records.count > 0);
     counter_add(&wal->counts.bytes, wal->job.records.count);
     while ((node = list_pop(&wal->queued)) != NULL) {
@@ -529,6 +529,14 @@ static void wal_job_start(struct wal *wal, bool discards)
         list_push(&wal->syncing, &member->syncing);
         member->calls->syncing(member);
     }
+}
+
+static void wal_job_start(struct wal *wal, bool discards)
+{
+    wal->job.discards = discards;
+    wal->job.keeps_spare = wal->policy.is_on;
+    wal->job.work.is_small_sync =
+        !discards && wal->queue.count <= WORK_SMALL_SYNC_BYTES;
     wal->is_busy = true;
     env_work(wal->env, &wal->job.work);
 }
@@ -629,7 +637,8 @@ struct wal *wal_open(const struct wal_options *options)
                            .grow_bytes = options->limits.grow_bytes};
     env_random(wal->env, &wal->files.salt, sizeof(wal->files.salt));
     must(pthread_mutex_init(&wal->lock, NULL) == 0);
-    wal->job.work = (struct work){.run = wal_job_run,
+    wal->job.work = (struct work){.begin = wal_job_begin,
+                                  .run = wal_job_run,
                                   .done = wal_job_done,
                                   .key = (uint64_t)(uintptr_t)wal,
                                   .client = WORK_URGENT};

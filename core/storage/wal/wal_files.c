@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 enum { WAL_DIGITS = 16 }; /* of the number and of the salt, in hex */
+enum { WAL_WRITE_BYTES = 512 << 10 }; /* at most, in one call */
 
 static const char digits[] = "0123456789abcdef";
 
@@ -141,6 +142,9 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
 
         err = file_open(files->disk, path, FILE_WRITE, &current->file, why);
         mem_free(path);
+        if (!err) {
+            file_bypass_cache(current->file);
+        }
     }
     if (!err && !current->is_marked) {
         err = wal_files_mark(files, current, why);
@@ -149,31 +153,70 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
     return err == ERR_NOT_FOUND ? ERR_LIMIT : err;
 }
 
-/* Makes the current file longer than end, with zeros behind end. */
-static enum err wal_files_grow(struct wal_files *files, uint64_t end,
-                               struct why *why)
+static uint64_t wal_round_up(uint64_t bytes)
+{
+    return (bytes + FILE_DIRECT_BYTES - 1) / FILE_DIRECT_BYTES *
+           FILE_DIRECT_BYTES;
+}
+
+/* Room for WAL_WRITE_BYTES, and for the zeros by which a file grows. */
+static uint8_t *wal_files_blocks(struct wal_files *files)
+{
+    uintptr_t at;
+
+    if (files->memory == NULL) {
+        files->memory = mem_alloc(FILE_DIRECT_BYTES + WAL_WRITE_BYTES +
+                                  wal_round_up(files->grow_bytes));
+    }
+    at = (uintptr_t)files->memory;
+    return files->memory + (wal_round_up(at) - at);
+}
+
+/* Writes the records at the end of the current file, and so many zeros behind
+ * them. */
+static enum err wal_files_append(struct wal_files *files, struct str records,
+                                 size_t zeros, struct why *why)
 {
     struct wal_file *current = &files->current;
-    struct iovec zeros = {.iov_len = files->grow_bytes};
-    enum err err;
+    uint8_t *blocks = wal_files_blocks(files);
+    enum err err = ERR_NONE;
 
+    for (size_t at = 0; !err && at < records.len;) {
+        size_t kept = current->end % FILE_DIRECT_BYTES;
+        size_t added = MIN(records.len - at, WAL_WRITE_BYTES - kept);
+        size_t filled = kept + added;
+        uint64_t position = current->end - kept;
+        struct iovec part = {blocks, 0};
+
+        memcpy(blocks + kept, records.ptr + at, added);
+        at += added;
+        part.iov_len = wal_round_up(filled + (at == records.len ? zeros : 0));
+        memset(blocks + filled, 0, part.iov_len - filled);
+        err = file_write(current->file, position, &part, 1, why);
+        current->end += added;
+        current->bytes = MAX(current->bytes, position + part.iov_len);
+        kept = filled % FILE_DIRECT_BYTES;
+        memmove(blocks, blocks + filled - kept, kept);
+    }
+    return err;
+}
+
+static enum err wal_files_check_room(struct wal_files *files, uint64_t bytes,
+                                     struct why *why)
+{
     if (disk_free_bytes(files->disk, files->folder) <
-        files->free_bytes + end - current->bytes + zeros.iov_len) {
+        files->free_bytes + bytes) {
         return why_set(why, ERR_FULL, "the volume of \"%s\" is nearly full",
                        files->folder);
     }
-    zeros.iov_base = mem_zalloc(zeros.iov_len);
-    err = file_write(current->file, end, &zeros, 1, why);
-    mem_free(zeros.iov_base);
-    current->bytes = end + zeros.iov_len;
-    return err;
+    return ERR_NONE;
 }
 
 enum err wal_files_write(struct wal_files *files, uint8_t *records,
                          size_t bytes, struct why *why)
 {
     struct wal_file *current = &files->current;
-    struct iovec part = {records, bytes};
+    size_t zeros = 0;
     enum err err;
 
     if (files->failure) {
@@ -186,15 +229,15 @@ enum err wal_files_write(struct wal_files *files, uint8_t *records,
     }
     err = wal_files_open(files, why);
     if (!err && current->end + bytes > current->bytes) {
-        err = wal_files_grow(files, current->end + bytes, why);
+        zeros = bytes < files->grow_bytes / 8 ? files->grow_bytes : 0;
+        err = wal_files_check_room(files, bytes + zeros, why);
     }
     if (!err) {
         wal_records_seal(records, bytes, current->name.salt,
                          (uint32_t)current->end);
-        err = file_write(current->file, current->end, &part, 1, why);
+        err = wal_files_append(files, str_sub(records, bytes), zeros, why);
     }
     err = err ? err : file_sync(current->file, why);
-    current->end += bytes;
     files->failure = err;
     return err;
 }
@@ -204,6 +247,8 @@ void wal_files_rotate(struct wal_files *files)
     must(files->previous.name.number == 0);
     files->previous = files->current;
     files->current = (struct wal_file){0};
+    mem_free(files->memory);
+    files->memory = NULL;
     if (files->failure) {
         files->previous.bytes = 0; /* it is not worth reusing */
     }
@@ -286,6 +331,8 @@ void wal_files_close(struct wal_files *files)
 {
     file_close(files->current.file);
     file_close(files->previous.file);
+    mem_free(files->memory);
+    files->memory = NULL;
     files->current.file = NULL;
     files->previous.file = NULL;
 }

@@ -5,7 +5,10 @@
  * invalid, and is the spare for the next checkpoint.
  *
  * Records overwrite zeros or old records, so that a sync need not store a new
- * length and wait for the file system's journal.
+ * length and wait for the file system's journal. They bypass the page cache,
+ * because only a start after a crash reads them. So each write has whole
+ * blocks: it repeats the bytes that its first block has, and pads its last with
+ * zeros.
  *
  * A file with valid records has a mark: an empty file <salt>.expected. A mark
  * without its file means that somebody has deleted the file. Some file systems
@@ -45,6 +48,7 @@ struct wal_files {
     struct wal_file current;
     struct wal_file previous;
     struct wal_file spare;
+    uint8_t *memory;  /* for blocks; begins with the last, incomplete one */
     enum err failure; /* of a write to the current file: no other follows */
     bool has_removed; /* and the folder is not synced yet */
 };
