@@ -31,9 +31,10 @@ CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
 # whose start takes longer than a call of memset() or memcpy().
 TUNE := $(shell $(CC) -mstringop-strategy=libcall -E - < /dev/null > /dev/null 2>&1 && \
     echo -mstringop-strategy=libcall)
+LTO := $(if $(SAN),,$(if $(findstring gcc,$(CC)),-flto=auto --param max-inline-insns-auto=60))
 
 # Linking.
-LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
+LDFLAGS := -fno-lto -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
     $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
 # Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
 # Packing them needs glibc 2.36, and older linkers support it only on x86.
@@ -62,6 +63,10 @@ LIBS := $(call archives,$(call libs,$(LUA_PKG) $(if $(RAFT),,raft))) $(RAFT) $(i
 ifneq ($(and $(ALL_STATIC),$(filter -l%,$(LIBS))),)
 $(error STATIC=1 needs $(patsubst -l%,lib%.a,$(filter -l%,$(LIBS))): install these archives, or build without STATIC)
 endif
+# The libraries that the program loads at their first call: see core/base/libraries.h.
+LAZY := $(if $(SAN)$(ALL_STATIC),,$(if $(filter x86_64-%,$(shell $(CC) -dumpmachine)), \
+    $(filter /%,$(foreach l,ssl crypto cjose snappy edit,$(shell $(CC) -print-file-name=lib$(l).so)))))
+LAZY_FLAGS := '-Wl,--export-dynamic-symbol=rl_*'
 # Programs are linked again when this text changes.  It has checksums, because
 # dpkg gives an updated archive the date of its package, which may be long past.
 LINKED := $(strip $(LDFLAGS) $(LIBS) $(shell cksum $(filter %.a,$(LIBS)) < /dev/null))

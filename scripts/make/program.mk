@@ -20,9 +20,32 @@ $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 
 $(call object,$(wildcard core/*.c)): | build/gen/base/errors.h build/gen/wire.mk
-$(BIN): $(call object,$(wildcard core/*.c) $(foreach f,$(FOLDERS),$(SRC_$(f))))
+OBJECTS := $(call object,$(wildcard core/*.c) $(foreach f,$(FOLDERS),$(SRC_$(f))))
+
+# The program's link optimizes the files on the way of a Produce together.  With
+# all files, each link would take a minute.
+HOT := $(addprefix base/,arena array budget map mem str) \
+    $(addprefix wire/,batch% envelope reader record validate writer) \
+    $(addprefix gen/wire/,apis copies header parts produce receipts) \
+    $(addprefix io/loop/,call env flow loop watch) $(addprefix io/net/,block conn conn_about conn_in conn_out) \
+    $(addprefix storage/log/,flush% log log_append log_txn retain_core segment view) \
+    storage/files/epochs_core storage/producer/producer_state_core storage/wal/wal storage/wal/%_core \
+    metadata/model/topic_trie metadata/state/image \
+    $(addprefix cluster/replica/,replica replica_append replica_core replica_retain replica_role replicas) \
+    $(addprefix plugin/route/,cut_core delivery homes lane_host lane_host_effects lane_effects_core \
+        lane_client_core lane_part_core linger_core receipt_core route) \
+    $(addprefix server/api/,api authorize client_quota dispatch lookup produce produce_order)
+$(filter $(HOT:%=$(OBJ)/%.o),$(OBJECTS)): private TUNE += $(if $(LTO),$(LTO) -ffat-lto-objects)
+
+$(OUT)/stubs.o: scripts/make/stubs $(OBJECTS) $(OUT)/linked
+	@$< '$(LAZY)' $(OBJECTS) > $(@:.o=.s) && $(CC) -c -o $@ $(@:.o=.s)
+$(BIN): private LIBS := $(filter-out $(patsubst lib%.so,-l%,$(notdir $(LAZY))),$(LIBS))
+$(BIN): private LDFLAGS := $(filter-out -fno-lto,$(LDFLAGS))
+$(BIN): $(OBJECTS) $(if $(LAZY),$(OUT)/stubs.o) $(OUT)/linked
+	$(call link,$(LTO) $(if $(LAZY),$(LAZY_FLAGS)))
+# The same without stubs.  It tells the Debian package which libraries it needs.
+$(OUT)/tidemark-without-stubs: $(OBJECTS) $(OUT)/linked
 	$(call link)
-$(BIN): $(OUT)/linked
 $(OUT)/lib/%.a:
 	@mkdir -p $(@D) && rm -f $@ && ar rcs $@ $^
 $(OBJ)/%.o: core/%.c
@@ -33,7 +56,7 @@ $(OBJ)/gen/%.o: build/gen/%.c
 
 # The last step of `make deb`.
 .PHONY: debhelper
-debhelper: $(BIN)
+debhelper: $(BIN) $(OUT)/tidemark-without-stubs
 	@WEB_PACKAGES='$(if $(WEB_FILES),$(WEB_PACKAGES))' scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
 
 # The last step of `make static`.  A program for one's own use needs no licences.

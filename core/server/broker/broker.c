@@ -29,6 +29,7 @@
 #include "config/settings/settings_create.h"
 #include "plugin/view/view_skips.h"
 #include "config/settings/machine.h"
+#include "base/libraries.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -37,6 +38,7 @@
 enum {
     STOP_TWICE_MS = 1000,  /* a second signal means it only after so long */
     START_QUEUE_MS = 2000, /* in a cluster, clients wait so long for a start */
+    LIBRARIES_DELAY_MS = 200,
     PARENT_CHECK_MS = 100,
     PRODUCER_ID_BLOCK = 1000,
 };
@@ -52,6 +54,12 @@ void broker_failed(void *arg, const struct why *why)
     }
     fflush(NULL);
     _exit(1);
+}
+
+static void broker_load_libraries(struct env_timer *timer)
+{
+    (void)timer;
+    libraries_load();
 }
 
 /* Tells people and the service manager that clients are served. */
@@ -118,6 +126,9 @@ static void broker_serve_clients(struct server *server)
                   &server->counts[0]);
     broker_count_topics(server);
     broker_tell_ready(server);
+    server->libraries_timer.fire = broker_load_libraries;
+    env_timer_set(loop_env(loops_at(server->loops, 0)),
+                  &server->libraries_timer, LIBRARIES_DELAY_MS);
     if (server->has_handed_over) { /* a stop began while it started */
         broker_stop_clients(server);
     }

@@ -76,6 +76,7 @@ struct server {
     struct timespec begun;
     struct env_timer start_timer;
     struct env_timer parent_timer;
+    struct env_timer libraries_timer;
     bool stopping;
     bool has_handed_over;
     int64_t stop_begun_ms;

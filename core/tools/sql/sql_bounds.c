@@ -10,6 +10,7 @@
 #include "base/must.h"
 #include "base/units.h"
 #include "config/settings/machine.h"
+#include "base/libraries.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -107,6 +108,7 @@ void sql_bounds_limit_memory(int64_t bytes)
     FILE *file = fopen("/proc/self/statm", "re");
     struct rlimit limit;
 
+    libraries_load();
     (void)sql_bounds_default_memory(); /* before our own limit lowers it */
     if (file == NULL) {
         return;
