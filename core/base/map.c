@@ -158,7 +158,8 @@ static void map_rehash(struct map *map)
 
 void *map_find(const struct map *map, struct str key)
 {
-    struct map_slot *slot = map_slot_find(map, key, map_hash(key));
+    struct map_slot *slot =
+        map->count == 0 ? NULL : map_slot_find(map, key, map_hash(key));
 
     return slot == NULL ? NULL : slot->value;
 }

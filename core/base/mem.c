@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { MEM_SMALL_BYTES = 1024 };
+
 /* malloc(0) may give NULL, which would read as "no memory". */
 static void *mem_must(void *ptr)
 {
@@ -22,9 +24,16 @@ void *mem_alloc(size_t bytes)
     return mem_must(malloc(MAX(bytes, 1)));
 }
 
+/* Before version 2.41, glibc's calloc() skips the thread's cache of small
+ * blocks. Without `volatile`, the compiler would call calloc() again. */
 void *mem_zalloc(size_t bytes)
 {
-    return mem_must(calloc(1, MAX(bytes, 1)));
+    if (bytes <= MEM_SMALL_BYTES) {
+        void *volatile block = mem_alloc(bytes);
+
+        return memset(block, 0, bytes);
+    }
+    return mem_must(calloc(1, bytes));
 }
 
 void *mem_realloc(void *ptr, size_t bytes)

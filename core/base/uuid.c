@@ -47,16 +47,6 @@ bool uuid_succeeds(struct uuid later, struct uuid earlier)
            steps > 0 && steps <= INT8_MAX;
 }
 
-bool uuid_is_zero(struct uuid uuid)
-{
-    return uuid_eq(uuid, (struct uuid){{0}});
-}
-
-bool uuid_eq(struct uuid a, struct uuid b)
-{
-    return memcmp(a.bytes, b.bytes, sizeof(a.bytes)) == 0;
-}
-
 int uuid_cmp(struct uuid a, struct uuid b)
 {
     return memcmp(a.bytes, b.bytes, sizeof(a.bytes));

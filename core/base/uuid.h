@@ -2,6 +2,7 @@
 #ifndef BASE_UUID_H
 #define BASE_UUID_H
 
+#include "base/bytes.h"
 #include "base/str.h"
 
 struct uuid {
@@ -19,8 +20,19 @@ bool uuid_is_usable(struct uuid uuid);
 struct uuid uuid_successor(struct uuid old, struct uuid random);
 /* Whether `later` came from `earlier` by 1 to 127 such steps. */
 bool uuid_succeeds(struct uuid later, struct uuid earlier);
-bool uuid_is_zero(struct uuid uuid);
-bool uuid_eq(struct uuid a, struct uuid b);
+
+/* Each batch compares several ids, so this avoids a call of memcmp(). */
+static inline bool uuid_eq(struct uuid a, struct uuid b)
+{
+    return bytes_get_u64(a.bytes) == bytes_get_u64(b.bytes) &&
+           bytes_get_u64(a.bytes + 8) == bytes_get_u64(b.bytes + 8);
+}
+
+static inline bool uuid_is_zero(struct uuid uuid)
+{
+    return uuid_eq(uuid, (struct uuid){{0}});
+}
+
 /* As memcmp(). */
 int uuid_cmp(struct uuid a, struct uuid b);
 void uuid_text(struct uuid uuid, char text[UUID_TEXT_BYTES]);

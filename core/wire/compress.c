@@ -43,7 +43,7 @@
 #include <zstd_errors.h>
 
 enum {
-    OUTPUT_BYTES_MIN = 4096,
+    OUTPUT_BYTES_MIN = 1024,
     OUTPUT_BYTES_CHARGED = 1 << 20, /* at a time, whatever the budget says */
     GZIP_WINDOW_BITS = 15 + 16,     /* zlib: 16 more means the gzip format */
     GZIP_MEMORY_LEVEL = 8,

@@ -155,11 +155,13 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->view_definition = topic_keep_text(&room, parts->view_definition);
     atomic_init(&topic->parsed, NULL);
     topic->partitions = room.partitions;
+    topic->writable_count = 0;
     topic->partitions_count = parts->partitions_count;
     for (int32_t i = 0; i < parts->partitions_count; i++) {
         struct topic_partition *p = &room.partitions[i];
 
         *p = parts->partitions[i];
+        topic->writable_count += topic_partition_is_writable(p);
         p->replicas = topic_keep_numbers(&room, p->replicas, p->replicas_count);
         p->isr = topic_keep_numbers(&room, p->isr, p->isr_count);
         p->elr = topic_keep_numbers(&room, p->elr, p->elr_count);

@@ -124,6 +124,7 @@ struct topic_parsed {
 struct topic {
     _Atomic uint32_t refs; /* private */
     int32_t partitions_count;
+    int32_t writable_count; /* of them: see topic_partition_is_writable() */
     int32_t overrides_count;
     /* The plugin that places its records; NULL: it never had one. */
     const struct attachment *partitioner;
@@ -147,6 +148,12 @@ struct topic {
     struct str view_definition; /* in the form of view/view_write.h */
     struct topic_parsed *_Atomic parsed; /* set once; freed with the topic */
 };
+
+/* Whether it has a leader and enough in-sync replicas. */
+static inline bool topic_partition_is_writable(const struct topic_partition *p)
+{
+    return p->leader >= 0 && p->isr_count >= p->min_insync;
+}
 
 /* A view has no partitions, configs or lanes, and its settings mean nothing.
  * topics_resolve() and image_resolve() give the topic that has them. */

@@ -27,9 +27,13 @@ static uint64_t image_name_hash(struct str name)
     return map_hash(name);
 }
 
+/* Brokers draw the ids at random, so the hash needs no secret. */
 static uint64_t image_id_hash(const struct uuid *id)
 {
-    return map_hash(str_sub(id->bytes, sizeof(id->bytes)));
+    uint64_t hash = (bytes_get_u64(id->bytes) ^ bytes_get_u64(id->bytes + 8)) *
+                    UINT64_C(0x9e3779b97f4a7c15);
+
+    return hash ^ hash >> 32;
 }
 
 static bool image_name_matches(const struct topic *topic, const void *arg)

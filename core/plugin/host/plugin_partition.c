@@ -34,10 +34,9 @@ static int plugin_index_missing(lua_State *lua)
     return run->batch->is_strict ? luaL_error(lua, "%s", PLUGIN_ZERO_INDEX) : 0;
 }
 
-/* Pushes an empty list with room for so many partitions. */
-static void plugin_push_list(lua_State *lua, int32_t count)
+/* Lets the list at the top report a read of index 0. */
+static void plugin_guard_list(lua_State *lua)
 {
-    lua_createtable(lua, count, 0);
     lua_createtable(lua, 0, 1);
     lua_pushcfunction(lua, plugin_index_missing);
     lua_setfield(lua, -2, "__index");
@@ -48,9 +47,10 @@ static void plugin_push_list(lua_State *lua, int32_t count)
  * have written to it. */
 static bool plugin_is_all(lua_State *lua, int32_t count)
 {
+    bool is_intact = vm_list_is_intact(vm_of(lua), count);
     bool is_all = true;
 
-    for (int32_t i = 0; i < count && is_all; i++) {
+    for (int32_t i = 0; !is_intact && i < count && is_all; i++) {
         lua_rawgeti(lua, -1, i + 1);
         is_all = lua_isinteger(lua, -1) && lua_tointeger(lua, -1) == i;
         lua_pop(lua, 1);
@@ -69,12 +69,10 @@ static void plugin_push_all(lua_State *lua, struct plugin *plugin,
         }
         lua_pop(lua, 1);
     }
-    plugin_push_list(lua, count);
-    for (int32_t i = 0; i < count; i++) {
-        lua_pushinteger(lua, i);
-        lua_rawseti(lua, -2, i + 1);
-    }
     luaL_unref(lua, LUA_REGISTRYINDEX, plugin->all_ref);
+    plugin->all_ref = LUA_NOREF;
+    vm_push_list(lua, count);
+    plugin_guard_list(lua);
     lua_pushvalue(lua, -1);
     plugin->all_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
 }
@@ -88,7 +86,8 @@ static void plugin_push_available(lua_State *lua,
         lua_pushvalue(lua, all);
         return;
     }
-    plugin_push_list(lua, batch->partitions);
+    lua_createtable(lua, batch->partitions, 0);
+    plugin_guard_list(lua);
     for (int32_t i = 0, count = 0; i < batch->partitions; i++) {
         if (batch->available[i]) {
             lua_pushinteger(lua, i);

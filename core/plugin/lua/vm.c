@@ -26,6 +26,7 @@
 enum {
     VM_HOOK_INSTRUCTIONS = 1000,
     VM_GROWTH = 4, /* between collections; measured: garbage is short-lived */
+    VM_LIST_MIN = 32,
     VM_MERGE_BYTES = 512 << 10,
     VM_SETUP_NS = 1000000000,    /* the full budget for setup */
     VM_SETUP_REFILL_NS = 500000, /* each watched call adds this to it */
@@ -72,6 +73,9 @@ static void *vm_allocate(void *ud, void *ptr, size_t old_bytes, size_t bytes)
     size_t held = ptr == NULL ? 0 : old_bytes;
     size_t total;
 
+    if (ptr == vm->list_block) {
+        vm->list_block = NULL;
+    }
     if (bytes == 0) {
         vm->used_bytes -= held;
         mem_free(ptr);
@@ -84,7 +88,43 @@ static void *vm_allocate(void *ud, void *ptr, size_t old_bytes, size_t bytes)
         return NULL;
     }
     vm->used_bytes = total;
+    if (vm->awaits_list && ptr == NULL && bytes >= vm->list_bytes) {
+        vm->awaits_list = false;
+        vm->list_bytes = bytes;
+        vm->list_block = ptr = mem_zalloc(bytes);
+        return ptr;
+    }
     return ptr == NULL ? mem_alloc(bytes) : mem_realloc(ptr, bytes);
+}
+
+/* Lua keeps the elements in one block. With VM_LIST_MIN of them, that is larger
+ * than the table itself. */
+void vm_push_list(lua_State *lua, int32_t count)
+{
+    struct vm *vm = vm_of(lua);
+
+    mem_free(vm->list_copy);
+    vm->list_copy = NULL;
+    vm->list_block = NULL;
+    vm->list_bytes = (size_t)count * sizeof(lua_Integer);
+    vm->list_count = count;
+    vm->awaits_list = count >= VM_LIST_MIN;
+    lua_createtable(lua, count, 0);
+    vm->awaits_list = false;
+    for (int32_t i = 0; i < count; i++) {
+        lua_pushinteger(lua, i);
+        lua_rawseti(lua, -2, i + 1);
+    }
+    if (vm->list_block != NULL) {
+        vm->list_copy = mem_dup(vm->list_block, vm->list_bytes);
+    }
+}
+
+bool vm_list_is_intact(const struct vm *vm, int32_t count)
+{
+    return count == vm->list_count && vm->list_block != NULL &&
+           vm->list_copy != NULL &&
+           memcmp(vm->list_block, vm->list_copy, vm->list_bytes) == 0;
 }
 
 void vm_collect(struct vm *vm)
@@ -301,6 +341,8 @@ enum err vm_open(struct vm *vm, size_t limit_bytes, int limit_ms,
 
 void vm_close(struct vm *vm)
 {
+    mem_free(vm->list_copy);
+    vm->list_copy = NULL;
     if (vm->lua != NULL) {
         vm->collect_bytes = SIZE_MAX; /* a closing state takes no hook */
         lua_close(vm->lua);

@@ -30,6 +30,13 @@ struct vm {
     bool is_due;          /* a collection waits for the next safe point */
     bool has_collected;   /* for the current input */
     bool was_full;        /* this call was refused memory */
+    /* The block with the elements of the watched list; NULL: Lua has moved it.
+     */
+    const void *list_block;
+    char *list_copy;
+    size_t list_bytes;
+    int32_t list_count;
+    bool awaits_list; /* the next block of at least list_bytes is that one */
     struct allowance_use time;
     int64_t setup_ns; /* left for vm_call_setup() */
     bool is_counting; /* a hook reads the clock, in place of the watchdog */
@@ -46,6 +53,13 @@ MUST_USE enum err vm_open(struct vm *vm, size_t limit_bytes, int limit_ms,
                           struct why *why);
 /* vm: zero is accepted. */
 void vm_close(struct vm *vm);
+
+/* Tells quickly whether a script has written to a long list of numbers. A state
+ * watches one list. vm_push_list() pushes it, with the numbers from 0 to
+ * count - 1. MAY_LJMP. */
+void vm_push_list(lua_State *lua, int32_t count);
+/* True: it still begins with so many of them. False: it may not. */
+bool vm_list_is_intact(const struct vm *vm, int32_t count);
 
 /* Runs body(lua) with arg as its light userdata at index 1, protected: this is
  * the only way in. The first call sets the deadline, for all calls.

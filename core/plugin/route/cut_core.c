@@ -10,6 +10,7 @@
  * offsets from 0. */
 #include "plugin/route/cut_core.h"
 
+#include "base/mem.h"
 #include "base/must.h"
 
 enum {
@@ -35,7 +36,7 @@ int32_t cut_group(const struct cut_plan *plan, struct arena *arena,
 {
     const int32_t *homes = plan->homes;
     int32_t slots = plan->partitions - CUT_DEAD_LETTER;
-    int32_t *numbers = arena_array(arena, (size_t)slots, sizeof(int32_t));
+    int32_t *numbers = mem_zalloc((size_t)slots * sizeof(int32_t));
     int32_t *number_of = numbers - CUT_DEAD_LETTER; /* by home, from 1 */
     struct receipt_part *parts =
         arena_array(arena, (size_t)MIN(slots, plan->count), sizeof(*parts));
@@ -65,6 +66,7 @@ int32_t cut_group(const struct cut_plan *plan, struct arena *arena,
             cut_extend(&parts[number_of[homes[i]] - 1], i);
         }
     }
+    mem_free(numbers);
     *out = parts;
     return count;
 }
@@ -241,8 +243,8 @@ enum err cut_parts(const struct cut_source *source,
                    struct arena *arena, struct str *out)
 {
     struct batch_options options = BATCH_OPTIONS;
-    struct batch_builder *builders =
-        arena_array(arena, (size_t)count, sizeof(builders[0]));
+    struct arena scratch = {.budget = arena->budget};
+    struct batch_builder *builders;
     size_t records = (size_t)MAX(source->payload_header.record_count, 1);
     enum err err = ERR_NONE;
 
@@ -252,6 +254,7 @@ enum err cut_parts(const struct cut_source *source,
         return source->header.bytes > source->batch_bytes_max ? ERR_TOO_LARGE
                                                               : ERR_NONE;
     }
+    builders = arena_array(&scratch, (size_t)count, sizeof(builders[0]));
     options.level = source->keep_codec ? source->level : COMPRESS_LEVEL_DEFAULT;
     for (int32_t i = 0; i < count; i++) {
         if (cut_is_needed(&parts[i])) {
@@ -262,14 +265,16 @@ enum err cut_parts(const struct cut_source *source,
                                    CUT_SPARE_BYTES);
         }
     }
-    cut_distribute(source, parts,
-                   cut_assign(parts, count, source->header.record_count, arena),
-                   builders);
+    cut_distribute(
+        source, parts,
+        cut_assign(parts, count, source->header.record_count, &scratch),
+        builders);
     for (int32_t i = 0; !err && i < count; i++) {
         if (cut_is_needed(&parts[i])) {
             err = cut_finish(source, &builders[i], &out[i]);
         }
     }
+    arena_reset(&scratch);
     return err;
 }
 

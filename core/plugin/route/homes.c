@@ -1,19 +1,24 @@
 /* homes.c - brings the parts of one lane to the leaders of their homes.
  *
  * A timer watches the homes that are paused or wait for another broker. It
- * notices new leaders and ends pauses, and does not run otherwise. */
+ * notices new leaders and ends pauses, and does not run otherwise.
+ *
+ * A topic has as many homes as the square of its partitions. So a home is in
+ * memory only while it has parts in flight, or until a success after a failure.
+ */
 #include "plugin/route/homes.h"
 
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/trace.h"
 
 enum {
     HOMES_WATCH_MS = 25,       /* also the first pause */
     HOMES_PAUSE_MS_MAX = 1000, /* pauses double up to this */
+    HOMES_BUCKETS_MIN = 8,
 };
 
 struct home {
+    struct home *next; /* in its bucket */
     struct homes *homes;
     struct receipt_home address;
     struct delivery_target to; /* of the parts in flight, or of the last */
@@ -26,7 +31,10 @@ struct home {
 
 struct homes {
     struct homes_options options;
-    struct map all; /* by address */
+    struct home **buckets;  /* by partition */
+    uint32_t buckets_count; /* a power of two */
+    uint32_t count;
+    struct home *checked; /* by the timer just now; may be NULL */
     struct list watched;
     struct env_timer timer;
 };
@@ -43,6 +51,49 @@ const struct topic *homes_find_dead_letters(const struct image *image,
         str_is_null(name) ? NULL : image_find_topic(image, name);
 
     return found != NULL && partition < found->partitions_count ? found : NULL;
+}
+
+/* The link to the home, or the null link at the end of its bucket. */
+static struct home **homes_find(const struct homes *homes,
+                                struct receipt_home address)
+{
+    struct home **at = &homes->buckets[(uint32_t)address.partition &
+                                       (homes->buckets_count - 1)];
+
+    while (*at != NULL && !receipt_home_eq((*at)->address, address)) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+static void homes_grow(struct homes *homes)
+{
+    struct home **old = homes->buckets;
+    uint32_t old_count = homes->buckets_count;
+
+    homes->buckets_count = MAX(2 * old_count, (uint32_t)HOMES_BUCKETS_MIN);
+    homes->buckets = mem_zalloc(homes->buckets_count * sizeof(struct home *));
+    for (uint32_t i = 0; i < old_count; i++) {
+        while (old[i] != NULL) {
+            struct home *home = old[i];
+
+            old[i] = home->next;
+            home->next = NULL;
+            *homes_find(homes, home->address) = home;
+        }
+    }
+    mem_free(old);
+}
+
+static void home_forget_maybe(struct home *home)
+{
+    if (home != NULL && list_is_empty(&home->flight) && !home->is_paused &&
+        home->pause_ms == 0 && home != home->homes->checked) {
+        *homes_find(home->homes, home->address) = home->next;
+        home->homes->count--;
+        list_remove(&home->watched);
+        mem_free(home);
+    }
 }
 
 /* The home's leader according to the metadata; -1 if it has none, or if this
@@ -131,7 +182,12 @@ static void homes_check(struct env_timer *timer)
     list_init(&due);
     list_move(&homes->watched, &due);
     while ((node = list_pop(&due)) != NULL) {
-        home_check(container_of(node, struct home, watched));
+        struct home *home = container_of(node, struct home, watched);
+
+        homes->checked = home;
+        home_check(home);
+        homes->checked = NULL;
+        home_forget_maybe(home);
     }
 }
 
@@ -149,6 +205,7 @@ static void homes_delivered(struct delivery *delivery)
     } else if (home != NULL && part->result == LANE_PART_STORED) {
         home->pause_ms = 0;
     }
+    home_forget_maybe(home);
     part->done(part);
 }
 
@@ -172,6 +229,7 @@ static void homes_probed(struct delivery *delivery)
             home_pause(home);
         }
     }
+    home_forget_maybe(home);
     part->done(part);
 }
 
@@ -186,8 +244,8 @@ static void homes_written(struct delivery *delivery)
 static struct home *homes_find_or_add(struct homes *homes,
                                       struct receipt_home address)
 {
-    struct str key = str_sub(&address, sizeof(address));
-    struct home *home = map_find(&homes->all, key);
+    struct home **at = homes_find(homes, address);
+    struct home *home = *at;
 
     if (home == NULL) {
         home = MEM_NEW(struct home);
@@ -195,7 +253,10 @@ static struct home *homes_find_or_add(struct homes *homes,
         home->address = address;
         list_init(&home->flight);
         list_init(&home->watched);
-        (void)map_put(&homes->all, key, home);
+        *at = home;
+        if (++homes->count > homes->buckets_count) {
+            homes_grow(homes);
+        }
     }
     return home;
 }
@@ -241,8 +302,7 @@ static void home_deliver(struct home *home, struct homes_part *part)
 void homes_release_own(struct homes *homes)
 {
     struct receipt_home address = {.partition = homes->options.lane.partition};
-    struct home *own =
-        map_find(&homes->all, str_sub(&address, sizeof(address)));
+    struct home *own = *homes_find(homes, address);
 
     if (own != NULL && !list_is_empty(&own->flight) &&
         delivery_is_lingering(
@@ -255,15 +315,16 @@ void homes_release_own(struct homes *homes)
 void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part)
 {
-    struct home *home = homes_find_or_add(homes, address);
     bool is_own = uuid_is_zero(address.topic) &&
                   address.partition == homes->options.lane.partition;
     bool is_urgent = is_own && !part->is_one_of_many;
     struct delivery_target to;
+    struct home *home;
 
     if (is_urgent) {
         homes_release_own(homes);
     }
+    home = homes_find_or_add(homes, address);
     if (!home_locate(home, &to)) {
         if (!uuid_is_zero(address.topic)) {
             trace(TRACE_WARN, "discarded dead letters that were on their way "
@@ -324,6 +385,7 @@ struct homes *homes_open(const struct homes_options *options)
     homes->options = *options;
     homes->timer.fire = homes_check;
     list_init(&homes->watched);
+    homes_grow(homes);
     return homes;
 }
 
@@ -343,15 +405,17 @@ static void home_free(struct home *home)
 void homes_close(struct homes *homes)
 {
     const struct route *route = homes->options.route;
-    struct str key;
-    void *home;
-    size_t at = 0;
 
     env_timer_stop(homes->options.env, &homes->timer);
-    while (map_next(&homes->all, &at, &key, &home)) {
-        home_free(home);
+    for (uint32_t i = 0; i < homes->buckets_count; i++) {
+        while (homes->buckets[i] != NULL) {
+            struct home *home = homes->buckets[i];
+
+            homes->buckets[i] = home->next;
+            home_free(home);
+        }
     }
-    map_fini(&homes->all);
+    mem_free(homes->buckets);
     mem_free(homes);
     delivery_release(route);
 }

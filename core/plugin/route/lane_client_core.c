@@ -38,8 +38,6 @@ void lane_batch_free(struct lane_batch *batch)
 {
     list_remove(&batch->node);
     mem_free(batch->parts);
-    mem_free(batch->states);
-    mem_free(batch->runs);
     mem_free(batch->memo);
     mem_free(batch);
 }
@@ -325,12 +323,13 @@ static void lane_client_advance(struct lane *lane, struct lane_client *client,
     }
 }
 
-/* Remembers the sequences of stored batches, before these are dropped. */
+/* Remembers the sequences of stored batches, before these are dropped. Their
+ * parts go at once: a retry needs only the sequences. */
 static void lane_client_note_stored(struct lane_client *client)
 {
     list_each(node, &client->batches)
     {
-        const struct lane_batch *batch = lane_batch_of(node);
+        struct lane_batch *batch = lane_batch_of(node);
 
         if (batch->epoch != client->epoch) {
             continue;
@@ -339,6 +338,12 @@ static void lane_client_note_stored(struct lane_client *client)
             break;
         }
         sequence_run_add(&client->stored, batch->base_sequence, batch->count);
+        if (batch->parts != NULL && batch->source == NULL) {
+            mem_free(batch->parts);
+            batch->parts = NULL;
+            batch->states = NULL;
+            batch->parts_count = batch->done = 0;
+        }
     }
 }
 
@@ -359,6 +364,12 @@ static int32_t lane_stream_place(const struct lane_client *client,
     int32_t low = 0;
     int32_t high = client->streams_count;
 
+    /* A client that spreads its keys soon has a stream for each partition. */
+    *found = home.partition >= 0 && home.partition < high &&
+             receipt_home_eq(client->streams[home.partition].now.home, home);
+    if (*found) {
+        return home.partition;
+    }
     while (low < high) {
         int32_t middle = (low + high) / 2;
         const struct receipt_home *at = &client->streams[middle].now.home;
@@ -376,7 +387,6 @@ static int32_t lane_stream_place(const struct lane_client *client,
             high = middle;
         }
     }
-    *found = false;
     return low;
 }
 

@@ -4,6 +4,9 @@
 #include "base/array.h"
 #include "base/mem.h"
 
+/* Each lane of a wide topic would otherwise keep room for all partitions. */
+enum { LANE_EFFECTS_KEPT = 16 };
+
 struct lane_effect *lane_effect(struct lane_effects *out,
                                 enum lane_effect_kind kind,
                                 struct lane_request *request)
@@ -21,6 +24,9 @@ struct lane_effect *lane_effect(struct lane_effects *out,
 
 void lane_effects_clear(struct lane_effects *effects)
 {
+    if (effects->capacity > LANE_EFFECTS_KEPT) {
+        lane_effects_fini(effects);
+    }
     effects->count = 0;
     arena_reset(&effects->arena);
 }

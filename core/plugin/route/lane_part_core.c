@@ -18,23 +18,25 @@ struct lane_numbers {
 void lane_parts_set(struct lane_batch *batch, const struct receipt_part *parts,
                     int32_t count)
 {
+    struct receipt_run *run;
     size_t runs = 0;
     int64_t records = 0;
 
     for (int32_t i = 0; i < count; i++) {
         runs += (size_t)parts[i].runs_count;
     }
-    batch->parts = mem_zalloc((size_t)count * sizeof(*batch->parts));
-    batch->states = mem_zalloc((size_t)count * sizeof(*batch->states));
-    batch->runs = mem_zalloc(runs * sizeof(*batch->runs));
+    batch->parts = mem_alloc(
+        (size_t)count * (sizeof(*batch->parts) + sizeof(*batch->states)) +
+        runs * sizeof(*run));
+    batch->states = (void *)(batch->parts + count);
+    run = (void *)(batch->states + count);
     batch->parts_count = count;
-    runs = 0;
     for (int32_t i = 0; i < count; i++) {
         struct receipt_part *part = &batch->parts[i];
 
         *part = parts[i];
-        part->runs = batch->runs + runs;
-        runs += (size_t)part->runs_count;
+        part->runs = run;
+        run += part->runs_count;
         part->count = part->is_stored ? part->count : 0;
         for (int32_t k = 0, end = 0; k < part->runs_count; k++) {
             part->runs[k] = parts[i].runs[k];
@@ -123,8 +125,6 @@ static void lane_parts_finish_maybe(struct lane_batch *batch)
 {
     if (batch->done == batch->parts_count) {
         batch->is_stored = true;
-        mem_free(batch->runs);
-        batch->runs = NULL;
         lane_batch_set_memo(batch, STR_NULL);
     }
 }

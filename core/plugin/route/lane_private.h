@@ -83,17 +83,16 @@ struct lane_batch {
     int64_t generation;
     struct lane_request *source; /* whose bytes are in use; NULL: nobody's */
     struct list waiting;         /* requests to be answered */
-    struct receipt_part *parts;  /* in one block with states */
+    struct receipt_part *parts;  /* in one block with states and runs */
     struct lane_part *states;
     int32_t parts_count;
-    int32_t missing;          /* parts that are */
-    int32_t holes;            /* of these, as counted in client->holes */
-    int32_t presumed;         /* parts that are */
-    int32_t moving;           /* parts that are HELD, QUEUED or SENT */
-    int32_t there;            /* parts that are */
-    int32_t done;             /* parts that are */
-    struct receipt_run *runs; /* of all parts */
-    char *memo;               /* until all parts are stored */
+    int32_t missing;  /* parts that are */
+    int32_t holes;    /* of these, as counted in client->holes */
+    int32_t presumed; /* parts that are */
+    int32_t moving;   /* parts that are HELD, QUEUED or SENT */
+    int32_t there;    /* parts that are */
+    int32_t done;     /* parts that are */
+    char *memo;       /* until all parts are stored */
     size_t memo_bytes;
 };
 

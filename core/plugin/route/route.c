@@ -8,7 +8,11 @@
 #include "plugin/route/delivery.h"
 #include "plugin/route/lane_host.h"
 
+/* About so much memory keeps track of a batch, and of each of its parts. */
+enum { ROUTE_BATCH_BYTES = 8 << 10, ROUTE_PART_BYTES = 1 << 10 };
+
 struct route {
+    struct budget weights; /* of the unanswered batches */
     struct route_options options;
     struct delivery_loop *loops[LOOPS_MAX];
 };
@@ -18,6 +22,7 @@ struct route *route_open(const struct route_options *options)
     struct route *route = MEM_NEW(struct route);
 
     route->options = *options;
+    budget_init(&route->weights, ROUTE_CROWDED_BYTES);
     for (size_t i = 0; i < LOOPS_MAX; i++) {
         route->loops[i] = delivery_loop_new(route);
     }
@@ -115,11 +120,31 @@ static void route_returned(struct call *call)
 {
     struct route_append *append = container_of(call, struct route_append, call);
 
+    budget_give(&append->route->weights, append->weight);
     append->done(append);
+}
+
+bool route_is_crowded(struct route *route)
+{
+    return budget_is_over(&route->weights);
+}
+
+/* The records count twice: unpacked, and in their parts. */
+static uint64_t route_weigh(const struct route_append *append)
+{
+    int32_t parts = topic_has_partitioner(append->topic)
+                        ? MIN(append->source.header.record_count,
+                              append->topic->partitions_count)
+                        : 1;
+
+    return ROUTE_BATCH_BYTES + (uint64_t)parts * ROUTE_PART_BYTES +
+           2 * append->source.payload.len;
 }
 
 void route_append(struct route_append *append)
 {
+    append->weight = route_weigh(append);
+    budget_charge(&append->route->weights, append->weight);
     append->err = ERR_NONE;
     append->refusal = (struct refusal){0};
     append->moved = false;

@@ -74,6 +74,7 @@ struct route_append {
 
     struct call call;                /* private from here on */
     struct gate_admission admission; /* its serial is 0 without a gate */
+    uint64_t weight;                 /* see route_is_crowded() */
     int64_t arrived_ms;
     int64_t deadline_ms;
     struct list node;
@@ -84,5 +85,11 @@ struct route_append {
  * lane_arrive(), what the plugin's on_error says; ERR_REQUEST_TIMED_OUT: the
  * batch goes on, and a retry will hear what became of it. */
 void route_append(struct route_append *append);
+/* Any loop. Whether the unanswered batches of all lanes may need more than
+ * ROUTE_CROWDED_BYTES, if each is split into as many parts as it can have. A
+ * connection should then wait for its answer before it starts another request.
+ */
+enum { ROUTE_CROWDED_BYTES = 16 << 20 };
+bool route_is_crowded(struct route *route);
 
 #endif

@@ -115,17 +115,18 @@ static bool sift_all_stay(const struct sift *sift)
 static const bool *sift_find_available(struct sift *sift)
 {
     const struct topic *topic = sift->job->topic;
-    bool *available = arena_array(&sift->arena, (size_t)topic->partitions_count,
-                                  sizeof(bool));
-    int32_t count = 0;
+    bool *available;
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const struct topic_partition *p = &topic->partitions[i];
-
-        available[i] = p->leader >= 0 && p->isr_count >= p->min_insync;
-        count += available[i];
+    if (topic->writable_count == 0 ||
+        topic->writable_count == topic->partitions_count) {
+        return NULL;
     }
-    return count == 0 || count == topic->partitions_count ? NULL : available;
+    available = arena_array(&sift->arena, (size_t)topic->partitions_count,
+                            sizeof(bool));
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        available[i] = topic_partition_is_writable(&topic->partitions[i]);
+    }
+    return available;
 }
 
 /* Errors: for the client, if the partitioner rejected records. */

@@ -395,7 +395,8 @@ static enum flow_verdict produce_append(struct flow *flow)
         }
         p->pending++;
         if (part->lane != NULL) {
-            if (replica_is_full(part->lane->append.replica)) {
+            if (replica_is_full(part->lane->append.replica) ||
+                route_is_crowded(part->lane->append.route)) {
                 conn_run_alone(p->r->request);
             }
             part->lane->append.done = produce_lane_done;

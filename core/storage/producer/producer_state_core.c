@@ -11,6 +11,7 @@
 
 enum {
     PRODUCER_STATE_SLOTS_MIN = 16,
+    PRODUCER_STATE_PARTS_USUAL = 6, /* that a home takes in one turn */
 };
 
 /* A batch that was taken, and what was known of its producer before. */
@@ -504,6 +505,10 @@ void producer_state_take(struct producer_state *state,
         return;
     }
     entry = producer_state_entry(state, batch->producer_id);
+    if (state->taken == NULL && lane_id_is(batch->producer_id)) {
+        state->taken_capacity = PRODUCER_STATE_PARTS_USUAL;
+        state->taken = mem_alloc(state->taken_capacity * sizeof(*taken));
+    }
     taken = ARRAY_PUSH(NULL, state->taken, state->taken_count,
                        state->taken_capacity);
     taken->batch = *batch;
