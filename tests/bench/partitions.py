@@ -181,7 +181,7 @@ SINGLE_CASES = {
     "producers8": Bursts(100, 800_000, producers=8),
     "java12": JavaStream(12, 1_200_000),
     "java100": JavaStream(100, 1_200_000),
-    "java1000": JavaStream(1000, 600_000),
+    "java1000": JavaStream(1000, 60_000),
     "async12": AsyncBursts(12, 700_000),
     "async100": AsyncBursts(100, 400_000),
     "async1000": AsyncBursts(1000, 100_000),

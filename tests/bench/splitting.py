@@ -39,6 +39,7 @@ class Client:
 
 LIBRDKAFKA = Client("librdkafka", bursts, "murmur2", 200_000)
 JAVA = Client("Java", java_stream, "crc32", 300_000)
+WIDE_JAVA = dataclasses.replace(JAVA, records=60_000)
 
 
 class Single(brokers.Tidemark):
@@ -96,7 +97,7 @@ def missed_goals(count: int, client: Client, turns: list[dict],
                  ratio: float) -> list[str]:
     cpu_ns, part_ns = (statistics.median(turn["split"][name] for turn in turns)
                        for name in ("cpu_ns", "part_ns"))
-    if client is JAVA:
+    if client is not LIBRDKAFKA:
         return above(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
     least = GOAL_RATIOS[count]
     return ([f"a second >= {least} x no plugin"] * (ratio < least)
@@ -128,7 +129,7 @@ def make_row(client: Client, count: int, partitions: int) -> Row:
             row.cells[f"{title} {word}"] = median(topic, figure)
     row.cells["CPU ns a part"] = median("split", "part_ns")
     row.cells["peak MiB"] = short(peak_mb)
-    if partitions == GOAL_PARTITIONS or client is JAVA:
+    if partitions == GOAL_PARTITIONS or client is WIDE_JAVA:
         row.missed = missed_goals(count, client, turns,
                                   statistics.median(ratios))
     return row

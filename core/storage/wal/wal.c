@@ -32,6 +32,7 @@ enum {
     WAL_CHECKPOINT_WIDTH = 4,
     WAL_CHECKPOINT_SHARED_WIDTH = 1024, /* if they share barriers */
     WAL_RETRY_MS = 200,
+    WAL_POINTS_MS = 50, /* points without batches wait so long for a sync */
     /* A flipped bit must not bring obsolete records back. */
     WAL_FORGET_COPIES = 2,
 };
@@ -65,6 +66,7 @@ struct wal {
     struct env_task task;
     struct env_timer timer;  /* looks whether a checkpoint is due */
     struct env_timer retry;  /* of a discard */
+    struct env_timer points; /* ends their wait */
     struct list queued;      /* wal_member.queued */
     struct list syncing;     /* wal_member.syncing */
     struct list current;     /* wal_member.current */
@@ -76,6 +78,7 @@ struct wal {
     int direct_count;
     bool is_busy;
     bool is_timer_set;
+    bool is_queue_due;
     bool wants_checkpoint;
     bool has_checkpoint;
     bool delays_discard;
@@ -249,6 +252,11 @@ static uint8_t *wal_queue(struct wal_member *member, struct wal_record *record)
     }
     wal_record_encode(record, queue->bytes + at);
     wal_policy_note(&wal->policy, queue->count - at, env_now_ms(wal->env));
+    if (record->kind == WAL_FORGET || record->batches.len > 0) {
+        wal->is_queue_due = true;
+    } else if (list_is_empty(&wal->queued)) {
+        env_timer_set(wal->env, &wal->points, WAL_POINTS_MS);
+    }
     if (list_is_empty(&member->queued)) {
         list_push(&wal->queued, &member->queued);
     }
@@ -445,6 +453,14 @@ static void wal_retry_fire(struct env_timer *timer)
 
 /* ---- the job ---- */
 
+static void wal_points_fire(struct env_timer *timer)
+{
+    struct wal *wal = container_of(timer, struct wal, points);
+
+    wal->is_queue_due = !list_is_empty(&wal->queued);
+    env_soon(wal->env, &wal->task);
+}
+
 /* On a disk thread. */
 static void wal_job_run(struct work *work)
 {
@@ -519,6 +535,7 @@ static void wal_job_begin(struct work *work)
 
     wal->job.records = wal->queue;
     wal->queue = empty;
+    wal->is_queue_due = false;
     counter_add(&wal->counts.syncs, wal->job.records.count > 0);
     counter_add(&wal->counts.bytes, wal->job.records.count);
     while ((node = list_pop(&wal->queued)) != NULL) {
@@ -561,6 +578,7 @@ static void wal_free(struct wal *wal)
 
     env_timer_stop(wal->env, &wal->timer);
     env_timer_stop(wal->env, &wal->retry);
+    env_timer_stop(wal->env, &wal->points);
     wal_abandon(wal);
     closed(arg);
 }
@@ -609,9 +627,9 @@ static void wal_step(struct env_task *task)
     }
     discards = wal->has_checkpoint && !wal->delays_discard && !wal->is_broken &&
                wal->checkpointing_count == 0;
-    if (discards || !list_is_empty(&wal->queued)) {
+    if (discards || (wal->is_queue_due && !list_is_empty(&wal->queued))) {
         wal_job_start(wal, discards);
-    } else {
+    } else if (list_is_empty(&wal->queued)) {
         wal_rest(wal);
     }
 }
@@ -644,6 +662,7 @@ struct wal *wal_open(const struct wal_options *options)
                                   .client = WORK_URGENT};
     wal->task.run = wal_step;
     wal->timer.fire = wal_timer_fire;
+    wal->points.fire = wal_points_fire;
     wal->retry.fire = wal_retry_fire;
     list_init(&wal->queued);
     list_init(&wal->syncing);

@@ -102,7 +102,8 @@ bool wal_is_allowed(const struct wal *wal);
 /* Whether an append of so many bytes should be added. */
 bool wal_takes(struct wal_member *member, size_t bytes);
 /* Copies batches that end at the point. All earlier bytes of the log are on
- * disk, or were added. Without parts, only the point is stored. */
+ * disk, or were added. Without parts, only the point is stored, and
+ * it waits a moment for the sync of other batches. */
 void wal_add(struct wal_member *member, const struct wal_point *point,
              const struct iovec *parts, int count);
 /* The segments have all that was added before checkpoint(). */

@@ -8,7 +8,10 @@
 #include <stdlib.h>
 
 enum { WAL_DIGITS = 16 }; /* of the number and of the salt, in hex */
-enum { WAL_WRITE_BYTES = 512 << 10 }; /* at most, in one call */
+enum {
+    WAL_WRITE_BYTES = 512 << 10, /* at most, in one call */
+    WAL_LARGE_BYTES = 32 << 10,
+};
 
 static const char digits[] = "0123456789abcdef";
 
@@ -229,7 +232,8 @@ enum err wal_files_write(struct wal_files *files, uint8_t *records,
     }
     err = wal_files_open(files, why);
     if (!err && current->end + bytes > current->bytes) {
-        zeros = bytes < files->grow_bytes / 8 ? files->grow_bytes : 0;
+        /* For a large write, the zeros would cost more than they save. */
+        zeros = bytes < WAL_LARGE_BYTES ? files->grow_bytes : 0;
         err = wal_files_check_room(files, bytes + zeros, why);
     }
     if (!err) {

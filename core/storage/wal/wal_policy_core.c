@@ -1,11 +1,12 @@
 /* wal_policy_core.c - counts overlaps, bytes and time. */
 #include "storage/wal/wal_policy_core.h"
 
-enum { WAL_OVERLAPS_MS = 1000 };
+enum { WAL_OVERLAPS_MS = 1000, WAL_TINY_BYTES = 16 << 10 };
 
 struct wal_limits wal_limits_default(void)
 {
     return (struct wal_limits){.overlaps_min = 32,
+                               .tiny_min = 500,
                                .log_bytes_max = 128 << 10,
                                .queue_bytes_max = 8 << 20,
                                .checkpoint_bytes = 32 << 20,
@@ -28,6 +29,18 @@ static void wal_policy_count_overlap(struct wal_policy *policy, int64_t now_ms)
     }
 }
 
+static void wal_policy_count_tiny(struct wal_policy *policy, int64_t now_ms)
+{
+    if (now_ms - policy->tiny_since_ms >= WAL_OVERLAPS_MS) {
+        policy->tiny_since_ms = now_ms;
+        policy->tiny_count = 0;
+    }
+    if (++policy->tiny_count == policy->limits.tiny_min) {
+        policy->tiny_until_ms = now_ms + 2 * WAL_OVERLAPS_MS;
+        policy->is_on = true;
+    }
+}
+
 bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
 {
     const struct wal_limits *limits = &policy->limits;
@@ -38,6 +51,9 @@ bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
     }
     if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0)) {
         wal_policy_count_overlap(policy, offer->now_ms);
+    }
+    if (offer->log_bytes <= WAL_TINY_BYTES) {
+        wal_policy_count_tiny(policy, offer->now_ms);
     }
     return policy->is_on && offer->queue_bytes <= limits->queue_bytes_max &&
            policy->file_bytes < 2 * (uint64_t)limits->checkpoint_bytes;
@@ -69,7 +85,8 @@ bool wal_policy_wants_checkpoint(const struct wal_policy *policy,
 void wal_policy_checkpoint(struct wal_policy *policy, uint32_t logs,
                            size_t queue_bytes, int64_t now_ms)
 {
-    if (logs < 2 || wal_policy_is_idle(policy, now_ms)) {
+    if ((logs < 2 && now_ms >= policy->tiny_until_ms) ||
+        wal_policy_is_idle(policy, now_ms)) {
         policy->is_on = false;
     }
     policy->file_bytes = queue_bytes;

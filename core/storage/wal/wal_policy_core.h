@@ -2,8 +2,10 @@
  * checkpoint is due.
  *
  * The log is off until small appends have repeatedly met the sync of another
- * partition. It is off again when a checkpoint finds it idle, or used by only
- * one partition. So a quiet broker has no write-ahead file.
+ * partition, or tiny appends are frequent: their sync is quicker here than in a
+ * growing segment. It is off again when a checkpoint finds it idle, or used by
+ * only one partition without frequent tiny appends. So a quiet broker has no
+ * write-ahead file.
  *
  * Pure. */
 #ifndef WAL_WAL_POLICY_CORE_H
@@ -14,6 +16,8 @@
 struct wal_limits {
     /* So many small appends must meet another sync within a second. */
     uint32_t overlaps_min;
+    uint32_t
+        tiny_min; /* or so many tiny ones must come; 0: they do not count */
     uint32_t log_bytes_max;    /* of one log in one sync; more is not small */
     uint32_t queue_bytes_max;  /* of all logs in one sync */
     uint32_t checkpoint_bytes; /* a file takes twice as much, and no more */
@@ -33,6 +37,9 @@ struct wal_policy {
     bool is_on;
     uint32_t overlaps; /* private from here on */
     int64_t overlaps_since_ms;
+    uint32_t tiny_count;
+    int64_t tiny_since_ms;
+    int64_t tiny_until_ms; /* they count as frequent */
     int64_t paused_until_ms;
     uint64_t file_bytes; /* written or queued */
     int64_t file_since_ms;
