@@ -12,13 +12,12 @@
  *   FAULT_PATHS    parts of paths between colons: only files with one of them
  *                  count (all files)
  *   FAULT_CALLS    the kinds that count, of write,sync,truncate,rename (all)
- *   FAULT_ARM      a file: nothing counts before it is there
- *   FAULT_AT       the number of the call that goes wrong, from 1 (none does)
- *   FAULT_TIMES    how many calls from there on go wrong (1)
- *   FAULT_HOW      kill    SIGKILL before the call
- *                  torn    a write ends half-way, then SIGKILL
- *                  short   a write ends half-way and says so
- *                  eio, enospc, edquot  the call fails so, and does nothing
+ *   FAULT_MAIN     1: only the calls of the main thread count, which runs loop
+ * 0 FAULT_ARM      a file: nothing counts before it is there FAULT_AT       the
+ * number of the call that goes wrong, from 1 (none does) FAULT_TIMES    how
+ * many calls from there on go wrong (1) FAULT_HOW      kill    SIGKILL before
+ * the call torn    a write ends half-way, then SIGKILL short   a write ends
+ * half-way and says so eio, enospc, edquot  the call fails so, and does nothing
  *                  late    a write seems to work, and the next sync or close of
  *                          its descriptor fails, as on a network file system
  *                  slow    it takes FAULT_MS longer, as on a busy disk
@@ -71,6 +70,7 @@ static const int how_errors[] = {
 /* What the environment says, read once before main. */
 static struct {
     bool on;
+    bool is_for_main;
     bool counts[KIND_COUNT];
     const char *paths;
     const char *arm;
@@ -140,6 +140,7 @@ __attribute__((constructor)) static void fault_start(void)
     fault.arm = getenv("FAULT_ARM");
     fault.at = number_of("FAULT_AT", 0);
     fault.times = number_of("FAULT_TIMES", 1);
+    fault.is_for_main = number_of("FAULT_MAIN", 0) != 0;
     fault.ms = number_of("FAULT_MS", 0);
     read_kinds(getenv("FAULT_CALLS"));
     const char *how = getenv("FAULT_HOW");
@@ -193,7 +194,8 @@ static bool locate(int fd, char where[static PATH_MAX])
         syscall(SYS_readlinkat, AT_FDCWD, link, where, (size_t)PATH_MAX - 1);
     where[length < 0 ? 0 : length] = '\0';
     if (where[0] == '/') {
-        return strncmp(where, "/dev/", 5) != 0;
+        return strncmp(where, "/dev/", 5) != 0 ||
+               strncmp(where, "/dev/shm/", 9) == 0;
     }
     struct sockaddr_storage peer;
     socklen_t size = sizeof peer;
@@ -212,7 +214,7 @@ static void decide(struct call *call, bool is_file)
     call->number = 0;
     call->how = HOW_NONE;
     if (is_file && fault.counts[call->kind] && path_counts(call->where) &&
-        is_armed()) {
+        (!fault.is_for_main || gettid() == getpid()) && is_armed()) {
         call->number = atomic_fetch_add(&calls, 1) + 1;
         if (fault.at > 0 && call->number >= fault.at &&
             call->number < fault.at + fault.times) {

@@ -7,6 +7,7 @@
  *
  *   POWER_ROOT     the folder, as an absolute path without links
  *   POWER_JOURNAL  a file for the journal; without it nothing is done
+ *   POWER_BUG      a file: once it is there, the main thread skips its syncs
  *
  * A record is a line of fields between tabs, and data behind it for a write:
  *
@@ -252,10 +253,14 @@ ssize_t pwritev64(int fd, const struct iovec *parts, int count,
  * they write it does not cover. */
 static int power_sync(int fd, int (*sync_next)(int), bool is_volume)
 {
+    const char *bug = getenv("POWER_BUG");
     long number;
     int result;
 
     if (!power_watches(fd)) {
+        return sync_next(fd);
+    }
+    if (bug != NULL && gettid() == getpid() && access(bug, F_OK) == 0) {
         return sync_next(fd);
     }
     power_lock();

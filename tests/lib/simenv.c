@@ -34,6 +34,7 @@ struct simlane {
 };
 
 struct simjob {
+    bool begins_late;
     struct simevent event;
     struct list node;
     struct simenv *sim;
@@ -193,6 +194,9 @@ static void simjob_run(struct simevent *event)
 {
     struct simjob *job = simjob_of(event);
 
+    if (job->begins_late) {
+        work_begin(job->work);
+    }
     job->work->run(job->work);
     event->fire = simjob_done;
     simclock_put(job->sim->clock, event, job->done_us);
@@ -207,7 +211,11 @@ static void simenv_work(struct env *env, struct work *work)
     int64_t now_us = sim->clock->now_us;
 
     must(work->run != NULL && work->done != NULL);
-    work_begin(work);
+    /* As a loop that holds the job, and then runs it itself. */
+    job->begins_late = work->is_small_sync && now_us % 2 == 1;
+    if (!job->begins_late) {
+        work_begin(work);
+    }
     if (lane == NULL) {
         lane = MEM_NEW(struct simlane);
         map_put(&sim->lanes, key, lane);

@@ -13,8 +13,9 @@
 
 enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 600 };
 
-static const char *const bug_names[] = {"none", "mark", "clock", "defaults",
-                                        "swap", "wal",  "sync",  "tombstone"};
+static const char *const bug_names[] = {
+    "none", "mark",      "clock", "defaults", "swap", "wal",
+    "sync", "tombstone", "place", "standby",  "block"};
 
 static const struct topic_intent topics[] = {
     {.name = "kept", .partitions = 2, .replicas = 3, .rolls_rarely = true},

@@ -9,7 +9,7 @@
 #include "sim/wal_model.h"
 #include "storage/wal/wal_files.h"
 
-enum { RECORD_TOPIC_AT = 24 };
+enum { RECORD_LENGTH_AT = 12, RECORD_WRITE_AT = 16, RECORD_TOPIC_AT = 24 };
 
 static const struct disk_ops *honest_disk;
 static const struct wal_calls *honest_calls;
@@ -89,6 +89,23 @@ static bool skips_forget(struct str name)
     return w.bug == bugs[w.partitions[name.ptr[name.len - 1] - '0'].activity];
 }
 
+/* The new records in the blocks of a write at this position. */
+static struct iovec new_records(const struct iovec *part, uint64_t position,
+                                uint64_t salt)
+{
+    uint8_t *bytes = part->iov_base;
+    size_t from = 0;
+    size_t to = 0;
+
+    for (size_t at = 0; at + WAL_HEADER_BYTES <= part->iov_len; at++) {
+        if (bytes_get_u64(bytes + at) == salt) {
+            from = bytes_get_u32(bytes + at + RECORD_WRITE_AT) - position;
+            to = at + bytes_get_u32(bytes + at + RECORD_LENGTH_AT);
+        }
+    }
+    return (struct iovec){bytes + from, to - from};
+}
+
 /* Gives such records another topic id, and seals the write again. */
 static void spoil_forgets(const struct iovec *part, uint64_t salt,
                           uint32_t position)
@@ -130,10 +147,15 @@ static enum err disk_write(struct file *file, uint64_t position,
 
     if (w.is_replaying) {
         check_replayed_write(file->path, position);
-    } else if (w.bug != BUG_NONE && is_wal_path(file->path, &name) &&
-               parts->iov_len >= WAL_HEADER_BYTES &&
-               bytes_get_u64(parts->iov_base) == name.salt) {
-        spoil_forgets(parts, name.salt, (uint32_t)position);
+    } else if (w.bug != BUG_NONE && is_wal_path(file->path, &name)) {
+        struct iovec records = new_records(parts, position, name.salt);
+        size_t kept =
+            (size_t)((char *)records.iov_base - (char *)parts->iov_base);
+
+        spoil_forgets(&records, name.salt, (uint32_t)(position + kept));
+        if (w.bug == BUG_BLOCK) {
+            memset(parts->iov_base, 0, kept);
+        }
     }
     return honest_disk->write(file, position, parts, count, why);
 }

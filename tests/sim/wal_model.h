@@ -42,6 +42,7 @@ enum bug {
     BUG_POINT,
     BUG_WATERMARK,
     BUG_BARRIER,
+    BUG_BLOCK,
     BUG_COUNT,
 };
 
@@ -53,7 +54,7 @@ struct partition {
     struct uuid topic_id;
     struct log_config config;
     struct log_producers *producers; /* NULL: it has no transactions */
-    struct log *log; /* NULL: closed */
+    struct log *log;                 /* NULL: closed */
     enum activity activity;
     int32_t epoch;
     int32_t ids[OFFSETS_MAX]; /* of the latest append at each offset */

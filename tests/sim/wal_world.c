@@ -29,7 +29,8 @@
  *   cut, remove, close, roll    no WAL_FORGET is stored for that event
  *   topic      a replay ignores the topic id
  *   point      a replay ignores the flushed point
- *   barrier    a sync of the volume does nothing */
+ *   barrier    a sync of the volume does nothing
+ *   block      a write loses the earlier bytes of its first block */
 #include "base/arena.h"
 #include "base/trace.h"
 #include "storage/offline/redo.h"
@@ -43,13 +44,13 @@ enum {
 };
 
 static const char *const bug_names[BUG_COUNT] = {
-    [BUG_NONE] = "",          [BUG_ANSWER] = "answer",
-    [BUG_REPLAY] = "replay",  [BUG_DISCARD] = "discard",
-    [BUG_SALT] = "salt",      [BUG_CUT] = "cut",
-    [BUG_REMOVE] = "remove",  [BUG_CLOSE] = "close",
-    [BUG_ROLL] = "roll",      [BUG_TOPIC] = "topic",
-    [BUG_POINT] = "point",    [BUG_WATERMARK] = "watermark",
-    [BUG_BARRIER] = "barrier"};
+    [BUG_NONE] = "",           [BUG_ANSWER] = "answer",
+    [BUG_REPLAY] = "replay",   [BUG_DISCARD] = "discard",
+    [BUG_SALT] = "salt",       [BUG_CUT] = "cut",
+    [BUG_REMOVE] = "remove",   [BUG_CLOSE] = "close",
+    [BUG_ROLL] = "roll",       [BUG_TOPIC] = "topic",
+    [BUG_POINT] = "point",     [BUG_WATERMARK] = "watermark",
+    [BUG_BARRIER] = "barrier", [BUG_BLOCK] = "block"};
 
 static struct partition *any_partition(void)
 {
@@ -687,6 +688,8 @@ static void world_init(void)
     w.limits.checkpoint_bytes =
         500 + (uint32_t)below(chance(50) ? 5000 : 60000);
     w.limits.grow_bytes = 1 + (uint32_t)below(3000);
+    w.limits.block_bytes = 1U << below(13);
+    w.limits.tiny_min = (uint32_t)below(20);
     w.limits.idle_ms = 5 + below(chance(30) ? 100 : 8000);
     w.limits.age_ms = 5 + below(chance(30) ? 300 : 30000);
     w.limits.barrier_jobs_min = w.seed % 3 == 0 ? 1 + w.seed % 2 : 0;

@@ -28,7 +28,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700 };
+enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700, FILE_DIRECT_BYTES = 4096 };
 
 /* What a person can do about it; "" where the text of the error says it. */
 static const char *real_remedy(int number)

@@ -118,9 +118,8 @@ MUST_USE enum err file_read(struct file *file, uint64_t position, void *into,
 MUST_USE enum err file_read_whole(struct file *file, uint64_t position,
                                   void *into, size_t bytes, struct why *why);
 /* From now on reads and writes go straight to the device. Writes still need a
- * sync. Their position, sizes and memory should be multiples of
- * FILE_DIRECT_BYTES. If the file system refuses, the page cache is used. */
-enum { FILE_DIRECT_BYTES = 4096 };
+ * sync. Their position, sizes and memory should be multiples of 4 KiB.
+ * If the file system refuses, the page cache is used. */
 void file_bypass_cache(struct file *file);
 /* Tells the files of a volume apart; 0 where nobody knows. */
 uint64_t file_inode(const struct file *file);

@@ -13,6 +13,7 @@
 #include "plugin/host/traceback.h"
 #include "plugin/lua/secret.h"
 #include "plugin/tm/tm_shared.h"
+#include "base/libraries.h"
 
 #include <lauxlib.h>
 #include <stdatomic.h>
@@ -62,6 +63,7 @@ static enum err plugin_open_with(struct plugin_program *program,
     struct plugin_opening opening = {plugin, load};
     enum err err;
 
+    libraries_load(); /* not within the deadline of a hook */
     plugin->program = plugin_program_ref(program);
     plugin->close_ref = plugin->all_ref = LUA_NOREF;
     plugin->host.shared = program->shared;

@@ -652,7 +652,8 @@ struct wal *wal_open(const struct wal_options *options)
         (struct wal_files){.disk = options->env->disk,
                            .folder = wal->folder,
                            .free_bytes = options->reserve_bytes + margin,
-                           .grow_bytes = options->limits.grow_bytes};
+                           .grow_bytes = options->limits.grow_bytes,
+                           .block_bytes = MAX(options->limits.block_bytes, 1U)};
     env_random(wal->env, &wal->files.salt, sizeof(wal->files.salt));
     must(pthread_mutex_init(&wal->lock, NULL) == 0);
     wal->job.work = (struct work){.begin = wal_job_begin,

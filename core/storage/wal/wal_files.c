@@ -156,10 +156,10 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
     return err == ERR_NOT_FOUND ? ERR_LIMIT : err;
 }
 
-static uint64_t wal_round_up(uint64_t bytes)
+static uint64_t wal_round_up(const struct wal_files *files, uint64_t bytes)
 {
-    return (bytes + FILE_DIRECT_BYTES - 1) / FILE_DIRECT_BYTES *
-           FILE_DIRECT_BYTES;
+    return (bytes + files->block_bytes - 1) / files->block_bytes *
+           files->block_bytes;
 }
 
 /* Room for WAL_WRITE_BYTES, and for the zeros by which a file grows. */
@@ -168,11 +168,11 @@ static uint8_t *wal_files_blocks(struct wal_files *files)
     uintptr_t at;
 
     if (files->memory == NULL) {
-        files->memory = mem_alloc(FILE_DIRECT_BYTES + WAL_WRITE_BYTES +
-                                  wal_round_up(files->grow_bytes));
+        files->memory = mem_alloc(files->block_bytes + WAL_WRITE_BYTES +
+                                  wal_round_up(files, files->grow_bytes));
     }
     at = (uintptr_t)files->memory;
-    return files->memory + (wal_round_up(at) - at);
+    return files->memory + (wal_round_up(files, at) - at);
 }
 
 /* Writes the records at the end of the current file, and so many zeros behind
@@ -185,7 +185,7 @@ static enum err wal_files_append(struct wal_files *files, struct str records,
     enum err err = ERR_NONE;
 
     for (size_t at = 0; !err && at < records.len;) {
-        size_t kept = current->end % FILE_DIRECT_BYTES;
+        size_t kept = current->end % files->block_bytes;
         size_t added = MIN(records.len - at, WAL_WRITE_BYTES - kept);
         size_t filled = kept + added;
         uint64_t position = current->end - kept;
@@ -193,12 +193,13 @@ static enum err wal_files_append(struct wal_files *files, struct str records,
 
         memcpy(blocks + kept, records.ptr + at, added);
         at += added;
-        part.iov_len = wal_round_up(filled + (at == records.len ? zeros : 0));
+        part.iov_len =
+            wal_round_up(files, filled + (at == records.len ? zeros : 0));
         memset(blocks + filled, 0, part.iov_len - filled);
         err = file_write(current->file, position, &part, 1, why);
         current->end += added;
         current->bytes = MAX(current->bytes, position + part.iov_len);
-        kept = filled % FILE_DIRECT_BYTES;
+        kept = filled % files->block_bytes;
         memmove(blocks, blocks + filled - kept, kept);
     }
     return err;

@@ -43,6 +43,7 @@ struct wal_files {
     const char *folder;  /* borrowed */
     uint64_t free_bytes; /* a file grows only while the volume has more */
     uint32_t grow_bytes;
+    uint32_t block_bytes;
     uint64_t salt;   /* random */
     uint64_t number; /* private from here on */
     struct wal_file current;

@@ -11,6 +11,7 @@ struct wal_limits wal_limits_default(void)
                                .queue_bytes_max = 8 << 20,
                                .checkpoint_bytes = 32 << 20,
                                .grow_bytes = 256 << 10,
+                               .block_bytes = 4096,
                                .barrier_jobs_min = 128,
                                .barrier_slow_ms = 1000,
                                .idle_ms = 5000,

@@ -22,6 +22,7 @@ struct wal_limits {
     uint32_t queue_bytes_max;  /* of all logs in one sync */
     uint32_t checkpoint_bytes; /* a file takes twice as much, and no more */
     uint32_t grow_bytes;       /* a file grows by so many zeros at a time */
+    uint32_t block_bytes; /* a write has whole blocks; a power of two, or 0 */
     uint32_t barrier_jobs_min; /* of a client, to share barriers; 0: never */
     int64_t barrier_slow_ms;   /* after so long, jobs sync their own files */
     int64_t idle_ms;           /* a checkpoint follows so long a silence, ... */

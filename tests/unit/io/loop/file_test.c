@@ -484,9 +484,30 @@ static void a_parent_is_the_folder_above(void **state)
     mem_free(parent);
 }
 
+static void write_past_the_cache(struct place *place)
+{
+    static _Alignas(4096) char block[4096] = "aligned";
+    struct file *file = NULL;
+    char found[8];
+
+    must(!file_open(place->disk, in(place, "f"), FILE_WRITE, &file, NULL));
+    file_bypass_cache(file);
+    must(!file_write(file, 0, &(struct iovec){block, sizeof(block)}, 1, NULL));
+    must(!file_write(file, 1, &(struct iovec){block + 4, 3}, 1, NULL));
+    must(!file_read_whole(file, 0, found, sizeof(found), NULL));
+    assert_string_equal(found, "anedned");
+    file_close(file);
+}
+
+static void a_refused_direct_write_goes_through_the_cache(void **state)
+{
+    on_each_disk(write_past_the_cache);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_refused_direct_write_goes_through_the_cache),
         cmocka_unit_test(a_file_is_opened_as_the_mode_says),
         cmocka_unit_test(reads_end_at_the_end_of_the_file),
         cmocka_unit_test(a_write_takes_any_number_of_parts),

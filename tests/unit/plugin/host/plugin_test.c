@@ -408,9 +408,40 @@ static void what_cannot_be_loaded_says_why(void **state)
     }
 }
 
+static void each_batch_gets_a_whole_list_of_many_partitions(void **state)
+{
+    static const char source[] =
+        "local turn, changes = 0, { type, table.remove, type,\n"
+        "  function(all) all[50] = 7 end, function(all) all[50] = 49.0 end,\n"
+        "  function(all) all[50] = nil end, function(all) all.n = 1 end,\n"
+        "  function(all) all[1] = 1 end, function(all) all[#all + 1] = 0 end,\n"
+        "  function(all) table.sort(all, function(a, b) return a > b end) end "
+        "}\n"
+        "return function(key, all)\n"
+        "  local count = #all\n"
+        "  for i = 1, count do assert(tostring(all[i]) == tostring(i - 1)) "
+        "end\n"
+        "  changes[turn % #changes + 1](all)\n"
+        "  turn = turn + 1\n"
+        "  return count - 1\n"
+        "end\n";
+    struct fixture *f = *state;
+
+    assert_int_equal(load(f, source, NULL), ERR_NONE);
+    records(f, 1, NULL);
+    run(f);
+    for (int32_t i = 0; i < 40; i++) {
+        f->batch.partitions = 100 + i / 18;
+        plugin_partition(f->plugin, &f->batch);
+        assert_int_equal(f->homes[0], f->batch.partitions - 1);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            each_batch_gets_a_whole_list_of_many_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(ten_lines_send_records_by_country,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(a_script_sees_all_of_a_record, setup,

@@ -91,9 +91,27 @@ static void a_pause_ignores_overlaps(void **state)
     turn_on(5000);
 }
 
+static void frequent_tiny_appends_of_one_log_keep_it_on(void **state)
+{
+    policy.limits.tiny_min = 3;
+    for (int64_t i = 0; i < 10; i++) {
+        assert_false(takes(1, 1, false, i * 600));
+    }
+    assert_false(takes(1, 1, false, 10000));
+    assert_false(takes(1, 1, false, 10000));
+    assert_true(takes(1, 1, false, 10000));
+    wal_policy_note(&policy, 1, 10000);
+    wal_policy_checkpoint(&policy, 1, 0, 11000);
+    assert_true(policy.is_on);
+    wal_policy_checkpoint(&policy, 1, 0, 12000);
+    assert_false(policy.is_on);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(frequent_tiny_appends_of_one_log_keep_it_on,
+                               set_up),
         cmocka_unit_test_setup(only_frequent_small_overlaps_turn_it_on, set_up),
         cmocka_unit_test_setup(it_takes_no_more_than_its_limits, set_up),
         cmocka_unit_test_setup(a_checkpoint_is_due_by_size_silence_or_age,

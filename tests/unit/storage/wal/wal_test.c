@@ -318,9 +318,28 @@ static void a_failed_log_may_be_closed_from_a_release(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_point_waits_for_the_sync_of_batches(void **state)
+{
+    const struct counter *syncs = &wal_counts(w.wal)->syncs;
+
+    run(do_add_all, NULL);
+    w.bytes = 0;
+    simenv_run(w.simenv, do_add, &w.members[0]);
+    w.bytes = 100;
+    run(do_add, &w.members[1]);
+    assert_int_equal(counter_get(syncs), 2);
+    w.bytes = 0;
+    run(do_add, &w.members[0]);
+    simclock_run_for_ms(&w.clock, 50);
+    assert_int_equal(counter_get(syncs), 3);
+    assert_int_equal(w.members[0].synced, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_point_waits_for_the_sync_of_batches,
+                                        set_up, tear_down),
         TEST(all_logs_of_a_turn_share_one_sync),
         TEST(nothing_is_taken_before_it_is_allowed),
         TEST(a_file_stays_until_its_last_log_has_synced),
