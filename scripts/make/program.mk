@@ -44,7 +44,7 @@ $(BIN): private LDFLAGS := $(filter-out -fno-lto,$(LDFLAGS))
 $(BIN): $(OBJECTS) $(if $(LAZY),$(OUT)/stubs.o) $(OUT)/linked
 	$(call link,$(LTO) $(if $(LAZY),$(LAZY_FLAGS)))
 # The same without stubs.  It tells the Debian package which libraries it needs.
-$(OUT)/tidemark-without-stubs: $(OBJECTS) $(OUT)/linked
+$(BIN)-without-stubs: $(OBJECTS) $(OUT)/linked
 	$(call link)
 $(OUT)/lib/%.a:
 	@mkdir -p $(@D) && rm -f $@ && ar rcs $@ $^
@@ -56,7 +56,7 @@ $(OBJ)/gen/%.o: build/gen/%.c
 
 # The last step of `make deb`.
 .PHONY: debhelper
-debhelper: $(BIN) $(OUT)/tidemark-without-stubs
+debhelper: $(BIN) $(BIN)-without-stubs
 	@WEB_PACKAGES='$(if $(WEB_FILES),$(WEB_PACKAGES))' scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
 
 # The last step of `make static`.  A program for one's own use needs no licences.

@@ -267,3 +267,20 @@ def test_a_damaged_file_is_harmless(new_cluster, injure, role, crash):
     victim.cli("cluster", "verify", status=None)
     check(cluster, wide)
     verify(victim)
+
+
+def test_a_leader_whose_loop_hangs_in_a_sync_hands_over(new_cluster,
+                                                        monkeypatch, tmp_path):
+    """Only on a quick disk does a loop sync, so the data is in memory."""
+    monkeypatch.setattr("tempfile.tempdir", "/dev/shm")
+    cluster = start(new_cluster, one={
+        "FAULT_MAIN": 1, "FAULT_PATHS": ".wal", "FAULT_CALLS": "sync",
+        "FAULT_HOW": "slow", "FAULT_MS": 600_000, "FAULT_AT": 20,
+        "FAULT_ARM": tmp_path / "arm"})
+    wide = create(cluster, [1, 2, 3], partitions=8)
+    (tmp_path / "arm").touch()
+    wide.write_until(cluster[1], lambda: wide.acked != wide.sent)
+    until("broker 2 leads all", lambda: {2} == {
+        p["LeaderId"]
+        for p in cluster[2].metadata("wide")["Topics"][0]["Partitions"]})
+    wide.finish(cluster[2])

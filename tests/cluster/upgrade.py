@@ -481,6 +481,22 @@ def test_a_folder_of_the_released_program_is_recovered(new_cluster):
     assert test_recover.stored_anywhere(two) >= set(test_recover.LATER)
 
 
+@only_if(not IS_BELOW_8)
+@pytest.mark.parametrize("programs", [(RELEASED, PROGRAM), (PROGRAM, RELEASED)],
+                         ids=["forward", "back"])
+def test_write_ahead_files_of_the_other_version_are_replayed(
+        new_cluster, programs):
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    node = cluster[1]
+    node.settings[LIMIT] = 8
+    node.program = programs[0]
+    wide = cut_with_records_only_in_wal(node)
+    node.program = programs[1]
+    wide.check(node.start())
+    wide.finish(node)
+
+
 @only_if(IS_BELOW_8)
 @pytest.mark.parametrize("is_first_run", [False, True])
 def test_the_released_program_leaves_write_ahead_files_alone(

@@ -91,6 +91,7 @@ static void *send_records(void *arg)
     const struct load *load = arg;
     size_t values = POOL_BYTES / load->value_bytes;
 
+    check(values > 0, "the pool has no value");
     for (size_t i = 1; i < load->count; i++) {
         send_record(load, pool + i % values * load->value_bytes);
         if (load->in_bursts && i % BURST == 0) {
@@ -111,7 +112,6 @@ static double produce(struct load *loads, size_t producers)
     pthread_t threads[PRODUCERS_MAX];
     struct timespec began;
 
-    check(bytes <= POOL_BYTES, "BYTES must be at most 2 MiB");
     for (size_t i = 0; i < POOL_BYTES / bytes; i++) {
         write_value(pool + i * bytes, bytes);
     }
@@ -177,7 +177,8 @@ int main(int count, char **words)
     load.count = strtoul(words[4], NULL, 10);
     load.value_bytes = strtoul(words[5], NULL, 10);
     check(load.count >= 2 * producers, "COUNT must be at least 2 a client");
-    check(load.value_bytes >= VALUE_BYTES_MIN, "BYTES must be at least 80");
+    check(load.value_bytes >= VALUE_BYTES_MIN && load.value_bytes <= POOL_BYTES,
+          "BYTES must be from 80 to 2 MiB");
     check(producers >= 1 && producers <= PRODUCERS_MAX,
           "PRODUCERS must be from 1 to 64");
     for (size_t i = 0; i < producers; i++) {

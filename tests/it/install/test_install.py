@@ -260,7 +260,8 @@ def test_the_package_names_its_libraries_and_keeps_the_links(tmp_path):
     assert re.fullmatch(r"codemirror-js \(= 5\S+\), lua5.4 \(= 5\S+\), "
                         r"node-chart.js \(= 3\S+\), \S*raft \(= 0.22\S+\)",
                         fields["Static-Built-Using"])
-    needed = subprocess.check_output(["ldd", clients.PROGRAM], text=True)
+    needed = subprocess.check_output(
+        ["ldd", f"{clients.PROGRAM}-without-stubs"], text=True)
     for library in "libc", "libssl", "libsqlite3", "libzstd":
         assert (library in fields["Depends"]) == (f"{library}.so" in needed)
     subprocess.run(["dpkg-deb", "-R", deb, tmp_path / "tree"], check=True)

@@ -17,9 +17,8 @@ local changes = {
   { "sync", "storage/log/log_recover.c", "segment_rewrite(segment, plan.sure, why)", "BUG ? ERR_NONE : &" },
   { "tombstone", "storage/log/compact_batch_core.c", "!rules->keeps_expired", "(BUG || &)" },
   { "tombstone", "cluster/replica/follower_core.c", "update->purged_end > MAX", "!BUG && &" },
-  { "place", "io/loop/in_place.c", "work_begin(work);", "if (!BUG) &" },
-  { "place", "io/loop/in_place.c", "work_finish(work, true);", "if (BUG) { work_begin(work); } &" },
-  { "standby", "io/loop/standby.c", "while (standby->has_loop", "& && !BUG" },
+  { "place", "io/loop/in_place.c", "work_run_timed(work);", "if (!BUG) &" },
+  { "standby", "io/loop/standby.c", "while (standby->is_offered", "& || BUG" },
   { "block", "storage/wal/wal_files.c", "memmove(blocks,", "if (!BUG) &" },
 }
 

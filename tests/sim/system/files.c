@@ -223,6 +223,9 @@ static ssize_t files_pwrite(int fd, void *from, size_t bytes, uint64_t position)
 REPLACE(pwrite, files_pwrite);
 REPLACE(pwrite64, files_pwrite);
 
+/* A quick disk stalls now and then, so that a standby takes a loop over. */
+enum { STALL_ONE_IN = 1000, STALL_MS = 80 };
+
 /* The data reaches the disk in the middle, so a write during the sync may or
  * may not be covered. */
 static int files_sync(int fd)
@@ -232,6 +235,9 @@ static int files_sync(int fd)
     enum err err = ERR_DISK;
 
     thread_sleep_us(random_below(machine->sync_us / 2));
+    if (random_below(STALL_ONE_IN) == 0) {
+        sleep_ms(STALL_MS);
+    }
     open = files_find(fd);
     if (open->file == NULL) {
         err = disk_sync_folder(files_disk(), open->path, NULL);

@@ -36,7 +36,8 @@ static void sync_begin(struct work *work)
 
 static void sync_run(struct work *work)
 {
-    must(w.begun == ++w.jobs && w.jobs < JOBS_MAX);
+    w.jobs++;
+    must(w.begun == w.jobs && w.jobs < JOBS_MAX);
     if (loop_is_current(w.loop) && ++w.in_place == 1 && w.on_first != NULL) {
         w.on_first();
     }
