@@ -333,7 +333,9 @@ static void write_versions(struct writer *w, int16_t version)
     (void)writer_count(w, flex, false, ARRAY_COUNT(served));
     for (size_t i = 0; i < ARRAY_COUNT(served); i++) {
         writer_i16(w, served[i].key);
-        writer_i16(w, served[i].version);
+        /* Without version 0 of Produce, librdkafka 2.0 does not compress. */
+        writer_i16(
+            w, (int16_t)(served[i].key == API_PRODUCE ? 0 : served[i].version));
         writer_i16(w, served[i].version);
         if (flex) {
             writer_u8(w, 0); /* tags */
