@@ -1,38 +1,55 @@
 /* libraries.c - see libraries.h. */
 #include "base/libraries.h"
 
+#include "base/trace.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <pthread.h>
-#include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 /* Ends with a null name. A program without stubs does not have it. */
 extern struct library_function library_functions[] __attribute__((weak));
 
-void *libraries_find(struct library_function *function)
+/* False: it has logged why not. */
+static bool libraries_resolve(struct library_function *function,
+                              enum trace_level level)
 {
-    int number = errno;
     void *library = dlopen(function->library, RTLD_NOW);
     void *address = library == NULL ? NULL : dlsym(library, function->name);
 
     if (address == NULL) {
-        (void)fprintf(stderr,
-                      "tidemark: cannot load a library: %s; install the "
-                      "package that has %s\n",
-                      dlerror(), function->library);
-        _exit(1);
+        trace(level,
+              "cannot load a library: %s; if it is missing or damaged, install "
+              "the package that has %s",
+              dlerror(), function->library);
+        return false;
     }
     function->address = address;
+    return true;
+}
+
+void *libraries_find(struct library_function *function)
+{
+    int number = errno;
+
+    if (!libraries_resolve(function, TRACE_ERROR)) {
+        _exit(1);
+    }
     errno = number;
-    return address;
+    return function->address;
 }
 
 static void libraries_find_all(void)
 {
+    const char *failed = "";
+
     for (struct library_function *function = library_functions;
          function != NULL && function->name != NULL; function++) {
-        (void)libraries_find(function);
+        if (strcmp(function->library, failed) != 0 &&
+            !libraries_resolve(function, TRACE_WARN)) {
+            failed = function->library;
+        }
     }
 }
 

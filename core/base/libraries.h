@@ -3,7 +3,7 @@
  * OpenSSL, cjose, Snappy and libedit take longer to load than most commands
  * take to run. So on x86-64 the program is linked with stubs in their place
  * (scripts/make/stubs). Callers use the libraries' own headers, as usual. If a
- * library cannot be loaded, the process says so and ends. Any thread. */
+ * call cannot load its library, the process says so and ends. Any thread. */
 #ifndef BASE_LIBRARIES_H
 #define BASE_LIBRARIES_H
 
@@ -18,7 +18,8 @@ struct library_function {
 /* For a stub's first call. Stores the function's address, and returns it. */
 void *libraries_find(struct library_function *function);
 /* Loads all of them now. Later the process may lack descriptors or memory, a
- * deadline may run, or an upgrade may have replaced their files. */
+ * deadline may run, or an upgrade may have replaced their files. A failure is
+ * only logged. */
 void libraries_load(void);
 
 #endif

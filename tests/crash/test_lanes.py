@@ -191,8 +191,8 @@ def await_running(node):
 
 
 def test_a_full_lane_is_read_no_more(node):
-    """A home's disk stands still: the lane takes 64 MiB, and no more is read
-    from its clients. Others are served."""
+    """A home's disk stands still: lanes take 16 MiB, in which records count
+    twice, and no more is read from their client. Others are served."""
     lanes.configure(node, "return function() return 1 end")
     node.settings["limits.memory"] = "2GiB"
     node.start(FAULT_PATHS="/log/orders-1/", FAULT_CALLS="sync",
@@ -205,7 +205,7 @@ def test_a_full_lane_is_read_no_more(node):
                          for i in range(150)]))
         sender.start()
         count = await_running(node)
-        assert 60 < count < 75
+        assert 6 < count < 12
         create(other, "other")
         append(other, "other", batch([value]))
         node.kill()

@@ -3,6 +3,7 @@ import contextlib
 import copy
 import os
 import random
+import time
 
 import pytest
 from load import together
@@ -141,3 +142,15 @@ def test_with_few_descriptors_only_some_partitions_use_it(node):
     node.restore(node.power_cut().left("nothing"))
     assert len(wal_ends(node)) < len(wide.partitions)
     wide.check(node.start(before=limit))
+
+
+def test_appends_behind_a_deleted_segment_go_to_a_new_one(node):
+    with node.start().connect() as connection:
+        wide = Wide.create(connection)
+    wide.fill_wal(node)
+    end = wide.acked[0]
+    (node.data / f"log/wide-0/{0:020}.log").unlink()
+    time.sleep(0.01)
+    wide.run(node, 1)
+    assert wide.acked[0] > end
+    assert (node.data / f"log/wide-0/{end:020}.log").stat().st_size > 0

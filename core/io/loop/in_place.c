@@ -70,6 +70,7 @@ static void in_place_run(struct loop *loop, struct work_lane *lane)
     work_pool_release(loop->loops->pool, lane);
     uv_update_time(&loop->uv);
     work_finish(work, true);
+    env_soon_run(loop); /* a loop that stops has no further turn */
 }
 
 bool in_place_step(struct loop *loop)

@@ -58,7 +58,7 @@ void vm_close(struct vm *vm);
  * watches one list. vm_push_list() pushes it, with the numbers from 0 to
  * count - 1. MAY_LJMP. */
 void vm_push_list(lua_State *lua, int32_t count);
-/* True: it still begins with so many of them. False: it may not. */
+/* True: its first `count` elements are unchanged. False: they may differ. */
 bool vm_list_is_intact(const struct vm *vm, int32_t count);
 
 /* Runs body(lua) with arg as its light userdata at index 1, protected: this is

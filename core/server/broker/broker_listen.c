@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "io/loop/open_files.h"
+#include "base/libraries.h"
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -256,8 +257,14 @@ static uint64_t broker_raise_limits(void)
     return getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : 0;
 }
 
+enum { DESCRIPTORS_PLENTY = 16384 };
+
 void broker_listen_share_descriptors(struct server *server)
 {
     server->descriptors = broker_raise_limits();
+    /* The first clients could take all of them before the libraries load. */
+    if (server->descriptors < DESCRIPTORS_PLENTY) {
+        libraries_load();
+    }
     broker_limit_files(server);
 }

@@ -31,7 +31,6 @@ enum {
     /* Appended before the disk is asked again; a larger batch asks alone. */
     LOG_ROOM_BYTES = 16 << 20,
     LOG_ROOM_MS = 1000,
-    LOG_BUSY_LOOK_MS = 250,
 };
 
 /* Batches that will be written together, to the active segment; and one more
@@ -504,8 +503,7 @@ static enum err log_gather_add(struct log *log, struct log_gather *gather,
 }
 
 /* Somebody may have deleted, replaced or shortened the active segment's file.
- * Reports that, and lets the next batch begin a new segment. The look costs
- * half as much as a small write, so it is rarer among many busy logs. */
+ * Reports that, and lets the next batch begin a new segment. */
 static void log_check_active(struct log *log)
 {
     struct segment *active = log_active(log);
@@ -515,8 +513,7 @@ static void log_check_active(struct log *log)
     struct file_info info;
     enum err err;
 
-    if (now_ms - log->looked_ms <
-        (wal_holds(&log->flush.wal.member) ? LOG_BUSY_LOOK_MS : 1)) {
+    if (now_ms == log->looked_ms) {
         return;
     }
     log->looked_ms = now_ms;

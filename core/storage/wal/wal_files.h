@@ -6,7 +6,7 @@
  *
  * Records overwrite zeros or old records, so that a sync need not store a new
  * length and wait for the file system's journal. They bypass the page cache,
- * because only a start after a crash reads them. So each write has whole
+ * because a running broker never reads them. So each write has whole
  * blocks: it repeats the bytes that its first block has, and pads its last with
  * zeros.
  *

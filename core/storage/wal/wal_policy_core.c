@@ -53,7 +53,7 @@ bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
     if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0)) {
         wal_policy_count_overlap(policy, offer->now_ms);
     }
-    if (offer->log_bytes <= WAL_TINY_BYTES) {
+    if (offer->log_bytes > 0 && offer->log_bytes <= WAL_TINY_BYTES) {
         wal_policy_count_tiny(policy, offer->now_ms);
     }
     return policy->is_on && offer->queue_bytes <= limits->queue_bytes_max &&

@@ -18,11 +18,12 @@ from clients import ROOT
 pytestmark = pytest.mark.ours
 
 MAIN = """#include <lauxlib.h>
-#include <openssl/crypto.h>
 #include <raft.h>
+#include <stdio.h>
+#include <zlib.h>
 int main(void)
 {
-    return !luaL_newstate() || !OpenSSL_version_num() || !raft_strerror(1) ||
+    return !luaL_newstate() || !zlibVersion() || !raft_strerror(1) ||
            puts("serving") < 0;
 }
 """
@@ -96,8 +97,8 @@ def make_libraft(tree, text):
 
 
 def test_libraries_are_shared_unless_static_is_set(project):
-    for args, shared in ((), {"crypto"}), (("STATIC=1",), set()), (
-            ("STATIC=0",), {"crypto"}):
+    for args, shared in ((), {"z"}), (("STATIC=1",), set()), (
+            ("STATIC=0",), {"z"}):
         project.run("make", *args)
         assert project.libraries() - {"c", "m"} == shared
 

@@ -1,4 +1,5 @@
 """Large shared libraries are loaded at their first call."""
+import itertools
 import os
 import pathlib
 import platform
@@ -34,9 +35,17 @@ if HAS_STUBS:
         maps = pathlib.Path(f"/proc/{start_broker().pid()}/maps")
         wait(lambda: all(name in maps.read_text() for name in LAZY))
 
-    def test_a_broken_library_is_named(tmp_path):
-        (tmp_path / "libsnappy.so.1").write_text("broken")
-        done = run(tmp_path, "serve", "--set", "listeners.1.bind=127.0.0.1:0",
-                   LD_LIBRARY_PATH=str(tmp_path))
-        assert done.returncode == 1
-        assert "install the package that has libsnappy.so.1" in done.stderr
+    def test_with_few_descriptors_a_broker_loads_all_first(tmp_path):
+        """It does not need the broken library, so it only warns."""
+        (tmp_path / "libedit.so.2").write_text("broken")
+        with subprocess.Popen(
+                ["prlimit", "--nofile=1024", PROGRAM, "serve", "--set",
+                 "listeners.1.bind=127.0.0.1:0"], cwd=tmp_path, text=True,
+                env={**os.environ, "LD_LIBRARY_PATH": str(tmp_path)},
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as broker:
+            before = "".join(itertools.takewhile(
+                lambda line: "serves at" not in line, broker.stdout))
+            broker.terminate()
+            broker.communicate(timeout=60)
+        assert broker.returncode == 0
+        assert before.count("the package that has libedit.so.2") == 1
