@@ -109,7 +109,7 @@ static struct world {
     bool full; /* the disk is */
     bool was_full;
     bool was_restarted; /* a truncation has emptied the log */
-    bool used; /* the log was written to since it was opened */
+    bool used;          /* the log was written to since it was opened */
     bool closed;
     struct str rotten; /* a good copy of the damaged batch; null: none */
     struct log_repair repair;
@@ -698,6 +698,13 @@ static void do_repair(void *arg)
     w.repairs = log_repair_begin(&w.repair) == ERR_NONE;
 }
 
+/* After a repair, the first committed reader asks for this, and retries. */
+static void do_rebuild_aborts(void *arg)
+{
+    (void)arg;
+    log_rebuild_aborts(w.log);
+}
+
 static void heal(void)
 {
     for (int i = 0; w.repairs || log_is_damaged(w.log); i++) {
@@ -707,6 +714,8 @@ static void heal(void)
         simenv_run(w.simenv, do_repair, NULL);
         simclock_run_for_ms(&w.clock, 10);
     }
+    simenv_run(w.simenv, do_rebuild_aborts, NULL);
+    simclock_run_for_ms(&w.clock, 100);
     mem_free((void *)(uintptr_t)w.rotten.ptr);
     w.rotten = STR_NULL;
 }
