@@ -136,11 +136,17 @@ static inline bool txn_history_check_batch(struct txn_history *history,
 /* Whether no batch lies between the offset and the last stable one. */
 static inline bool txn_history_is_gap(struct log *log, int64_t offset)
 {
+    struct log_cursor cursor = {0};
     struct log_range range;
     uint8_t *bytes;
     bool is_gap;
+    enum err err = log_read(log, offset, 1, true, &range);
 
-    if (log_read(log, offset, 1, true, &range) || range.bytes == 0) {
+    /* Compaction may have left a gap that ends behind the visible end. */
+    if (!err && range.bytes == 0) {
+        err = log_read_written(log, offset, 1, &cursor, &range);
+    }
+    if (err || range.bytes == 0) {
         return false;
     }
     bytes = mem_alloc(range.bytes);
