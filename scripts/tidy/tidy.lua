@@ -38,8 +38,8 @@ local RESERVED = {
 -- Folders whose every warning a client can cause: as often as it likes.
 local GATED = { "server/api", "coordinator/group" }
 
--- Exported functions that only tests call, and what they are there for.
-local FOR_TESTS = {
+-- Exported functions that no C file of core/ calls, and what they are for.
+local UNCALLED = {
     ["a test looks into what the product only changes"] =
         "state_find_offset reserve_is_held",
     ["the text of a transcript"] = "row_kind_name",
@@ -49,9 +49,10 @@ local FOR_TESTS = {
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
+    ["called by the assembly of scripts/make/stubs"] = "libraries_find",
 }
 local UNUSED = {}
-for why, names in pairs(FOR_TESTS) do
+for why, names in pairs(UNCALLED) do
     for name in names:gmatch("%S+") do UNUSED[name] = why end
 end
 
@@ -428,7 +429,7 @@ local function look_for_unused()
     end
     for name in pairs(UNUSED) do
         if not uncalled[name] then
-            fail("scripts/tidy/tidy.lua", "core/ %s %s: remove it from FOR_TESTS",
+            fail("scripts/tidy/tidy.lua", "core/ %s %s: remove it from UNCALLED",
                 uncalled[name] == nil and "does not export" or "calls", name)
         end
     end
