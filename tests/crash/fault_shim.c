@@ -12,12 +12,14 @@
  *   FAULT_PATHS    parts of paths between colons: only files with one of them
  *                  count (all files)
  *   FAULT_CALLS    the kinds that count, of write,sync,truncate,rename (all)
- *   FAULT_MAIN     1: only the calls of the main thread count, which runs loop
- * 0 FAULT_ARM      a file: nothing counts before it is there FAULT_AT       the
- * number of the call that goes wrong, from 1 (none does) FAULT_TIMES    how
- * many calls from there on go wrong (1) FAULT_HOW      kill    SIGKILL before
- * the call torn    a write ends half-way, then SIGKILL short   a write ends
- * half-way and says so eio, enospc, edquot  the call fails so, and does nothing
+ *   FAULT_MAIN     1: only the calls of the main thread (loop 0) count
+ *   FAULT_ARM      a file: nothing counts before it is there
+ *   FAULT_AT       the number of the call that goes wrong, from 1 (none does)
+ *   FAULT_TIMES    how many calls from there on go wrong (1)
+ *   FAULT_HOW      kill    SIGKILL before the call
+ *                  torn    a write ends half-way, then SIGKILL
+ *                  short   a write ends half-way and says so
+ *                  eio, enospc, edquot  the call fails so, and does nothing
  *                  late    a write seems to work, and the next sync or close of
  *                          its descriptor fails, as on a network file system
  *                  slow    it takes FAULT_MS longer, as on a busy disk

@@ -58,9 +58,7 @@ struct work {
     struct mail mail;
 };
 
-enum { WORK_SMALL_SYNC_BYTES = 256 << 10 };
-
-/* For an env. */
+/* Each implementation of env_work() calls this once for a job. */
 static inline void work_begin(struct work *work)
 {
     if (work->begin != NULL) {

@@ -1,6 +1,6 @@
 /* in_place.c - a loop runs a small sync itself, between two turns.
  *
- * On a quick disk, the way to a thread and back costs as much CPU time as the
+ * On a quick disk, handing the job to a thread costs as much CPU time as the
  * sync.
  *
  * 1. in_place_hold() keeps the job, if the disk has been quick.

@@ -1,7 +1,7 @@
 /* standby.h - a thread that takes a loop over while the loop's own thread hangs
  * in a sync.
  *
- * It looks every 20 ms, and only while such syncs happen. So a disk that hangs
+ * It checks every 20 ms, and only while such syncs happen. So a disk that hangs
  * stops a loop for at most 40 ms. All calls belong to the loop's own thread. */
 #ifndef LOOP_STANDBY_H
 #define LOOP_STANDBY_H

@@ -1,8 +1,8 @@
 /* sync_pace_core.h - decides whether a loop may wait for a sync itself.
  *
  * That pays only while syncs are frequent and quick. After a slow sync in
- * place, the loop uses threads for a hundred times as long, so slow syncs take
- * at most a hundredth of its time.
+ * place, the loop uses threads for a hundred times as long, and at most for a
+ * minute.
  *
  * Pure. Times are monotonic. */
 #ifndef LOOP_SYNC_PACE_CORE_H

@@ -5,6 +5,8 @@
  *
  * A topic has as many homes as the square of its partitions. So a home is in
  * memory only while it has parts in flight, or until a success after a failure.
+ * Homes have their own table, because base/map.h would hash and copy a key for
+ * nearly every part.
  */
 #include "plugin/route/homes.h"
 

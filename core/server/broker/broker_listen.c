@@ -15,6 +15,7 @@
 enum {
     REQUESTS_RUNNING_MAX = 256,
     OUTPUT_BYTES_MAX = 4 << 20,
+    DESCRIPTORS_PLENTY = 16384,
 };
 
 static void broker_request(void *arg, struct request *request)
@@ -256,8 +257,6 @@ static uint64_t broker_raise_limits(void)
     }
     return getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : 0;
 }
-
-enum { DESCRIPTORS_PLENTY = 16384 };
 
 void broker_listen_share_descriptors(struct server *server)
 {

@@ -31,6 +31,7 @@ enum {
     /* Logs that sync for a checkpoint at one time. */
     WAL_CHECKPOINT_WIDTH = 4,
     WAL_CHECKPOINT_SHARED_WIDTH = 1024, /* if they share barriers */
+    WAL_SMALL_SYNC_BYTES = 256 << 10,
     WAL_RETRY_MS = 200,
     WAL_POINTS_MS = 50, /* points without batches wait so long for a sync */
     /* A flipped bit must not bring obsolete records back. */
@@ -66,7 +67,7 @@ struct wal {
     struct env_task task;
     struct env_timer timer;  /* looks whether a checkpoint is due */
     struct env_timer retry;  /* of a discard */
-    struct env_timer points; /* ends their wait */
+    struct env_timer points; /* fires after WAL_POINTS_MS */
     struct list queued;      /* wal_member.queued */
     struct list syncing;     /* wal_member.syncing */
     struct list current;     /* wal_member.current */
@@ -553,7 +554,7 @@ static void wal_job_start(struct wal *wal, bool discards)
     wal->job.discards = discards;
     wal->job.keeps_spare = wal->policy.is_on;
     wal->job.work.is_small_sync =
-        !discards && wal->queue.count <= WORK_SMALL_SYNC_BYTES;
+        !discards && wal->queue.count <= WAL_SMALL_SYNC_BYTES;
     wal->is_busy = true;
     env_work(wal->env, &wal->job.work);
 }

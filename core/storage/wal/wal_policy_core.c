@@ -1,7 +1,7 @@
 /* wal_policy_core.c - counts overlaps, bytes and time. */
 #include "storage/wal/wal_policy_core.h"
 
-enum { WAL_OVERLAPS_MS = 1000, WAL_TINY_BYTES = 16 << 10 };
+enum { WAL_WINDOW_MS = 1000, WAL_TINY_BYTES = 16 << 10 };
 
 struct wal_limits wal_limits_default(void)
 {
@@ -18,28 +18,13 @@ struct wal_limits wal_limits_default(void)
                                .age_ms = 30000};
 }
 
-static void wal_policy_count_overlap(struct wal_policy *policy, int64_t now_ms)
+/* Counts an append, and returns the count of its window. */
+static uint32_t wal_window_add(struct wal_window *window, int64_t now_ms)
 {
-    if (now_ms - policy->overlaps_since_ms >= WAL_OVERLAPS_MS) {
-        policy->overlaps_since_ms = now_ms;
-        policy->overlaps = 0;
+    if (now_ms - window->since_ms >= WAL_WINDOW_MS) {
+        *window = (struct wal_window){.since_ms = now_ms};
     }
-    if (++policy->overlaps >= policy->limits.overlaps_min) {
-        policy->overlaps = 0;
-        policy->is_on = true;
-    }
-}
-
-static void wal_policy_count_tiny(struct wal_policy *policy, int64_t now_ms)
-{
-    if (now_ms - policy->tiny_since_ms >= WAL_OVERLAPS_MS) {
-        policy->tiny_since_ms = now_ms;
-        policy->tiny_count = 0;
-    }
-    if (++policy->tiny_count == policy->limits.tiny_min) {
-        policy->tiny_until_ms = now_ms + 2 * WAL_OVERLAPS_MS;
-        policy->is_on = true;
-    }
+    return ++window->count;
 }
 
 bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
@@ -50,11 +35,16 @@ bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
         offer->now_ms < policy->paused_until_ms) {
         return false;
     }
-    if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0)) {
-        wal_policy_count_overlap(policy, offer->now_ms);
+    if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0) &&
+        wal_window_add(&policy->overlaps, offer->now_ms) >=
+            limits->overlaps_min) {
+        policy->overlaps.count = 0;
+        policy->is_on = true;
     }
-    if (offer->log_bytes > 0 && offer->log_bytes <= WAL_TINY_BYTES) {
-        wal_policy_count_tiny(policy, offer->now_ms);
+    if (offer->log_bytes > 0 && offer->log_bytes <= WAL_TINY_BYTES &&
+        wal_window_add(&policy->tiny, offer->now_ms) == limits->tiny_min) {
+        policy->tiny_until_ms = offer->now_ms + 2 * WAL_WINDOW_MS;
+        policy->is_on = true;
     }
     return policy->is_on && offer->queue_bytes <= limits->queue_bytes_max &&
            policy->file_bytes < 2 * (uint64_t)limits->checkpoint_bytes;

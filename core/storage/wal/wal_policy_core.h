@@ -13,11 +13,17 @@
 
 #include "base/base.h"
 
+/* The appends of one second. */
+struct wal_window {
+    uint32_t count;
+    int64_t since_ms;
+};
+
 struct wal_limits {
     /* So many small appends must meet another sync within a second. */
     uint32_t overlaps_min;
-    uint32_t
-        tiny_min; /* or so many tiny ones must come; 0: they do not count */
+    /* Or so many tiny appends must come within a second; 0: never. */
+    uint32_t tiny_min;
     uint32_t log_bytes_max;    /* of one log in one sync; more is not small */
     uint32_t queue_bytes_max;  /* of all logs in one sync */
     uint32_t checkpoint_bytes; /* a file takes twice as much, and no more */
@@ -36,11 +42,9 @@ struct wal_limits wal_limits_default(void);
 struct wal_policy {
     struct wal_limits limits;
     bool is_on;
-    uint32_t overlaps; /* private from here on */
-    int64_t overlaps_since_ms;
-    uint32_t tiny_count;
-    int64_t tiny_since_ms;
-    int64_t tiny_until_ms; /* they count as frequent */
+    struct wal_window overlaps; /* private from here on */
+    struct wal_window tiny;
+    int64_t tiny_until_ms; /* until then, tiny appends count as frequent */
     int64_t paused_until_ms;
     uint64_t file_bytes; /* written or queued */
     int64_t file_since_ms;

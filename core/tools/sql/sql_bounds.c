@@ -108,7 +108,7 @@ void sql_bounds_limit_memory(int64_t bytes)
     FILE *file = fopen("/proc/self/statm", "re");
     struct rlimit limit;
 
-    libraries_load();
+    libraries_load(); /* the limit may leave no room for them */
     (void)sql_bounds_default_memory(); /* before our own limit lowers it */
     if (file == NULL) {
         return;

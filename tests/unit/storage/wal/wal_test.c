@@ -338,8 +338,7 @@ static void a_point_waits_for_the_sync_of_batches(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_point_waits_for_the_sync_of_batches,
-                                        set_up, tear_down),
+        TEST(a_point_waits_for_the_sync_of_batches),
         TEST(all_logs_of_a_turn_share_one_sync),
         TEST(nothing_is_taken_before_it_is_allowed),
         TEST(a_file_stays_until_its_last_log_has_synced),
