@@ -56,10 +56,31 @@ void broker_failed(void *arg, const struct why *why)
     _exit(1);
 }
 
+static void broker_libraries_run(struct work *work)
+{
+    (void)work;
+    libraries_load();
+}
+
+static void broker_libraries_done(struct work *work)
+{
+    (void)work;
+}
+
+/* Uses a disk thread, because the loop's clients would wait milliseconds. */
 static void broker_load_libraries(struct env_timer *timer)
 {
-    (void)timer;
-    libraries_load();
+    struct server *server = container_of(timer, struct server, libraries_timer);
+    struct work *work = &server->libraries_work;
+
+    if (server->stopping) {
+        return;
+    }
+    *work = (struct work){.run = broker_libraries_run,
+                          .done = broker_libraries_done,
+                          .key = (uint64_t)(uintptr_t)work,
+                          .may_be_slow = true};
+    env_work(loop_env(loops_at(server->loops, 0)), work);
 }
 
 /* Tells people and the service manager that clients are served. */

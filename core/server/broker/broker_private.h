@@ -77,6 +77,7 @@ struct server {
     struct env_timer start_timer;
     struct env_timer parent_timer;
     struct env_timer libraries_timer;
+    struct work libraries_work;
     bool stopping;
     bool has_handed_over;
     int64_t stop_begun_ms;
