@@ -11,6 +11,7 @@ import pytest
 
 import calls
 from cluster import Cluster, until
+from network import Relay
 from node import PROGRAM
 
 QUICK = {"coordinator.initial_rebalance_delay": "0",
@@ -123,6 +124,25 @@ def test_groups_on_every_broker(shared):
         assert sql(other, lag) == [(None, 0)]
         node.cli("group", "undo", "g", "--yes")
         assert sql(other, lag) == [(0, 3)]
+
+
+def test_a_reset_waits_for_a_leader_that_lacks_the_last_commit(new_cluster):
+    cluster = new_cluster(network=Relay, **QUICK).start()
+    controller = cluster.controller()
+    asked, behind = cluster.others(controller)
+    place(cluster, "jobs", [behind.id])
+    cluster.produce("jobs", [b"a", b"b"])
+    asked.cli("group", "reset", "early", "--topic", "jobs", "--to", "end",
+              "--yes")  # opens the links between the brokers
+    cluster.network.cut_one_way(controller, behind)
+    assert calls.commit(controller, "g", "jobs", 2) == 0
+    with running("group", "reset", "g", "--to", "first", "--yes", "--data",
+                 asked.data) as reset:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            reset.wait(0.2)
+        cluster.network.heal()
+        assert reset.wait(60) == 0
+    assert calls.committed(controller, "g") == {("jobs", 0): 0}
 
 
 def test_every_broker_previews_a_reset_and_lists_all_connections(shared):

@@ -1,6 +1,7 @@
 /* group_offsets.c - the verb group.offsets: what a group has committed, beside
  * where its partitions begin and end, to choose other offsets by.
  *
+ *   controller_catch_up: all brokers must list the same partitions
  *   group_listing_fill: the partitions, and their numbers as of this turn
  *   listing_search, only with "time": finds records on a disk thread
  *   listing_head, listing_row: the answer
@@ -88,6 +89,25 @@ static void listing_searched(struct work *work)
     admin_rows(o->call, listing_row, admin_done);
 }
 
+/* Without a controller, the broker answers with what it knows. */
+static void listing_caught_up(struct controller_barrier *barrier)
+{
+    struct group_listing *o =
+        container_of(barrier, struct group_listing, barrier);
+
+    if (!group_listing_fill(o)) {
+        return;
+    }
+    o->work = (struct work){.run = listing_search,
+                            .done = listing_searched,
+                            .key = (uint64_t)(uintptr_t)o};
+    if (o->time != NULL) {
+        env_work(loop_env(controller_loop(barrier->controller)), &o->work);
+    } else {
+        listing_searched(&o->work);
+    }
+}
+
 void admin_group_offsets(struct admin_call *call)
 {
     struct group_listing *o = ARENA_NEW(&call->arena, struct group_listing);
@@ -105,17 +125,10 @@ void admin_group_offsets(struct admin_call *call)
         return;
     }
     if (!admin_require(call,
-                       (struct access){ACL_DESCRIBE, ACL_GROUP, o->group_id}) ||
-        !group_listing_fill(o)) {
+                       (struct access){ACL_DESCRIBE, ACL_GROUP, o->group_id})) {
         return;
     }
-    o->work = (struct work){.run = listing_search,
-                            .done = listing_searched,
-                            .key = (uint64_t)(uintptr_t)o};
-    if (o->time != NULL) {
-        env_work(loop_env(controller_loop(call->options->controller)),
-                 &o->work);
-    } else {
-        listing_searched(&o->work);
-    }
+    o->barrier.controller = call->options->controller;
+    o->barrier.done = listing_caught_up;
+    controller_catch_up(&o->barrier);
 }

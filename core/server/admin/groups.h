@@ -29,6 +29,7 @@ struct group_listing {
     size_t count;
     size_t written;
     size_t lost; /* offsets of topics that are deleted */
+    struct controller_barrier barrier;
     struct work work;
 };
 
