@@ -35,6 +35,22 @@ if HAS_STUBS:
         maps = pathlib.Path(f"/proc/{start_broker().pid()}/maps")
         wait(lambda: all(name in maps.read_text() for name in LAZY))
 
+    def test_a_disk_thread_loads_them(tmp_path):
+        """On a loop, loading would make clients wait."""
+        calls = tmp_path / "calls"
+        calls.touch()
+        with subprocess.Popen(
+                ["strace", "-DfY", "-o", calls, "-e", "trace=openat", PROGRAM,
+                 "serve", "--set", "listeners.1.bind=127.0.0.1:0"],
+                cwd=tmp_path) as broker:
+            try:
+                wait(lambda: all(name in calls.read_text() for name in LAZY))
+            finally:
+                broker.kill()
+        assert not [line for line in calls.read_text().splitlines()
+                    if any(name in line for name in LAZY)
+                    and "disk" not in line.split()[0]]
+
     def test_with_few_descriptors_a_broker_loads_all_first(tmp_path):
         """It does not need the broken library, so it only warns."""
         (tmp_path / "libedit.so.2").write_text("broken")
