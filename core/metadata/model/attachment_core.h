@@ -17,6 +17,7 @@ enum attachment_stage {
     ATTACHMENT_CODEC, /* a serializer that decodes stored batches */
     /* Runs beside the partitioner, and is only compared with it. */
     ATTACHMENT_SHADOW_PARTITIONER,
+    ATTACHMENT_PROCESSOR, /* of a pipeline */
 };
 
 /* Whether it is a topic's partitioner, or the shadow beside it. */
@@ -43,6 +44,8 @@ enum attachment_on_error {
     ATTACHMENT_PASS,
     ATTACHMENT_NULL,     /* readers get a null value */
     ATTACHMENT_FALLBACK, /* assignors: the leader's assignment stands */
+    ATTACHMENT_STOP,     /* processors: the pipeline stops at the record */
+    ATTACHMENT_SKIP,     /* processors: the record has no output */
 };
 
 enum attachment_apply_to {
@@ -59,6 +62,7 @@ enum attachment_flag {
     /* Settings. */
     ATTACHMENT_ALLOWS_KEY_CHANGE = 8,
     ATTACHMENT_ALLOWS_UNASSIGNED = 16,
+    ATTACHMENT_HAS_STATE = 32, /* a processor with needs = { "state" } */
 };
 
 struct attachment {

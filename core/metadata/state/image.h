@@ -25,6 +25,7 @@ struct image {
     int64_t partitions_count;      /* ... which no function below finds */
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     const struct plugin_sources *plugins; /* NULL: none yet */
+    const struct pipelines *pipelines;    /* NULL: none yet */
     struct cluster_configs *configs;      /* NULL: none yet */
     const struct auth *auth;              /* never NULL */
     struct seal_key seal; /* the key of auth->seal_id, or the missing key */

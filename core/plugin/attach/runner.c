@@ -57,7 +57,8 @@ void runner_specify(enum attachment_stage stage, size_t memory_bytes,
         [ATTACHMENT_SERIALIZER] = PLUGIN_SERIALIZER,
         [ATTACHMENT_ASSIGNOR] = PLUGIN_ASSIGNOR,
         [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER,
-        [ATTACHMENT_SHADOW_PARTITIONER] = PLUGIN_PARTITIONER};
+        [ATTACHMENT_SHADOW_PARTITIONER] = PLUGIN_PARTITIONER,
+        [ATTACHMENT_PROCESSOR] = PLUGIN_PROCESSOR};
     size_t unit = plugin_kind_limits(PLUGIN_PARTITIONER).memory_bytes;
 
     spec->kind = kinds[stage];

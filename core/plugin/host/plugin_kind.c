@@ -31,6 +31,14 @@ static const struct {
                           .batch_ns = 250 * MS,
                           .batch_ns_max = 250 * MS,
                           .load_ms = 500}},
+    [PLUGIN_PROCESSOR] = {"processor",
+                          "a processor",
+                          {.memory_bytes = 32 << 20,
+                           .batch_ns = 20 * MS,
+                           .record_ns = 100000,
+                           .byte_ns = 1000,
+                           .batch_ns_max = 2000 * MS,
+                           .load_ms = 500}},
     [PLUGIN_ANY_KIND] = {"plugin",
                          "a plugin",
                          {.memory_bytes = 32 << 20,
@@ -58,7 +66,8 @@ const char *plugin_hook_name(enum plugin_hook hook)
     static const char *const names[PLUGIN_HOOKS] = {
         [PLUGIN_PARTITION] = "partition", [PLUGIN_ON_PRODUCE] = "on_produce",
         [PLUGIN_ON_FETCH] = "on_fetch",   [PLUGIN_ENCODE] = "encode",
-        [PLUGIN_DECODE] = "decode",       [PLUGIN_ASSIGN] = "assign"};
+        [PLUGIN_DECODE] = "decode",       [PLUGIN_ASSIGN] = "assign",
+        [PLUGIN_ON_RECORD] = "on_record", [PLUGIN_ON_DUE] = "on_due"};
 
     return names[hook];
 }

@@ -9,6 +9,7 @@ enum plugin_kind {
     PLUGIN_PARTITIONER,
     PLUGIN_SERIALIZER,
     PLUGIN_ASSIGNOR,
+    PLUGIN_PROCESSOR,
     PLUGIN_ANY_KIND, /* only in a plugin_spec */
 };
 
@@ -19,6 +20,8 @@ enum plugin_hook {
     PLUGIN_ENCODE,
     PLUGIN_DECODE,
     PLUGIN_ASSIGN,
+    PLUGIN_ON_RECORD,
+    PLUGIN_ON_DUE,
     PLUGIN_HOOKS,
 };
 

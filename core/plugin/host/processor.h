@@ -1,0 +1,87 @@
+/* processor.h - calls the plugin of a pipeline, for a record or a timer.
+ *
+ * A call is atomic: only PROCESSOR_DONE leaves emits and changes of the state.
+ * A call that runs out of time is tried three times. One thread. */
+#ifndef HOST_PROCESSOR_H
+#define HOST_PROCESSOR_H
+
+#include "plugin/host/plugin.h"
+#include "plugin/tm/store_core.h"
+
+enum {
+    PROCESSOR_EMIT_BYTES_MAX = 16 << 20, /* of one call */
+    PROCESSOR_ENTRY_BYTES_MAX = 1000000, /* a key of the state and its value */
+};
+
+struct processor;
+
+struct processor_target {
+    struct str topic;
+    int32_t partitions; /* 0: unknown */
+};
+
+struct processor_lookup {
+    struct str topic;
+    struct store *rows;
+};
+
+/* All is borrowed until processor_close(). */
+struct processor_options {
+    struct plugin_program *program;
+    const struct plugin_context *context; /* its topic is the source */
+    const struct processor_target *targets;
+    const struct processor_lookup *lookups;
+    int32_t targets_count;
+    int32_t lookups_count;
+    struct store *state;
+    size_t memory_bytes; /* for the state and the lookups together */
+};
+
+struct processor_input {
+    const struct record *record;
+    int32_t partition;
+    int64_t offset;
+    int64_t timestamp_ms;
+};
+
+struct processor_emit {
+    int32_t target;    /* its place in the targets */
+    int32_t partition; /* -1: the script has named none */
+    struct batch_record record;
+};
+
+enum processor_outcome {
+    PROCESSOR_DONE,
+    PROCESSOR_DEAD_LETTER, /* the script has returned tm.dead_letter() */
+    PROCESSOR_FAILED,      /* on_error decides */
+    /* Too many emits, or too much state. This stops a pipeline whatever
+     * on_error says, and pcall() does not hide it. */
+    PROCESSOR_OVER_LIMIT,
+};
+
+/* Valid until the next call, and as long as the input. */
+struct processor_result {
+    enum processor_outcome outcome;
+    const struct processor_emit *emits;
+    int32_t emits_count;
+    int32_t timeouts;
+    struct str reason; /* unless it is done: "plugins/p.lua:12: ..." */
+};
+
+/* Errors: those of plugin_open(). */
+MUST_USE enum err processor_open(const struct processor_options *options,
+                                 struct processor **out, struct why *why);
+/* processor: NULL is accepted. */
+void processor_close(struct processor *processor);
+
+/* Calls on_record. */
+struct processor_result
+processor_on_record(struct processor *processor,
+                    const struct processor_input *input);
+/* Deletes the entry of store_first_due(), which must exist, and calls on_due if
+ * the plugin has it. Unless the call is done, the entry stays.
+ * now_ms: the timestamp of emits that name none. */
+struct processor_result processor_on_due(struct processor *processor,
+                                         int64_t now_ms);
+
+#endif

@@ -1,0 +1,43 @@
+/* store_core.h - keys and values in memory: the state of a pipeline, or one of
+ * its lookup topics. Pure; one thread. */
+#ifndef TM_STORE_CORE_H
+#define TM_STORE_CORE_H
+
+#include "base/str.h"
+
+#define STORE_NEVER INT64_MAX
+
+struct store;
+
+struct store_entry {
+    struct str key;
+    struct str value; /* null: the key is deleted */
+    bool is_json;     /* otherwise the value is a Lua string */
+    int64_t due_ms;   /* or STORE_NEVER */
+};
+
+struct store *store_new(void);
+/* store: NULL is accepted. */
+void store_free(struct store *store);
+
+/* Copies an entry that is in a topic already. */
+void store_load(struct store *store, const struct store_entry *entry);
+/* Copies an entry, and notes its key as changed. */
+void store_set(struct store *store, const struct store_entry *entry);
+/* Gives the last value of one changed key, and forgets that it has changed.
+ * out: valid until the next call. False: no key has changed. */
+MUST_USE bool store_take_change(struct store *store, struct store_entry *out);
+/* The size of the changed keys and their values; 0: no key has changed. */
+size_t store_changed_bytes(const struct store *store);
+
+/* The entry that is due first; of equal times, the lowest key. out: valid until
+ * the next change. False: no entry has a time. */
+MUST_USE bool store_first_due(const struct store *store,
+                              struct store_entry *out);
+
+size_t store_count(const struct store *store);
+/* The memory of the entries with their overhead. It depends only on the present
+ * entries, so a restored state has the size that it had before. */
+size_t store_bytes(const struct store *store);
+
+#endif

@@ -1,0 +1,55 @@
+/* workers.h - starts and watches the workers of pipelines.
+ *
+ * A broker runs the worker of each pipeline whose source's partition 0 it
+ * leads. The worker's side is core/tools/pipeline. Control loop. */
+#ifndef WORKERS_WORKERS_H
+#define WORKERS_WORKERS_H
+
+#include "metadata/model/pipeline_core.h"
+#include "plugin/host/plugin.h"
+
+struct workers;
+
+enum worker_state {
+    WORKER_STARTING, /* also while it restores its state and lookups */
+    WORKER_RUNNING,
+    WORKER_FAILING, /* until a worker gets past the failure */
+    WORKER_PAUSED,
+};
+
+/* Counted since this broker took the pipeline over. */
+enum worker_counter {
+    WORKER_RECORDS, /* read and committed */
+    WORKER_EMITTED, /* committed, to all targets */
+    WORKER_COMMITS,
+    WORKER_FAILED, /* calls of the script */
+    WORKER_TIMEOUTS,
+    WORKER_SKIPPED,
+    WORKER_DEAD_LETTERS,
+    WORKER_MISSED,   /* offsets that retention deleted before they were read */
+    WORKER_RESTARTS, /* after a failure */
+    WORKER_COUNTERS,
+};
+
+struct worker_status {
+    enum worker_state state;
+    int64_t since_ms; /* wall time of the last change of state */
+    int pid;          /* 0: no process runs */
+    struct why error; /* with its remedy; empty unless it is failing */
+    int64_t counters[WORKER_COUNTERS];
+    int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
+    int64_t state_keys;
+    int64_t memory_bytes;                /* of state and lookups */
+    const struct plugin_metric *metrics; /* of tm.metric */
+    size_t metrics_count;
+};
+
+/* "running" */
+const char *worker_state_name(enum worker_state state);
+
+/* Valid until the end of the turn. NULL: this broker does not run the pipeline.
+ * workers: NULL is accepted. */
+const struct worker_status *workers_find(const struct workers *workers,
+                                         struct str pipeline);
+
+#endif
