@@ -166,6 +166,7 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
     const struct topic_config_change how = {
         .is_by_client = strcmp(spec->source, "client") == 0,
         .has_older_brokers = state->schema_version < STATE_SCHEMA_OF_FEATURES,
+        .is_below_level_9 = state->schema_version < STATE_SCHEMA_OF_AGREEMENTS,
         .arena = arena};
     int32_t named = 0;
     enum err err = ERR_NONE;

@@ -203,6 +203,7 @@ static enum err topic_create_configs(struct topic_create *create,
     const struct topic_config_change how = {
         .is_by_client = strcmp(spec->source, "client") == 0,
         .has_older_brokers = state->schema_version < STATE_SCHEMA_OF_FEATURES,
+        .is_below_level_9 = state->schema_version < STATE_SCHEMA_OF_AGREEMENTS,
         .arena = &create->change.arena};
 
     command->configs =

@@ -185,6 +185,10 @@ static const struct topic_config configs[] = {
            0, 0, "random time by which a log file may end before segment.ms"),
     NUMBER("segment.ms", "log.roll.ms", LONG, segment_ms, 604800000, 1,
            "age at which a log file ends and the next one begins"),
+    WORD(TOPIC_COMMITTED_ONLY, NULL, BOOLEAN, committed_only, false,
+         boolean_words,
+         "whether all consumers get only committed records, whatever their "
+         "isolation.level"),
     WORD("tidemark.flush", NULL, STRING, flush, TOPIC_FLUSH_COMMIT, flush_words,
          "when the broker acknowledges records: commit when they are on disk, "
          "async before that"),
@@ -578,6 +582,12 @@ enum err topic_config_admit(const struct topic_config_change *change,
         return why_set(why, ERR_INVALID_CONFIG,
                        "an empty %s needs feature level 8: upgrade all "
                        "brokers, or set retention.ms=-1",
+                       config->name);
+    }
+    if (config->field == FIELD(committed_only) && change->is_below_level_9) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "%s needs feature level 9: upgrade all brokers, or set "
+                       "isolation.level=read_committed in the consumers",
                        config->name);
     }
     if (config->type == TOPIC_CONFIG_DOUBLE && change->has_older_brokers &&

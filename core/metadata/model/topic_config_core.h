@@ -14,6 +14,8 @@
 #include "base/arena.h"
 #include "base/err.h"
 
+#define TOPIC_COMMITTED_ONLY "tidemark.committed.only"
+
 enum topic_flush { TOPIC_FLUSH_COMMIT, TOPIC_FLUSH_ASYNC };
 enum topic_timestamp { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
 enum topic_cleanup { TOPIC_CLEANUP_DELETE = 1, TOPIC_CLEANUP_COMPACT = 2 };
@@ -55,6 +57,7 @@ struct topic_settings {
     int64_t gzip_level;          /* -1: the library's default */
     int64_t lz4_level;
     int64_t zstd_level;
+    int64_t committed_only; /* every consumer reads as with read_committed */
 
     int64_t delete_retention_ms; /* these four: for compaction */
     int64_t compaction_lag_ms_min;
@@ -137,6 +140,7 @@ MUST_USE enum err topic_config_set(struct topic_settings *settings,
 struct topic_config_change {
     bool is_by_client;      /* over Kafka's protocol */
     bool has_older_brokers; /* the feature level is below 8 */
+    bool is_below_level_9;
     struct arena *arena;
 };
 
