@@ -15,7 +15,8 @@
 
 const struct manifest_key manifest_keys[] = {
     {"api", "number", "1", "The version of this interface.", PLUGIN_ANY_KIND},
-    {"kind", "string", "\"partitioner\"|\"serializer\"|\"assignor\"|nil",
+    {"kind", "string",
+     "\"partitioner\"|\"serializer\"|\"assignor\"|\"processor\"|nil",
      "Without it, the plugin's functions decide.", PLUGIN_ANY_KIND},
     {"name", "string", "string?",
      "Small letters, digits and \"-\"; else the file's name.", PLUGIN_ANY_KIND},
@@ -23,7 +24,7 @@ const struct manifest_key manifest_keys[] = {
      PLUGIN_ANY_KIND},
     {"doc", "string", "string?", "A sentence for people who look for a plugin.",
      PLUGIN_ANY_KIND},
-    {"needs", NULL, "(\"time\"|\"random\"|\"kv\")[]?",
+    {"needs", NULL, "(\"time\"|\"random\"|\"kv\"|\"state\")[]?",
      "The parts of tm that must be asked for.", PLUGIN_ANY_KIND},
     {"deterministic", NULL, "\"key\"|\"record\"|false|nil",
      "\"key\": equal keys go to one partition; \"record\": equal records do.",
@@ -57,6 +58,11 @@ const struct manifest_key manifest_keys[] = {
     {"assign", "function", "tidemark.Assign",
      "Called at a rebalance: gives the partitions of each member.",
      PLUGIN_ASSIGNOR},
+    {"on_record", "function", "tidemark.Process",
+     "Called for each record of a pipeline's source.", PLUGIN_PROCESSOR},
+    {"on_due", "function", "fun(key: string, value: any)?",
+     "Called when an entry of the state is due and was deleted.",
+     PLUGIN_PROCESSOR},
     {NULL, NULL, NULL, NULL, PLUGIN_ANY_KIND},
 };
 
@@ -111,9 +117,10 @@ static void manifest_kind(struct manifest *m)
             return;
         }
     }
-    manifest_expect(m, "kind",
-                    "\"partitioner\", \"serializer\" or \"assignor\"",
-                    str_of(kind));
+    manifest_expect(
+        m, "kind",
+        "\"partitioner\", \"serializer\", \"assignor\" or \"processor\"",
+        str_of(kind));
 }
 
 static void manifest_name(struct manifest *m)
@@ -177,6 +184,10 @@ static void manifest_need(struct manifest *m, struct str need)
 {
     struct arena *arena = m->options->arena;
 
+    if (str_eq(need, STR_LIT("state"))) {
+        m->out->needs_state = true;
+        return;
+    }
     for (size_t i = 0; tm_modules[i] != NULL; i++) {
         const struct tm_module *module = tm_modules[i];
 
@@ -189,9 +200,12 @@ static void manifest_need(struct manifest *m, struct str need)
             return;
         }
     }
-    manifest_complain(m, "needs",
-                      "a plugin can need \"time\", \"random\" and \"kv\", not ",
-                      arena_str(arena, need).ptr);
+    manifest_complain(
+        m, "needs",
+        m->out->kind_id == PLUGIN_PROCESSOR
+            ? "a processor can need \"state\", \"time\" and \"random\", not "
+            : "a plugin can need \"time\", \"random\" and \"kv\", not ",
+        arena_str(arena, need).ptr);
 }
 
 static void manifest_needs(struct manifest *m)
@@ -411,6 +425,10 @@ void plugin_manifest_read_hooks(lua_State *lua, struct options *options,
         manifest_need_key(
             &m, "assign",
             "is missing: the function that is called at each rebalance");
+    } else if (out->kind_id == PLUGIN_PROCESSOR) {
+        manifest_need_key(
+            &m, "on_record",
+            "is missing: the function that is called for each record");
     } else if ((out->hooks & codec) != 0) {
         manifest_need_key(&m, "encode", "is missing: decode needs it");
         manifest_need_key(&m, "decode", "is missing: encode needs it");
@@ -418,6 +436,30 @@ void plugin_manifest_read_hooks(lua_State *lua, struct options *options,
         manifest_need_key(&m, "on_produce",
                           "is missing: a serializer has on_produce, on_fetch, "
                           "or encode and decode");
+    }
+}
+
+/* Complains about needs that do not fit the plugin's kind or hooks. */
+static void manifest_check_needs(struct manifest *m)
+{
+    if (m->out->kind_id != PLUGIN_PROCESSOR) {
+        if (m->out->needs_state) {
+            manifest_complain(
+                m, "needs",
+                "only a processor has \"state\"; this plugin can use \"kv\"",
+                "");
+        }
+    } else if ((*m->needs & TM_NEEDS_KV) != 0) {
+        manifest_complain(m, "needs",
+                          "a processor uses \"state\" instead of \"kv\", which "
+                          "a restart would lose",
+                          "");
+    } else if (!m->out->needs_state &&
+               (m->out->hooks & PLUGIN_BIT(PLUGIN_ON_DUE)) != 0) {
+        manifest_complain(
+            m, "on_due",
+            "is called only for entries of tm.state: add needs = { \"state\" }",
+            "");
     }
 }
 
@@ -468,6 +510,7 @@ void plugin_manifest_read(lua_State *lua, struct options *o,
     o->plugin = out->name.ptr;
     manifest_need_key(&m, "api", "is missing: write api = 1");
     plugin_manifest_read_hooks(lua, o, out);
+    manifest_check_needs(&m);
     if (out->steadiness != PLUGIN_VARIES && *needs != TM_NEEDS_NOTHING) {
         manifest_complain(&m, "deterministic",
                           "contradicts needs: remove one of the two, for "

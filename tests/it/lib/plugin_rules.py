@@ -94,8 +94,8 @@ FILES = [
      ("name", "string", "number", "5"), ("doc", "string", "boolean", "true"),
      ("version", "string", "number", "1.0"),
      ("options", "table", "string", "'field'")),
-    (MANIFEST, 'kind: expected "partitioner", "serializer" or "assignor", '
-     'got "$0"', 'kind = "$0"',
+    (MANIFEST, 'kind: expected "partitioner", "serializer", "assignor" or '
+     '"processor", got "$0"', 'kind = "$0"',
      "", "partitionr", "Partitioner"),
     (MANIFEST, "kind: is not supported yet: $0", 'kind = "$0"',
      "view", "route"),
