@@ -1,7 +1,11 @@
 """Committed readers on brokers that do not lead, and after a failover."""
+import calls
 import txn
 from cluster import until
 from test_commands import QUICK, place, rows, sql
+from viewing import shown
+
+KEY = "tidemark.committed.only"
 
 
 def test_every_broker_hides_aborted_and_open_records(new_cluster):
@@ -31,3 +35,30 @@ def test_every_broker_hides_aborted_and_open_records(new_cluster):
     assert [r["value"] for r in rows(follower, "consume", "t", "--to", "end")
             ] == ["yes"]
     assert sql(follower, query) == [("yes",)]
+
+
+def test_committed_only_replicates_all_and_holds_after_a_failover(new_cluster):
+    cluster = new_cluster(**QUICK).start()
+    cluster.create("t", **{KEY: "true"})
+    cluster.wait_in_sync("t")
+    leader = cluster.leader("t")
+    with txn.Producer(leader.bootstrap, "id", timeout_ms=600_000).init() as p:
+        p.send("t", b"no").abort().send("t", b"yes").commit().send("t", b"open")
+    until("all copies have the open record", lambda: all(
+        len(node.on_disk("t")) == 5 for node in cluster))
+
+    def read():
+        return shown(cluster.at_leader("t", 0, lambda c: calls.fetch(c, "t")))
+
+    assert read() == [(2, b"yes")]
+    leader.kill()
+    assert read() == [(2, b"yes")]
+
+
+def test_committed_only_needs_level_9(new_cluster):
+    cluster = new_cluster(**{"cluster.max_feature_level": 8}).start()
+    cluster.create("old")
+    for words in ("create", "new"), ("alter", "old"):
+        assert f"{KEY} needs feature level 9" in cluster[1].cli(
+            "topic", *words, "--config", f"{KEY}=true",
+            "--server", cluster[1].bootstrap, status=1).stderr

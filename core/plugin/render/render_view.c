@@ -4,6 +4,7 @@
 #include "storage/producer/aborted_set_core.h"
 #include "base/trace.h"
 #include "plugin/render/render.h"
+#include "plugin/render/render_batch.h"
 #include "plugin/render/render_chain.h"
 #include "plugin/render/render_filter.h"
 #include "io/loop/view_work.h"
@@ -20,7 +21,7 @@ enum {
 
 struct view_run {
     struct render_view *render;
-    struct view_counts *counts;
+    struct view_counts *counts; /* NULL for a topic, as is filter.view */
     struct plugin_context source_context;
     struct plugin_context own_context;
     struct render_chain source;
@@ -48,10 +49,12 @@ static void view_begin(struct view_run *run)
 {
     const struct render_view *render = run->render;
     const struct plugin_context *reader = &render->reader;
+    bool is_view = topic_is_view(render->view);
 
-    run->counts = view_read_counts(render->view);
+    run->counts = is_view ? view_read_counts(render->view) : NULL;
     run->source_context = run->own_context = *reader;
-    run->source_context.topic = render->view->view_of;
+    run->source_context.topic =
+        is_view ? render->view->view_of : render->view->name;
     run->own_context.topic = render->view->name;
     run->source = run->own =
         (struct render_chain){.partition = render->partition,
@@ -59,11 +62,12 @@ static void view_begin(struct view_run *run)
                               .thread = view_work_thread()};
     run->source.plugins = render->source_plugins;
     run->source.context = &run->source_context;
+    run->source.runs_shadows = !is_view;
     run->own.plugins = render->plugins;
     run->own.context = &run->own_context;
     run->own.runs_shadows = run->own.may_hide = true;
     run->filter = (struct render_filter){
-        .view = view_read_topic(render->view),
+        .view = is_view ? view_read_topic(render->view) : NULL,
         .reader = condition_reader_of(reader->principal, reader->roles,
                                       reader->roles_count),
         .source = view_chain_input(&run->source),
@@ -104,6 +108,23 @@ static void view_note_failures(struct view_run *run,
                            .count = (int32_t)MIN(count, (uint64_t)INT32_MAX)});
 }
 
+/* Shows all records of a topic's batch. */
+static enum err view_show_all(const struct view_run *run, struct str stored,
+                              const struct batch_header *header,
+                              struct arena *arena, struct render_filtered *out)
+{
+    struct chain_input input = run->filter.source;
+    int64_t end = batch_last_offset(header) + 1;
+
+    input.header = header;
+    *out = (struct render_filtered){
+        .end_offset = end,
+        .shown_end = end,
+        .shown_count = (int32_t)MIN((int64_t)header->record_count,
+                                    end - run->render->first_offset)};
+    return render_batch(stored, &input, arena, &out->batch);
+}
+
 static enum err view_filter(struct view_run *run, struct str stored,
                             const struct batch_header *header,
                             struct arena *arena, struct render_filtered *out)
@@ -124,10 +145,13 @@ static enum err view_filter(struct view_run *run, struct str stored,
     render_chain_enter(&run->own, header);
     run->filter.source.members_count = run->source.count;
     run->filter.own.members_count = run->own.count;
-    if (str_is_null(run->source.absent) && str_is_null(run->own.absent)) {
+    if (render->waits_for_plugins &&
+        (!str_is_null(run->source.absent) || !str_is_null(run->own.absent))) {
+        *out = (struct render_filtered){.halt = CHAIN_HALT_ABSENT};
+    } else if (topic_is_view(render->view)) {
         err = render_filter(&run->filter, stored, header, arena, out);
     } else {
-        *out = (struct render_filtered){.halt = CHAIN_HALT_ABSENT};
+        err = view_show_all(run, stored, header, arena, out);
     }
     render_chain_leave(&run->source);
     render_chain_leave(&run->own);
@@ -281,6 +305,8 @@ void render_view_run(struct render_view *render)
         render->batches = arena_str(render->arena, writer_output(&run.out)).ptr;
     }
     arena_reset(&arena);
-    atomic_fetch_add(&run.counts->scanned, (uint64_t)run.scanned_count);
-    atomic_fetch_add(&run.counts->shown, (uint64_t)render->shown_count);
+    if (run.counts != NULL) {
+        atomic_fetch_add(&run.counts->scanned, (uint64_t)run.scanned_count);
+        atomic_fetch_add(&run.counts->shown, (uint64_t)render->shown_count);
+    }
 }

@@ -5,6 +5,9 @@
  * shown. The source's markers, aborted batches and emptied batches are left
  * out.
  *
+ * A topic may stand in for the view. The same batches are left out, and the
+ * others pass the topic's plugins by the rules of render.h.
+ *
  * A scan starts at the beginning of a range, and stops early at a limit of
  * bytes, memory or time, or at a record that it cannot decide about. */
 #ifndef ROUTE_RENDER_VIEW_H
@@ -16,7 +19,7 @@
 #include "plugin/host/chain.h"
 
 struct render_view {
-    const struct topic *view;          /* view_read_topic() can read it */
+    const struct topic *view;          /* a topic, or a readable view */
     struct plugin_set *plugins;        /* they fit the view; NULL: none */
     struct plugin_set *source_plugins; /* likewise for its source */
     struct plugin_errors *errors;      /* gets the failures of `select` */
@@ -26,7 +29,8 @@ struct render_view {
     struct aborted_list aborted;   /* borrowed and sorted; may be empty */
     int64_t first_offset;          /* earlier records are left out */
     bool is_last_try;              /* an overrun at first_offset is a failure */
-    bool takes_zstd;               /* otherwise such batches are decompressed */
+    bool waits_for_plugins; /* a disabled one halts it; true for a view */
+    bool takes_zstd;        /* otherwise such batches are decompressed */
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
     bool takes_range;    /* the caller can send the start of the range itself */

@@ -9,6 +9,8 @@
  *
  * With read_committed, the last stable offset takes the place of the high
  * watermark, and the answer lists aborted transactions (fetch_aborted.c).
+ * Other clients would ignore that list. So for a topic with
+ * tidemark.committed.only, fetch_view.c removes the aborted batches for them.
  *
  * An error of a partition is a field of the answer and ends the wait. None
  * begins while memory is over its limit: the answer may be empty. What a
@@ -298,7 +300,9 @@ void fetch_note_ends(struct fetch_item *item)
 {
     /* In this order, the first is not above the second. */
     item->stable_offset = replica_last_stable_offset(item->replica);
-    item->high_watermark = replica_high_watermark(item->replica);
+    item->high_watermark = item->hides_uncommitted
+                               ? item->stable_offset
+                               : replica_high_watermark(item->replica);
 }
 
 /* The stored bytes that the item has yet to read, at most limit. */
@@ -309,9 +313,8 @@ static uint64_t fetch_count_bytes(const struct fetch_item *item,
                                         : fetch_view_next_offset(item);
 
     limit = MIN(limit, (uint64_t)MAX(item->wish->max_bytes, 1));
-    return fetch_is_committed(item->fetch)
-               ? log_stable_bytes(log, offset, limit)
-               : log_readable_bytes(log, offset, limit);
+    return fetch_is_stable(item) ? log_stable_bytes(log, offset, limit)
+                                 : log_readable_bytes(log, offset, limit);
 }
 
 uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
@@ -335,6 +338,8 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     }
     item->replica = found.replica;
     item->is_view = found.view != NULL;
+    item->hides_uncommitted =
+        found.topic->settings.committed_only && !fetch_is_committed(f);
     item->topic_id = item->is_view ? found.view->id : found.topic->id;
     item->err = fetch_check_leader(item, &found);
     log = replica_log(found.replica);
@@ -430,7 +435,7 @@ static bool fetch_watch(struct fetch_item *item)
     if (item->is_unsettled) {
         return replica_wait_settled(item->replica, waiter);
     }
-    return fetch_is_committed(item->fetch)
+    return fetch_is_stable(item)
                ? replica_wait_stable(item->replica, waiter,
                                      item->stable_offset + 1)
                : replica_wait(item->replica, waiter, item->high_watermark + 1);

@@ -29,8 +29,10 @@ struct fetch_item {
     enum err err;
     bool is_unsettled; /* err is only given if the wait ends first */
     bool is_view;
-    bool has_halted; /* a scan of the view could not get past a record */
-    struct fetch_scan *scan; /* of a view; NULL: it has had nothing to scan */
+    /* The client asks for uncommitted records, which the topic withholds. */
+    bool hides_uncommitted;
+    bool has_halted;         /* its scan could not get past a record */
+    struct fetch_scan *scan; /* NULL: fetch_view.c has had nothing to scan */
     int64_t high_watermark;
     int64_t stable_offset;
     int64_t log_start;
@@ -82,10 +84,16 @@ static inline bool fetch_is_by_id(const struct fetch *f)
     return f->r->version >= 13;
 }
 
-/* Whether the client reads only up to the last stable offset. */
+/* Whether the client asks for read_committed. */
 static inline bool fetch_is_committed(const struct fetch *f)
 {
     return f->body.isolation_level == 1;
+}
+
+/* Whether the client reads only up to the last stable offset. */
+static inline bool fetch_is_stable(const struct fetch_item *item)
+{
+    return fetch_is_committed(item->fetch) || item->hides_uncommitted;
 }
 
 /* The topic as the request names it. */
@@ -118,6 +126,8 @@ enum flow_verdict fetch_read(struct fetch *f);
 void fetch_read_fail(struct fetch_item *item, enum err err);
 /* Releases the item's range. */
 void fetch_read_drop(struct fetch_item *item);
+/* Whether the client is the worker of a pipeline. */
+bool fetch_read_is_by_worker(const struct fetch *f);
 
 /* fetch_view.c */
 enum fetch_view_step {
@@ -128,7 +138,7 @@ enum fetch_view_step {
 
 /* Where the item's scan continues. INT64_MAX: not in this request. */
 int64_t fetch_view_next_offset(const struct fetch_item *item);
-/* Scans the next range of a view's partition, after a look without an error.
+/* Scans the next range of the partition, after a look without an error.
  * FLOW_AGAIN: a thread does it, and then resumes the flow. */
 enum flow_verdict fetch_view_read(struct fetch_item *item);
 /* The next step after a round. These two need f->views. */

@@ -3,9 +3,11 @@
  * A partition usually gives a range of a file. If its topic has a codec or an
  * on_fetch(), a plugin thread renders that range, and the step continues with
  * the next partition afterwards. So the limits apply to the bytes that the
- * client gets. A partition of a view goes to fetch_view.c. */
+ * client gets. Partitions that need a scan go to fetch_view.c. */
 #include "server/api/fetch_private.h"
 
+#include "metadata/model/pipeline_core.h"
+#include "server/api/session.h"
 #include "plugin/attach/plugin_manager.h"
 #include "storage/log/log_txn.h"
 #include "plugin/render/render.h"
@@ -35,6 +37,15 @@ void fetch_read_drop(struct fetch_item *item)
     log_range_unpin(&item->range);
     aborted_list_fini(&item->aborted);
     item->range.bytes = 0;
+    item->listed_count = 0;
+}
+
+bool fetch_read_is_by_worker(const struct fetch *f)
+{
+    struct str prefix = STR_LIT("User:" PIPELINE_ID_PREFIX);
+    struct str name = api_principal(f->r)->name;
+
+    return str_eq(str_sub(name.ptr, MIN(name.len, prefix.len)), prefix);
 }
 
 /* How many bytes the partition may add to the answer. */
@@ -127,6 +138,10 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
 {
     struct plugin_set *plugins;
 
+    if (fetch_read_is_by_worker(f)) {
+        fetch_read_drop(item);
+        return fetch_view_read(item);
+    }
     if (f->render == NULL) {
         f->render = fetch_read_new_render(f);
     } else if (f->render->bytes >= FETCH_RENDER_BYTES_MAX ||
@@ -203,7 +218,7 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
         return FLOW_NEXT;
     }
     item->rendered = NULL; /* a request with views may read an item again */
-    if (item->is_view || item->scan != NULL) {
+    if (item->is_view || item->hides_uncommitted || item->scan != NULL) {
         return fetch_view_read(item);
     }
     if (!fetch_read_range(f, item)) {

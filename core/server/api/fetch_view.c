@@ -13,6 +13,9 @@
  * A halted partition must not starve the others. Its bytes do not count for the
  * limit of an answer, and it goes to the end of its session.
  *
+ * A topic is scanned as its own view in two cases: to hide uncommitted records,
+ * and to make the worker of a pipeline wait for a disabled plugin.
+ *
  * A scan holds for one version of the view, of its source's serializers and of
  * the roles. After a change, the answer leaves the scan out, and the consumer's
  * next fetch repeats it. */
@@ -98,8 +101,7 @@ int64_t fetch_view_next_offset(const struct fetch_item *item)
 /* How far the reader may read. */
 static int64_t fetch_view_log_end(const struct fetch_item *item)
 {
-    return fetch_is_committed(item->fetch) ? item->stable_offset
-                                           : item->high_watermark;
+    return fetch_is_stable(item) ? item->stable_offset : item->high_watermark;
 }
 
 static struct fetch_views *fetch_view_new_views(struct fetch *f)
@@ -152,7 +154,7 @@ static const struct topic *fetch_view_source(const struct fetch_item *item)
     const struct fetch_scan *scan = item->scan;
     const struct topic *source = lookup_resolve(r, scan->view);
 
-    return fetch_view_find(item) == scan->view && source != scan->view &&
+    return fetch_view_find(item) == scan->view && !topic_is_view(source) &&
                    lineup_index(source->serializers) == scan->source_index &&
                    authorize_auth(r)->version == scan->auth_version
                ? source
@@ -240,7 +242,8 @@ static void fetch_view_note_skipped(const struct fetch_item *item)
         .partition = item->wish->partition,
         .reader = view_skips_reader(api_principal(r)->name)};
 
-    if (place.source != NULL && scan->shown_end < scan->covered.scanned_end) {
+    if (item->is_view && place.source != NULL &&
+        scan->shown_end < scan->covered.scanned_end) {
         view_skips_note(replicas_view_skips(r->api->options.replicas), &place,
                         scan->shown_end, scan->covered.scanned_end);
     }
@@ -332,6 +335,8 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
         .aborted = item->aborted,
         .first_offset = scan->covered.scanned_end,
         .is_last_try = scan->overruns + 1 >= FETCH_OVERRUNS_MAX,
+        .waits_for_plugins =
+            topic_is_view(scan->view) || fetch_read_is_by_worker(f),
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
         .max_bytes = fetch_view_room(item),
         .whole_first = f->read_bytes == 0,
@@ -355,9 +360,10 @@ static bool fetch_view_start(struct fetch_item *item)
         return false;
     }
     *render = fetch_view_describe(item);
-    if (view_read_topic(view) == NULL ||
-        !render_has_memory(views->pieces.budget) ||
-        !fetch_view_find_plugins(f, view, &render->plugins) ||
+    if (!render_has_memory(views->pieces.budget) ||
+        (view != source &&
+         (view_read_topic(view) == NULL ||
+          !fetch_view_find_plugins(f, view, &render->plugins))) ||
         !fetch_view_find_plugins(f, source, &render->source_plugins)) {
         plugin_set_unref(render->plugins);
         plugin_set_unref(render->source_plugins);
@@ -384,7 +390,7 @@ static bool fetch_view_pin(struct fetch_item *item)
                          (uint32_t)FETCH_RANGE_BYTES_MAX);
 
     f->views->log_end = fetch_view_log_end(item);
-    scan->err = fetch_is_committed(f)
+    scan->err = fetch_is_stable(item)
                     ? log_read_stable(log, offset, bytes, true, &item->range,
                                       &item->aborted)
                     : log_read(log, offset, bytes, true, &item->range);

@@ -7,7 +7,8 @@
  * answer. A partition that is named twice is answered once, with an error.
  *
  * With read_committed, the latest offset is the last stable one, and a search
- * that ends at or above it finds nothing.
+ * that ends at or above it finds nothing. With tidemark.committed.only, that
+ * holds for every client.
  *
  * Source: KIP-79, KIP-101, KIP-734 (-3), KIP-405 (-4, -5), KIP-1023 (-6);
  *         protocol/api-versions 5. */
@@ -179,6 +180,9 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         err = list_offsets_look_at_view(list, found.view, item);
     }
     if (err == ERR_NONE) {
+        /* Lag includes open transactions, as it does for any topic. */
+        item->is_committed |= found.topic->settings.committed_only &&
+                              in->timestamp != RECORDS_END_TIMESTAMP;
         err = list_offsets_answer(item, found.replica);
     }
     return err;
