@@ -13,8 +13,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -101,13 +103,59 @@ static void child_tie(pid_t pid, int lifeline)
     }
 }
 
-void child_follow_parent(void)
+/* The parent may have died during the spawn, before its own child_tie(). */
+static void child_follow_parent(void)
 {
     struct pollfd lifeline = {.fd = CHILD_LIFELINE_FD}; /* only POLLHUP */
 
     child_tie(getpid(), CHILD_LIFELINE_FD);
     if (poll(&lifeline, 1, 0) > 0 && (lifeline.revents & POLLHUP) != 0) {
         _exit(EXIT_FAILURE);
+    }
+}
+
+bool child_is_self(void)
+{
+    struct stat info;
+
+    return fstat(CHILD_SOCKET_FD, &info) == 0 && S_ISSOCK(info.st_mode);
+}
+
+const struct jsontree *child_enter(const char *name, struct arena *arena)
+{
+    struct jsontree *input;
+    struct stat info;
+    FILE *score;
+    char *text;
+
+    child_follow_parent();
+    /* Without memory, the kernel shall kill the child and not the broker. */
+    score = fopen("/proc/self/oom_score_adj", "we");
+    if (score != NULL) {
+        fputs("1000", score);
+        (void)fclose(score);
+    }
+    (void)prctl(PR_SET_NAME, name);
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    must(fstat(STDIN_FILENO, &info) == 0);
+    text = arena_raw(arena, (size_t)info.st_size);
+    must(fread(text, 1, (size_t)info.st_size, stdin) == (size_t)info.st_size);
+    must(jsontree_parse(str_sub(text, (size_t)info.st_size), arena, &input,
+                        &(struct why){""}) == ERR_NONE);
+    return input;
+}
+
+void child_write(struct str bytes)
+{
+    while (bytes.len > 0) {
+        ssize_t count = write(STDOUT_FILENO, bytes.ptr, bytes.len);
+
+        if (count < 0 && errno != EINTR) {
+            _exit(EXIT_FAILURE);
+        }
+        if (count > 0) {
+            bytes = str_sub(bytes.ptr + count, bytes.len - (size_t)count);
+        }
     }
 }
 
@@ -302,6 +350,11 @@ void child_terminate(struct child *child)
     } else {
         child_kill(child);
     }
+}
+
+int child_pid(const struct child *child)
+{
+    return child->pid;
 }
 
 int64_t child_cpu_ms(const struct child *child)

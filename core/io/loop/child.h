@@ -8,7 +8,7 @@
 #ifndef RUN_CHILD_H
 #define RUN_CHILD_H
 
-#include "base/str.h"
+#include "base/jsontree.h"
 
 enum { CHILD_SOCKET_FD = 3 }; /* in the child */
 
@@ -42,14 +42,21 @@ void child_read(struct child *child);
 void child_kill(struct child *child);
 /* The same with SIGTERM, which the child may catch. */
 void child_terminate(struct child *child);
+/* After started. */
+int child_pid(const struct child *child);
 /* The processor time that the child has used; 0 unless it runs. */
 int64_t child_cpu_ms(const struct child *child);
 /* After started: makes the child's main thread give way to other processes. */
 void child_lower_priority(struct child *child);
 
-/* The child calls this first. The parent may have died during the spawn, before
- * it could arrange that the child dies with it. */
-void child_follow_parent(void);
+/* Whether child_start() may have started this process. */
+bool child_is_self(void);
+/* The child calls this first. It ties the child's life to the parent's, names
+ * the process, and turns off core dumps. Returns the input, which must be JSON.
+ */
+const struct jsontree *child_enter(const char *name, struct arena *arena);
+/* In the child: writes to its output, or exits if the parent is gone. */
+void child_write(struct str bytes);
 /* In the child, on any thread: opens a socket to the parent. -1: errno says
  * why. */
 int child_connect(void);

@@ -67,6 +67,7 @@ struct admin_options {
     struct admin_http *http;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
+    struct workers *workers;
     struct topic_create_defaults topic_defaults;
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */
     const struct request_counts *counts; /* one for each loop */
@@ -106,6 +107,12 @@ enum admin_origin {
 bool admin_serve_remote(struct admin *admin, int fd,
                         const struct principal *principal, struct str peer,
                         size_t line_bytes, enum admin_origin origin);
+/* Serves fd, one end of a socket pair, as admin.sock for a child process. Its
+ * calls have this principal, and is_job if it filters_rows. It takes no place
+ * of admin.sock, and closes fd when the other end is closed or the broker
+ * stops. admin: NULL is accepted. principal, peer: copied. */
+void admin_adopt(struct admin *admin, int fd, const struct principal *principal,
+                 struct str peer, bool filters_rows);
 /* NULL: there is no such verb. */
 const struct admin_verb *admin_find(const struct admin_options *options,
                                     struct str name);
@@ -218,11 +225,6 @@ void admin_deny(struct admin_call *call, const char *reason, struct str remedy);
  * "user" and "host" name it; others cannot claim a name. In the call's arena.
  */
 struct author admin_author(struct admin_call *call);
-/* Serves fd, one end of a socket pair, as admin.sock for a job of this caller:
- * its calls have the same principal, and is_job if it filters_rows. It takes no
- * place of admin.sock, and closes fd when the other end is closed or the broker
- * stops. */
-void admin_adopt(const struct admin_call *call, int fd, bool filters_rows);
 /* Writes a row of these members. False: nobody reads on. */
 #define ADMIN_ROW(call, ...) admin_row(call, JSON_LIST(__VA_ARGS__))
 bool admin_row(struct admin_call *call, const struct json_member *members);

@@ -1,5 +1,5 @@
 /* guests.c - sockets that work as admin.sock for another principal: those of
- * jobs, and those that request 10000 brings.
+ * jobs and workers, and those that request 10000 brings.
  *
  * They take no place of admin.sock. Remote callers have limits of their own,
  * and users without alter on the cluster get only half of these places, so
@@ -50,15 +50,16 @@ static void guests_add(struct admin *admin, int fd, const struct guest *model)
     line_server_adopt(admin->server, fd, guest, guests_release);
 }
 
-void admin_adopt(const struct admin_call *call, int fd, bool filters_rows)
+void admin_adopt(struct admin *admin, int fd, const struct principal *principal,
+                 struct str peer, bool filters_rows)
 {
-    if (call->admin->done != NULL) {
+    if (admin == NULL || admin->done != NULL) {
         close(fd);
         return;
     }
-    guests_add(call->admin, fd,
-               &(struct guest){.caller = {.principal = *call->principal,
-                                          .peer = call->peer,
+    guests_add(admin, fd,
+               &(struct guest){.caller = {.principal = *principal,
+                                          .peer = peer,
                                           .is_job = filters_rows}});
 }
 

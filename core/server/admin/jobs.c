@@ -342,7 +342,8 @@ static void job_connected(void *arg, int socket)
 {
     const struct job *job = arg;
 
-    admin_adopt(job->call, socket, job->kind->filters_rows);
+    admin_adopt(job->call->admin, socket, job->call->principal, job->call->peer,
+                job->kind->filters_rows);
 }
 
 static void job_started(void *arg)

@@ -147,6 +147,9 @@ static void broker_serve_clients(struct server *server)
                   &server->counts[0]);
     broker_count_topics(server);
     broker_tell_ready(server);
+    if (!server->stopping) {
+        workers_start(server->workers);
+    }
     server->libraries_timer.fire = broker_load_libraries;
     env_timer_set(loop_env(loops_at(server->loops, 0)),
                   &server->libraries_timer, LIBRARIES_DELAY_MS);
@@ -346,6 +349,7 @@ static void broker_open_admin(struct server *server)
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
+        .workers = server->workers,
         .scrub = server->scrub,
         .history = server->history,
         .http = server->http,
@@ -381,6 +385,30 @@ static void broker_open_txn(struct server *server)
             .partitions = settings->limits.transaction_partitions,
             .offsets = settings->limits.transaction_offsets,
             .requests = settings->limits.transaction_requests}});
+}
+
+static void broker_serve_worker(void *arg, int socket,
+                                const struct principal *principal)
+{
+    admin_adopt(((struct server *)arg)->admin, socket, principal,
+                STR_LIT(ADMIN_SOCKET), false);
+}
+
+static void broker_open_workers(struct server *server)
+{
+    const struct settings *settings = server->settings;
+    int64_t session_ms =
+        MAX(settings->coordinator.session_ms_min, WORKER_TIMEOUT_MS);
+
+    server->workers = workers_open(&(struct workers_options){
+        .controller = server->controller,
+        .errors = server->plugin_errors,
+        .plugin_memory_bytes = settings->limits.plugin_memory_bytes,
+        .session_ms = MIN(session_ms, settings->coordinator.session_ms_max),
+        .transaction_ms = MIN(settings->coordinator.transaction_timeout_ms_max,
+                              WORKER_TIMEOUT_MS),
+        .serve = broker_serve_worker,
+        .arg = server});
 }
 
 static void broker_make_room(void *arg)
@@ -442,6 +470,7 @@ static void broker_metadata_ready(void *arg,
     server->history = history_open(server->controller, server->replicas);
     broker_show_settings(server);
     server->issuer = broker_open_issuer(settings);
+    broker_open_workers(server);
     broker_open_admin(server);
     broker_open_api(server);
     broker_apply_config(server);

@@ -14,6 +14,7 @@
 #include "server/broker/signals.h"
 #include "cluster/controller/controller_task.h"
 #include "server/console/console.h"
+#include "server/workers/workers.h"
 #include "coordinator/group/coordinator.h"
 #include "io/net/net.h"
 #include "cluster/repair/repair.h"
@@ -54,6 +55,7 @@ struct server {
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct route *route;
+    struct workers *workers;
     struct admin *admin; /* NULL: there is no socket */
     struct admin_options admin_options;
     struct admin_http *http;

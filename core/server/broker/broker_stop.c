@@ -1,9 +1,9 @@
 /* broker_stop.c - the order in which the server goes down.
  *
- * Leadership handed over -> ports closed, requests answered -> groups ->
- * plugins -> logs, quorum and SQLite closed and synced -> the mark of a clean
- * stop. A broker that still waits for its cluster closes only the ports and the
- * metadata; any other start is completed first.
+ * Pipelines -> leadership handed over -> ports closed, requests answered ->
+ * groups -> plugins -> logs, quorum and SQLite closed and synced -> the mark of
+ * a clean stop. A broker that still waits for its cluster closes only the ports
+ * and the metadata; any other start is completed first.
  *
  * A stop takes less than ten seconds, even if a loop hangs in a call to the
  * disk (deadline.h). Logs that are not sealed by then stay as a crash would
@@ -117,6 +117,7 @@ static void broker_plugins_stopped(void *arg)
 {
     struct server *server = arg;
 
+    workers_close(server->workers);
     plugin_errors_stop(server->plugin_errors);
     txn_link_stop(server->txn_link);
     repair_close(server->repair, broker_repair_closed, server);
@@ -206,6 +207,12 @@ static void broker_handed_over(void *arg)
     }
 }
 
+static void broker_hand_over(void *arg)
+{
+    controller_hand_over(((struct server *)arg)->controller, broker_handed_over,
+                         arg);
+}
+
 static int32_t broker_open_count(const struct server *server)
 {
     return server->controller == NULL || server->replica_manager == NULL
@@ -258,5 +265,9 @@ void broker_stop(struct server *server)
                             "acknowledged is lost; the data is in %s\n",
                             STOP_HANGS_MS / 1000,
                             server->settings->node.data_dir));
-    controller_hand_over(server->controller, broker_handed_over, server);
+    if (server->ready) {
+        workers_stop(server->workers, broker_hand_over);
+    } else {
+        broker_hand_over(server);
+    }
 }

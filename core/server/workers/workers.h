@@ -7,8 +7,41 @@
 
 #include "metadata/model/pipeline_core.h"
 #include "plugin/host/plugin.h"
+#include "security/acl/principal_core.h"
+
+#define WORKER_ARGUMENT "--pipeline" /* the name follows, for `ps` */
+
+/* Of a worker's group session and transactions, if the settings allow it. */
+enum { WORKER_TIMEOUT_MS = 10000 };
 
 struct workers;
+
+/* A record of the source. */
+struct worker_place {
+    int32_t partition;
+    int64_t offset;
+};
+
+#define WORKER_NOWHERE ((struct worker_place){-1, -1})
+
+struct workers_options {
+    struct controller *controller;
+    struct plugin_errors *errors;
+    size_t plugin_memory_bytes; /* as for runner_specify() */
+    int64_t session_ms;
+    int64_t transaction_ms;
+    /* Serves the socket as admin.sock for the principal, or closes it. */
+    void (*serve)(void *arg, int socket, const struct principal *principal);
+    void *arg;
+};
+
+/* Runs no worker before workers_start(). */
+struct workers *workers_open(const struct workers_options *options);
+void workers_start(struct workers *workers);
+/* Lets all workers commit and end. done: gets options.arg, perhaps at once. */
+void workers_stop(struct workers *workers, void (*done)(void *arg));
+/* When no worker runs, and before controller_close(). */
+void workers_close(struct workers *workers);
 
 enum worker_state {
     WORKER_STARTING, /* also while it restores its state and lookups */

@@ -11,10 +11,7 @@
 #include "io/loop/child.h"
 #include "tools/plan/consequences.h"
 
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum {
     JOB_SEND_BYTES = 32 << 10,    /* rows wait for so many bytes, or for 1 ms */
@@ -23,28 +20,14 @@ enum {
 
 bool job_is_meant(int argc, char **argv)
 {
-    struct stat info;
-
-    return argc == 2 && strcmp(argv[1], JOB_ARGUMENT) == 0 &&
-           fstat(CHILD_SOCKET_FD, &info) == 0 && S_ISSOCK(info.st_mode);
+    return argc == 2 && strcmp(argv[1], JOB_ARGUMENT) == 0 && child_is_self();
 }
 
 /* --- output --- */
 
 void job_send(struct job *job)
 {
-    struct str rest = memtext_get(&job->rows);
-
-    while (rest.len > 0) {
-        ssize_t count = write(STDOUT_FILENO, rest.ptr, rest.len);
-
-        if (count < 0 && errno != EINTR) {
-            _exit(EXIT_FAILURE);
-        }
-        if (count > 0) {
-            rest = str_sub(rest.ptr + count, rest.len - (size_t)count);
-        }
-    }
+    child_write(memtext_get(&job->rows));
     job->row_begin = 0;
     job->sent_ms = client_now_ms();
     must(fseeko(job->rows.out, 0, SEEK_SET) == 0);
@@ -120,18 +103,10 @@ static void job_read_principal(struct job *job)
     }
 }
 
-/* The broker has written it, so it is a file with valid JSON. */
 static void job_read_input(struct job *job)
 {
-    struct jsontree *input;
-    struct stat info;
-    char *text;
+    const struct jsontree *input = child_enter("tidemark-job", &job->arena);
 
-    must(fstat(STDIN_FILENO, &info) == 0);
-    text = arena_raw(&job->arena, (size_t)info.st_size);
-    must(fread(text, 1, (size_t)info.st_size, stdin) == (size_t)info.st_size);
-    must(jsontree_parse(str_sub(text, (size_t)info.st_size), &job->arena,
-                        &input, &(struct why){""}) == ERR_NONE);
     job->input = input;
     job->request = jsontree_member(input, "request");
     job->folder =
@@ -144,21 +119,13 @@ static void job_read_input(struct job *job)
 
 static void job_limit(const struct job *job)
 {
-    FILE *score = fopen("/proc/self/oom_score_adj", "we");
     const rlim_t seconds = JOB_TIMEOUT_MS / 1000;
 
-    /* Without memory, the kernel shall kill the job and not the broker. */
-    if (score != NULL) {
-        fputs("1000", score);
-        (void)fclose(score);
-    }
     /* The broker's clock stands still while it waits for the caller, but the
      * job may go on computing. */
     if (jsontree_member(job->input, "is_long")->whole == 0) {
         (void)setrlimit(RLIMIT_CPU, &(struct rlimit){seconds, seconds + 1});
     }
-    (void)prctl(PR_SET_NAME, "tidemark-job");
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     sql_bounds_limit_memory(JOB_MEMORY_BYTES);
 }
 
@@ -216,7 +183,6 @@ int job_main(const struct args_group *groups, size_t count)
     struct job job = {.groups = groups, .groups_count = count};
     int code;
 
-    child_follow_parent();
     job_read_input(&job);
     job_limit(&job);
     ask_as_job();

@@ -1,0 +1,84 @@
+/* workers_input.c - tells a worker its pipeline, as one JSON object.
+ * tools/pipeline/worker_input.c reads it. */
+#include "server/workers/workers_private.h"
+
+#include "base/jsonwrite.h"
+#include "base/memtext.h"
+#include "plugin/lua/secret_reference.h"
+
+/* A child inherits no variables, so it gets those that its secrets name. */
+static void workers_input_variables(struct json *processor, struct str options,
+                                    struct arena *arena)
+{
+    struct json list = jsonwrite_array(processor, "variables");
+    const char *where;
+
+    while (secret_next_reference(&options, arena, &where) != NULL) {
+        if (where != NULL && strncmp(where, "env:", strlen("env:")) == 0) {
+            const char *name = where + strlen("env:");
+
+            JSON_ADD(&list,
+                     JSON_OBJECT(NULL, JSON_BYTES("name", str_of(name)),
+                                 JSON_BYTES("value", str_of(getenv(name)))));
+        }
+    }
+    jsonwrite_end(&list);
+}
+
+static void workers_input_processor(struct workers_entry *entry,
+                                    const struct image *image,
+                                    struct json *input)
+{
+    const struct workers_options *options = &entry->workers->options;
+    const struct attachment *attached = &entry->process.processor;
+    const struct plugin_source *source =
+        image_find_plugin(image, attached->plugin, attached->generation);
+    struct json processor = jsonwrite_object(input, "processor");
+    struct json files;
+
+    JSON_ADD(&processor, JSON_TEXT("plugin", attached->plugin),
+             JSON_NUMBER("generation", attached->generation),
+             JSON_BYTES("options", attached->options),
+             JSON_NUMBER("on_error", (int)attached->on_error),
+             JSON_NUMBER("node_id", controller_node_id(options->controller)),
+             JSON_NUMBER("memory_bytes", options->plugin_memory_bytes));
+    workers_input_variables(&processor, attached->options,
+                            &entry->process.arena);
+    files = jsonwrite_array(&processor, "files");
+    for (int32_t i = 0; i < source->files_count; i++) {
+        JSON_ADD(&files,
+                 JSON_OBJECT(NULL, JSON_BYTES("name", source->files[i].name),
+                             JSON_BYTES("text", source->files[i].text)));
+    }
+    jsonwrite_end(&files);
+    jsonwrite_end(&processor);
+}
+
+struct str workers_input(struct workers_entry *entry,
+                         const struct pipeline *pipeline,
+                         const struct image *image)
+{
+    const struct workers_options *options = &entry->workers->options;
+    struct memtext text;
+    struct json input = JSON_BEGIN(
+        memtext_open(&text), JSON_TEXT("name", pipeline->name),
+        JSON_TEXT("from", pipeline->from),
+        JSON_TEXTS("targets", pipeline->targets, pipeline->targets_count),
+        JSON_TEXTS("lookups", pipeline->lookups, pipeline->lookups_count),
+        JSON_BOOL("starts_at_end", pipeline->starts_at_end),
+        JSON_BOOL("has_state", pipeline_has_state(pipeline)),
+        JSON_NUMBER("memory_bytes", pipeline->memory_bytes),
+        JSON_NUMBER("session_ms", options->session_ms),
+        JSON_NUMBER("transaction_ms", options->transaction_ms),
+        JSON_NUMBER("failed_partition", entry->failed_at.partition),
+        JSON_NUMBER("failed_offset", entry->failed_at.offset));
+    struct str copy;
+
+    if (!str_is_null(pipeline->processor.plugin)) {
+        workers_input_processor(entry, image, &input);
+    }
+    jsonwrite_end(&input);
+    copy = arena_str(&entry->process.arena, memtext_get(&text));
+    memtext_free(&text);
+    return copy;
+}

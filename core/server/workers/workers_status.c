@@ -1,0 +1,192 @@
+/* workers_status.c - keeps the status of a pipeline, from the rows that
+ * tools/pipeline/worker_report.c prints. A row's first member is its kind. */
+#include "server/workers/workers_private.h"
+
+#include "base/mem.h"
+#include "base/members.h"
+#include "base/trace.h"
+#include "plugin/attach/plugin_errors.h"
+
+#include <stdlib.h>
+
+const char *worker_state_name(enum worker_state state)
+{
+    static const char *const names[] = {[WORKER_STARTING] = "starting",
+                                        [WORKER_RUNNING] = "running",
+                                        [WORKER_FAILING] = "failing",
+                                        [WORKER_PAUSED] = "paused"};
+
+    return names[state];
+}
+
+/* Returns whether the state has changed. */
+static bool workers_status_enter(struct workers_entry *entry,
+                                 enum worker_state state)
+{
+    if (entry->status.state == state) {
+        return false;
+    }
+    entry->status.state = state;
+    entry->status.since_ms = env_wall_ms(entry->workers->task.env);
+    return true;
+}
+
+void workers_status_set(struct workers_entry *entry, enum worker_state state)
+{
+    entry->status.error.text[0] = '\0';
+    if (workers_status_enter(entry, state) && state != WORKER_STARTING) {
+        trace(TRACE_INFO, "pipeline \"%s\" is %s", entry->name,
+              worker_state_name(state));
+    }
+}
+
+void workers_status_fail(struct workers_entry *entry, struct str reason)
+{
+    struct why *error = &entry->status.error;
+
+    if (workers_status_enter(entry, WORKER_FAILING) ||
+        !str_eq(reason, str_of(error->text))) {
+        (void)why_set(error, ERR_INVALID, "%.*s", STR_ARG(reason));
+        trace(TRACE_WARN, "pipeline \"%s\" is failing, and will be retried: %s",
+              entry->name, error->text);
+    }
+}
+
+static void workers_status_add(int64_t *sums, size_t count,
+                               const struct jsontree *list)
+{
+    const struct jsontree *at = list->first;
+
+    for (size_t i = 0; i < count && at != NULL; i++, at = at->next) {
+        sums[i] += at->whole;
+    }
+}
+
+static void workers_status_counted(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    struct worker_status *status = &entry->status;
+
+    workers_status_add(status->counters, WORKER_COUNTERS, row->first);
+    workers_status_add(status->emitted, PIPELINE_TARGETS_MAX,
+                       jsontree_member(row, "emitted"));
+    status->state_keys = jsontree_number(row, "state_keys");
+    status->memory_bytes = jsontree_number(row, "memory_bytes");
+}
+
+static void workers_status_running(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    (void)row;
+    entry->backoff_ms = 0;
+    entry->failed_at = WORKER_NOWHERE;
+    workers_status_set(entry, WORKER_RUNNING);
+}
+
+static void workers_status_failure(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    if (entry->process.is_told_to_stop) {
+        return; /* its successor may have fenced it */
+    }
+    entry->process.has_reported_failure = true;
+    entry->failed_at =
+        (struct worker_place){(int32_t)jsontree_number(row, "partition"),
+                              jsontree_number(row, "offset")};
+    workers_status_fail(entry, row->first->text);
+}
+
+static void workers_status_script_error(struct workers_entry *entry,
+                                        const struct jsontree *row)
+{
+    struct arena arena = {0};
+
+    plugin_errors_note(
+        entry->workers->options.errors,
+        &(struct plugin_error){
+            .topic = str_of(entry->name),
+            .partition = (int32_t)jsontree_number(row, "partition"),
+            .record = -1,
+            .key = jsontree_bytes(row, "key", &arena),
+            .offset = jsontree_number(row, "offset"),
+            .plugin = entry->process.processor.plugin,
+            .generation = entry->process.processor.generation,
+            .message = row->first->text,
+            .count = (int32_t)jsontree_number(row, "count")});
+    arena_reset(&arena);
+}
+
+static void workers_status_log(struct workers_entry *entry,
+                               const struct jsontree *row)
+{
+    trace((enum trace_level)jsontree_member(row, "level")->whole,
+          "pipeline \"%s\": %.*s", entry->name, STR_ARG(row->first->text));
+}
+
+static void workers_status_metrics(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    struct arena *arena = &entry->metrics_arena;
+    struct plugin_metric *metric;
+
+    arena_reset(arena);
+    entry->status.metrics_count = members_count(row->first);
+    metric = arena_array(arena, entry->status.metrics_count, sizeof(*metric));
+    entry->status.metrics = metric;
+    for (const struct jsontree *at = row->first->first; at != NULL;
+         at = at->next) {
+        *metric++ = (struct plugin_metric){
+            .name = jsontree_bytes(at, "name", arena),
+            .labels = jsontree_bytes(at, "labels", arena),
+            .kind = jsontree_bytes(at, "kind", arena).ptr,
+            .value = strtod(jsontree_bytes(at, "value", arena).ptr, NULL),
+            .count = (uint64_t)jsontree_number(at, "count")};
+    }
+}
+
+static void workers_status_row(struct workers_entry *entry, struct str line)
+{
+    static const struct {
+        const char *name;
+        void (*take)(struct workers_entry *entry, const struct jsontree *row);
+    } kinds[] = {
+        {"counted", workers_status_counted},
+        {"running", workers_status_running},
+        {"failure", workers_status_failure},
+        {"script_error", workers_status_script_error},
+        {"log", workers_status_log},
+        {"metrics", workers_status_metrics},
+    };
+    struct arena arena = {0};
+    struct jsontree *row;
+
+    if (jsontree_parse_row(line, &arena, &row, &(struct why){""}) == ERR_NONE &&
+        row->first != NULL) {
+        for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+            if (str_eq(row->first->name, str_of(kinds[i].name))) {
+                kinds[i].take(entry, row);
+            }
+        }
+    }
+    arena_reset(&arena);
+}
+
+void workers_status_read(struct workers_entry *entry, struct str bytes)
+{
+    struct workers_process *process = &entry->process;
+
+    while (bytes.len > 0) {
+        const char *end = memchr(bytes.ptr, '\n', bytes.len);
+        size_t count = end == NULL ? bytes.len : (size_t)(end - bytes.ptr) + 1;
+
+        process->row = mem_realloc(process->row, process->row_bytes + count);
+        memcpy(process->row + process->row_bytes, bytes.ptr, count);
+        process->row_bytes += count;
+        bytes = str_sub(bytes.ptr + count, bytes.len - count);
+        if (end != NULL) {
+            workers_status_row(entry,
+                               str_sub(process->row, process->row_bytes - 1));
+            process->row_bytes = 0;
+        }
+    }
+}
