@@ -19,12 +19,19 @@ static struct heap_node *heap_get(const struct heap *heap, size_t place)
     return heap->nodes[place - 1];
 }
 
+static bool heap_is_before(const struct heap *heap, struct heap_node *a,
+                           struct heap_node *b)
+{
+    return a->key < b->key || (a->key == b->key && heap->breaks_tie != NULL &&
+                               heap->breaks_tie(a, b));
+}
+
 /* The node is somewhere in the heap with a new key: up or down it goes. */
 static void heap_sift(struct heap *heap, struct heap_node *node)
 {
     size_t place = node->place;
 
-    while (place > 1 && heap_get(heap, place / 2)->key > node->key) {
+    while (place > 1 && heap_is_before(heap, node, heap_get(heap, place / 2))) {
         heap_set(heap, place, heap_get(heap, place / 2));
         place /= 2;
     }
@@ -35,10 +42,11 @@ static void heap_sift(struct heap *heap, struct heap_node *node)
             break;
         }
         if (child < heap->count &&
-            heap_get(heap, child + 1)->key < heap_get(heap, child)->key) {
+            heap_is_before(heap, heap_get(heap, child + 1),
+                           heap_get(heap, child))) {
             child++;
         }
-        if (heap_get(heap, child)->key >= node->key) {
+        if (!heap_is_before(heap, heap_get(heap, child), node)) {
             break;
         }
         heap_set(heap, place, heap_get(heap, child));

@@ -13,6 +13,8 @@ struct heap_node {
 };
 
 struct heap {
+    /* Whether a comes before b, whose key is equal. NULL: in any order. */
+    bool (*breaks_tie)(struct heap_node *a, struct heap_node *b);
     struct heap_node **nodes; /* private from here on */
     size_t count;
     size_t capacity;

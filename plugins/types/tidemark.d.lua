@@ -24,7 +24,7 @@
 ---@field headers table<string, string>
 ---Bytes of key, value and headers.
 ---@field size integer
----Known in on_fetch; nil before the record is stored.
+---Known in on_fetch and on_record; nil before the record is stored.
 ---@field offset integer?
 ---The partition that the client chose.
 ---@field partition integer
@@ -113,7 +113,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -121,7 +121,7 @@
 ---A sentence for people who look for a plugin.
 ---@field doc string?
 ---The parts of tm that must be asked for.
----@field needs ("time"|"random"|"kv")[]?
+---@field needs ("time"|"random"|"kv"|"state")[]?
 ---"key": equal keys go to one partition; "record": equal records do.
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
@@ -157,7 +157,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -165,7 +165,7 @@
 ---A sentence for people who look for a plugin.
 ---@field doc string?
 ---The parts of tm that must be asked for.
----@field needs ("time"|"random"|"kv")[]?
+---@field needs ("time"|"random"|"kv"|"state")[]?
 ---"key": equal keys go to one partition; "record": equal records do.
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
@@ -253,7 +253,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -261,7 +261,7 @@
 ---A sentence for people who look for a plugin.
 ---@field doc string?
 ---The parts of tm that must be asked for.
----@field needs ("time"|"random"|"kv")[]?
+---@field needs ("time"|"random"|"kv"|"state")[]?
 ---"key": equal keys go to one partition; "record": equal records do.
 ---@field deterministic "key"|"record"|false|nil
 ---What users may set.
@@ -274,6 +274,52 @@
 ---@field requires string?
 ---Called at a rebalance: gives the partitions of each member.
 ---@field assign tidemark.Assign
+
+---A new record; missing parts are the input's.
+---@class tidemark.Emit
+---A target; needed if the pipeline has several.
+---@field topic string?
+---tm.NULL is no key.
+---@field key string|integer|lightuserdata|nil
+---A string, tm.NULL, or a value that becomes JSON.
+---@field value any
+---All headers: by name, or a list of { name, value }.
+---@field headers table<string, string>|string[][]|lightuserdata|nil
+---Milliseconds since 1970.
+---@field timestamp integer?
+---By default, the key decides.
+---@field partition integer?
+
+---@alias tidemark.Process fun(record: tidemark.Record, ctx: { topic: string, principal: string? }): tidemark.Verdict?, string?
+
+---What the file of such a plugin returns.
+---@class tidemark.Processor
+---The version of this interface.
+---@field api 1
+---Without it, the plugin's functions decide.
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
+---Small letters, digits and "-"; else the file's name.
+---@field name string?
+---Three numbers: "1.0.0".
+---@field version string?
+---A sentence for people who look for a plugin.
+---@field doc string?
+---The parts of tm that must be asked for.
+---@field needs ("time"|"random"|"kv"|"state")[]?
+---"key": equal keys go to one partition; "record": equal records do.
+---@field deterministic "key"|"record"|false|nil
+---What users may set.
+---@field options table<string, tidemark.Option>?
+---Called once in each thread, before any record.
+---@field init fun(options: table, env: tidemark.Env)?
+---Called when the plugin is replaced or stopped.
+---@field close fun()?
+---The oldest Tidemark that it runs on: ">= 0.1".
+---@field requires string?
+---Called for each record of a pipeline's source.
+---@field on_record tidemark.Process
+---Called when an entry of the state is due and was deleted.
+---@field on_due fun(key: string, value: any)?
 
 ---Hashes that are the same on every machine.
 ---@class tidemark.tm.hash
@@ -442,6 +488,13 @@
 ---A copy of the plan in which the least loaded members get the rest.
 ---@field repair fun(plan: tidemark.Plan, group: { members: tidemark.Member[] }, topics: tidemark.Topics): tidemark.Plan
 
+---The state of a pipeline, committed together with its output.
+---@class tidemark.tm.state
+---A copy of the key's value, or nil.
+---@field get fun(key: string): any
+---Stores a string or a JSON value; nil deletes. At the time `due`, the entry is deleted and on_due is called.
+---@field set fun(key: string, value: any, due?: integer)
+
 ---The plugin library: see plugins/LIBRARY.md.
 ---@class tidemark.tm
 ---Whether all of the text fits: "*" is any text, "?" any byte.
@@ -486,6 +539,12 @@
 ---@field assign tidemark.tm.assign
 ---Calls work(...) with a separate budget of time, for one-time setup.
 ---@field setup fun(work: function, ...: any): any
+---Writes a record to a target of the pipeline. Only in processors.
+---@field emit fun(record: tidemark.Emit)
+---The key's latest value in a lookup topic. Only in processors.
+---@field lookup fun(topic: string, key: string|integer|nil): string?
+---The state of a pipeline, committed together with its output.
+---@field state tidemark.tm.state
 ---The null of JSON.
 ---@field NULL lightuserdata
 tm = {}

@@ -16,15 +16,6 @@ const char *chain_fate_name(enum chain_fate fate)
     return names[fate];
 }
 
-void chain_write_header(struct writer *out, const struct record_header *header)
-{
-    writer_varint(out, (int32_t)header->key.len);
-    writer_raw(out, header->key.ptr, header->key.len);
-    writer_varint(out,
-                  str_is_null(header->value) ? -1 : (int32_t)header->value.len);
-    writer_raw(out, header->value.ptr, header->value.len);
-}
-
 /* Runs the hook of each member that has it. */
 static enum err chain_run_hook(struct chain_run *run, enum plugin_hook hook,
                                struct why *why)

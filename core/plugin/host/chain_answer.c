@@ -5,9 +5,8 @@
 #include "plugin/host/chain_private.h"
 
 #include "base/registry.h"
-#include "base/text.h"
 #include "plugin/host/plugin_private.h"
-#include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_headers.h"
 #include "plugin/tm/tm_json.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
@@ -36,66 +35,16 @@ static struct str answer_bytes(lua_State *lua, const struct chain_pass *pass,
     return tm_check_str(lua, -1);
 }
 
-/* Writes the header whose name and value are at the top, and pops both. */
-static void answer_write_header(lua_State *lua, const struct chain_pass *pass,
-                                struct writer *out)
-{
-    struct record_header header = {.value = answer_bytes(lua, pass, "header")};
-
-    if (lua_type(lua, -2) == LUA_TSTRING) {
-        header.key = tm_check_str(lua, -2);
-    }
-    if (str_is_null(header.key) || text_utf8(header.key) != header.key.len) {
-        answer_refuse(pass, "returned a header name that is not UTF-8 text",
-                      "");
-    }
-    if (writer_total(out) >
-        MAX(pass->run->input->record_bytes_max, pass->record.headers.len)) {
-        answer_refuse(pass, "returned more headers than fit in a record", "");
-    }
-    vm_check_deadline(lua);
-    chain_write_header(out, &header);
-    lua_pop(lua, 2);
-}
-
-/* The table at the top: values by name, or a list of { name, value }. */
 static void answer_read_headers(lua_State *lua, const struct chain_pass *pass,
                                 struct record *record)
 {
-    struct arena *scratch = &tm_host_of(lua)->scratch;
-    int table = lua_gettop(lua);
-    const struct str *names = NULL;
-    struct writer out;
-    lua_Integer size;
-    size_t count;
+    const char *mistake = tm_headers_read(
+        lua, MAX(pass->run->input->record_bytes_max, pass->record.headers.len),
+        record);
 
-    if (!lua_istable(lua, table)) {
-        answer_refuse(pass, "returned headers that are not a table", "");
+    if (mistake != NULL) {
+        answer_refuse(pass, "returned %s", mistake);
     }
-    arena_reset(scratch);
-    if (luajson_is_array(lua, table, &size)) {
-        count = (size_t)size;
-    } else {
-        names = luajson_names(lua, table, &count);
-    }
-    writer_init(&out, scratch, 256);
-    for (size_t i = 0; i < count; i++) {
-        if (names != NULL) {
-            lua_pushlstring(lua, names[i].ptr, names[i].len);
-            lua_pushvalue(lua, -1);
-            lua_rawget(lua, table);
-        } else if (lua_rawgeti(lua, table, (lua_Integer)i + 1) == LUA_TTABLE) {
-            lua_rawgeti(lua, -1, 1);
-            lua_rawgeti(lua, -2, 2);
-            lua_remove(lua, -3);
-        } else {
-            answer_refuse(pass, "returned a header that is not { name, value }",
-                          "");
-        }
-        answer_write_header(lua, pass, &out);
-    }
-    record->headers = writer_output(&out);
-    record->headers_count = (int32_t)count;
 }
 
 static void answer_read_timestamp(lua_State *lua, const struct chain_pass *pass,

@@ -38,9 +38,6 @@ struct chain_answer {
     struct record record;
 };
 
-/* Appends a header in the form that a record has. */
-void chain_write_header(struct writer *out, const struct record_header *header);
-
 /* Runs one hook of the member. Errors: as chain_produce(). */
 MUST_USE enum err chain_pass_run(struct chain_run *run,
                                  struct chain_member *member,

@@ -2,6 +2,7 @@
 #include "plugin/host/chain_private.h"
 
 #include "plugin/host/plugin_private.h"
+#include "plugin/tm/tm_headers.h"
 
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
 {
@@ -67,7 +68,7 @@ static void chain_verdict_mark(struct chain_pass *pass, struct str text)
     writer_init(&out, pass->run->arena,
                 record->headers.len + mark.key.len + mark.value.len + 3);
     writer_raw(&out, record->headers.ptr, record->headers.len);
-    chain_write_header(&out, &mark);
+    tm_headers_add(&out, &mark);
     record->headers = writer_output(&out);
     record->headers_count++;
     chain_verdict_save(pass);

@@ -290,7 +290,8 @@ static int names_place_of_record(struct str hook)
         return 3;
     }
     return str_eq(hook, STR_LIT("on_produce")) ||
-                   str_eq(hook, STR_LIT("on_fetch"))
+                   str_eq(hook, STR_LIT("on_fetch")) ||
+                   str_eq(hook, STR_LIT("on_record"))
                ? 0
                : -1;
 }

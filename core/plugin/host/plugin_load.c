@@ -459,7 +459,9 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     load->host->needs = load->needs;
     /* Other kinds write no records. A partitioner may hash tm.json.encode(),
      * and then 1.50 and 1.5 must go to the same partition. */
-    load->host->spellings.is_off = load->manifest.kind_id != PLUGIN_SERIALIZER;
+    load->host->spellings.is_off =
+        load->manifest.kind_id != PLUGIN_SERIALIZER &&
+        load->manifest.kind_id != PLUGIN_PROCESSOR;
     if (load_lacks_options(load)) {
         load_finish(lua, table);
         return;

@@ -184,10 +184,6 @@ static void manifest_need(struct manifest *m, struct str need)
 {
     struct arena *arena = m->options->arena;
 
-    if (str_eq(need, STR_LIT("state"))) {
-        m->out->needs_state = true;
-        return;
-    }
     for (size_t i = 0; tm_modules[i] != NULL; i++) {
         const struct tm_module *module = tm_modules[i];
 
@@ -510,6 +506,7 @@ void plugin_manifest_read(lua_State *lua, struct options *o,
     o->plugin = out->name.ptr;
     manifest_need_key(&m, "api", "is missing: write api = 1");
     plugin_manifest_read_hooks(lua, o, out);
+    out->needs_state = (*needs & TM_NEEDS_STATE) != 0;
     manifest_check_needs(&m);
     if (out->steadiness != PLUGIN_VARIES && *needs != TM_NEEDS_NOTHING) {
         manifest_complain(&m, "deterministic",

@@ -1,53 +1,21 @@
 /* processor.h - calls the plugin of a pipeline, for a record or a timer.
  *
  * A call is atomic: only PROCESSOR_DONE leaves emits and changes of the state.
- * A call that runs out of time is tried three times. One thread. */
+ * A call that runs out of time is tried three times. One thread.
+ * The options and the emits are declared in tm_pipeline.h. */
 #ifndef HOST_PROCESSOR_H
 #define HOST_PROCESSOR_H
 
 #include "plugin/host/plugin.h"
-#include "plugin/tm/store_core.h"
-
-enum {
-    PROCESSOR_EMIT_BYTES_MAX = 16 << 20, /* of one call */
-    PROCESSOR_ENTRY_BYTES_MAX = 1000000, /* a key of the state and its value */
-};
+#include "plugin/tm/tm_pipeline.h"
 
 struct processor;
-
-struct processor_target {
-    struct str topic;
-    int32_t partitions; /* 0: unknown */
-};
-
-struct processor_lookup {
-    struct str topic;
-    struct store *rows;
-};
-
-/* All is borrowed until processor_close(). */
-struct processor_options {
-    struct plugin_program *program;
-    const struct plugin_context *context; /* its topic is the source */
-    const struct processor_target *targets;
-    const struct processor_lookup *lookups;
-    int32_t targets_count;
-    int32_t lookups_count;
-    struct store *state;
-    size_t memory_bytes; /* for the state and the lookups together */
-};
 
 struct processor_input {
     const struct record *record;
     int32_t partition;
     int64_t offset;
     int64_t timestamp_ms;
-};
-
-struct processor_emit {
-    int32_t target;    /* its place in the targets */
-    int32_t partition; /* -1: the script has named none */
-    struct batch_record record;
 };
 
 enum processor_outcome {

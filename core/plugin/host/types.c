@@ -68,6 +68,17 @@ static const struct plugin_record_field types_change[] = {
     {NULL, NULL, NULL},
 };
 
+static const struct plugin_record_field types_emit[] = {
+    {"topic", "string?", "A target; needed if the pipeline has several."},
+    {"key", "string|integer|lightuserdata|nil", "tm.NULL is no key."},
+    {"value", "any", "A string, tm.NULL, or a value that becomes JSON."},
+    {"headers", "table<string, string>|string[][]|lightuserdata|nil",
+     "All headers: by name, or a list of { name, value }."},
+    {"timestamp", "integer?", "Milliseconds since 1970."},
+    {"partition", "integer?", "By default, the key decides."},
+    {NULL, NULL, NULL},
+};
+
 static const struct plugin_record_field types_group[] = {
     {"id", "string", "The name of the group."},
     {"protocol", "\"classic\"|\"consumer\"", "The group protocol."},
@@ -181,6 +192,17 @@ static void types_serializer(struct writer *out)
     types_manifest(out, "Serializer", PLUGIN_SERIALIZER);
 }
 
+static void types_processor(struct writer *out)
+{
+    types_class(out, "Emit", "A new record; missing parts are the input's.");
+    types_fields(out, types_emit);
+    types_add(
+        out,
+        "\n---@alias tidemark.Process fun(record: tidemark.Record, ctx: { "
+        "topic: string, principal: string? }): tidemark.Verdict?, string?\n");
+    types_manifest(out, "Processor", PLUGIN_PROCESSOR);
+}
+
 static void types_assignor(struct writer *out)
 {
     types_class(out, "Group", "A consumer group that rebalances.");
@@ -262,6 +284,7 @@ struct str types_text(struct arena *arena)
     types_partitioner(&out);
     types_serializer(&out);
     types_assignor(&out);
+    types_processor(&out);
     types_library(&out, arena);
     types_class(&out, "Trial", "A plugin in a test file.");
     types_field(

@@ -290,6 +290,13 @@ void vm_check_deadline(lua_State *lua)
     }
 }
 
+void vm_halt(lua_State *lua)
+{
+    vm_of(lua)->expired = true;
+    vm_arm(vm_of(lua));
+    vm_check_deadline(lua);
+}
+
 /* Lua's message handler: an error that is not text gets a text and a place. */
 static int vm_explain(lua_State *lua)
 {
@@ -412,7 +419,7 @@ static void vm_start_clock(struct vm *vm, struct allowance allowance,
                            bool is_counting)
 {
     vm->time = (struct allowance_use){.allowance = allowance,
-                                      .begun_ns = watchdog_cpu_ns()};
+                                      .begun_ns = watchdog_guess_cpu_ns()};
     vm->is_counting = is_counting;
     vm->expired = false;
     vm->was_full = false;

@@ -116,6 +116,15 @@ static inline void vm_begin_input(struct vm *vm, size_t bytes)
     vm->tidy_bytes = vm->used_bytes + vm->limit_bytes / VM_STEP_SHARE;
 }
 
+/* Whether the running call has reached the last quarter of its time. */
+static inline bool vm_is_short_of_time(const struct vm *vm)
+{
+    return vm->time.is_in_reserve;
+}
+
+/* Raises as if the time were over, so pcall() cannot go on. MAY_LJMP. */
+void vm_halt(lua_State *lua);
+
 /* Whether the error at the top of the stack is a lack of time or memory. */
 bool vm_is_over_limit(const struct vm *vm);
 /* After ERR_LIMIT: whether one input of at most `bytes` exceeded the limit by

@@ -73,6 +73,20 @@ int64_t watchdog_now_ns(void)
     return watchdog_read(CLOCK_MONOTONIC);
 }
 
+int64_t watchdog_guess_cpu_ns(void)
+{
+    enum { GUESS_NS = 100000 };
+    static _Thread_local int64_t read_at_ns;
+    static _Thread_local int64_t cpu_ns;
+    int64_t now_ns = watchdog_now_ns();
+
+    if (now_ns - read_at_ns > GUESS_NS) {
+        read_at_ns = now_ns;
+        cpu_ns = watchdog_cpu_ns();
+    }
+    return cpu_ns + (now_ns - read_at_ns);
+}
+
 /* On the thread that may be late. */
 static void watchdog_signalled(int unused)
 {

@@ -14,6 +14,9 @@
 
 /* This thread's processor time so far. Costs a system call. */
 int64_t watchdog_cpu_ns(void);
+/* The same with at most one system call in 0.1 ms. It can be that much ahead.
+ */
+int64_t watchdog_guess_cpu_ns(void);
 /* The monotonic clock, which usually needs no system call. */
 int64_t watchdog_now_ns(void);
 /* Calls interrupt(arg) on this thread, from a signal handler, after delay_ns of

@@ -30,6 +30,16 @@ MUST_USE bool store_take_change(struct store *store, struct store_entry *out);
 /* The size of the changed keys and their values; 0: no key has changed. */
 size_t store_changed_bytes(const struct store *store);
 
+/* out: valid until the next change. False: the key has no value. */
+MUST_USE bool store_get(const struct store *store, struct str key,
+                        struct store_entry *out);
+
+/* A rollback undoes each store_set() since store_begin(), and entries that were
+ * read before are valid again. In between, do not load or take changes. */
+void store_begin(struct store *store);
+void store_keep(struct store *store);
+void store_rollback(struct store *store);
+
 /* The entry that is due first; of equal times, the lowest key. out: valid until
  * the next change. False: no entry has a time. */
 MUST_USE bool store_first_due(const struct store *store,

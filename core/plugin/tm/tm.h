@@ -26,6 +26,7 @@ enum tm_need {
     TM_NEEDS_TIME = 1,
     TM_NEEDS_RANDOM = 2,
     TM_NEEDS_KV = 4,
+    TM_NEEDS_STATE = 8,
 };
 
 struct tm_module {
@@ -48,13 +49,18 @@ extern const struct tm_module tm_log;
 extern const struct tm_module tm_metric;
 extern const struct tm_module tm_msgpack;
 extern const struct tm_module tm_own;
+extern const struct tm_module tm_pipeline;
 extern const struct tm_module tm_protobuf;
 extern const struct tm_module tm_random;
 extern const struct tm_module tm_re;
 extern const struct tm_module tm_setup;
+extern const struct tm_module tm_state;
 extern const struct tm_module tm_time;
 extern const struct tm_module tm_verdict;
 
+#define TM_ONLY_PROCESSORS "works only in on_record and on_due of a processor"
+
+struct tm_call;
 struct tm_shared;
 
 enum {
@@ -78,7 +84,8 @@ struct tm_host {
     bool is_silent;     /* tm.log writes nothing */
     bool logs_all;      /* tm.log has no limit of lines a second */
     struct tm_shared *shared;
-    uint64_t random; /* state of tm.random */
+    struct tm_call *call; /* NULL outside the hooks of a processor */
+    uint64_t random;      /* state of tm.random */
     struct trace_gate gates[TM_LOG_GATES];
     uint64_t warned[TM_WARNINGS_MAX]; /* hashes of tm_log_pitfall()'s lines */
     size_t warned_count;

@@ -6,10 +6,10 @@
 #include <lauxlib.h>
 
 const struct tm_module *const tm_modules[] = {
-    &tm_own,      &tm_verdict, &tm_hash,   &tm_json, &tm_msgpack,
-    &tm_protobuf, &tm_avro,    &tm_base64, &tm_hex,  &tm_gzip,
-    &tm_re,       &tm_log,     &tm_metric, &tm_time, &tm_random,
-    &tm_kv,       &tm_assign,  &tm_setup,  NULL};
+    &tm_own,      &tm_verdict, &tm_hash,   &tm_json, &tm_msgpack, &tm_protobuf,
+    &tm_avro,     &tm_base64,  &tm_hex,    &tm_gzip, &tm_re,      &tm_log,
+    &tm_metric,   &tm_time,    &tm_random, &tm_kv,   &tm_assign,  &tm_setup,
+    &tm_pipeline, &tm_state,   NULL};
 
 /* A function of a module that the plugin must ask for: upvalue 1 is the
  * function, 2 the need, 3 its name. */
@@ -19,10 +19,11 @@ static int tm_call_needed(lua_State *lua)
     const char *name = lua_tostring(lua, lua_upvalueindex(3));
 
     if ((tm_host_of(lua)->needs & need) == 0) {
-        return luaL_error(lua,
-                          "tm.%s can be used in init() and later by plugins "
-                          "that say needs = { \"%s\" }",
-                          name, name);
+        return luaL_error(
+            lua, "tm.%s can be used in %s that say needs = { \"%s\" }", name,
+            need == TM_NEEDS_STATE ? "on_record and on_due by processors"
+                                   : "init() and later by plugins",
+            name);
     }
     return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }

@@ -1,0 +1,46 @@
+/* tm_pipeline.h - the topics and the state that a processor can reach, and the
+ * records that it emits. Code outside the Lua folders uses them too. */
+#ifndef TM_TM_PIPELINE_H
+#define TM_TM_PIPELINE_H
+
+#include "plugin/tm/store_core.h"
+#include "wire/batch.h"
+
+struct plugin_context;
+struct plugin_program;
+
+enum {
+    PROCESSOR_EMIT_BYTES_MAX = 16 << 20, /* of one call */
+    PROCESSOR_ENTRY_BYTES_MAX = 1000000, /* a key of the state and its value */
+};
+
+struct processor_target {
+    struct str topic;
+    int32_t partitions; /* 0: unknown */
+};
+
+struct processor_lookup {
+    struct str topic;
+    struct store *rows;
+};
+
+/* All is borrowed until processor_close(). */
+struct processor_options {
+    struct plugin_program *program;
+    const struct plugin_context *context; /* its topic is the source */
+    const struct processor_target *targets;
+    const struct processor_lookup *lookups;
+    int32_t targets_count; /* 0: a dry run, which may name any topic */
+    int32_t lookups_count;
+    struct store *state;
+    size_t memory_bytes; /* for the state and the lookups together */
+};
+
+struct processor_emit {
+    int32_t target;    /* its place in the targets */
+    int32_t partition; /* -1: the script has named none */
+    struct str topic;  /* null in a dry run, if the script has named none */
+    struct batch_record record; /* with headers_encoded */
+};
+
+#endif

@@ -1,0 +1,105 @@
+/* tm_state.c - tm.state: the keys, values and timers of a pipeline. */
+#include "plugin/tm/tm_call.h"
+
+#include "plugin/lua/vm.h"
+#include <lauxlib.h>
+
+/* A call may exceed the limit by this much, if it deletes as much later. */
+enum { STATE_SLACK_BYTES = 4 << 20 };
+
+static struct str tm_state_read_key(lua_State *lua, const char *field)
+{
+    struct str key = tm_call_read_key(lua, 1, field);
+
+    if (key.len == 0) {
+        tm_call_refuse(lua, 1, field, "a string that is not empty");
+    }
+    return key;
+}
+
+static int tm_state_get(lua_State *lua)
+{
+    const struct tm_call *call = tm_call_of(lua, "state");
+    struct store_entry entry;
+
+    if (store_get(call->options.state,
+                  tm_state_read_key(lua, "tm.state.get: key"), &entry)) {
+        tm_call_push_value(lua, &entry);
+    } else {
+        lua_pushnil(lua);
+    }
+    return 1;
+}
+
+static void tm_state_note_growth(lua_State *lua, struct tm_call *call)
+{
+    size_t bytes = store_bytes(call->options.state);
+
+    call->was_growing |= vm_is_short_of_time(vm_of(lua));
+    if (bytes <= call->state_bytes_max) {
+        return;
+    }
+    luaL_where(lua, 1);
+    why_set(&call->excess, ERR_LIMIT,
+            "%sthe state and the lookups need more than %g MiB; raise the "
+            "pipeline's `memory`, or give entries a due time",
+            lua_tostring(lua, -1),
+            (double)call->options.memory_bytes / (1 << 20));
+    if (bytes - call->state_bytes_max > STATE_SLACK_BYTES) {
+        tm_call_halt(lua, call);
+    }
+}
+
+static int tm_state_set(lua_State *lua)
+{
+    struct tm_call *call = tm_call_of(lua, "state");
+    struct store *state = call->options.state;
+    size_t before_bytes = store_bytes(state);
+    struct store_entry entry = {.key =
+                                    tm_state_read_key(lua, "tm.state.set: key"),
+                                .due_ms = STORE_NEVER};
+    struct store_entry old;
+
+    if (lua_isnone(lua, 2)) {
+        return luaL_error(
+            lua,
+            "tm.state.set: the value is missing; pass nil to delete the key");
+    }
+    if (!lua_isnoneornil(lua, 3)) {
+        entry.due_ms = tm_call_read_time(lua, 3, "tm.state.set: due");
+    }
+    if (!lua_isnil(lua, 2)) {
+        entry.is_json = lua_type(lua, 2) != LUA_TSTRING;
+        entry.value = tm_call_read_value(lua, 2);
+    } else if (!store_get(state, entry.key, &old)) {
+        return 0;
+    }
+    if (entry.key.len + entry.value.len > PROCESSOR_ENTRY_BYTES_MAX) {
+        return luaL_error(lua,
+                          "tm.state.set: key and value have more than %d "
+                          "bytes; spread the data over several keys",
+                          PROCESSOR_ENTRY_BYTES_MAX);
+    }
+    tm_call_add_time(lua, entry.key.len + entry.value.len);
+    store_set(state, &entry);
+    if (store_bytes(state) > before_bytes) {
+        tm_state_note_growth(lua, call);
+    }
+    return 0;
+}
+
+static const struct tm_function functions[] = {
+    {"get", tm_state_get, "(key: string): any",
+     "A copy of the key's value, or nil."},
+    {"set", tm_state_set, "(key: string, value: any, due?: integer)",
+     "Stores a string or a JSON value; nil deletes. At the time `due`, the "
+     "entry is deleted and on_due is called."},
+};
+
+const struct tm_module tm_state = {
+    .name = "state",
+    .sentence = "The state of a pipeline, committed together with its output.",
+    .need = TM_NEEDS_STATE,
+    .functions = functions,
+    .count = ARRAY_COUNT(functions),
+};
