@@ -8,9 +8,9 @@ import {
 /** @typedef {import("../ui.js").View} View */
 
 /** The states of `plugin.list`, the worst last. */
-const STATES = ["works", "not used", "no such topic", "loading", "failing", "left alone", "cannot load"];
+const STATES = ["works", "not used", "paused", "waiting", "no such topic", "loading", "failing", "left alone", "cannot load"];
 /** @type {Record<string, import("../ui/layout.js").Tone>} */
-const TONES = { works: "ok", loading: "info", "no such topic": "warn", failing: "bad", "left alone": "bad", "cannot load": "bad" };
+const TONES = { works: "ok", loading: "info", waiting: "warn", "no such topic": "warn", failing: "bad", "left alone": "bad", "cannot load": "bad" };
 /** The columns, and the counters of `plugin.stats` that each adds up. */
 const SUMS = { records: ["records"], changed: ["changed", "moved"], refused: ["rejected", "dead_letters", "dropped"], failed: ["failed"] };
 const ERRORS_A_PAGE = 10;
@@ -46,7 +46,7 @@ function usesTiles(uses) {
   const troubled = uses.filter(({ state }) => TONES[state] === "bad").length;
   return tiles(
     tile({ label: "Attached", value: format.count(uses.filter(({ stage }) => stage).length), tone: troubled > 0 ? "bad" : null,
-      hint: troubled > 0 ? `${format.count(troubled)} failing or disabled` : "to topics and groups" }),
+      hint: troubled > 0 ? `${format.count(troubled)} failing or disabled` : "to topics, groups and pipelines" }),
     tile({ label: "Records", value: format.compact(sum("records")), hint: "since the last start or change" }),
     tile({ label: "Refused", value: format.compact(sum("refused")), hint: "rejected, dropped or set aside" }),
     tile({ label: "Failed", value: format.compact(sum("failed")), hint: "errors and exceeded limits", tone: sum("failed") > 0 ? "warn" : null }));
@@ -59,9 +59,9 @@ function stateOf({ state, mode, problem, until }) {
 }
 
 /** @param {Row} use */
-function playgroundButton({ plugin, generation, topic, stage }) {
+function playgroundButton({ plugin, generation, topic, source, stage }) {
   return stage !== "assignor" && button("Try", {
-    icon: "play", small: true, label: `Open ${plugin} in the playground`, href: href(["playground"], { plugin, generation, topic }),
+    icon: "play", small: true, label: `Open ${plugin} in the playground`, href: href(["playground"], { plugin, generation, topic: source ?? topic }),
   });
 }
 
@@ -71,7 +71,8 @@ const USE_COLUMNS = [
     cell: ({ plugin, version }) => [link(plugin, href(["plugins"], { plugin })), version && h("span.hint.wide-only", ` ${version}`)] },
   { key: "stage", label: "Kind", sortable: true, wide: true, format: (stage) => stage.replace("shadow_", "") },
   { key: "topic", label: "Attached to", sortable: true,
-    cell: ({ topic, groups }) => (topic ? link(topic, href(["topics", topic])) : groups ? ["groups ", code(groups)] : h("span.faint", "–")) },
+    cell: ({ topic, groups, stage }) => (topic ? link(topic, href([stage === "processor" ? "pipelines" : "topics", topic]))
+      : groups ? ["groups ", code(groups)] : h("span.faint", "–")) },
   { key: "state", label: "State", sortable: true, cell: stateOf },
   { key: "records", label: "Records", numeric: true, sortable: true, wide: true },
   { key: "changed", label: "Changed", hint: "Changed by a serializer, or moved by a partitioner", numeric: true, sortable: true, wide: true },
@@ -125,7 +126,7 @@ function errorsCard(view, name) {
       { key: "at", label: "Time", wide: true, format: (at) => h("span.nowrap", moment(at)) },
       { label: "Place", cell: placeOf },
       { key: "message", label: "Error" },
-      { key: "topic", label: "Topic or group", wide: true },
+      { key: "topic", label: "Attached to", wide: true },
       { key: "client_id", label: "Client", wide: true, format: (id) => h("span.clip", id) },
       { key: "count", label: "Count", numeric: true, wide: true },
     ],
@@ -141,7 +142,7 @@ function metricsCard(view, name) {
     const rows = all.filter(({ plugin }) => plugin === name);
     return rows.length > 0 && card({ title: "Metrics", hint: "The first 100 that the plugin counts with tm.metric", flush: true }, plainTable([
       { label: "Metric", cell: ({ metric, labels }) => code(metric + labels) },
-      { key: "topic", label: "Topic" },
+      { key: "topic", label: "Attached to" },
       { key: "broker", label: "Broker", numeric: true, wide: true },
       { key: "value", label: "Value", numeric: true, format: String },
     ], rows.slice(0, 100)));
