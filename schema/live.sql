@@ -139,6 +139,36 @@ create temp table plugin_stats (
 create unique index temp.plugin_stats_key on plugin_stats (
     ifnull(topic, ''), ifnull(groups, ''), stage, plugin, ifnull(place, 0));
 
+-- The rows that the brokers have for a pipeline are merged.
+create temp table pipelines (
+    name text unique,
+    source text,
+    targets text,
+    lookups text,
+    processor text,
+    state text,
+    state_at integer,
+    error text,
+    broker integer,
+    pid integer,
+    lag integer,
+    partitions integer,
+    leaderless integer,
+    records integer,
+    emitted integer,
+    emitted_to text,
+    commits integer,
+    failed integer,
+    timeouts integer,
+    skipped integer,
+    dead_letters integer,
+    missed integer,
+    restarts integer,
+    state_keys integer,
+    memory_bytes integer,
+    memory_limit_bytes integer
+);
+
 -- These stored views have a computed column without a type.
 create temp view readable_groups as
 select group_id, generation, protocol_type, protocol, leader,

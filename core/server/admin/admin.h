@@ -154,6 +154,7 @@ enum admin_scope {
     ADMIN_ALL,       /* each live broker adds its rows */
     ADMIN_REACHABLE, /* the same, but a broker that does not answer is skipped
                       */
+    ADMIN_CAPABLE,   /* the same, and so is one that lacks the verb */
     ADMIN_UNRELAYED, /* this broker, even if the request names a "broker" */
 };
 

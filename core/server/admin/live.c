@@ -188,6 +188,11 @@ const struct admin_verb admin_live_verbs[] = {
      "for live.partitions.",
      live_producers, ADMIN_ALL,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.pipelines",
+     "Lists the pipelines, with each broker's share of their lag, and the "
+     "status of their workers.",
+     live_pipelines, ADMIN_CAPABLE,
+     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.problems",
      "Lists damaged files, lost offsets and other faults, each with a remedy.",
      live_problems, ADMIN_REACHABLE,

@@ -40,6 +40,7 @@ void live_rates(struct admin_call *call); /* live_members.c */
 void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);
+void live_pipelines(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
 void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);

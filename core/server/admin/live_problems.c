@@ -21,6 +21,7 @@ void live_gather_problems(struct problems *problems,
                                   .issuer = options->issuer,
                                   .repair = options->repair,
                                   .plugins = options->plugins,
+                                  .workers = options->workers,
                                   .settings = options->settings,
                                   .tls = options->tls};
     problems_gather(problems, parts, arena);

@@ -3,6 +3,7 @@
 #include "server/admin/admin.h"
 
 #include "plugin/attach/plugin_manager.h"
+#include "server/workers/workers.h"
 
 #include <stdlib.h>
 
@@ -11,6 +12,7 @@ struct plugins_use {
     struct str topic; /* null: it is an assignor */
     const struct attachment *attachment;
     int32_t place; /* as for lineup_at(); -1: a partitioner or a shadow */
+    const struct pipeline *pipeline; /* of a processor; `topic` is its name */
 };
 
 struct plugins_uses {
@@ -30,6 +32,7 @@ static void plugins_add(struct plugins_uses *uses, struct plugins_use use)
 }
 
 static void plugins_collect(const struct topics *topics,
+                            const struct pipelines *pipelines,
                             struct plugins_uses *uses)
 {
     const struct lineup *lineup;
@@ -39,17 +42,23 @@ static void plugins_collect(const struct topics *topics,
 
     uses->count = 0;
     while (topics_next(topics, &at, &topic)) {
+        plugins_add(uses, (struct plugins_use){topic->name, topic->partitioner,
+                                               -1, NULL});
         plugins_add(uses,
-                    (struct plugins_use){topic->name, topic->partitioner, -1});
-        plugins_add(uses, (struct plugins_use){topic->name, topic->shadow, -1});
+                    (struct plugins_use){topic->name, topic->shadow, -1, NULL});
     }
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         struct str name = lineup->topic.len == 0 ? STR_NULL : lineup->topic;
 
         for (int32_t i = 0; (a = lineup_at(lineup, i)) != NULL; i++) {
-            plugins_add(uses, (struct plugins_use){name, a, i});
+            plugins_add(uses, (struct plugins_use){name, a, i, NULL});
         }
+    }
+    for (int32_t i = 0; pipelines != NULL && i < pipelines->count; i++) {
+        const struct pipeline *p = pipelines->items[i];
+
+        plugins_add(uses, (struct plugins_use){p->name, &p->processor, 0, p});
     }
 }
 
@@ -95,18 +104,44 @@ static struct runner *plugins_find_runner(const struct plugin_set *set,
                : NULL;
 }
 
-/* Calls each for all uses, sorted by plugin and topic, and gives them. */
+/* NULL: it is not a processor, or it does not run on this broker. */
+static const struct worker_status *plugins_worker(const struct admin_call *call,
+                                                  const struct plugins_use *use)
+{
+    return use->pipeline == NULL
+               ? NULL
+               : workers_find(call->options->workers, use->topic);
+}
+
+/* The broker of a processor's worker reports it. Without such a broker, the one
+ * that the caller has asked does. */
+static bool plugins_reports(const struct admin_call *call,
+                            const struct pipeline *pipeline)
+{
+    const struct topics *topics = &plugins_metadata(call)->topics;
+    const struct topic *from = topics_find(topics, pipeline->from);
+    int32_t leader =
+        from == NULL ? -1 : topics_resolve(topics, from)->partitions[0].leader;
+
+    return leader < 0 ? !call->is_relayed
+                      : leader == controller_node_id(call->options->controller);
+}
+
+/* Calls each for all uses, sorted by plugin and topic, and gives them. A
+ * processor has no runner. */
 static struct plugins_uses
 plugins_each(struct admin_call *call,
              void (*each)(struct admin_call *call,
                           const struct plugins_use *use, struct runner *runner))
 {
     const struct topics *topics = &plugins_metadata(call)->topics;
+    const struct pipelines *pipelines =
+        controller_image(call->options->controller)->pipelines;
     struct plugins_uses uses = {0};
 
-    plugins_collect(topics, &uses);
+    plugins_collect(topics, pipelines, &uses);
     uses.items = arena_array(&call->arena, uses.count + 1, sizeof(*uses.items));
-    plugins_collect(topics, &uses);
+    plugins_collect(topics, pipelines, &uses);
     qsort(uses.items, uses.count, sizeof(*uses.items), plugins_compare);
     for (size_t i = 0; i < uses.count; i++) {
         const struct plugins_use *use = &uses.items[i];
@@ -115,7 +150,11 @@ plugins_each(struct admin_call *call,
             call->options->plugins,
             topic == NULL ? PLUGIN_SET_OF_GROUPS : topic->id);
 
-        each(call, use, plugins_find_runner(set, use));
+        if (use->pipeline == NULL) {
+            each(call, use, plugins_find_runner(set, use));
+        } else if (plugins_reports(call, use->pipeline)) {
+            each(call, use, NULL);
+        }
         plugin_set_unref(set);
     }
     return uses;
@@ -162,6 +201,46 @@ static void plugins_state(struct admin_call *call, struct json *row,
              JSON_WORD("state", state), JSON_NUMBER_OR_NULL("until", until_ms));
 }
 
+struct plugins_last_error {
+    struct str pipeline;
+    struct str message;
+};
+
+/* plugin_errors_each()'s each */
+static void plugins_keep_error(void *arg,
+                               const struct command_note_plugin_errors_error *e)
+{
+    struct plugins_last_error *last = arg;
+
+    if (str_eq(e->topic, last->pipeline)) {
+        last->message = e->message;
+    }
+}
+
+/* As plugins_state(), and "problem" and "source". */
+static void plugins_processor_state(struct admin_call *call, struct json *row,
+                                    const struct plugins_use *use)
+{
+    static const char *const states[] = {[WORKER_STARTING] = "loading",
+                                         [WORKER_RUNNING] = "works",
+                                         [WORKER_FAILING] = "failing",
+                                         [WORKER_PAUSED] = "paused"};
+    const struct worker_status *worker = plugins_worker(call, use);
+    const char *idle = use->pipeline->is_paused ? "paused" : "waiting";
+    struct plugins_last_error last = {.pipeline = use->topic};
+
+    plugin_errors_each(call->options->plugin_errors, plugins_keep_error, &last);
+    JSON_ADD(row,
+             JSON_NUMBER("failed",
+                         worker == NULL ? 0 : worker->counters[WORKER_FAILED]),
+             JSON_TEXT("last_error", last.message),
+             JSON_TEXT("source", use->pipeline->from),
+             JSON_WORD("state", worker == NULL ? idle : states[worker->state]),
+             JSON_NULL("until"),
+             JSON_TEXT_OR_NULL(
+                 "problem", str_of(worker == NULL ? "" : worker->error.text)));
+}
+
 /* A topic can have the same serializer twice. */
 static struct json_member plugins_place(const struct plugins_use *use)
 {
@@ -188,9 +267,14 @@ static void plugins_list_one(struct admin_call *call,
     JSON_ADD(&row, JSON_TEXT("topic", use->topic),
              JSON_TEXT("mode", attachment_words_of(a).mode),
              plugins_place(use));
-    plugins_state(call, &row, use, runner);
-    JSON_ADD(&row, JSON_WORD("problem",
-                             runner == NULL ? NULL : runner_problem(runner)));
+    if (use->pipeline != NULL) {
+        plugins_processor_state(call, &row, use);
+    } else {
+        plugins_state(call, &row, use, runner);
+        JSON_ADD(&row,
+                 JSON_WORD("problem",
+                           runner == NULL ? NULL : runner_problem(runner)));
+    }
     plugins_end_row(call, &row, a);
 }
 
@@ -281,6 +365,21 @@ static void plugins_advise(struct admin_call *call, struct json *row,
              JSON_TEXT("remedy", advice.remedy));
 }
 
+/* A commit counts as a batch. */
+static uint64_t plugins_worker_count(const struct worker_status *worker,
+                                     enum runner_counter counter)
+{
+    const int64_t counts[RUNNER_COUNTERS] = {
+        [RUNNER_BATCHES] = worker->counters[WORKER_COMMITS],
+        [RUNNER_RECORDS] = worker->counters[WORKER_RECORDS],
+        [RUNNER_FAILED] = worker->counters[WORKER_FAILED],
+        [RUNNER_TIMEOUTS] = worker->counters[WORKER_TIMEOUTS],
+        [RUNNER_SKIPPED] = worker->counters[WORKER_SKIPPED],
+        [RUNNER_DEAD_LETTERS] = worker->counters[WORKER_DEAD_LETTERS]};
+
+    return (uint64_t)counts[counter];
+}
+
 static void plugins_stats_one(struct admin_call *call,
                               const struct plugins_use *use,
                               struct runner *runner)
@@ -291,6 +390,7 @@ static void plugins_stats_one(struct admin_call *call,
         "dropped",       "rejected",   "dead_letters", "split_batches",
         "split_records", "parts",      "disagreed",    "skipped",
         "zero_index"};
+    const struct worker_status *worker = plugins_worker(call, use);
     const struct attachment *a = use->attachment;
     struct json row =
         JSON_BEGIN(call->out, JSON_TEXT("topic", use->topic),
@@ -301,9 +401,13 @@ static void plugins_stats_one(struct admin_call *call,
     for (enum runner_counter i = 0; i < RUNNER_COUNTERS; i++) {
         JSON_ADD(&row,
                  JSON_NUMBER(names[i],
-                             runner == NULL ? 0 : runner_count(runner, i)));
+                             worker != NULL   ? plugins_worker_count(worker, i)
+                             : runner != NULL ? runner_count(runner, i)
+                                              : 0));
     }
-    JSON_ADD(&row, plugins_place(use));
+    JSON_ADD(&row, plugins_place(use),
+             JSON_IF(worker != NULL,
+                     JSON_NUMBER("emitted", worker->counters[WORKER_EMITTED])));
     plugins_advise(call, &row, runner);
     plugins_end_row(call, &row, a);
 }
@@ -319,12 +423,17 @@ static void plugins_metrics_one(struct admin_call *call,
                                 const struct plugins_use *use,
                                 struct runner *runner)
 {
+    const struct worker_status *worker = plugins_worker(call, use);
     const struct plugin_metric *metrics = NULL;
     size_t count = runner == NULL || runner_program(runner) == NULL
                        ? 0
                        : plugin_program_metrics(runner_program(runner),
                                                 &call->arena, &metrics);
 
+    if (worker != NULL) {
+        metrics = worker->metrics;
+        count = worker->metrics_count;
+    }
     for (size_t i = 0; i < count; i++) {
         const struct plugin_metric *metric = &metrics[i];
         struct json row =

@@ -46,7 +46,8 @@ static void relay_failed(struct relay *relay, enum err err)
     if (err == ERR_TOO_LARGE) {
         admin_fail(relay->call, "the answer of broker %d exceeds 64 MiB",
                    relay->to);
-    } else if (relay->scope == ADMIN_REACHABLE) {
+    } else if (relay->scope == ADMIN_REACHABLE ||
+               relay->scope == ADMIN_CAPABLE) {
         relay_next(relay);
     } else {
         admin_fail(relay->call,
@@ -71,6 +72,10 @@ static void relay_answered(struct mesh_call *asked)
     }
     if (str_eq(str_sub(reply.ptr, MIN(reply.len, unknown.len)), unknown)) {
         mesh_call_end(asked);
+        if (relay->scope == ADMIN_CAPABLE) {
+            relay_next(relay);
+            return;
+        }
         admin_fail(relay->call,
                    "no such verb on broker %d, which runs an older version: "
                    "upgrade it",

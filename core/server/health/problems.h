@@ -16,6 +16,7 @@ struct replica_manager;
 struct scrub;
 struct settings;
 struct tls_server;
+struct workers;
 
 /* The parts of the broker that the sources ask; all borrowed. */
 struct problems_options {
@@ -27,6 +28,7 @@ struct problems_options {
     struct issuer *issuer; /* of tokens; NULL: none */
     struct repair *repair;
     struct plugin_manager *plugins;
+    struct workers *workers;
     const struct settings *settings;
     struct tls_server *const *tls; /* of each listener; NULL: it has none */
 };
@@ -42,6 +44,7 @@ enum problem_kind {
     PROBLEM_ADVERTISE,   /* another live broker advertises the same address */
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
+    PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
@@ -99,6 +102,7 @@ void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
+void problems_find_pipelines(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);

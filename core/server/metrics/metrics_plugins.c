@@ -1,4 +1,4 @@
-/* metrics_plugins.c - what plugins did, and what they count themselves. */
+/* metrics_plugins.c - the counters of plugins and pipelines, and tm.metric. */
 #include "server/metrics/metrics_private.h"
 
 #include "plugin/attach/plugin_manager.h"
@@ -62,27 +62,27 @@ static const char *metrics_own_labels(struct metrics *m, struct str labels)
 /* A topic can have the same serializer twice, so its place is a label. */
 static const char *metrics_runner_labels(struct metrics *m,
                                          const struct runner *runner,
-                                         int32_t place, const char *more)
+                                         int32_t place)
 {
     const struct attachment *a = runner_attachment(runner);
     struct str subject = runner_subject(runner);
     struct str stage = str_of(attachment_stage_name(a->stage));
 
     if (a->stage == ATTACHMENT_PARTITIONER) {
-        return METRICS_LABELS(m, more, {"plugin", a->plugin},
+        return METRICS_LABELS(m, NULL, {"plugin", a->plugin},
                               {"topic", subject});
     }
     if (a->stage == ATTACHMENT_ASSIGNOR) {
-        return METRICS_LABELS(m, more, {"plugin", a->plugin},
+        return METRICS_LABELS(m, NULL, {"plugin", a->plugin},
                               {"groups", subject}, {"stage", stage});
     }
-    return METRICS_LABELS(m, more, {"plugin", a->plugin}, {"topic", subject},
+    return METRICS_LABELS(m, NULL, {"plugin", a->plugin}, {"topic", subject},
                           {"stage", stage},
                           {"place", arena_printf(&m->arena, "%d", (int)place)});
 }
 
-static void metrics_gather_own(struct metrics *m, const struct runner *runner,
-                               int32_t place,
+/* labels: of the plugin; those of the metric follow them. */
+static void metrics_gather_own(struct metrics *m, const char *labels,
                                const struct plugin_metric *metric)
 {
     enum metrics_set set =
@@ -91,10 +91,9 @@ static void metrics_gather_own(struct metrics *m, const struct runner *runner,
                                              : METRICS_SUMMARIES;
     const char *own = METRICS_LABELS(m, metrics_own_labels(m, metric->labels),
                                      {"metric", metric->name});
-    struct str more =
-        arena_printf(&m->arena, ",%.*s", (int)strlen(own) - 2, own + 1);
-    double *values =
-        metrics_add(m, set, metrics_runner_labels(m, runner, place, more.ptr));
+    struct str all = arena_printf(&m->arena, "%.*s,%s", (int)strlen(labels) - 1,
+                                  labels, own + 1);
+    double *values = metrics_add(m, set, all.ptr);
 
     if (values != NULL) {
         values[0] = metric->value;
@@ -108,8 +107,8 @@ static void metrics_gather_runner(struct metrics *m,
                                   const struct runner *runner, int32_t place)
 {
     const struct plugin_program *program = runner_program(runner);
-    double *values = metrics_add(m, METRICS_PLUGINS,
-                                 metrics_runner_labels(m, runner, place, NULL));
+    const char *labels = metrics_runner_labels(m, runner, place);
+    double *values = metrics_add(m, METRICS_PLUGINS, labels);
 
     must(metrics_tables[METRICS_PLUGINS].count == RUNNER_COUNTERS + 1);
     if (values == NULL) {
@@ -124,7 +123,7 @@ static void metrics_gather_runner(struct metrics *m,
         size_t count = plugin_program_metrics(program, &m->arena, &metrics);
 
         for (size_t i = 0; i < count; i++) {
-            metrics_gather_own(m, runner, place, &metrics[i]);
+            metrics_gather_own(m, labels, &metrics[i]);
         }
     }
 }
@@ -142,4 +141,47 @@ void metrics_gather_plugins(struct metrics *m, const struct topic *topic)
         place += !attachment_is_partitioner(runner_attachment(runner)->stage);
     }
     plugin_set_unref(set);
+}
+
+static void metrics_gather_worker(struct metrics *m,
+                                  const struct pipeline *pipeline,
+                                  const struct worker_status *worker)
+{
+    double *values =
+        metrics_add(m, METRICS_PIPELINES,
+                    METRICS_LABELS(m, NULL, {"pipeline", pipeline->name}));
+
+    must(values != NULL); /* a set has room for PIPELINES_MAX rows */
+    for (enum worker_counter i = 0; i < WORKER_COUNTERS; i++) {
+        values[i] = (double)worker->counters[i];
+    }
+    values[PIPELINE_RUNNING] = worker->state == WORKER_RUNNING;
+    values[PIPELINE_FAILING] = worker->state == WORKER_FAILING;
+    values[PIPELINE_STATE_KEYS] = (double)worker->state_keys;
+    values[PIPELINE_MEMORY] = (double)worker->memory_bytes;
+    values[PIPELINE_MEMORY_LIMIT] = (double)pipeline->memory_bytes;
+    for (size_t i = 0; i < worker->metrics_count; i++) {
+        metrics_gather_own(
+            m,
+            METRICS_LABELS(m, NULL, {"plugin", pipeline->processor.plugin},
+                           {"pipeline", pipeline->name}),
+            &worker->metrics[i]);
+    }
+}
+
+bool metrics_gather_pipelines(struct metrics *m)
+{
+    const struct pipelines *all = m->image->pipelines;
+    const struct pipeline *pipeline;
+    const struct worker_status *worker;
+
+    if (all == NULL || m->pipeline == all->count) {
+        return false;
+    }
+    pipeline = all->items[m->pipeline++];
+    worker = workers_find(m->options->workers, pipeline->name);
+    if (worker != NULL) {
+        metrics_gather_worker(m, pipeline, worker);
+    }
+    return true;
 }

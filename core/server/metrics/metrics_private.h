@@ -9,6 +9,7 @@
 #include "server/admin/live.h"
 #include "server/metrics/metrics.h"
 #include "coordinator/group/lag.h"
+#include "server/workers/workers.h"
 
 /* What a set's rows are for. */
 enum metrics_set {
@@ -22,7 +23,8 @@ enum metrics_set {
     METRICS_CERTIFICATES, /* a row for each listener with TLS */
     METRICS_TOPICS,
     METRICS_VIEWS,
-    METRICS_GROUPS, /* a row for each topic that a group reads */
+    METRICS_GROUPS,    /* a row for each topic that a group reads */
+    METRICS_PIPELINES, /* a row for each worker of this broker */
     METRICS_PLUGINS,
     METRICS_COUNTERS, /* of plugins, as the next two */
     METRICS_GAUGES,
@@ -92,6 +94,14 @@ enum metrics_topic_value {
     TOPIC_UNSTABLE_RECORDS,
     TOPIC_VALUES,
 };
+enum metrics_pipeline_value { /* enum worker_counter comes first */
+                              PIPELINE_RUNNING = WORKER_COUNTERS,
+                              PIPELINE_FAILING,
+                              PIPELINE_STATE_KEYS,
+                              PIPELINE_MEMORY,
+                              PIPELINE_MEMORY_LIMIT,
+                              PIPELINE_VALUES,
+};
 
 struct metric {
     const char *name;   /* "tidemark_topic_log_size_bytes" */
@@ -133,6 +143,7 @@ struct metrics {
     size_t topic;
     int32_t partition;
     double sums[TOPIC_VALUES];
+    int32_t pipeline; /* that is gathered next */
     /* What is written next. */
     size_t set;
     size_t metric;
@@ -170,6 +181,7 @@ bool metrics_gather_certificates(struct metrics *m);
 bool metrics_gather_requests(struct metrics *m);
 bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);
+bool metrics_gather_pipelines(struct metrics *m);
 /* The plugins of a topic; NULL: the assignors. */
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic);
 

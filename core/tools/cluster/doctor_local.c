@@ -9,6 +9,7 @@
  * out. */
 #include "tools/cluster/doctor.h"
 
+#include "metadata/model/pipeline_core.h"
 #include "tools/client/ask.h"
 #include "base/shell_word.h"
 #include "tools/cli/print.h"
@@ -28,7 +29,8 @@ static const char local_address[] =
     "order by place limit 1";
 
 /* A consumer that finds no record may never commit: then its membership tells
- * what it reads, once it has had the time to fetch. */
+ * what it reads, once it has had the time to fetch. A pipeline leaves out
+ * records only if it is declared to start at the end. */
 static const char groups_query[] =
     "with unread as ("
     "  select group_id, topic,"
@@ -50,6 +52,7 @@ static const char groups_query[] =
     "    where o.group_id = m.group_id and o.topic = a.key"
     "    and o.partition = p.value))"
     "select group_id, topic, sum(records) from unread where records > 0 "
+    "and group_id not glob '" PIPELINE_ID_PREFIX "*' "
     "group by group_id, topic order by group_id, topic";
 
 static const char lost_query[] =

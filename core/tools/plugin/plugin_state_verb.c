@@ -46,11 +46,15 @@ static struct str state_time(struct arena *arena, const struct jsontree *row,
         arena, str_of(print_time(jsontree_member(row, name)->whole, text)));
 }
 
-/* The topic that the plugin works for, or its groups. */
+/* The topic that the plugin works for, its groups, or its pipeline. */
 static struct str state_subject(struct arena *arena, const struct jsontree *row)
 {
     const struct jsontree *groups = jsontree_member(row, "groups");
 
+    if (str_eq(jsontree_member(row, "stage")->text, STR_LIT("processor"))) {
+        return arena_printf(arena, "pipeline %s",
+                            state_cell(arena, row, "topic").ptr);
+    }
     return groups->kind == JSONTREE_TEXT
                ? arena_printf(arena, "groups %.*s", STR_ARG(groups->text))
                : state_cell(arena, row, "topic");
@@ -119,9 +123,9 @@ static struct str state_share(struct arena *arena, const struct jsontree *row,
 static struct str state_verdicts(struct arena *arena,
                                  const struct jsontree *row)
 {
-    static const char *const names[] = {"changed",   "marked",       "dropped",
-                                        "rejected",  "dead_letters", "skipped",
-                                        "zero_index"};
+    static const char *const names[] = {"emitted", "changed",   "marked",
+                                        "dropped", "rejected",  "dead_letters",
+                                        "skipped", "zero_index"};
     struct str text = STR_LIT("");
 
     if (str_eq(jsontree_member(row, "stage")->text,

@@ -17,10 +17,14 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 
+/* Keeps the value of the broker that runs the pipeline's worker. */
+#define OF_WORKER(column)                                                      \
+    ", " #column " = iif(broker is null, excluded." #column ", " #column ")"
+
 static const struct live_table {
     const char *name;
     const char *request;
-    const char *merge; /* the end of the INSERT */
+    const char *merge; /* the end of the INSERT; a final statement may follow */
 } live_tables[] = {
     {"members", "{\"verb\":\"live.members\"}", ""},
     {"connections", "{\"verb\":\"live.connections\"}", ""},
@@ -43,6 +47,18 @@ static const struct live_table {
      "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0), "
      "disagreed = ifnull(disagreed, 0) + ifnull(excluded.disagreed, 0), "
      "skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0)"},
+    /* clang-format off */
+    {"pipelines", "{\"verb\":\"live.pipelines\"}",
+     " on conflict do update set lag = lag + excluded.lag, leaderless = "
+     "max(leaderless - (excluded.partitions - excluded.leaderless), 0)"
+     OF_WORKER(state) OF_WORKER(state_at) OF_WORKER(error)
+     OF_WORKER(broker) OF_WORKER(pid) OF_WORKER(records)
+     OF_WORKER(emitted) OF_WORKER(emitted_to) OF_WORKER(commits)
+     OF_WORKER(failed) OF_WORKER(timeouts) OF_WORKER(skipped)
+     OF_WORKER(dead_letters) OF_WORKER(missed) OF_WORKER(restarts)
+     OF_WORKER(state_keys) OF_WORKER(memory_bytes)
+     "; update temp.pipelines set lag = null where leaderless > 0"},
+    /* clang-format on */
 };
 
 enum {
@@ -149,6 +165,7 @@ static enum err live_fill_table(sqlite3 *db, const struct live_table *table,
                                 const struct sql_source *source,
                                 struct why *why)
 {
+    const char *final = strchr(table->merge, ';');
     struct live_filling filling = {0};
     sqlite3_stmt *columns = NULL;
     enum err err = ERR_NONE;
@@ -162,6 +179,10 @@ static enum err live_fill_table(sqlite3 *db, const struct live_table *table,
     }
     sqlite3_finalize(filling.insert);
     sqlite3_finalize(columns);
+    if (filling.rc == SQLITE_DONE && final != NULL &&
+        sqlite3_exec(db, final, NULL, NULL, NULL) != SQLITE_OK) {
+        filling.rc = sqlite3_errcode(db);
+    }
     if (err == ERR_NONE && filling.rc != SQLITE_DONE) {
         err =
             why_set(why, filling.rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,

@@ -48,6 +48,7 @@ static const struct table_rule table_rules[] = {
     {"quotas", ACL_DESCRIBE_CONFIGS, false},
 
     {"audit", ACL_ALTER, false},
+    {"pipelines", ACL_ALTER, false},
     {"plugin_attachments", ACL_ALTER, false},
     {"plugin_errors", ACL_ALTER, false},
     {"plugin_files", ACL_ALTER, false},

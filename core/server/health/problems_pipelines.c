@@ -1,0 +1,29 @@
+/* problems_pipelines.c - the failing pipelines whose workers run here. */
+#include "server/health/problems.h"
+
+#include "server/workers/workers.h"
+
+void problems_find_pipelines(struct problems *problems)
+{
+    struct controller *controller = problems->options->controller;
+    const struct pipelines *all = controller_image(controller)->pipelines;
+
+    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+        struct str name = all->items[i]->name;
+        const struct worker_status *worker =
+            workers_find(problems->options->workers, name);
+        struct problem problem = {.kind = PROBLEM_PIPELINE};
+
+        if (worker == NULL || worker->state != WORKER_FAILING) {
+            continue;
+        }
+        problem.text = arena_printf(
+            problems->arena, "pipeline \"%.*s\" is failing on broker %d: %s",
+            STR_ARG(name), controller_node_id(controller), worker->error.text);
+        problem.remedy = STR_LIT(
+            "remove the cause, and run `tidemark apply` if you change the "
+            "script or the config; the pipeline retries automatically from "
+            "its last commit");
+        problems_add(problems, &problem);
+    }
+}
