@@ -16,3 +16,6 @@ create table cluster_configs (
 
 -- Kafka's quota of processor time. It is stored, but not enforced.
 alter table quotas add column request_percentage real;
+
+-- The definition of a pipeline, as JSON. `topic` is then the pipeline's name.
+alter table plugin_lineups add column pipeline text;

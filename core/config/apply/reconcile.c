@@ -16,6 +16,7 @@
 #include "config/apply/steps_preflight.h"
 #include "config/settings/settings_create.h"
 #include "config/plan/policy_order_core.h"
+#include "metadata/model/pipeline_check_core.h"
 
 enum {
     RECONCILE_RETRY_MS = 20,
@@ -50,7 +51,8 @@ static bool reconcile_stays_deleted(const struct reconcile *reconcile,
 
 static bool reconcile_lacks_topic(const struct plan_item *item)
 {
-    return item->wanted != NULL && uuid_is_zero(item->topic_id);
+    return item->wanted != NULL && uuid_is_zero(item->topic_id) &&
+           str_is_null(item->definition_now);
 }
 
 /* The settings have warned of it. The topic still gets its serializers, because
@@ -61,21 +63,33 @@ static bool reconcile_has_months(const struct plan_item *item)
            item->wanted != NULL && item->wanted->has_months;
 }
 
+/* Whether the item belongs to a run at another feature level. */
+static bool reconcile_is_of_other_level(const struct reconcile *reconcile,
+                                        const struct plan_item *item)
+{
+    if (item->is_pipeline) {
+        return reconcile->result.awaited_level > 0;
+    }
+    return plan_item_is_view(item)
+               ? reconcile->result.awaited_level == STATE_SCHEMA_OF_FEATURES
+               : reconcile->options.only_views;
+}
+
 static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                                              const struct plan_item *item)
 {
     bool stays_deleted = item->kind != PLAN_ERROR &&
                          reconcile_lacks_topic(item) &&
                          reconcile_stays_deleted(reconcile, item->topic);
-    bool creates = item->kind == PLAN_CREATE ||
-                   (item->kind == PLAN_VIEW && reconcile_lacks_topic(item));
+    bool creates =
+        item->kind == PLAN_CREATE ||
+        (plan_item_has_definition(item) && reconcile_lacks_topic(item));
     enum reconcile_age age =
         stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
 
     if (map_find(&reconcile->finished[item->kind], item->topic) != NULL ||
         (stays_deleted && !creates) || reconcile_has_months(item) ||
-        (plan_item_is_view(item) ? reconcile->result.awaits_level
-                                 : reconcile->options.only_views)) {
+        reconcile_is_of_other_level(reconcile, item)) {
         return RECONCILE_IGNORE;
     }
     if (!creates &&
@@ -95,6 +109,9 @@ reconcile_phase_of(const struct reconcile *reconcile,
 {
     if (item->kind == PLAN_CREATE) {
         return RECONCILE_TOPICS;
+    }
+    if (item->kind == PLAN_PIPELINE) {
+        return RECONCILE_PIPELINES;
     }
     if (item->kind == PLAN_VIEW && reconcile_lacks_topic(item)) {
         return RECONCILE_VIEWS;
@@ -146,6 +163,30 @@ static void reconcile_add(struct reconcile *reconcile,
     }
 }
 
+/* A pipeline must not begin to use a topic or a view that differs from the
+ * file: it could copy records that are declared to be masked. */
+static void reconcile_guard_pipeline(struct reconcile *reconcile,
+                                     const struct map *differing,
+                                     struct step *step)
+{
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
+    const struct pipeline *now = pipelines_find(topics->pipelines, step->topic);
+    struct str name;
+    void *value;
+
+    for (size_t at = 0; map_next(differing, &at, &name, &value);) {
+        if (pipeline_depends_on(step->pipeline, topics, name) &&
+            (now == NULL || !pipeline_depends_on(now, topics, name))) {
+            step->err = ERR_INVALID;
+            step->error = arena_printf(&reconcile->round,
+                                       "was not %s, because \"%.*s\" differs "
+                                       "from the file: run `tidemark apply`",
+                                       now == NULL ? "created" : "changed",
+                                       STR_ARG(name));
+        }
+    }
+}
+
 /* A view must not show fields that its source is declared to mask. phases: one
  * for each item. */
 static void reconcile_guard_views(struct reconcile *reconcile,
@@ -182,6 +223,11 @@ static void reconcile_guard_views(struct reconcile *reconcile,
                 "was not %s, because the serializers of its source differ "
                 "from the file: run `tidemark apply`",
                 reconcile_lacks_topic(item) ? "created" : "changed");
+        }
+        if (item->kind == PLAN_PIPELINE) {
+            reconcile_guard_pipeline(reconcile, &unguarded, step);
+            reconcile_guard_pipeline(reconcile, &reconcile->differing_views,
+                                     step);
         }
         step++;
     }
@@ -225,7 +271,7 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
     size_t warnings = 0;
     size_t count;
 
-    reconcile->phase = RECONCILE_VIEWS;
+    reconcile->phase = RECONCILE_PIPELINES;
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
         enum reconcile_action action = reconcile_judge(reconcile, item);
@@ -340,7 +386,8 @@ static void reconcile_fail_plugins(struct reconcile *reconcile,
 
     reconcile->result.errors++;
     reconcile_log_error(change);
-    if (step->kind != STEP_LINEUP || step_sets_view(step)) {
+    if (step->kind != STEP_LINEUP || step_sets_view(step) ||
+        step_sets_pipeline(step)) {
         return;
     }
     if (missing != NULL) {
@@ -364,9 +411,10 @@ static void reconcile_finish(struct reconcile *reconcile,
                                            [STEP_ATTACH] = PLAN_PLUGIN,
                                            [STEP_LINEUP] = PLAN_LINEUP};
     const struct step *step = change->step;
-    enum plan_kind kind = step_is_shadow(step)   ? PLAN_SHADOW
-                          : step_sets_view(step) ? PLAN_VIEW
-                                                 : kinds[step->kind];
+    enum plan_kind kind = step_is_shadow(step)       ? PLAN_SHADOW
+                          : step_sets_view(step)     ? PLAN_VIEW
+                          : step_sets_pipeline(step) ? PLAN_PIPELINE
+                                                     : kinds[step->kind];
     struct reconcile_result *result = &reconcile->result;
 
     map_put(&reconcile->finished[kind], step->topic, reconcile);
@@ -385,6 +433,7 @@ static void reconcile_finish(struct reconcile *reconcile,
     } else if (step->kind != STEP_CREATE) {
         result->partitioners += step->kind == STEP_ATTACH;
         result->views += kind == PLAN_VIEW;
+        result->pipelines += kind == PLAN_PIPELINE;
         result->lineups +=
             kind == PLAN_LINEUP && reconcile->phase != RECONCILE_SERIALIZERS;
         reconcile_log_change(change);
@@ -570,8 +619,8 @@ static void reconcile_round(struct reconcile *reconcile)
         reconcile->changed =
             policy_order_find_changed(plan, reconcile_state(reconcile));
     }
-    reconcile_pick(reconcile, plan);
     reconcile_note_differing_views(reconcile, plan);
+    reconcile_pick(reconcile, plan);
     plan_free(plan);
     if (reconcile->queue.count == 0) {
         reconcile_end(reconcile);
@@ -601,9 +650,17 @@ void reconcile_start(const struct reconcile_options *options)
         .arena = &reconcile->round,
         .done = reconcile_ran};
     if (options->occasion != RECONCILE_AUTO_CREATE &&
+        options->settings->pipeline_count > 0 &&
+        level < STATE_SCHEMA_OF_PIPELINES) {
+        reconcile_log_level(options->settings, "pipelines",
+                            STATE_SCHEMA_OF_PIPELINES, level);
+        reconcile->result.awaited_level = STATE_SCHEMA_OF_PIPELINES;
+    }
+    if (options->occasion != RECONCILE_AUTO_CREATE &&
         options->settings->view_count > 0 && level < STATE_SCHEMA_OF_FEATURES) {
-        reconcile_log_level(options->settings, level);
-        reconcile->result.awaits_level = true;
+        reconcile_log_level(options->settings, "views",
+                            STATE_SCHEMA_OF_FEATURES, level);
+        reconcile->result.awaited_level = STATE_SCHEMA_OF_FEATURES;
     }
     reconcile_find_missing(reconcile, reconcile_round);
 }

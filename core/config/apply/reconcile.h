@@ -15,17 +15,19 @@ struct reconcile_result {
     size_t partitioners; /* that have changed */
     size_t lineups;      /* likewise, without the serializers of new topics */
     size_t views;        /* that were created or have changed */
+    size_t pipelines;    /* likewise */
     size_t rights;       /* items of security that have changed */
-    bool awaits_level; /* the feature level is too low for security or views */
-    size_t errors;     /* about plugins */
-    bool is_refused;   /* a reload has changed nothing because of them */
+    /* The next feature level that some declarations wait for; 0: none. */
+    int32_t awaited_level;
+    size_t errors;        /* about plugins */
+    bool is_refused;      /* a reload has changed nothing because of them */
     int64_t auth_version; /* private: that of the options, or of a conflict */
 };
 
 /* All pointers are borrowed until done. */
 struct reconcile_options {
     enum reconcile_occasion occasion;
-    bool only_views; /* and security: the feature level has risen */
+    bool only_views; /* and pipelines and security: the level has risen */
     const struct settings *settings;
     const struct declared *declared;
     int64_t auth_version; /* of the state, just before `declared` was noted */

@@ -43,15 +43,20 @@ static void reconcile_log_removal(const struct reconcile_change *change,
     }
 }
 
-static void reconcile_log_view(const struct step *step)
+static void reconcile_log_definition(const struct step *step)
 {
     struct arena arena = {0};
     struct str text =
-        view_describe(STR_NULL, step->to.lineup.view->definition, &arena);
+        step_sets_pipeline(step)
+            ? plan_pipeline_text(STR_NULL, step->to.lineup.pipeline, &arena)
+            : view_describe(STR_NULL, step->to.lineup.view->definition, &arena);
 
-    trace(TRACE_INFO, "%s the view \"%s\": %s",
-          uuid_is_zero(step->topic_id) ? "created" : "changed", step->topic.ptr,
-          value_escape(&arena, text).ptr);
+    trace(TRACE_INFO, "%s the %s \"%s\": %s",
+          (step_sets_pipeline(step) ? step->from.lineup == 0
+                                    : uuid_is_zero(step->topic_id))
+              ? "created"
+              : "changed",
+          step_noun(step), step->topic.ptr, value_escape(&arena, text).ptr);
     arena_reset(&arena);
 }
 
@@ -62,8 +67,8 @@ void reconcile_log_change(const struct reconcile_change *change)
     for (int32_t i = 0; i < change->before_count; i++) {
         reconcile_log_removal(change, &change->before[i]);
     }
-    if (step_sets_view(change->step)) {
-        reconcile_log_view(change->step);
+    if (step_sets_view(change->step) || step_sets_pipeline(change->step)) {
+        reconcile_log_definition(change->step);
     } else if (change->plugins_count == 0 && change->wanted == NULL) {
         trace(TRACE_INFO, "no group has an assignor any more");
     } else if (change->plugins_count == 0) {
@@ -97,9 +102,9 @@ void reconcile_log_error(const struct reconcile_change *change)
     if (change->wanted == NULL) {
         trace(TRACE_ERROR, "%s:%d: groups: %s", file, step->by.line,
               step->error.ptr);
-    } else if (step_sets_view(step)) {
-        trace(TRACE_ERROR, "%s:%d: views.%s: %s", file, step->by.line,
-              change->wanted->name, step->error.ptr);
+    } else if (step_sets_view(step) || step_sets_pipeline(step)) {
+        trace(TRACE_ERROR, "%s:%d: %ss.%s: %s", file, step->by.line,
+              step_noun(step), change->wanted->name, step->error.ptr);
     } else {
         trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
               change->wanted->name,
@@ -133,8 +138,8 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
 {
     struct arena arena = {0};
 
-    if (item->kind != PLAN_CREATE &&
-        (item->kind != PLAN_VIEW || !uuid_is_zero(item->topic_id))) {
+    if (item->kind != PLAN_CREATE && (!plan_item_has_definition(item) ||
+                                      !str_is_null(item->definition_now))) {
         plan_tell(item, &arena, reconcile_log_line, lines);
         arena_reset(&arena);
     } else if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
@@ -146,13 +151,14 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
     }
 }
 
-void reconcile_log_level(const struct settings *settings, int level)
+void reconcile_log_level(const struct settings *settings, const char *subject,
+                         int needed, int level)
 {
     trace(TRACE_WARN,
-          "the views of %s need feature level %d, and the cluster is at %d: "
+          "the %s of %s need feature level %d, and the cluster is at %d: "
           "they are created when all brokers are upgraded, and "
           "cluster.max_feature_level allows it",
-          reconcile_log_path(settings), STATE_SCHEMA_OF_FEATURES, level);
+          subject, reconcile_log_path(settings), needed, level);
 }
 
 void reconcile_log_remedy(const struct settings *settings, size_t lines)

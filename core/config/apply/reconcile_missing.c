@@ -129,6 +129,14 @@ void reconcile_find_missing(struct reconcile *reconcile,
             missing_add(reconcile, str_of(wanted->name));
         }
     }
+    for (size_t i = 0; !is_auto && i < options->settings->pipeline_count; i++) {
+        const struct settings_topic *wanted = &options->settings->pipelines[i];
+
+        if (!wanted->absent && pipelines_find(state->topics.pipelines,
+                                              str_of(wanted->name)) == NULL) {
+            missing_add(reconcile, str_of(wanted->name));
+        }
+    }
     if (is_auto || is_first_run || map_count(&reconcile->topics) == 0) {
         done(reconcile);
         return;

@@ -317,7 +317,7 @@ void reconcile_policy_start(const struct reconcile_options *options,
     own->differing_views = differing_views;
     if (declares && state->schema_version < STATE_SCHEMA_OF_FEATURES) {
         policy_warn_of_level(options->settings, (int)state->schema_version);
-        own->result.awaits_level = true;
+        own->result.awaited_level = STATE_SCHEMA_OF_FEATURES;
         policy_end(own);
     } else if (declares || state->auth->version > 0) {
         policy_round(own);

@@ -32,6 +32,7 @@ enum reconcile_phase {
     RECONCILE_TOPICS,
     RECONCILE_PLUGINS,
     RECONCILE_VIEWS, /* that do not exist yet */
+    RECONCILE_PIPELINES,
     RECONCILE_PHASES,
 };
 
@@ -86,8 +87,9 @@ void reconcile_log_error(const struct reconcile_change *change);
 void reconcile_log_difference(const struct plan_item *item, size_t *lines);
 /* Logs the warnings of an item that is about to run. */
 void reconcile_log_warnings(const struct plan_item *item);
-/* Warns that the views wait for a higher feature level. */
-void reconcile_log_level(const struct settings *settings, int level);
+/* Warns that the "views" or "pipelines" wait for a higher feature level. */
+void reconcile_log_level(const struct settings *settings, const char *subject,
+                         int needed, int level);
 /* Ends these warnings with the remedy. */
 void reconcile_log_remedy(const struct settings *settings, size_t lines);
 /* The name of the config in messages. */

@@ -22,6 +22,8 @@ struct step {
     /* The source, if the step is about a view; else null. A STEP_LINEUP then
      * sets the whole view. Of a deletion, steps_queue_start() sets it. */
     struct str view_of;
+    /* Of a pipeline that is created or changed: its topics. Else NULL. */
+    const struct pipeline *pipeline;
     struct author by;
     /* A step before this one that gives the topic its plugin; NULL: none does.
      * The caller's to set. */
@@ -70,6 +72,12 @@ static inline bool step_sets_view(const struct step *step)
     return step->kind == STEP_LINEUP && step->to.lineup.view != NULL;
 }
 
+/* Whether the step creates, changes or deletes a pipeline. */
+static inline bool step_sets_pipeline(const struct step *step)
+{
+    return step->kind == STEP_LINEUP && step->to.lineup.pipeline.len > 0;
+}
+
 /* Makes a STEP_LINEUP set a view. Copies the texts. */
 static inline void step_add_view(struct step *step, struct str from,
                                  struct str definition, struct arena *arena)
@@ -86,6 +94,9 @@ static inline void step_add_view(struct step *step, struct str from,
 /* The subject of the step in messages. */
 static inline const char *step_noun(const struct step *step)
 {
+    if (step_sets_pipeline(step)) {
+        return "pipeline";
+    }
     return str_is_null(step->view_of) ? "topic" : "view";
 }
 

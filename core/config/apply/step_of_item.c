@@ -68,6 +68,21 @@ static void step_of_lineup(const struct plan_item *item, struct arena *arena,
         .by = step_stored_author(step, arena)};
 }
 
+static void step_of_pipeline(const struct plan_item *item, struct arena *arena,
+                             struct step *step)
+{
+    struct str *committed =
+        arena_array(arena, (size_t)item->committed_count, sizeof(*committed));
+
+    for (int32_t i = 0; i < item->committed_count; i++) {
+        committed[i] = arena_str(arena, item->committed[i]);
+    }
+    step->pipeline = item->wanted->pipeline;
+    step->to.lineup.pipeline = item->wanted->definition;
+    step->to.lineup.committed = committed;
+    step->to.lineup.committed_count = item->committed_count;
+}
+
 struct step step_of_item(const struct plan_item *item, struct arena *arena)
 {
     struct step step = {.topic = arena_str(arena, item->topic),
@@ -83,6 +98,8 @@ struct step step_of_item(const struct plan_item *item, struct arena *arena)
     if (item->kind == PLAN_VIEW) {
         step_add_view(&step, item->wanted->view->from, item->wanted->definition,
                       arena);
+    } else if (item->kind == PLAN_PIPELINE) {
+        step_of_pipeline(item, arena, &step);
     }
     if (item->wanted != NULL) { /* assignors have no topic */
         step.declared_partitions = item->wanted->partitions;

@@ -127,14 +127,17 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
     if (step->kind == STEP_LINEUP &&
         step->from.lineup !=
             lineup_index(topics_find_lineup(&state->topics, step->topic))) {
-        if (step_sets_view(step)) {
+        if (step_sets_view(step) || step_sets_pipeline(step)) {
             return expect_refuse(step, STR_LIT("another change came first"),
                                  why);
         }
         return why_set(
             why, ERR_INVALID_REQUEST,
             "the %ss have changed since the plan; run `tidemark apply` again",
-            attachment_stage_name(lineup_stage(step->topic)));
+            attachment_stage_name(lineup_stage(step->topic, STR_NULL)));
+    }
+    if (step_sets_pipeline(step)) {
+        return ERR_NONE;
     }
     if (step->kind == STEP_CREATE ||
         (step->kind == STEP_LINEUP && uuid_is_zero(step->topic_id))) {

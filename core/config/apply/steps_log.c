@@ -4,6 +4,7 @@
 #include "config/apply/steps_log.h"
 
 #include "base/trace.h"
+#include "config/plan/plan_text.h"
 #include "plugin/lua/value.h"
 #include "plugin/view/view_describe.h"
 
@@ -55,9 +56,10 @@ static struct str log_partitioner(const struct step *step, struct arena *arena)
 static struct str log_lineup(const struct step *step, struct arena *arena)
 {
     const struct plugin_attach_lineup *lineup = &step->to.lineup;
-    struct str text = arena_printf(
-        arena, "%ss set to%s", attachment_stage_name(lineup_stage(step->topic)),
-        lineup->count == 0 ? " none" : "");
+    struct str text =
+        arena_printf(arena, "%ss set to%s",
+                     attachment_stage_name(lineup_stage(step->topic, STR_NULL)),
+                     lineup->count == 0 ? " none" : "");
 
     for (int32_t i = 0; i < MIN(lineup->count, STEPS_LOG_PLUGINS_MAX); i++) {
         const struct attachment_spec *item = &lineup->items[i];
@@ -85,6 +87,21 @@ static struct str log_view(const struct step *step, struct arena *arena)
         log_lineup(step, arena).ptr);
 }
 
+static struct str log_pipeline(const struct step *step, struct arena *arena)
+{
+    const struct plugin_attach_lineup *lineup = &step->to.lineup;
+    struct str plugin =
+        lineup->count == 0 ? STR_LIT("none") : log_plugin(lineup->items, arena);
+
+    return step->pipeline == NULL
+               ? STR_LIT("deleted")
+               : arena_printf(
+                     arena, "%s: %s, processor %.*s",
+                     step->from.lineup == 0 ? "created" : "changed",
+                     plan_pipeline_text(STR_NULL, lineup->pipeline, arena).ptr,
+                     STR_ARG(plugin));
+}
+
 static struct str log_change(const struct step *step, struct arena *arena)
 {
     switch (step->kind) {
@@ -101,6 +118,9 @@ static struct str log_change(const struct step *step, struct arena *arena)
     case STEP_ATTACH:
         return log_partitioner(step, arena);
     case STEP_LINEUP:
+        if (step_sets_pipeline(step)) {
+            return log_pipeline(step, arena);
+        }
         return step_sets_view(step) ? log_view(step, arena)
                                     : log_lineup(step, arena);
     case STEP_DELETE:

@@ -72,13 +72,17 @@ static struct preflight_topic *preflight_topic(struct preflight *preflight,
     topic = topics_find(&preflight_state(preflight)->topics, step->topic);
     found = ARENA_NEW(&preflight->arena, struct preflight_topic);
     found->exists = topic != NULL;
-    if (step_sets_view(step)) {
-        struct step source = {.topic = step->view_of,
+    if (step_sets_view(step) || step->pipeline != NULL) {
+        struct step source = {.topic = step->pipeline != NULL
+                                           ? step->pipeline->from
+                                           : step->view_of,
                               .declared_partitions = step->declared_partitions};
 
         found->partitions = preflight_topic(preflight, &source)->partitions;
     } else if (topic != NULL) {
-        found->partitions = topic->partitions_count;
+        found->partitions =
+            topics_resolve(&preflight_state(preflight)->topics, topic)
+                ->partitions_count;
     } else if (step->declared_partitions > 0) {
         found->partitions = step->declared_partitions;
     } else if (step->topic.len > 0) {
@@ -116,7 +120,8 @@ static void preflight_add(struct preflight *preflight, struct step *step,
     job->preflight = preflight;
     job->step = step;
     job->here.spec = spec;
-    job->here.topic = step->topic;
+    job->here.topic =
+        step->pipeline != NULL ? step->pipeline->from : step->topic;
     job->here.partitions = preflight_topic(preflight, step)->partitions;
     list_push(&preflight->waiting, &job->node);
 }

@@ -8,6 +8,8 @@
  * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
 #include "config/apply/steps_queue.h"
 
+#include "metadata/model/pipeline_check_core.h"
+
 enum { STEPS_RUNNING_MAX = 256 };
 
 struct steps_item {
@@ -85,11 +87,33 @@ static void steps_changed(void *arg, enum err err, struct str error)
     env_soon(queue->env, &queue->turn);
 }
 
+/* A pipeline must not copy records that a failed step was meant to mask or
+ * check. All earlier steps are over. */
+static void steps_guard_pipeline(const struct steps_queue *queue,
+                                 struct step *step)
+{
+    const struct topics *topics =
+        &controller_state(queue->options.controller)->topics;
+
+    for (const struct step *at = queue->steps; at < step && !step->err; at++) {
+        if (at->err != ERR_NONE &&
+            pipeline_depends_on(step->pipeline, topics, at->topic)) {
+            step->err = ERR_INVALID;
+            step->error = arena_printf(
+                queue->arena, "left out, because a step of %s %.*s failed",
+                step_noun(at), STR_ARG(at->topic));
+        }
+    }
+}
+
 static void steps_begin(struct steps_item *item)
 {
     struct step *step = item->step;
 
     item->queue->running++;
+    if (step->pipeline != NULL) {
+        steps_guard_pipeline(item->queue, step);
+    }
     if (step->is_left_out) {
         steps_changed(
             item, ERR_INVALID,
@@ -272,6 +296,23 @@ static void steps_order_defaults(struct steps_item *items, size_t count,
     }
 }
 
+/* The step of a pipeline runs alone: after all earlier steps, and before all
+ * later ones. */
+static void steps_order_pipelines(struct steps_item *items, size_t count)
+{
+    size_t last = 0;
+
+    for (size_t i = 1; i < count; i++) {
+        if (step_sets_pipeline(items[i].step)) {
+            for (; last < i; last++) {
+                steps_follow(&items[i], &items[last]);
+            }
+        } else if (step_sets_pipeline(items[last].step)) {
+            steps_follow(&items[i], &items[last]);
+        }
+    }
+}
+
 void steps_queue_start(struct steps_queue *queue)
 {
     struct steps_item *items =
@@ -297,6 +338,7 @@ void steps_queue_start(struct steps_queue *queue)
         steps_order_defaults(items, queue->count, defaults);
     }
     steps_order_dead_letters(items, queue->count);
+    steps_order_pipelines(items, queue->count);
     for (size_t i = 0; i < queue->count; i++) {
         steps_order_view(&items[i], &topics, &lineups);
     }

@@ -227,6 +227,7 @@ static void declared_add_topic(struct declared_builder *builder,
                          STR_NULL);
 }
 
+/* Also adds a pipeline. */
 static void declared_add_view(struct declared_builder *builder,
                               const struct settings_topic *view)
 {
@@ -356,6 +357,9 @@ struct declared declared_next(const struct declared *before,
     }
     for (size_t i = 0; i < settings->view_count; i++) {
         declared_add_view(&builder, &settings->views[i]);
+    }
+    for (size_t i = 0; i < settings->pipeline_count; i++) {
+        declared_add_view(&builder, &settings->pipelines[i]);
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
                          settings->assignors, STR_NULL);

@@ -21,10 +21,11 @@ enum plan_kind {
     PLAN_PARTITIONS, /* more than there are */
     PLAN_COPIES,     /* another replication factor */
     PLAN_PLUGIN,     /* attach, change or detach */
-    PLAN_LINEUP, /* serializers or assignors; of a new topic: first of all */
-    PLAN_SHADOW, /* as PLAN_PLUGIN, for the shadow_partitioner */
-    PLAN_VIEW,   /* create or change; it has the fields of PLAN_LINEUP */
-    PLAN_DELETE, /* views before topics */
+    PLAN_LINEUP,   /* serializers or assignors; of a new topic: first of all */
+    PLAN_SHADOW,   /* as PLAN_PLUGIN, for the shadow_partitioner */
+    PLAN_VIEW,     /* create or change; it has the fields of PLAN_LINEUP */
+    PLAN_DELETE,   /* views before topics; pipelines first of all */
+    PLAN_PIPELINE, /* as PLAN_VIEW; it comes before the deletions */
     /* Apply does nothing about these. */
     PLAN_ERROR,     /* the file asks for something that is not possible */
     PLAN_UNMANAGED, /* a topic, or a part of one, that the file leaves out */
@@ -115,7 +116,13 @@ struct plan_item {
     /* What the file declares; NULL: it does not mention the topic. */
     const struct settings_topic *wanted;
     struct str view_of; /* the source; null: the item is not about a view */
-    struct str definition_now; /* of a view; null: it does not exist */
+    /* Of a view or a pipeline; null: it does not exist. */
+    struct str definition_now;
+    bool is_pipeline; /* `topic` is its name, and topic_id is zero */
+    int32_t place;    /* among the pipelines: one may read a topic of another */
+    struct str *committed; /* its topics that get tidemark.committed.only */
+    int32_t committed_count;
+    int64_t backlog; /* records that it will read first; -1: not counted */
     /* Which part of the topic it is about: "partitions", "partitioner",
      * "serializers", "assignors", "config", "replication factor"; NULL: the
      * whole topic. */
@@ -200,12 +207,21 @@ static inline bool plan_item_drops_replicas(const struct plan_item *item)
 /* The subject of the item in messages. */
 static inline const char *plan_item_noun(const struct plan_item *item)
 {
+    if (item->is_pipeline) {
+        return "pipeline";
+    }
     return plan_item_is_view(item) ? "view" : "topic";
+}
+
+/* Whether the item creates or changes a view or a pipeline. */
+static inline bool plan_item_has_definition(const struct plan_item *item)
+{
+    return item->kind == PLAN_VIEW || item->kind == PLAN_PIPELINE;
 }
 
 static inline bool plan_item_has_lineup(const struct plan_item *item)
 {
-    return item->kind == PLAN_LINEUP || item->kind == PLAN_VIEW;
+    return item->kind == PLAN_LINEUP || plan_item_has_definition(item);
 }
 
 /* Whether the item changes a partitioner or a shadow. */

@@ -30,13 +30,15 @@ static struct str plan_config_initial(struct plan_work *work,
 }
 
 /* Whether a declared value must be the topic's own even if it equals the
- * default: a client may change that default, which would delete records. */
+ * default: a client may change that default, which would delete records, and a
+ * pipeline sets tidemark.committed.only on a topic without a value. */
 static bool plan_must_store(const struct plan_work *work, struct str name)
 {
     return !work->input->is_for_broker &&
            work->input->state->schema_version >= STATE_SCHEMA_OF_AGREEMENTS &&
            (str_eq(name, STR_LIT("retention.ms")) ||
             str_eq(name, STR_LIT("retention.bytes")) ||
+            str_eq(name, STR_LIT(TOPIC_COMMITTED_ONLY)) ||
             str_eq(name, STR_LIT("cleanup.policy")));
 }
 
@@ -76,7 +78,7 @@ static bool plan_reset_differs(struct plan_work *work,
     struct str name = str_of(reset->name);
     struct str from = topic_find_override(topic, name);
 
-    if (str_is_null(from)) {
+    if (str_is_null(from) || plan_is_set_by_pipeline(work, topic->name, name)) {
         return false;
     }
     *out = (struct plan_config){
@@ -129,7 +131,8 @@ static void plan_find_undeclared(struct plan_work *work,
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         const struct topic_override *has = &topic->overrides[i];
 
-        if (settings_mentions_config(wanted, has->name)) {
+        if (settings_mentions_config(wanted, has->name) ||
+            plan_is_set_by_pipeline(work, topic->name, has->name)) {
             continue;
         }
         if (configs == NULL) {

@@ -1,7 +1,8 @@
 /* plan_core.c - compares the declared topics with the cluster.
  *
  *  1. Two walks: over the topics of the settings, and over those of the cluster
- *     that the settings do not mention. Then the same for views.
+ *     that the settings do not mention. Then the same for views and
+ *     pipelines.
  *  2. input->look() fills in what the state does not tell.
  *  3. plan_guard() holds back what needs a flag. */
 #include "config/plan/plan_core.h"
@@ -28,6 +29,7 @@ struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
                            .wanted = wanted,
                            .part = part,
                            .bytes = -1,
+                           .backlog = -1,
                            .why = STR_LIT("")};
     if (topic != NULL) {
         item->topic = topic->name;
@@ -237,6 +239,13 @@ static void plan_compare_topic(struct plan_work *work,
                 STR_LIT("a view has this name: rename the topic, or first "
                         "delete the view with state = \"absent\" in views");
         }
+    } else if (pipelines_find(work->input->state->topics.pipelines,
+                              str_of(wanted->name)) != NULL) {
+        if (!wanted->absent) {
+            plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
+                STR_LIT("a pipeline has this name: rename the topic, or first "
+                        "delete the pipeline");
+        }
     } else if (topic == NULL && !wanted->absent) {
         plan_create(work, wanted);
     } else if (topic == NULL) {
@@ -268,11 +277,12 @@ static bool plan_is_internal(const struct topics *topics,
         str_is_null(name) ? NULL : topics_find(topics, name);
 
     return topic->is_lanes || topic_name_is_reserved(topic->name) ||
+           pipelines_find_owner(topics->pipelines, topic->name) != NULL ||
            (owner != NULL && topic_has_dead_letters(owner));
 }
 
-/* The topics that the settings do not mention, and the serializers that such
- * topics have left behind. */
+/* The topics and pipelines that the settings do not mention, and the
+ * serializers that such topics have left behind. */
 static void plan_find_unmanaged(struct plan_work *work)
 {
     const struct settings *settings = work->input->settings;
@@ -292,9 +302,14 @@ static void plan_find_unmanaged(struct plan_work *work)
         if (lineup->topic.len > 0 &&
             topics_find(topics, lineup->topic) == NULL &&
             settings_find_topic(settings, lineup->topic) == NULL &&
-            settings_find_view(settings, lineup->topic) == NULL) {
-            plan_add(work, PLAN_UNMANAGED, NULL, NULL, "serializers")->topic =
-                lineup->topic;
+            settings_find_view(settings, lineup->topic) == NULL &&
+            settings_find_pipeline(settings, lineup->topic) == NULL) {
+            struct plan_item *item =
+                plan_add(work, PLAN_UNMANAGED, NULL, NULL,
+                         lineup_is_pipeline(lineup) ? NULL : "serializers");
+
+            item->topic = lineup->topic;
+            item->is_pipeline = lineup_is_pipeline(lineup);
         }
     }
 }
@@ -302,6 +317,12 @@ static void plan_find_unmanaged(struct plan_work *work)
 /* Where apply comes to the item. */
 static int plan_rank(const struct plan_item *item)
 {
+    if (item->kind == PLAN_DELETE && item->is_pipeline) {
+        return -2;
+    }
+    if (item->kind == PLAN_PIPELINE) {
+        return 2 * PLAN_VIEW; /* its place puts it behind the views */
+    }
     if (item->kind == PLAN_LINEUP && item->wanted != NULL &&
         uuid_is_zero(item->topic_id)) {
         return -1;
@@ -322,6 +343,7 @@ static int plan_order(const void *a, const void *b)
     const struct plan_item *right = b;
     int order = plan_rank(left) - plan_rank(right);
 
+    order = order != 0 ? order : left->place - right->place;
     order = order != 0 ? order : str_cmp(left->topic, right->topic);
     return order != 0 || left->part == NULL || right->part == NULL
                ? order
@@ -369,7 +391,8 @@ static void plan_guard(const struct plan_input *input, struct plan_item *item)
     if (item->kind != PLAN_DELETE) {
         return;
     }
-    if (!is_read && item->bytes != 0 && !plan_item_is_view(item) &&
+    if (!is_read && item->bytes != 0 && !item->is_pipeline &&
+        !plan_item_is_view(item) &&
         plan_has_forgotten(input,
                            topics_find(&input->state->topics, item->topic))) {
         is_read = true;
@@ -389,7 +412,8 @@ static bool plan_is_stray(const struct plan_input *input,
                           const struct plan_item *item)
 {
     return input->settings->strict && item->kind == PLAN_UNMANAGED &&
-           (!uuid_is_zero(item->topic_id) || plan_item_is_defaults(item));
+           (!uuid_is_zero(item->topic_id) || item->is_pipeline ||
+            plan_item_is_defaults(item));
 }
 
 /* A topic stays as long as one of its views does. kept: a blocked deletion of a
@@ -438,6 +462,8 @@ void plan_compare(const struct plan_input *input,
         .arena = &plan->arena,
         .defaults = *defaults,
         .default_partitions = input->settings->defaults.partitions,
+        .graph = settings_graph(input->settings, &input->state->topics,
+                                &plan->arena),
         .partitions = topics_partitions_count(&input->state->topics)};
     struct map kept = {0};
 
@@ -447,6 +473,7 @@ void plan_compare(const struct plan_input *input,
     }
     plan_compare_lineup(&work, NULL, NULL);
     plan_compare_views(&work);
+    plan_compare_pipelines(&work);
     if (!input->is_for_broker) {
         plan_find_unmanaged(&work);
     }

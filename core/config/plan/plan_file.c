@@ -34,7 +34,8 @@ enum {
     FILE_HASH_BYTES = 2 * DIGEST_SHA256_BYTES + 1,
 };
 
-static_assert(PLAN_DELETE == 8, "the file stores kinds: raise FILE_FORMAT");
+static_assert(PLAN_DELETE == 8 && PLAN_PIPELINE == 9,
+              "the file stores kinds: raise FILE_FORMAT");
 
 static void file_hash(struct str text, char hash[FILE_HASH_BYTES])
 {
@@ -145,21 +146,25 @@ static void file_write_printed(struct json *body, const struct plan *plan,
     arena_reset(&arena);
 }
 
-/* Counts the topics, the views, then the assignors. */
+/* Counts the topics, the views, the pipelines, then the assignors. */
 static const char *file_declared_at(const struct settings *settings, size_t i)
 {
     if (i < settings->topic_count) {
         return settings->topics[i].name;
     }
     i -= settings->topic_count;
-    return i < settings->view_count ? settings->views[i].name : "";
+    if (i < settings->view_count) {
+        return settings->views[i].name;
+    }
+    i -= settings->view_count;
+    return i < settings->pipeline_count ? settings->pipelines[i].name : "";
 }
 
 static void file_write_seen(struct json *body, const struct plan_input *input)
 {
     const struct settings *settings = input->settings;
     size_t count = settings->topic_count + settings->view_count +
-                   (settings->assignors != NULL);
+                   settings->pipeline_count + (settings->assignors != NULL);
     char hash[FILE_HASH_BYTES];
     struct json seen;
 
@@ -193,6 +198,7 @@ static void file_write_steps(struct json *body, const struct plan *plan)
                          NULL, JSON_NUMBER("kind", item->kind),
                          JSON_TEXT("topic", item->topic),
                          JSON_TEXT("view_of", item->view_of),
+                         JSON_BOOL("is_pipeline", item->is_pipeline),
                          JSON_WORD("part", item->part),
                          JSON_WORD("file", wanted == NULL ? item->lineup->file
                                                           : wanted->file),
@@ -314,15 +320,17 @@ static void file_write_excerpt_of_step(struct json *steps,
         }
         JSON_ADD(&bare, JSON_TREE(NULL, tree));
     }
-    JSON_ADD(steps,
-             JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
-                         JSON_WORD("file", ""), JSON_TEXT("topic", item->topic),
-                         JSON_TEXT("view_of", item->view_of),
-                         JSON_IF(item->loss != NULL,
-                                 JSON_NUMBER("deletes", item->loss->records),
-                                 JSON_OPTIONAL(JSON_TEXT(
-                                     "deletes_in", item->loss->part_names))),
-                         JSON_TEXT("step", memtext_get(&step))));
+    JSON_ADD(
+        steps,
+        JSON_OBJECT(
+            NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
+            JSON_BOOL("is_pipeline", item->is_pipeline),
+            JSON_TEXT("topic", item->topic),
+            JSON_TEXT("view_of", item->view_of),
+            JSON_IF(
+                item->loss != NULL, JSON_NUMBER("deletes", item->loss->records),
+                JSON_OPTIONAL(JSON_TEXT("deletes_in", item->loss->part_names))),
+            JSON_TEXT("step", memtext_get(&step))));
     memtext_free(&step);
     arena_reset(&arena);
 }
@@ -375,6 +383,7 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
         .topic = arena_str(arena, jsontree_member(step, "topic")->text),
         .view_of = jsontree_member(step, "view_of")->text,
         .part = arena_str(arena, jsontree_member(step, "part")->text).ptr,
+        .is_pipeline = jsontree_member(step, "is_pipeline")->whole != 0,
         .saved_step = jsontree_member(step, "step")->text,
         .lineup = lineup};
     if (jsontree_number(step, "deletes") >= 0) {
@@ -391,7 +400,7 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
     lineup->file = wanted->file;
     lineup->line = wanted->line;
     out->wanted = out->topic.len > 0 || kind == PLAN_CONFIGS ? wanted : NULL;
-    return kind >= 0 && kind <= PLAN_DELETE && !str_is_null(out->topic) &&
+    return kind >= 0 && kind < PLAN_ERROR && !str_is_null(out->topic) &&
            (out->wanted != NULL || kind == PLAN_LINEUP) &&
            wanted->file != NULL && !str_is_null(out->saved_step);
 }

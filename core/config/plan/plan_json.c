@@ -134,7 +134,11 @@ static void json_view(struct json *object, const struct plan_item *item)
     const struct plan_matches *matches = item->matches;
 
     JSON_ADD(object, JSON_OPTIONAL(JSON_RAW("before", item->definition_now)),
-             JSON_RAW("after", item->wanted->definition));
+             JSON_RAW("after", item->wanted->definition),
+             JSON_IF(item->backlog >= 0, JSON_NUMBER("backlog", item->backlog)),
+             JSON_IF(item->committed_count > 0,
+                     JSON_TEXTS("committed_only", item->committed,
+                                item->committed_count)));
     if (matches != NULL && str_is_null(matches->unknown)) {
         JSON_ADD(object, JSON_NUMBER("records", matches->records),
                  JSON_NUMBER("matches", matches->shown),
@@ -162,27 +166,23 @@ void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
 void plan_json_write(const struct plan_item *item, FILE *out)
 {
     static const char *const kinds[PLAN_KINDS] = {
-        [PLAN_CREATE] = "create",
-        [PLAN_CONFIGS] = "configs",
-        [PLAN_PARTITIONS] = "partitions",
-        [PLAN_PLUGIN] = "plugin",
-        [PLAN_DELETE] = "delete",
-        [PLAN_ERROR] = "error",
-        [PLAN_COPIES] = "copies",
-        [PLAN_UNMANAGED] = "unmanaged",
-        [PLAN_LINEUP] = "plugin",
-        [PLAN_SHADOW] = "plugin",
-        [PLAN_VIEW] = "view"};
+        [PLAN_CREATE] = "create",         [PLAN_CONFIGS] = "configs",
+        [PLAN_PARTITIONS] = "partitions", [PLAN_PLUGIN] = "plugin",
+        [PLAN_DELETE] = "delete",         [PLAN_ERROR] = "error",
+        [PLAN_COPIES] = "copies",         [PLAN_UNMANAGED] = "unmanaged",
+        [PLAN_LINEUP] = "plugin",         [PLAN_SHADOW] = "plugin",
+        [PLAN_PIPELINE] = "pipeline",     [PLAN_VIEW] = "view"};
     struct arena arena = {0};
-    struct json object =
-        JSON_BEGIN(out, JSON_WORD("kind", kinds[item->kind]),
-                   JSON_OPTIONAL(JSON_TEXT("topic", item->topic)),
-                   JSON_OPTIONAL(JSON_TEXT("view_of", item->view_of)),
-                   JSON_OPTIONAL(JSON_WORD("part", item->part)));
+    struct json object = JSON_BEGIN(
+        out, JSON_WORD("kind", kinds[item->kind]),
+        JSON_OPTIONAL(JSON_TEXT("topic", item->topic)),
+        JSON_IF(item->is_pipeline, JSON_TEXT("pipeline", item->topic)),
+        JSON_OPTIONAL(JSON_TEXT("view_of", item->view_of)),
+        JSON_OPTIONAL(JSON_WORD("part", item->part)));
 
     if (item->kind == PLAN_CREATE) {
         json_wanted_configs(&object, &item->wanted->configs);
-    } else if (item->kind == PLAN_VIEW) {
+    } else if (plan_item_has_definition(item)) {
         json_view(&object, item);
     } else if (item->configs != NULL) {
         json_configs(&object, item);
@@ -199,7 +199,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
     }
     json_loss(&object, "deletes", plan_item_deleted(item));
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
-        (item->kind == PLAN_VIEW && item->plugins_count > 0)) {
+        (plan_item_has_definition(item) && item->plugins_count > 0)) {
         JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT(
                               "plugin", plan_plugin_text(item, &arena))));
         plan_details_write(item, &object);

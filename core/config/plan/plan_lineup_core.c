@@ -95,6 +95,21 @@ static void plan_list_chain(struct plan_work *work, struct plan_item *item)
     item->chain_count = count;
 }
 
+void plan_fill_lineup(struct plan_work *work, struct plan_item *item,
+                      const struct settings_lineup *wanted,
+                      const struct lineup *now)
+{
+    struct plan_plugin *plugins = arena_array(
+        work->arena, (size_t)wanted->count + (size_t)lineup_count(now),
+        sizeof(*plugins));
+
+    item->lineup = wanted;
+    item->lineup_now = now;
+    item->plugins = plugins;
+    item->plugins_count = plan_pair_plugins(work, wanted, now, plugins);
+    plan_list_chain(work, item);
+}
+
 /* Replaces a retention of dead letters that a broker skips. New dead letters
  * then stay for ever. */
 static const struct settings_lineup *
@@ -147,7 +162,8 @@ void plan_compare_lineup(struct plan_work *work,
     count = plan_pair_plugins(work, lineup, now, plugins);
     if (now != NULL) {
         failure = plan_failures_claim(work->input->failures, now->topic,
-                                      lineup_stage(now->topic), work->arena);
+                                      lineup_stage(now->topic, now->pipeline),
+                                      work->arena);
     }
     if (count == 0 && str_is_null(failure) &&
         (!is_view || (topic != NULL &&
@@ -160,9 +176,5 @@ void plan_compare_lineup(struct plan_work *work,
     item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
                     is_view ? NULL : part);
     item->failure = failure;
-    item->lineup = lineup;
-    item->lineup_now = now;
-    item->plugins = plugins;
-    item->plugins_count = count;
-    plan_list_chain(work, item);
+    plan_fill_lineup(work, item, lineup, now);
 }

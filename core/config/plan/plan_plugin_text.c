@@ -261,6 +261,10 @@ static struct str plan_serializers_text(const struct plan_item *item,
             plan_options_text(arena, pair, &change);
         } else if (!str_eq(spec->words.mode, STR_LIT("live"))) {
             change = arena_printf(arena, "mode %s", spec->words.mode.ptr);
+        } else if (spec->stage == ATTACHMENT_PROCESSOR &&
+                   !str_eq(spec->words.on_error, STR_LIT("stop"))) {
+            change =
+                arena_printf(arena, "on_error %s", spec->words.on_error.ptr);
         }
         if (pair->source == NULL) {
             plan_new_options_text(arena, pair->wanted, &change);

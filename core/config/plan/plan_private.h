@@ -5,6 +5,7 @@
 #include "base/jsonscan.h"
 #include "base/jsonwrite.h"
 #include "config/plan/plan.h"
+#include "metadata/model/pipeline_check_core.h"
 
 /* Longer values of options are shown by their changed keys or lines. */
 enum { PLAN_OPTION_SHOWN = 60 };
@@ -20,8 +21,9 @@ struct plan_work {
     int32_t default_partitions;
     const struct plan_config *new_defaults;
     size_t new_defaults_count;
-    struct map digests; /* of plugins, by the address of files */
-    int64_t partitions; /* that the cluster would have */
+    struct map digests;          /* of plugins, by the address of files */
+    int64_t partitions;          /* that the cluster would have */
+    struct pipeline_graph graph; /* likewise */
 };
 
 /* Adds an item about a topic, or about a part of it. wanted, topic: may be
@@ -60,6 +62,17 @@ void plan_compare_lineup(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic);
 
+/* Gives the item both lineups, and their differences. */
+void plan_fill_lineup(struct plan_work *work, struct plan_item *item,
+                      const struct settings_lineup *wanted,
+                      const struct lineup *now);
+
+/* plan_pipeline_core.c: differences in the pipelines; after the views. */
+void plan_compare_pipelines(struct plan_work *work);
+/* Whether a pipeline sets this config of the topic, unless the file does. */
+bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
+                             struct str config);
+
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);
 
@@ -84,7 +97,8 @@ struct str plan_origin_text(const struct plan_item *item,
 static inline bool plan_adds_to_new_topic(const struct plan_item *item)
 {
     return item->topic.len > 0 && uuid_is_zero(item->topic_id) &&
-           lineup_count(item->lineup_now) == 0;
+           lineup_count(item->lineup_now) == 0 &&
+           !lineup_is_pipeline(item->lineup_now);
 }
 
 /* plan_plugin_text.c: of an item with plugins. In the arena. */

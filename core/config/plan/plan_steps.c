@@ -163,6 +163,12 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
         step = plan_step_begin(item, "view.set", out);
         JSON_ADD(&step, JSON_TEXT("definition", wanted->definition));
         plan_step_lineup(item, &step);
+    } else if (item->is_pipeline) {
+        step = plan_step_begin(item, "pipeline.set", out);
+        JSON_ADD(&step, JSON_TEXT("definition", wanted->definition),
+                 JSON_TEXTS("committed_only", item->committed,
+                            item->committed_count));
+        plan_step_lineup(item, &step);
     } else if (plan_item_is_partitioner(item)) {
         const struct author *by = &plan_item_partitioner(item)->spec.by;
 

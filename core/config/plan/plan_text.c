@@ -266,6 +266,93 @@ static void plan_tell_view(const struct plan_teller *to)
                           plan_matches_text(item->matches, arena)));
 }
 
+/* Appends "LABEL TEXT" to a list. */
+static struct str plan_append(struct str list, const char *label,
+                              struct str text, struct arena *arena)
+{
+    return arena_printf(arena, "%s%s%s %.*s", list.ptr,
+                        list.len > 0 ? ", " : "", label, STR_ARG(text));
+}
+
+/* "a + b", or "none" */
+static struct str plan_names_text(const struct str *names, int32_t count,
+                                  struct arena *arena)
+{
+    struct str text = count == 0 ? STR_LIT("none") : names[0];
+
+    for (int32_t i = 1; i < count; i++) {
+        text = arena_printf(arena, "%s + %s", text.ptr, names[i].ptr);
+    }
+    return text;
+}
+
+static const char *const plan_pipeline_keys[] = {"from",  "to",     "lookup",
+                                                 "start", "paused", "memory"};
+
+/* out: a value for each key. An empty definition gives the defaults. */
+static void plan_pipeline_values(struct str definition, struct arena *arena,
+                                 struct str *out)
+{
+    struct pipeline p;
+    bool is_valid = pipeline_read(STR_NULL, definition, arena, &p);
+
+    *out++ = is_valid ? p.from : STR_LIT("");
+    *out++ = is_valid ? plan_names_text(p.targets, p.targets_count, arena)
+                      : STR_LIT("");
+    *out++ = plan_names_text(p.lookups, is_valid ? p.lookups_count : 0, arena);
+    *out++ = str_of(p.starts_at_end ? "end" : "first");
+    *out++ = str_of(p.is_paused ? "true" : "false");
+    *out = str_of(units_size_text(arena, p.memory_bytes));
+}
+
+struct str plan_pipeline_text(struct str before, struct str after,
+                              struct arena *arena)
+{
+    struct str from[ARRAY_COUNT(plan_pipeline_keys)];
+    struct str to[ARRAY_COUNT(plan_pipeline_keys)];
+    struct str text = STR_LIT("");
+
+    plan_pipeline_values(str_is_null(before) ? text : before, arena, from);
+    plan_pipeline_values(after, arena, to);
+    for (size_t i = 0; i < ARRAY_COUNT(plan_pipeline_keys); i++) {
+        if (!str_eq(from[i], to[i])) {
+            text = plan_append(
+                text, plan_pipeline_keys[i],
+                str_is_null(before)
+                    ? to[i]
+                    : arena_printf(arena, "%s -> %s", from[i].ptr, to[i].ptr),
+                arena);
+        }
+    }
+    return text;
+}
+
+static void plan_tell_pipeline(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+    char mark = str_is_null(item->definition_now) ? '+' : '~';
+    struct str text = plan_pipeline_text(item->definition_now,
+                                         item->wanted->definition, arena);
+
+    if (item->plugins_count > 0) {
+        text = plan_append(text, "processor", plan_plugin_text(item, arena),
+                           arena);
+    }
+    if (item->backlog >= 0) {
+        text = arena_printf(
+            arena, "%s; reads a backlog of %" PRId64 " record%s", text.ptr,
+            item->backlog, item->backlog == 1 ? "" : "s");
+    }
+    if (item->committed_count > 0) {
+        text = arena_printf(
+            arena, "%s%ssets " TOPIC_COMMITTED_ONLY " on %s", text.ptr,
+            text.len > 0 ? "; " : "",
+            plan_names_text(item->committed, item->committed_count, arena).ptr);
+    }
+    plan_say(to, mark, text);
+}
+
 /* "4 -> 12" */
 static void plan_tell_numbers(const struct plan_teller *to, char mark)
 {
@@ -330,6 +417,9 @@ static void plan_tell_change(const struct plan_teller *to)
         return;
     case PLAN_VIEW:
         plan_tell_view(to);
+        return;
+    case PLAN_PIPELINE:
+        plan_tell_pipeline(to);
         return;
     case PLAN_DELETE:
         plan_tell_delete(to);
@@ -413,12 +503,13 @@ const char *plan_title(const struct state *state, const char *file,
         .ptr;
 }
 
+/* New pipelines count too. */
 static size_t plan_count_new_views(const struct plan *plan)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < plan->count; i++) {
-        count += plan->items[i].kind == PLAN_VIEW &&
+        count += plan_item_has_definition(&plan->items[i]) &&
                  str_is_null(plan->items[i].definition_now);
     }
     return count;
@@ -439,8 +530,8 @@ static size_t plan_count_changed(const struct plan *plan)
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
 
-        if (item->kind < PLAN_DELETE && item->needs == NULL &&
-            map_find(&created, item->topic) == NULL) {
+        if (item->kind < PLAN_ERROR && item->kind != PLAN_DELETE &&
+            item->needs == NULL && map_find(&created, item->topic) == NULL) {
             /* The assignors have no topic either. */
             (void)map_put(&changed,
                           plan_item_is_defaults(item) ? STR_LIT("the defaults")

@@ -28,4 +28,9 @@ const char *plan_title(const struct state *state, const char *file,
 /* "Plan: 1 to create, 2 to change." In the arena. */
 struct str plan_summary(const struct plan *plan, struct arena *arena);
 
+/* "from a, to b", or only the keys that differ: "paused false -> true".
+ * before: null for a new pipeline. In the arena. */
+struct str plan_pipeline_text(struct str before, struct str after,
+                              struct arena *arena);
+
 #endif

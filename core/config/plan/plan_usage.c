@@ -8,6 +8,7 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
+#include "plugin/view/topic_view_core.h"
 
 struct usage {
     struct plan_look *look;
@@ -119,12 +120,67 @@ static bool usage_is_tried(const struct plan_item *item)
             item->plugins_count > 0);
 }
 
+/* The existing topic that a pipeline begins to read, also through a view. */
+static const struct topic *usage_new_source(const struct usage *usage,
+                                            const struct plan_item *item)
+{
+    const struct topics *topics = &usage->look->state.topics;
+    const struct pipeline *now;
+    const struct settings_topic *view;
+    const struct topic *topic;
+    struct str from;
+
+    if (item->kind != PLAN_PIPELINE) {
+        return NULL;
+    }
+    from = item->wanted->pipeline->from;
+    now = pipelines_find(topics->pipelines, item->topic);
+    if (now != NULL && str_eq(now->from, from)) {
+        return NULL;
+    }
+    view = settings_find_view(usage->look->settings, from);
+    topic = topics_find(topics, from);
+    return topic == NULL && view != NULL ? topics_find(topics, view->view->from)
+                                         : topics_resolve(topics, topic);
+}
+
+/* Counts offsets, so hidden and compacted records count too. A deleted
+ * pipeline of the same name may have left offsets. */
+static void usage_count_backlog(struct usage *usage, struct plan_item *item,
+                                const struct look_topic *used)
+{
+    const struct pipeline *pipeline = item->wanted->pipeline;
+    struct str group = arena_printf(&usage->arena, PIPELINE_ID_PREFIX "%s",
+                                    pipeline->name.ptr);
+    int64_t backlog = 0;
+
+    for (int32_t i = 0; i < used->topic->partitions_count; i++) {
+        const struct look_partition *p = &used->partitions[i];
+        const struct offset *done =
+            state_find_offset(&usage->look->state, group, pipeline->from, i);
+
+        if (p->disk == NULL) {
+            return;
+        }
+        if (done != NULL) {
+            backlog += MAX(p->end - MAX(done->offset, p->start), (int64_t)0);
+        } else if (!pipeline->starts_at_end) {
+            backlog += p->end - p->start;
+        }
+    }
+    item->backlog = backlog;
+}
+
 static void usage_add_item(struct usage *usage, struct plan_item *item)
 {
     const struct topic *topic =
         topics_find(&usage->look->state.topics,
                     item->kind == PLAN_VIEW ? item->view_of : item->topic);
+    const struct topic *source = usage_new_source(usage, item);
 
+    if (source != NULL) {
+        (void)usage_add(usage, source);
+    }
     if (topic == NULL) {
         return;
     }
@@ -382,6 +438,13 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
     }
     if (usage.defaults != NULL && usage.defaults->loss != NULL) {
         plan_loss_sum(usage.defaults->loss, arena);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct topic *source = usage_new_source(&usage, &items[i]);
+
+        if (source != NULL) {
+            usage_count_backlog(&usage, &items[i], usage_add(&usage, source));
+        }
     }
     if (usage.trials > 0) {
         usage_try(&usage, items, count, arena);

@@ -5,7 +5,7 @@
 
 /* Each age is the highest that the occasion carries out; 0: none. */
 static const struct reconcile_rule {
-    enum reconcile_age create;      /* a topic or a view */
+    enum reconcile_age create;      /* a topic, a view or a pipeline */
     enum reconcile_age partitioner; /* of an existing topic */
     enum reconcile_age lineup;      /* likewise; views; assignors; security */
     enum reconcile_age new_partitioner; /* of a new topic */
@@ -45,6 +45,7 @@ enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
         [PLAN_PLUGIN] = is_new ? rule->new_partitioner : rule->partitioner,
         [PLAN_SHADOW] = is_new ? rule->new_partitioner : rule->partitioner,
         [PLAN_LINEUP] = is_new ? rule->new_lineup : rule->lineup,
+        [PLAN_PIPELINE] = is_new ? rule->create : rule->lineup,
         [PLAN_VIEW] = is_new ? rule->create : rule->lineup};
 
     if (kind == PLAN_UNMANAGED) {
@@ -98,7 +99,7 @@ static bool reconcile_lineup_is_edited(const struct plan_item *item,
     if (declared_since(declared, item->topic, DECLARED_LINEUP) >= now->index) {
         return true;
     }
-    if (item->kind == PLAN_VIEW &&
+    if (plan_item_has_definition(item) &&
         !str_eq(item->definition_now, item->wanted->definition)) {
         return false;
     }

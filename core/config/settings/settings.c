@@ -58,6 +58,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
         is_hidden |= settings_hides_broker(key, &root->table.items[i]);
         if (!str_eq(key, STR_LIT("topics")) && !str_eq(key, STR_LIT("views")) &&
             !str_eq(key, STR_LIT("groups")) &&
+            !str_eq(key, STR_LIT("pipelines")) &&
             !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
             root->table.keys[count] = key;
@@ -228,6 +229,7 @@ static void settings_check(struct settings_work *work)
     settings_check_replication(work);
     settings_check_topics(work);
     settings_check_views(work);
+    settings_check_pipelines(work);
     settings_check_groups(work);
 }
 

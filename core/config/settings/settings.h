@@ -19,7 +19,10 @@
 #include <stdio.h>
 
 struct auth_wanted;
+struct pipeline;
+struct pipeline_graph;
 struct topic_view;
+struct topics;
 
 enum settings_auto_create {
     AUTO_CREATE_LOOPBACK, /* for clients on this machine only */
@@ -122,8 +125,9 @@ struct settings_skipped {
     const struct settings_skipped *next;
 };
 
-/* A topic or a view. A view has only serializers, and the partitions that are
- * declared for its source. */
+/* A topic, a view or a pipeline. A view has only serializers, and the
+ * partitions that are declared for its source. So has a pipeline, with its
+ * processor in place of the serializers. */
 struct settings_topic {
     const char *name;
     const char *file;           /* that declares it; NULL: a --set does */
@@ -139,10 +143,11 @@ struct settings_topic {
     const struct settings_lineup *serializers; /* NULL: likewise */
     bool absent;     /* state = "absent": not created at start */
     bool has_months; /* a config is written as "6M": likewise */
-    /* NULL: it is a topic. The serializers of a present view are NULL only if
+    /* NULL: not a view. The serializers of a present view are NULL only if
      * they were skipped. */
     const struct topic_view *view;
-    struct str definition; /* of a present view: see view/view_write.h */
+    const struct pipeline *pipeline; /* NULL: it is a topic or a view */
+    struct str definition; /* see view/view_write.h and pipeline_read() */
 };
 
 /* Whether it declares a partitioner or a shadow, also as false. */
@@ -299,6 +304,8 @@ struct settings {
     size_t topic_count;
     struct settings_topic *views; /* likewise */
     size_t view_count;
+    struct settings_topic *pipelines; /* likewise */
+    size_t pipeline_count;
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;
@@ -408,14 +415,25 @@ struct plugin_spec settings_plugin_spec(const struct settings *settings,
 const struct settings_origin *
 settings_find_origin(const struct settings *settings, struct str name);
 
+/* Sorts by name, as the functions below need it. */
+void settings_sort_topics(struct settings_topic *topics, size_t count);
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);
-/* Whether they declare the topic, or plugins whose dead letters it keeps. */
+/* Whether they declare the topic, or the plugins or pipeline that own it. */
 bool settings_provides_topic(const struct settings *settings, struct str name);
 /* NULL: the settings do not mention the view. */
 const struct settings_topic *settings_find_view(const struct settings *settings,
                                                 struct str name);
+
+/* NULL: the settings do not mention the pipeline. */
+const struct settings_topic *
+settings_find_pipeline(const struct settings *settings, struct str name);
+/* The topics and pipelines as an apply of the settings would leave them.
+ * stored: may be NULL. */
+struct pipeline_graph settings_graph(const struct settings *settings,
+                                     const struct topics *stored,
+                                     struct arena *arena);
 
 /* NULL: the list lacks the config. */
 const struct settings_config *

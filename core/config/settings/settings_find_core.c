@@ -1,5 +1,7 @@
-/* settings_find_core.c - finds a declared topic or view by its name. */
+/* settings_find_core.c - finds a declared topic, view or pipeline by name. */
 #include "config/settings/settings.h"
+
+#include "metadata/model/pipeline_core.h"
 
 #include <stdlib.h>
 
@@ -13,9 +15,10 @@ static const struct settings_topic *
 settings_search(const struct settings_topic *sorted, size_t count,
                 struct str name)
 {
-    return count == 0 ? NULL
-                      : bsearch(&name, sorted, count, sizeof(*sorted),
-                                settings_order_name);
+    return count == 0 || str_is_null(name)
+               ? NULL
+               : bsearch(&name, sorted, count, sizeof(*sorted),
+                         settings_order_name);
 }
 
 const struct settings_topic *
@@ -30,8 +33,11 @@ bool settings_provides_topic(const struct settings *settings, struct str name)
     const struct settings_topic *owner =
         str_is_null(owner_name) ? NULL
                                 : settings_find_topic(settings, owner_name);
+    const struct settings_topic *pipeline =
+        settings_find_pipeline(settings, pipeline_owner_name(name));
 
     return settings_find_topic(settings, name) != NULL ||
+           (pipeline != NULL && pipeline_owns(pipeline->pipeline, name)) ||
            (owner != NULL && !owner->absent &&
             settings_has_dead_letters(owner));
 }
@@ -40,6 +46,12 @@ const struct settings_topic *settings_find_view(const struct settings *settings,
                                                 struct str name)
 {
     return settings_search(settings->views, settings->view_count, name);
+}
+
+const struct settings_topic *
+settings_find_pipeline(const struct settings *settings, struct str name)
+{
+    return settings_search(settings->pipelines, settings->pipeline_count, name);
 }
 
 const struct settings_config *

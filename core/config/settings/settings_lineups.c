@@ -1,5 +1,5 @@
-/* settings_lineups.c - the serializers of a topic or a view, and the assignors
- * of groups.
+/* settings_lineups.c - the serializers of a topic or a view, the processor of
+ * a pipeline, and the assignors of groups.
  *
  *   serializers = { "msgpack", { "json-schema", on_error = "dead_letter" } }
  *   dead_letter = { retention = "30d" }
@@ -281,6 +281,27 @@ void settings_check_view_serializers(struct settings_work *work,
 
     if (list->source != SETTING_NOT_GIVEN) {
         lineups_add_serializers(&l, list, out);
+    }
+    out->serializers = lineups_end(&l, out->name);
+}
+
+void settings_check_processor(struct settings_work *work,
+                              const struct setting_given *given,
+                              struct settings_topic *out)
+{
+    struct lineups_taken l =
+        lineups_begin(work, (struct value_place){out->file, out->line}, 1);
+    struct plugin_taken p = {.work = work,
+                             .given = given,
+                             .topic = out,
+                             .inline_name = out->name,
+                             .out = l.items};
+
+    if (given->source != SETTING_NOT_GIVEN && !settings_is_off(given)) {
+        p.out->spec.stage = ATTACHMENT_PROCESSOR;
+        settings_take_plugin(&p);
+        l.out->count = 1;
+        l.is_wrong = p.is_wrong;
     }
     out->serializers = lineups_end(&l, out->name);
 }

@@ -483,6 +483,12 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         "In the table of each of the `views`: `views = { "
         "[\"orders.eu\"] = { from = \"orders\" } }`.\n[Views](../views.md) "
         "explains them.");
+    list_fields(list, settings_of_pipeline, PIPELINE_FIELDS, "Pipelines",
+                "In the table of each of the `pipelines`: `pipelines = { copy "
+                "= { from = \"orders\", to = \"archive\" } }`.");
+    list_fields(
+        list, &settings_processor_on_error, 1, "Processors",
+        "In the table of a `processor`, beside the options of the plugin.");
     list_security(list);
     list_topic_configs(list);
     arena_reset(&list->arena);

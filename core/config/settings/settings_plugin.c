@@ -36,6 +36,10 @@ static const struct plugin_stage {
     [ATTACHMENT_SHADOW_PARTITIONER] =
         {settings_of_partitioner, PARTITIONER_FIELDS,
          "\"by-country-v2\", or a table of a plugin and its options, or false"},
+    [ATTACHMENT_PROCESSOR] =
+        {&settings_processor_on_error, 1,
+         "\"dedup\", or a table of a plugin and its options such as { "
+         "\"split\", on_error = \"skip\" }"},
 };
 
 void settings_refuse_plugin(struct plugin_taken *p, const char *text)
@@ -140,6 +144,9 @@ static void plugin_store_words(struct plugin_taken *p,
             fields[SERIALIZER_ON_FETCH_ERROR].words[words.on_fetch_error]);
         out->spec.flags =
             words.allow_key_change ? ATTACHMENT_ALLOWS_KEY_CHANGE : 0;
+    } else if (out->spec.stage == ATTACHMENT_PROCESSOR) {
+        out->spec.words.mode = str_of("live");
+        out->spec.words.on_error = str_of(fields->words[words.on_error]);
     } else {
         out->spec.words.mode = str_of("live");
         out->spec.words.on_error = str_of("fallback");

@@ -2,6 +2,7 @@
  * `config check` reports the errors that a broker would meet. */
 #include "config/settings/settings_private.h"
 
+#include "metadata/model/pipeline_core.h"
 #include "plugin/attach/runner.h"
 #include "plugin/host/review.h"
 #include "config/settings/settings_sent.h"
@@ -155,6 +156,9 @@ struct plugin_spec settings_plugin_spec(const struct settings *settings,
                                .node_id = settings->node.id,
                                .generation = 1};
 
+    if (topic != NULL && topic->pipeline != NULL) {
+        spec.topic = topic->pipeline->from;
+    }
     runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
                    &spec);
     return spec;
@@ -297,7 +301,7 @@ static int32_t load_flags(const struct plugin_manifest *manifest)
         [PLUGIN_ON_PRODUCE] = ATTACHMENT_HAS_ON_PRODUCE,
         [PLUGIN_ON_FETCH] = ATTACHMENT_HAS_ON_FETCH,
         [PLUGIN_ENCODE] = ATTACHMENT_HAS_CODEC};
-    int32_t flags = 0;
+    int32_t flags = manifest->needs_state ? ATTACHMENT_HAS_STATE : 0;
 
     for (unsigned i = 0; i < PLUGIN_HOOKS; i++) {
         flags |= (manifest->hooks & PLUGIN_BIT(i)) != 0 ? of_hook[i] : 0;

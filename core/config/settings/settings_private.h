@@ -80,6 +80,25 @@ enum {
     ASSIGNOR_FIELDS,
 };
 
+enum {
+    PIPELINE_FIELD_FROM,
+    PIPELINE_FIELD_TO,
+    PIPELINE_FIELD_PROCESSOR,
+    PIPELINE_FIELD_LOOKUP,
+    PIPELINE_FIELD_START, /* from here on they are in struct pipeline_given */
+    PIPELINE_FIELD_PAUSED,
+    PIPELINE_FIELD_MEMORY,
+    PIPELINE_FIELD_STATE,
+    PIPELINE_FIELDS,
+};
+
+struct pipeline_given {
+    int32_t start; /* 0 first, 1 end */
+    bool paused;
+    int64_t memory;
+    int32_t state; /* 0 present, 1 absent */
+};
+
 /* The places of the fields in the tables of `security`. */
 enum { USER_PASSWORD, USER_ROLES, USER_STATE, USER_FIELDS };
 enum {
@@ -166,6 +185,7 @@ struct settings_work {
     bool is_incomplete;              /* it includes a missing folder */
     const struct value *views;       /* NULL: not given */
     struct map widened_views;        /* the names of those with a nil */
+    const struct value *pipelines;   /* NULL: not given */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -174,6 +194,8 @@ struct settings_work {
 extern const struct setting settings_of_listener[LISTENER_FIELDS];
 extern const struct setting settings_of_topic[TOPIC_FIELDS];
 extern const struct setting settings_of_view[VIEW_FIELDS];
+extern const struct setting settings_of_pipeline[PIPELINE_FIELDS];
+extern const struct setting settings_processor_on_error;
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
 extern const struct setting settings_of_serializer[SERIALIZER_FIELDS];
 extern const struct setting settings_of_assignor[ASSIGNOR_FIELDS];
@@ -361,6 +383,10 @@ void settings_check_serializers(struct settings_work *work,
 void settings_check_view_serializers(struct settings_work *work,
                                      const struct setting_given *list,
                                      struct settings_topic *out);
+/* The same for the processor of a pipeline. */
+void settings_check_processor(struct settings_work *work,
+                              const struct setting_given *given,
+                              struct settings_topic *out);
 /* Checks declared topics that are the dead letters of others; after sorting. */
 void settings_check_dead_letters(struct settings_work *work);
 void settings_check_groups(struct settings_work *work);
@@ -376,10 +402,12 @@ uint32_t settings_default_mechanisms(const struct settings *settings,
 /* settings_listeners.c, settings_topics.c */
 void settings_check_listeners(struct settings_work *work);
 void settings_check_topics(struct settings_work *work);
-void settings_sort_topics(struct settings_topic *topics, size_t count);
 
 /* settings_views.c; after the topics. */
 void settings_check_views(struct settings_work *work);
+
+/* settings_pipelines.c; after the views. */
+void settings_check_pipelines(struct settings_work *work);
 
 /* settings_defaults.c: after settings_keep_origins(). */
 void settings_gather_defaults(struct settings_work *work);

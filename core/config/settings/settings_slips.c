@@ -59,7 +59,8 @@ static bool slips_is_copied_view(const struct evaluate_nil *lost)
 }
 
 /* Whether the entry is often optional, but may hide data: a serializer or its
- * option, a part of an ACL, or a part of a view in a table that was copied. */
+ * option, a processor, a part of an ACL, or a part of a view in a table that
+ * was copied. */
 static bool slips_may_reveal(const struct evaluate_nil *lost)
 {
     if (lost->depth == 1) {
@@ -68,6 +69,8 @@ static bool slips_may_reveal(const struct evaluate_nil *lost)
     }
     return ((slips_has(lost, 0, "views") || slips_has(lost, 0, "topics")) &&
             slips_has(lost, 2, "serializers")) ||
+           (slips_has(lost, 0, "pipelines") &&
+            slips_has(lost, 2, "processor") && lost->depth == 3) ||
            (slips_has(lost, 0, "security") && slips_has(lost, 1, "acls") &&
             (slips_has(lost, 3, "host") || slips_has(lost, 3, "deny")));
 }

@@ -51,6 +51,9 @@ static const char *const settings_console_words[] = {"false", "true",
 static const char *const settings_tls_words[] = {"false", "auto", NULL};
 static const char *const settings_principal_words[] = {"cn", "dn", "uri", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
+static const char *const settings_start_words[] = {"first", "end", NULL};
+static const char *const settings_processor_words[] = {"stop", "skip",
+                                                       "dead_letter", NULL};
 static const char *const settings_mode_words[] = {"live", "shadow", "guard",
                                                   NULL};
 static const char *const settings_on_error_words[] = {
@@ -620,6 +623,48 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
         .about = ABOUT                                                         \
     }
 
+const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
+    [PIPELINE_FIELD_FROM] = {.path = "from",
+                             .type = SETTING_TEXT,
+                             .example = "orders",
+                             .about = "The source: one topic or view."},
+    [PIPELINE_FIELD_TO] = TEXTS("to", "{ \"items\", \"large\" }",
+                                "The targets: up to 64 topics."),
+    [PIPELINE_FIELD_PROCESSOR] =
+        {.path = "processor",
+         .type = SETTING_PLUGIN,
+         .example = "dedup",
+         .about = "Plugin that gets each record: its name, or a table of its "
+                  "name, its options and the setting below. Without it, "
+                  "records are copied to each target."},
+    [PIPELINE_FIELD_LOOKUP] =
+        TEXTS("lookup", "{ \"customers\" }",
+              "Up to 8 compacted topics that the processor reads with "
+              "tm.lookup. They are held in memory."),
+    [PIPELINE_FIELD_START] = WORD(
+        "start", struct pipeline_given, start, "first", settings_start_words,
+        NULL, "end", "Where a new pipeline begins to read its source."),
+    [PIPELINE_FIELD_PAUSED] = ENTRY(
+        "paused", FLAG, struct pipeline_given, paused, "false", 0, 1, NULL,
+        "true", "Stops the pipeline. It keeps its offsets and its state."),
+    [PIPELINE_FIELD_MEMORY] =
+        ENTRY("memory", SIZE, struct pipeline_given, memory, "256MiB", KIB,
+              (int64_t)1 << 40, NULL, "1GiB",
+              "Limit for the state and the lookups. The pipeline stops if they "
+              "need more."),
+    [PIPELINE_FIELD_STATE] =
+        WORD("state", struct pipeline_given, state, "present",
+             settings_state_words, NULL, "absent",
+             "As for a topic. Deleting a pipeline deletes no topics."),
+};
+
+const struct setting settings_processor_on_error =
+    WORD("on_error", struct plugin_words, on_error, "stop",
+         settings_processor_words, NULL, "dead_letter",
+         "What happens to a record for which the processor fails. \"stop\": "
+         "the pipeline waits at it; \"skip\": it has no output; "
+         "\"dead_letter\": it goes to NAME.dlq.");
+
 const struct setting settings_of_user[USER_FIELDS] = {
     [USER_PASSWORD] = {.path = "password",
                        .type = SETTING_SECRET,
@@ -682,9 +727,10 @@ const struct setting settings_of_quota[QUOTA_FIELDS] = {
 };
 
 const char *const settings_roots[] = {
-    "node",        "listeners", "storage",     "defaults",       "limits",
-    "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
-    "cluster",     "groups",    "strict",      "security",       "views",
+    "node",           "listeners",   "storage", "defaults",
+    "limits",         "coordinator", "topics",  "auto_create",
+    "allow_insecure", "plugins",     "cluster", "groups",
+    "strict",         "security",    "views",   "pipelines",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -263,6 +263,8 @@ void settings_take_file(struct settings_work *work, const struct value *root)
             take_topics(work, taken.value);
         } else if (strcmp(path, "views") == 0) {
             work->views = taken.value;
+        } else if (strcmp(path, "pipelines") == 0) {
+            work->pipelines = taken.value;
         } else if (strcmp(path, "groups") == 0) {
             work->groups = taken.value;
         } else if (!take_is_later(work, &taken, path)) {

@@ -129,6 +129,10 @@ void settings_take_set(struct settings_work *work, const char *set)
         complaint_add(&work->complaints, place, path.ptr,
                       "cannot be given with --set: write views = { NAME = { "
                       "from = ... } } in config.lua");
+    } else if (strncmp(path.ptr, "pipelines.", strlen("pipelines.")) == 0) {
+        complaint_add(&work->complaints, place, path.ptr,
+                      "cannot be given with --set: write pipelines = { NAME = "
+                      "{ from = ..., to = ... } } in config.lua");
     } else if (take_set_listener(work, path, &taken) ||
                take_set_topic(work, path, &taken)) {
         return;

@@ -190,6 +190,24 @@ static void warnings_check_sources(const struct settings *settings, FILE *out)
     }
 }
 
+static void warnings_check_pipeline(const struct settings *settings,
+                                    const struct settings_topic *wanted,
+                                    FILE *out)
+{
+    struct str name;
+
+    for (int32_t i = 0;
+         !str_is_null(name = pipeline_topic_at(wanted->pipeline, i)); i++) {
+        if (!settings_provides_topic(settings, name) &&
+            settings_find_view(settings, name) == NULL) {
+            fprintf(out,
+                    "%s:%d: note: pipelines.%s: topic \"%s\" is not declared, "
+                    "so it must exist: `tidemark plan` checks that\n",
+                    wanted->file, wanted->line, wanted->name, name.ptr);
+        }
+    }
+}
+
 void settings_warn(const struct settings *settings, const struct state *state,
                    FILE *out)
 {
@@ -197,6 +215,9 @@ void settings_warn(const struct settings *settings, const struct state *state,
     if (state == NULL) {
         warnings_check_single(settings, out);
         warnings_check_sources(settings, out);
+        for (size_t i = 0; i < settings->pipeline_count; i++) {
+            warnings_check_pipeline(settings, &settings->pipelines[i], out);
+        }
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
         warnings_check_dead_letters(settings, &settings->topics[i], out);

@@ -873,13 +873,15 @@ static const struct db_table db_tables[] = {
            ROW_PLUGIN_CHANGES_DELETE}}},
 
     /* plugin_lineups */
-    {.writes = {{"insert or replace into plugin_lineups values (?, ?, ?, ?)",
+    {.writes = {{"insert or replace into plugin_lineups (topic, log_index, "
+                 "dead_letters, dead_letter_retention_ms) values (?, ?, ?, ?)",
                  ROW_LINEUP_PUT},
+                {"update plugin_lineups set pipeline = ? where topic = ?",
+                 ROW_LINEUP_PIPELINE},
                 {"delete from plugin_lineups where topic = ?",
                  ROW_LINEUP_DELETE}},
-     .read = "select topic, log_index, dead_letters, dead_letter_retention_ms, "
-             "(select count(*) from plugin_attachments a where a.topic = "
-             "l.topic) from plugin_lineups l",
+     .read = "select (select count(*) from plugin_attachments a where a.topic "
+             "= l.topic), * from plugin_lineups l",
      .children =
          "select * from plugin_attachments where topic = ? and stage "
          "not in ('partitioner', 'shadow_partitioner') order by stage, place",

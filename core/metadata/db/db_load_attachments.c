@@ -87,9 +87,9 @@ static bool db_read_place(struct db_loader *loader, struct lineup *lineup,
     }
     if (a.stage != ATTACHMENT_CODEC) {
         items[lineup->count++] = attachment_copy(&a, &loader->arena);
-        return a.stage == lineup_stage(lineup->topic) &&
+        return a.stage == lineup_stage(lineup->topic, lineup->pipeline) &&
                place == lineup->count - 1 &&
-               str_is_null(a.pattern) == (a.stage == ATTACHMENT_SERIALIZER);
+               str_is_null(a.pattern) == (a.stage != ATTACHMENT_ASSIGNOR);
     }
     codec->attachment = attachment_copy(&a, &loader->arena);
     lineup->codecs_count++;
@@ -101,21 +101,28 @@ static bool db_read_place(struct db_loader *loader, struct lineup *lineup,
 enum err db_load_lineup(struct db_loader *loader, sqlite3_stmt *row)
 {
     struct topics *topics = &loader->state->topics;
-    size_t room = (size_t)sqlite3_column_int(row, 4);
+    size_t room = (size_t)sqlite3_column_int(row, 0);
     struct attachment *items =
         arena_array(&loader->arena, room, sizeof(*items));
     struct lineup_codec *codecs =
         arena_array(&loader->arena, room, sizeof(*codecs));
-    struct lineup lineup = {.topic = db_text(row, 0),
-                            .index = (uint64_t)sqlite3_column_int64(row, 1),
-                            .has_dead_letters = sqlite3_column_int(row, 2) != 0,
-                            .dead_letter_retention_ms =
-                                sqlite3_column_int64(row, 3),
-                            .items = items,
-                            .codecs = codecs};
+    struct lineup lineup = {
+        .topic = db_text(row, 1),
+        .index = (uint64_t)sqlite3_column_int64(row, 2),
+        .has_dead_letters = sqlite3_column_int(row, 3) != 0,
+        .dead_letter_retention_ms = sqlite3_column_int64(row, 4),
+        .pipeline = sqlite3_column_count(row) > 5 ? db_text(row, 5) : STR_NULL,
+        .items = items,
+        .codecs = codecs};
     const struct topic *topic = topics_find(topics, lineup.topic);
+    struct pipeline pipeline;
     int rc;
 
+    if (lineup_is_pipeline(&lineup) &&
+        !pipeline_read(lineup.topic, lineup.pipeline, &loader->arena,
+                       &pipeline)) {
+        return db_damaged(loader, "plugin_lineups", lineup.topic);
+    }
     sqlite3_reset(loader->children);
     sqlite3_bind_text64(loader->children, 1, lineup.topic.ptr, lineup.topic.len,
                         SQLITE_STATIC, SQLITE_UTF8);

@@ -4,7 +4,7 @@
 #include "base/fingerprint.h"
 #include "base/base.h"
 
-enum { WORDS_MAX = ATTACHMENT_FALLBACK + 1 };
+enum { WORDS_MAX = ATTACHMENT_SKIP + 1 };
 
 /* The words of a setting by their numbers; NULL: not one of this setting. */
 struct words {
@@ -48,6 +48,13 @@ static const struct stage {
          .mode = {"mode", {[ATTACHMENT_SHADOW] = "shadow"}},
          .on_error = {"on_error", {"keep", "murmur2", "reject", "dead_letter"}},
          .apply_to = {"apply_to", {"all", "keyed", "unkeyed"}}},
+    [ATTACHMENT_PROCESSOR] = {.name = "processor",
+                              .mode = {"mode", {"live"}},
+                              .on_error = {"on_error",
+                                           {[ATTACHMENT_DEAD_LETTER] =
+                                                "dead_letter",
+                                            [ATTACHMENT_STOP] = "stop",
+                                            [ATTACHMENT_SKIP] = "skip"}}},
 };
 
 /* The number of the word. Sets *err unless an earlier word has done so. */

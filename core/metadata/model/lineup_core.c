@@ -39,6 +39,9 @@ static uint64_t lineup_fingerprint(const struct lineup *lineup)
         fingerprint_ids(&h, lineup->codecs[i].first_epochs,
                         lineup->codecs[i].first_epochs_count);
     }
+    if (lineup_is_pipeline(lineup)) {
+        fingerprint_text(&h, lineup->pipeline);
+    }
     return h;
 }
 
@@ -61,6 +64,7 @@ struct lineup *lineup_new(const struct lineup *from)
     atomic_init(&lineup->refs, 1);
     lineup->topic = arena_str(arena, from->topic);
     lineup->index = from->index;
+    lineup->pipeline = arena_str(arena, from->pipeline);
     lineup->items = items;
     lineup->count = from->count;
     lineup->has_dead_letters = from->has_dead_letters;

@@ -1,5 +1,6 @@
 /* lineup_core.h - a list of attachments that one command replaces as a whole:
- * the serializers of a topic, or the assignors of all groups.
+ * the serializers of a topic, the assignors of all groups, or the processor of
+ * a pipeline.
  *
  * Serializers belong to the name of a topic. They can be set before the topic
  * exists and they outlive its deletion, so a new topic has its validators from
@@ -29,6 +30,7 @@ struct lineup {
     _Atomic uint32_t refs; /* private */
     struct str topic;      /* empty: these are the assignors */
     uint64_t index;        /* of the command that set it */
+    struct str pipeline;   /* its definition; empty: this is not a pipeline */
     /* At most one has ATTACHMENT_HAS_CODEC; it is the last of codecs too. */
     const struct attachment *items;
     int32_t count; /* 0: all were detached */
@@ -64,9 +66,18 @@ static inline uint64_t lineup_index(const struct lineup *lineup)
     return lineup == NULL ? 0 : lineup->index;
 }
 
-/* The stage of the items of the lineup with this name. */
-static inline enum attachment_stage lineup_stage(struct str topic)
+static inline bool lineup_is_pipeline(const struct lineup *lineup)
 {
+    return lineup != NULL && lineup->pipeline.len > 0;
+}
+
+/* The stage of the items of a lineup with these two fields. */
+static inline enum attachment_stage lineup_stage(struct str topic,
+                                                 struct str pipeline)
+{
+    if (pipeline.len > 0) {
+        return ATTACHMENT_PROCESSOR;
+    }
     return topic.len == 0 ? ATTACHMENT_ASSIGNOR : ATTACHMENT_SERIALIZER;
 }
 

@@ -1,6 +1,11 @@
 /* pipeline_core.c - see pipeline_core.h. */
 #include "metadata/model/pipeline_core.h"
 
+#include "base/array.h"
+#include "base/jsonscan.h"
+#include "base/mem.h"
+#include "metadata/model/topic_config_core.h"
+
 /* Every script may return tm.dead_letter(), whatever its on_error is. */
 bool pipeline_has_dead_letters(const struct pipeline *pipeline)
 {
@@ -10,10 +15,220 @@ bool pipeline_has_dead_letters(const struct pipeline *pipeline)
 const struct pipeline *pipelines_find(const struct pipelines *list,
                                       struct str name)
 {
-    for (int32_t i = 0; list != NULL && i < list->count; i++) {
+    for (int32_t i = 0; i < pipelines_count(list); i++) {
         if (str_eq(list->items[i]->name, name)) {
             return list->items[i];
         }
     }
     return NULL;
+}
+
+static bool pipeline_names_state(struct str topic)
+{
+    struct str end = STR_LIT(PIPELINE_STATE_SUFFIX);
+
+    return topic.len > end.len &&
+           str_eq(str_sub(topic.ptr + topic.len - end.len, end.len), end);
+}
+
+struct str pipeline_owner_name(struct str topic)
+{
+    return pipeline_names_state(topic)
+               ? str_sub(topic.ptr, topic.len - strlen(PIPELINE_STATE_SUFFIX))
+               : topic_name_without_dlq(topic);
+}
+
+bool pipeline_owns(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline != NULL &&
+           str_eq(pipeline->name, pipeline_owner_name(topic)) &&
+           (pipeline_names_state(topic) ? pipeline_has_state(pipeline)
+                                        : pipeline_has_dead_letters(pipeline));
+}
+
+const struct pipeline *pipelines_find_owner(const struct pipelines *list,
+                                            struct str topic)
+{
+    const struct pipeline *owner =
+        pipelines_find(list, pipeline_owner_name(topic));
+
+    return pipeline_owns(owner, topic) ? owner : NULL;
+}
+
+const struct pipeline *pipelines_find_by_state(const struct pipelines *list,
+                                               struct str topic)
+{
+    return pipeline_names_state(topic) ? pipelines_find_owner(list, topic)
+                                       : NULL;
+}
+
+struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place)
+{
+    int32_t lookup = place - pipeline->targets_count;
+
+    if (lookup >= pipeline->lookups_count) {
+        return lookup == pipeline->lookups_count ? pipeline->from : STR_NULL;
+    }
+    return lookup < 0 ? pipeline->targets[place] : pipeline->lookups[lookup];
+}
+
+static bool pipeline_lists(const struct str *names, int32_t count,
+                           struct str name)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (str_eq(names[i], name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool pipeline_uses(const struct pipeline *pipeline, struct str topic)
+{
+    return str_eq(pipeline->from, topic) ||
+           pipeline_lists(pipeline->targets, pipeline->targets_count, topic) ||
+           pipeline_lists(pipeline->lookups, pipeline->lookups_count, topic);
+}
+
+bool pipeline_writes(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline_lists(pipeline->targets, pipeline->targets_count, topic) ||
+           (pipeline_owns(pipeline, topic) && !pipeline_names_state(topic));
+}
+
+static bool pipeline_read_names(const struct jsonscan_value *list, int32_t most,
+                                struct arena *arena, const struct str **out,
+                                int32_t *count)
+{
+    struct jsonscan scan = {.at = list->text.ptr,
+                            .end = list->text.ptr + list->text.len};
+    struct str *names = NULL;
+    struct jsonscan_value name;
+
+    *count = 0;
+    while (list->kind == JSONSCAN_ARRAY && jsonscan_next(&scan, NULL, &name)) {
+        if (name.kind != JSONSCAN_TEXT || *count == most ||
+            pipeline_lists(names, *count, name.text)) {
+            return false;
+        }
+        *ARRAY_PUSH_LEAN(arena, names, *count) = arena_str(arena, name.text);
+    }
+    *out = names;
+    return *count > 0;
+}
+
+static bool pipeline_read_member(struct str key,
+                                 const struct jsonscan_value *value,
+                                 struct arena *arena, struct pipeline *out)
+{
+    if (str_eq(key, STR_LIT("from"))) {
+        out->from = arena_str(arena, value->text);
+        return value->kind == JSONSCAN_TEXT;
+    }
+    if (str_eq(key, STR_LIT("to"))) {
+        return pipeline_read_names(value, PIPELINE_TARGETS_MAX, arena,
+                                   &out->targets, &out->targets_count);
+    }
+    if (str_eq(key, STR_LIT("lookup"))) {
+        return pipeline_read_names(value, PIPELINE_LOOKUPS_MAX, arena,
+                                   &out->lookups, &out->lookups_count);
+    }
+    if (str_eq(key, STR_LIT("start"))) {
+        out->starts_at_end = true;
+        return str_eq(value->text, STR_LIT("end"));
+    }
+    if (str_eq(key, STR_LIT("paused"))) {
+        out->is_paused = true;
+        return value->kind == JSONSCAN_TRUE;
+    }
+    return str_eq(key, STR_LIT("memory")) &&
+           str_to_i64(value->text, &out->memory_bytes) && out->memory_bytes > 0;
+}
+
+bool pipeline_read(struct str name, struct str definition, struct arena *arena,
+                   struct pipeline *out)
+{
+    struct jsonscan scan = {.at = definition.ptr,
+                            .end = definition.ptr + definition.len};
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+    bool is_valid = definition.len > 0 && definition.ptr[0] == '{';
+
+    *out = (struct pipeline){.processor = {.stage = ATTACHMENT_PROCESSOR,
+                                           .on_error = ATTACHMENT_STOP},
+                             .memory_bytes = PIPELINE_MEMORY_BYTES};
+    out->name = arena_str(arena, name);
+    while (is_valid && jsonscan_next(&scan, &key, &value)) {
+        is_valid = pipeline_read_member(key.text, &value, arena, out);
+    }
+    return is_valid && !scan.failed && scan.at + 1 == scan.end &&
+           out->from.len > 0 && out->targets_count > 0;
+}
+
+static struct pipeline *pipeline_new(const struct lineup *lineup)
+{
+    struct pipeline *pipeline = MEM_NEW(struct pipeline);
+
+    must(pipeline_read(lineup->topic, lineup->pipeline, &pipeline->arena,
+                       pipeline));
+    if (lineup->count > 0) {
+        pipeline->processor = attachment_copy(lineup->items, &pipeline->arena);
+    }
+    pipeline->index = lineup->index;
+    return pipeline;
+}
+
+static void pipelines_add(struct pipelines *list, struct pipeline *pipeline)
+{
+    int32_t at = list->count++;
+
+    for (; at > 0 && str_cmp(list->items[at - 1]->name, pipeline->name) > 0;
+         at--) {
+        list->items[at] = list->items[at - 1];
+    }
+    list->items[at] = pipeline;
+    atomic_fetch_add(&pipeline->refs, 1);
+}
+
+const struct pipelines *pipelines_with(const struct pipelines *list,
+                                       struct str name,
+                                       const struct lineup *lineup)
+{
+    size_t room = (size_t)pipelines_count(list) + 1;
+    struct pipelines *next =
+        mem_zalloc(sizeof(*next) + room * sizeof(struct pipeline *));
+
+    for (int32_t i = 0; i < pipelines_count(list); i++) {
+        if (!str_eq(list->items[i]->name, name)) {
+            pipelines_add(next, list->items[i]);
+        }
+    }
+    if (lineup != NULL) {
+        pipelines_add(next, pipeline_new(lineup));
+    }
+    return pipelines_ref(next);
+}
+
+const struct pipelines *pipelines_ref(const struct pipelines *list)
+{
+    if (list != NULL) {
+        atomic_fetch_add(&((struct pipelines *)(uintptr_t)list)->refs, 1);
+    }
+    return list;
+}
+
+void pipelines_unref(const struct pipelines *list)
+{
+    struct pipelines *own = (struct pipelines *)(uintptr_t)list;
+
+    if (own == NULL || atomic_fetch_sub(&own->refs, 1) != 1) {
+        return;
+    }
+    for (int32_t i = 0; i < own->count; i++) {
+        if (atomic_fetch_sub(&own->items[i]->refs, 1) == 1) {
+            arena_reset(&own->items[i]->arena);
+            mem_free(own->items[i]);
+        }
+    }
+    mem_free(own);
 }

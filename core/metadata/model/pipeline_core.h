@@ -1,16 +1,22 @@
 /* pipeline_core.h - the definition of a pipeline, and the list of all.
  *
+ * A pipeline is stored as the lineup of its name, which has the definition as
+ * JSON and the processor as its only item. Both structs here are made from the
+ * lineups.
+ *
  * Neither ever changes: a command makes another one. Both are counted
  * atomically. Pure; any thread. */
 #ifndef METADATA_PIPELINE_CORE_H
 #define METADATA_PIPELINE_CORE_H
 
-#include "metadata/model/attachment_core.h"
+#include "metadata/model/lineup_core.h"
 #include <stdatomic.h>
 
 /* With NAME behind it: the group, the transactional id and the user. */
 #define PIPELINE_ID_PREFIX    "tidemark.pipeline."
 #define PIPELINE_STATE_SUFFIX ".state"
+/* The definition that deletes a pipeline. */
+#define PIPELINE_ABSENT STR_LIT("{\"state\":\"absent\"}")
 
 enum {
     PIPELINES_MAX = 200,
@@ -55,5 +61,41 @@ bool pipeline_has_dead_letters(const struct pipeline *pipeline);
 /* Borrowed as long as the list; NULL: there is none. list: may be NULL. */
 const struct pipeline *pipelines_find(const struct pipelines *list,
                                       struct str name);
+
+/* The pipeline's name in NAME.state or NAME.dlq; null for other topics. */
+struct str pipeline_owner_name(struct str topic);
+/* Whether the controller keeps the topic for it. pipeline: may be NULL. */
+bool pipeline_owns(const struct pipeline *pipeline, struct str topic);
+/* The pipeline that owns the topic, or NULL. */
+const struct pipeline *pipelines_find_owner(const struct pipelines *list,
+                                            struct str topic);
+/* The same, but only for NAME.state. */
+const struct pipeline *pipelines_find_by_state(const struct pipelines *list,
+                                               struct str topic);
+
+/* Counts the targets, the lookups and then the source; null behind them. */
+struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place);
+/* Whether the topic is one of those. */
+bool pipeline_uses(const struct pipeline *pipeline, struct str topic);
+/* Whether the topic is a target, or holds the dead letters. */
+bool pipeline_writes(const struct pipeline *pipeline, struct str topic);
+
+/* Reads a definition, which has the keys of config.lua without the processor
+ * and without defaults. All texts are copied. False: it is malformed. */
+MUST_USE bool pipeline_read(struct str name, struct str definition,
+                            struct arena *arena, struct pipeline *out);
+
+/* Makes a list in which the name has the pipeline of this lineup, or none if
+ * the lineup is NULL. Returns a reference. list: may be NULL, also below. */
+const struct pipelines *pipelines_with(const struct pipelines *list,
+                                       struct str name,
+                                       const struct lineup *lineup);
+const struct pipelines *pipelines_ref(const struct pipelines *list);
+void pipelines_unref(const struct pipelines *list);
+
+static inline int32_t pipelines_count(const struct pipelines *list)
+{
+    return list == NULL ? 0 : list->count;
+}
 
 #endif

@@ -69,6 +69,7 @@
     KIND(INCARNATION_PUT, "topic_incarnations put", 2)                         \
     KIND(INCARNATION_DELETE, "topic_incarnations delete", 1)                   \
     KIND(LINEUP_PUT, "plugin_lineups put", 4)                                  \
+    KIND(LINEUP_PIPELINE, "plugin_lineups pipeline", 2)                        \
     KIND(LINEUP_DELETE, "plugin_lineups delete", 1)                            \
     KIND(PLUGIN_ERROR_PUT, "plugin_errors put", 12)                            \
     KIND(PLUGIN_ERROR_RECORD, "plugin_errors record", 2)                       \

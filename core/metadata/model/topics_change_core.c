@@ -310,6 +310,12 @@ struct lineup *topics_put_lineup(struct topics *topics, struct str name,
 
     topics->digest += lineup == NULL ? 0 : lineup->fingerprint;
     topics->digest -= before == NULL ? 0 : before->fingerprint;
+    if (lineup_is_pipeline(before) || lineup_is_pipeline(lineup)) {
+        const struct pipelines *old = topics->pipelines;
+
+        topics->pipelines = pipelines_with(old, name, lineup);
+        pipelines_unref(old);
+    }
     return before;
 }
 

@@ -29,6 +29,7 @@ void topics_fini(struct topics *topics)
     }
     topics_free_incarnations(topics);
     map_fini(&topics->lineups);
+    pipelines_unref(topics->pipelines);
     map_fini(&topics->by_name);
     map_fini(&topics->by_id);
     map_fini(&topics->views);
@@ -206,6 +207,12 @@ enum err topics_check_name(const struct topics *topics, struct str name,
 
     if (err != ERR_NONE) {
         return err;
+    }
+    if (pipelines_find(topics->pipelines, name) != NULL) {
+        return why_set(
+            why, ERR_INVALID_TOPIC_EXCEPTION,
+            "\"%.*s\" is the name of a pipeline: choose another name",
+            STR_ARG(name));
     }
     like = topics_find_like(topics, name);
     if (like != NULL && str_eq(like->name, name)) {

@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "metadata/model/author_core.h"
 #include "metadata/model/command_core.h"
+#include "metadata/model/pipeline_core.h"
 #include "metadata/model/rows_core.h"
 #include "metadata/model/topic_core.h"
 
@@ -21,7 +22,8 @@ enum {
 };
 
 struct topics {
-    uint64_t digest;    /* the sum of their fingerprints */
+    uint64_t digest;                   /* the sum of their fingerprints */
+    const struct pipelines *pipelines; /* of the lineups; NULL: none yet */
     struct map by_name; /* private from here on; the name with "." as "_" */
     struct map by_id;   /* without views */
     struct map views;   /* by id */

@@ -107,6 +107,7 @@ void image_unref(const struct image *image)
     brokers_unref((struct brokers *)(uintptr_t)own->brokers);
     plugin_sources_unref((struct plugin_sources *)(uintptr_t)own->plugins);
     auth_unref(own->auth);
+    pipelines_unref(own->pipelines);
     cluster_configs_unref(own->configs);
     mem_free(own);
 }
@@ -124,6 +125,7 @@ static void image_take_facts(struct image *image, const struct state *state)
     image->plugins =
         state->plugins == NULL ? NULL : plugin_sources_ref(state->plugins);
     image->auth = auth_ref(state->auth);
+    image->pipelines = pipelines_ref(state->topics.pipelines);
     image->configs = cluster_configs_ref(state->configs);
     image->topics_count = (int64_t)(topics_count(&state->topics) +
                                     topics_views_count(&state->topics));
@@ -269,8 +271,8 @@ void images_apply(struct images *images, const struct state *state,
     if (result->err != ERR_NONE ||
         (result->changes_count == 0 && !result->brokers_changed &&
          !result->coordinators_changed && !result->plugins_changed &&
-         !result->auth_changed && !result->defaults_changed &&
-         result->type != COMMAND_INIT_CLUSTER &&
+         !result->auth_changed && !result->pipelines_changed &&
+         !result->defaults_changed && result->type != COMMAND_INIT_CLUSTER &&
          result->type != COMMAND_MIGRATE)) {
         return;
     }
@@ -300,6 +302,7 @@ static struct image *image_copy(const struct image *before)
     struct image *image = image_next(before);
 
     image->auth = auth_ref(before->auth);
+    image->pipelines = pipelines_ref(before->pipelines);
     image->configs = cluster_configs_ref(before->configs);
     image->index = before->index;
     image->feature_level = before->feature_level;

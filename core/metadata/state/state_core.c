@@ -457,7 +457,10 @@ enum err state_apply(struct state *state, const struct state_entry *entry,
         return err;
     }
     result->type = decoded.type;
-    result->err = state_dispatch(&step, &decoded);
+    result->err = state_guard_pipelines(state, &decoded, &result->why);
+    if (result->err == ERR_NONE) {
+        result->err = state_dispatch(&step, &decoded);
+    }
     state_note_change(result, result->lanes_before, result->lanes_after);
     state_note_change(result, result->topic_before, result->topic_after);
     state_link_lanes(&step);

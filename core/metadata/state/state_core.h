@@ -31,7 +31,8 @@ enum {
     STATE_SCHEMA_OF_REPLICATION = 6,
     STATE_SCHEMA_OF_LINEUPS = 7,
     STATE_SCHEMA_OF_FEATURES = 8,
-    STATE_SCHEMA_OF_AGREEMENTS = 9,  /* on start offsets and defaults */
+    STATE_SCHEMA_OF_AGREEMENTS = 9, /* on start offsets and defaults */
+    STATE_SCHEMA_OF_PIPELINES = 9,
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,
@@ -107,6 +108,7 @@ struct state_result {
     bool auth_changed;
     bool defaults_changed;
     bool plugins_changed;
+    bool pipelines_changed;
     bool brokers_changed;
     bool coordinators_changed;
     struct arena arena; /* private */
@@ -149,6 +151,17 @@ static inline struct lineup *state_assignors(const struct state *state)
 {
     return topics_find_lineup(&state->topics, STR_LIT(""));
 }
+
+/* Whether the feature level allows pipelines.
+ * Errors: ERR_UNSUPPORTED_VERSION. */
+MUST_USE enum err state_allows_pipelines(const struct state *state,
+                                         struct why *why);
+/* Whether the state can take this definition. processor: may be NULL.
+ * Errors: ERR_UNSUPPORTED_VERSION, ERR_INVALID_CONFIG. */
+MUST_USE enum err state_check_pipeline(const struct state *state,
+                                       struct str name, struct str definition,
+                                       const struct attachment *processor,
+                                       struct why *why);
 
 /* Of groups: which of the COORDINATOR_SLOTS. Never to be changed. */
 int32_t coordinator_slot(struct str group_id);

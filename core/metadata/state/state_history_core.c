@@ -208,7 +208,7 @@ void state_audit_lineup(struct state_step *step, const struct lineup *before,
 
     AUTHOR_COPY(&h.by, &c->by);
     if (c->topic.len > 0) {
-        h.name = STR_LIT("serializers");
+        h.name = str_of(c->pipeline.len > 0 ? "processor" : "serializers");
         h.old_value = history_serializers_text(before, &step->state->arena);
         h.new_value = history_serializers_text(after, &step->state->arena);
         history_note_plugins(step, h);
@@ -226,5 +226,27 @@ void state_audit_lineup(struct state_step *step, const struct lineup *before,
         if (history_find_pattern(after, &before->items[i]) == NULL) {
             history_note_assignor(step, h, &before->items[i], NULL);
         }
+    }
+}
+
+void state_audit_pipeline(struct state_step *step, const struct lineup *before,
+                          const struct lineup *after,
+                          const struct command_set_lineup *c)
+{
+    struct topics_history h = {.at_ms = c->at_ms,
+                               .topic = c->topic,
+                               .name = STR_LIT("pipeline"),
+                               .old_value =
+                                   before == NULL ? STR_NULL : before->pipeline,
+                               .new_value = after->pipeline};
+    struct command_delete_topic deletion = {.at_ms = c->at_ms};
+
+    AUTHOR_COPY(&h.by, &c->by);
+    if (!str_eq(h.old_value, h.new_value)) {
+        history_note_plugins(step, h);
+    }
+    if (!lineup_is_pipeline(after)) {
+        AUTHOR_COPY(&deletion.by, &c->by);
+        state_note_deleted(step, &(struct topic){.name = c->topic}, &deletion);
     }
 }

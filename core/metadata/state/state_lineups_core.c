@@ -1,5 +1,5 @@
-/* state_lineups_core.c - serializers, their codecs, and assignors. A part of
- * state_core.c. */
+/* state_lineups_core.c - serializers, their codecs, assignors and pipelines. A
+ * part of state_core.c. */
 #include "metadata/state/draft_core.h"
 
 /* codec: NULL for an item. */
@@ -40,7 +40,7 @@ static enum err state_read_item(struct state_step *step,
                                      .on_fetch_error = in->on_fetch_error};
     enum err err;
 
-    *out = (struct attachment){.stage = lineup_stage(c->topic),
+    *out = (struct attachment){.stage = lineup_stage(c->topic, c->pipeline),
                                .pattern = in->pattern,
                                .index = step->result->index,
                                .attached_at_ms = c->at_ms};
@@ -170,12 +170,13 @@ static void state_add_codec(struct state_step *step, const struct topic *topic,
 }
 
 /* Puts next into the state, and drops the sources that nothing needs now. An
- * empty lineup stays only if its topic exists, or its view is being created. */
+ * empty lineup stays only for a pipeline, an existing topic or a new view. */
 static void state_store_lineup(struct state_step *step,
                                const struct lineup *next)
 {
     struct topics *topics = &step->state->topics;
     bool is_void = next->count == 0 && next->topic.len > 0 &&
+                   !lineup_is_pipeline(next) &&
                    step->result->type != COMMAND_SET_VIEW &&
                    topics_find(topics, next->topic) == NULL;
     struct lineup *before = topics_put_lineup(
@@ -191,6 +192,11 @@ static void state_store_lineup(struct state_step *step,
     } else {
         state_forget_plugin_history(step, next->topic, NULL);
     }
+    if (lineup_is_pipeline(next)) {
+        rows_add(step->rows, ROW_LINEUP_PIPELINE);
+        rows_text(step->rows, next->pipeline);
+        rows_text(step->rows, next->topic);
+    }
     for (int32_t i = 0; (a = lineup_at(before, i)) != NULL; i++) {
         state_prune_plugin(step, a->plugin);
     }
@@ -204,7 +210,7 @@ static void state_item_rows(struct state_step *step, const struct lineup *next,
     struct author by;
 
     AUTHOR_COPY(&by, &c->by);
-    state_delete_places(rows, c->topic, lineup_stage(c->topic));
+    state_delete_places(rows, c->topic, lineup_stage(c->topic, c->pipeline));
     for (int32_t i = 0; i < next->count; i++) {
         state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
     }
@@ -293,12 +299,49 @@ static enum err state_put_lineup(struct state_step *step,
     return ERR_NONE;
 }
 
+/* An unchanged pipeline keeps its index, so its worker keeps running. */
+static enum err state_put_pipeline(struct state_step *step,
+                                   const struct command_set_lineup *c)
+{
+    const struct lineup *before =
+        topics_find_lineup(&step->state->topics, c->topic);
+    struct why *why = &step->result->why;
+    struct lineup next = {.topic = c->topic,
+                          .index = step->result->index,
+                          .pipeline = str_eq(c->pipeline, PIPELINE_ABSENT)
+                                          ? STR_NULL
+                                          : c->pipeline};
+    enum err err = c->items_count > 1
+                       ? why_set(why, ERR_INVALID_CONFIG,
+                                 "a pipeline can have only one processor")
+                       : state_read_items(step, c, before, &next);
+
+    err = err ? err
+              : state_check_pipeline(step->state, c->topic, c->pipeline,
+                                     lineup_at(&next, 0), why);
+    if (err != ERR_NONE) {
+        return err;
+    }
+    if (!state_lineup_is_same(before, &next)) {
+        state_audit_lineup(step, before, &next, c);
+    } else if (before != NULL && str_eq(before->pipeline, next.pipeline)) {
+        return ERR_NONE;
+    }
+    state_audit_pipeline(step, before, &next, c);
+    state_replace_lineup(step, c, &next, false);
+    step->result->pipelines_changed = true;
+    return ERR_NONE;
+}
+
 enum err state_set_lineup(struct state_step *step,
                           const struct command_set_lineup *c)
 {
     const struct topic *topic = topics_find(&step->state->topics, c->topic);
 
-    return state_put_lineup(step, c, topic != NULL && topic_is_view(topic));
+    return c->pipeline.len > 0
+               ? state_put_pipeline(step, c)
+               : state_put_lineup(step, c,
+                                  topic != NULL && topic_is_view(topic));
 }
 
 enum err state_set_view_lineup(struct state_step *step,

@@ -155,6 +155,11 @@ enum err state_set_view(struct state_step *step,
 /* The topic has grown: notes its views as changed, and updates their rows. */
 void state_grow_views(struct state_step *step, const struct topic *source);
 
+/* state_pipelines_core.c */
+/* Refuses a command about a topic that would break a pipeline. */
+enum err state_guard_pipelines(const struct state *state,
+                               const struct command *c, struct why *why);
+
 /* state_security_core.c */
 enum err state_change_security(struct state_step *step,
                                const struct command_change_security *c);
@@ -178,6 +183,11 @@ void state_audit_partitioner(struct state_step *step, struct str topic,
 void state_audit_lineup(struct state_step *step, const struct lineup *before,
                         const struct lineup *after,
                         const struct command_set_lineup *c);
+/* Notes a changed definition. A deletion also goes to deleted_topics, so that
+ * an old config file does not undo it. */
+void state_audit_pipeline(struct state_step *step, const struct lineup *before,
+                          const struct lineup *after,
+                          const struct command_set_lineup *c);
 
 /* state_lineups_core.c */
 enum err state_set_lineup(struct state_step *step,

@@ -83,6 +83,7 @@ enum err state_set_view(struct state_step *step,
         command_decode(c->serializers, &step->state->arena, &lineup, NULL) !=
             ERR_NONE ||
         lineup.type != COMMAND_SET_LINEUP ||
+        lineup.set_lineup.pipeline.len > 0 ||
         !str_eq(lineup.set_lineup.topic, c->name)) {
         return why_set(&result->why, ERR_INVALID_REQUEST,
                        "the command lacks the definition or the serializers of "

@@ -2,9 +2,11 @@
  * that proposes those commands. */
 #include "plugin/attach/internal_topics.h"
 
+#include "base/array.h"
 #include "base/trace.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum {
     /* A start or an apply creates the internal topics of its own topics. */
@@ -19,6 +21,13 @@ static struct command_create_topic_config internal_topics_lanes_configs[] = {
     {.name = {"retention.ms", 12}, .value = {"-1", 2}},
     {.name = {"segment.bytes", 13}, .value = {"1048576", 7}},
     {.name = {"tidemark.flush", 14}, .value = {"commit", 6}},
+};
+
+/* No default of the cluster may refuse, lose or pile up a pipeline's state. */
+static const char *const internal_topics_of_state[][2] = {
+    {"delete.retention.ms", "3600000"}, {"max.message.bytes", "2097152"},
+    {"min.compaction.lag.ms", "0"},     {"segment.bytes", "8388608"},
+    {"tidemark.flush", "commit"},
 };
 
 /* Dead letters are as durable and as large as the records of their topic. */
@@ -36,14 +45,50 @@ struct internal_topics internal_topics_of(const struct topic *topic)
         .retention_ms = lineup == NULL ? 0 : lineup->dead_letter_retention_ms};
 }
 
+struct internal_topics
+internal_topics_of_pipeline(const struct pipeline *pipeline,
+                            const struct state *state)
+{
+    return (struct internal_topics){
+        .topic = topics_resolve(&state->topics,
+                                topics_find(&state->topics, pipeline->from)),
+        .pipeline = pipeline,
+        .has_dead_letters = pipeline_has_dead_letters(pipeline)};
+}
+
+static struct str internal_topics_owner(const struct internal_topics *wanted)
+{
+    return wanted->pipeline != NULL ? wanted->pipeline->name
+                                    : wanted->topic->name;
+}
+
+static int32_t internal_topics_partitions(const struct internal_topics *wanted)
+{
+    return wanted->pipeline != NULL ? 1 : wanted->topic->partitions_count;
+}
+
+static bool internal_topics_lack_state(const struct internal_topics *wanted,
+                                       const struct state *state)
+{
+    char name[TOPIC_NAME_BYTES_MAX + 1];
+
+    if (wanted->pipeline == NULL || !pipeline_has_state(wanted->pipeline)) {
+        return false;
+    }
+    snprintf(name, sizeof(name), "%s" PIPELINE_STATE_SUFFIX,
+             wanted->pipeline->name.ptr);
+    return topics_find(&state->topics, str_of(name)) == NULL;
+}
+
 static const struct topic *
 internal_topics_find_dlq(const struct internal_topics *wanted,
                          const struct state *state)
 {
     char name[TOPIC_NAME_BYTES_MAX];
 
-    return topics_find(&state->topics,
-                       topic_name_of_dead_letters(wanted->topic->name, name));
+    return topics_find(
+        &state->topics,
+        topic_name_of_dead_letters(internal_topics_owner(wanted), name));
 }
 
 static bool internal_topics_lack_lanes(const struct internal_topics *wanted,
@@ -63,13 +108,14 @@ static bool internal_topics_lack_dlq(const struct internal_topics *wanted,
     }
     dlq = internal_topics_find_dlq(wanted, state);
     return dlq == NULL ||
-           dlq->partitions_count < wanted->topic->partitions_count;
+           dlq->partitions_count < internal_topics_partitions(wanted);
 }
 
 static bool internal_topics_are_complete(const struct internal_topics *wanted,
                                          const struct state *state)
 {
     return !internal_topics_lack_lanes(wanted, state) &&
+           !internal_topics_lack_state(wanted, state) &&
            !internal_topics_lack_dlq(wanted, state);
 }
 
@@ -96,7 +142,7 @@ static enum err internal_topics_create(const struct internal_topics *wanted,
                                        struct why *why)
 {
     struct command_create_topic *command = &change->command.create_topic;
-    int32_t count = wanted->topic->partitions_count;
+    int32_t count = internal_topics_partitions(wanted);
     enum err err;
 
     change->command.type = COMMAND_CREATE_TOPIC;
@@ -126,38 +172,50 @@ internal_topics_retention(const struct internal_topics *wanted,
 }
 
 static void internal_topics_add_config(struct command_create_topic *command,
-                                       const char *name, struct str value)
+                                       struct arena *arena, const char *name,
+                                       struct str value)
 {
     if (!str_is_null(value)) {
-        command->configs[command->configs_count++] =
+        *ARRAY_PUSH_LEAN(arena, command->configs, command->configs_count) =
             (struct command_create_topic_config){.name = str_of(name),
                                                  .value = value};
     }
 }
 
-static void internal_topics_describe_dlq(const struct internal_topics *wanted,
-                                         struct command_create_topic *command,
-                                         struct arena *arena)
+struct command_create_topic
+internal_topics_describe(const struct internal_topics *wanted, bool is_state,
+                         struct arena *arena)
 {
     const struct topic *topic = wanted->topic;
+    struct command_create_topic command = {
+        .name = arena_printf(arena, "%s%s", internal_topics_owner(wanted).ptr,
+                             is_state ? PIPELINE_STATE_SUFFIX : ".dlq"),
+        .replication_factor = topic->replication_factor};
 
-    *command = (struct command_create_topic){
-        .name = topic_name_of_dead_letters(
-            topic->name, arena_alloc(arena, TOPIC_NAME_BYTES_MAX)),
-        .replication_factor = topic->replication_factor,
-        .configs =
-            arena_array(arena, ARRAY_COUNT(internal_topics_inherited) + 2,
-                        sizeof(*command->configs))};
     /* A default of "compact" would lose letters with equal keys. */
-    internal_topics_add_config(command, "cleanup.policy", STR_LIT("delete"));
-    internal_topics_add_config(command, "retention.ms",
+    internal_topics_add_config(&command, arena, "cleanup.policy",
+                               str_of(is_state ? "compact" : "delete"));
+    if (is_state) {
+        for (size_t i = 0; i < ARRAY_COUNT(internal_topics_of_state); i++) {
+            internal_topics_add_config(&command, arena,
+                                       internal_topics_of_state[i][0],
+                                       str_of(internal_topics_of_state[i][1]));
+        }
+        return command;
+    }
+    internal_topics_add_config(&command, arena, "retention.ms",
                                internal_topics_retention(wanted, arena));
     for (size_t i = 0; i < ARRAY_COUNT(internal_topics_inherited); i++) {
         const char *name = internal_topics_inherited[i];
 
-        internal_topics_add_config(command, name,
+        internal_topics_add_config(&command, arena, name,
                                    topic_find_override(topic, str_of(name)));
     }
+    if (wanted->pipeline != NULL) {
+        internal_topics_add_config(&command, arena, TOPIC_COMMITTED_ONLY,
+                                   STR_LIT("true"));
+    }
+    return command;
 }
 
 static enum err internal_topics_grow(const struct internal_topics *wanted,
@@ -193,19 +251,20 @@ static enum err internal_topics_grow(const struct internal_topics *wanted,
 }
 
 static void internal_topics_alter(const struct internal_topics *wanted,
-                                  const struct topic *dlq,
+                                  const struct topic *topic, const char *name,
+                                  struct str value,
                                   struct controller_change *change)
 {
     struct command_alter_topic *command = &change->command.alter_topic;
     struct command_alter_topic_config *config =
         ARENA_NEW(&change->arena, struct command_alter_topic_config);
 
-    config->name = STR_LIT("retention.ms");
-    config->value = internal_topics_retention(wanted, &change->arena);
+    config->name = str_of(name);
+    config->value = value;
     change->check_only =
-        str_eq(config->value, topic_find_override(dlq, config->name));
+        str_eq(config->value, topic_find_override(topic, config->name));
     change->command.type = COMMAND_ALTER_TOPIC;
-    *command = (struct command_alter_topic){.topic_id = dlq->id,
+    *command = (struct command_alter_topic){.topic_id = topic->id,
                                             .configs = config,
                                             .configs_count = 1,
                                             .at_ms = wanted->at_ms,
@@ -219,12 +278,13 @@ enum err internal_topics_prepare(const struct internal_topics *wanted,
                                  const struct state *state, struct why *why)
 {
     struct command_create_topic *create = &change->command.create_topic;
+    bool lacks_state = internal_topics_lack_state(wanted, state);
     const struct topic *dlq = wanted->has_dead_letters
                                   ? internal_topics_find_dlq(wanted, state)
                                   : NULL;
 
-    if (wanted->has_dead_letters && dlq == NULL) {
-        internal_topics_describe_dlq(wanted, create, &change->arena);
+    if (lacks_state || (wanted->has_dead_letters && dlq == NULL)) {
+        *create = internal_topics_describe(wanted, lacks_state, &change->arena);
         return internal_topics_create(wanted, change, state, why);
     }
     if (dlq != NULL && internal_topics_lack_dlq(wanted, state)) {
@@ -241,7 +301,19 @@ enum err internal_topics_prepare(const struct internal_topics *wanted,
     }
     change->check_only = true;
     if (dlq != NULL && wanted->alters_retention) {
-        internal_topics_alter(wanted, dlq, change);
+        internal_topics_alter(wanted, dlq, "retention.ms",
+                              internal_topics_retention(wanted, &change->arena),
+                              change);
+    }
+    for (int32_t i = 0; i < wanted->committed_count && change->check_only;
+         i++) {
+        const struct topic *target =
+            topics_find(&state->topics, wanted->committed[i]);
+
+        if (target != NULL) {
+            internal_topics_alter(wanted, target, TOPIC_COMMITTED_ONLY,
+                                  STR_LIT("true"), change);
+        }
     }
     return ERR_NONE;
 }
@@ -252,7 +324,9 @@ struct topic_scan {
     struct controller_task task;
     int64_t next_ms;     /* of the next scan; INT64_MAX: none is due */
     size_t at;           /* in the topics; 0: no scan is under way */
-    struct topic *topic; /* of the change */
+    struct topic *topic; /* of the change; NULL: it is for the pipeline */
+    char pipeline[TOPIC_NAME_BYTES_MAX + 1];
+    int32_t pipeline_at; /* they follow the topics */
     struct trace_gate gate;
 };
 
@@ -280,8 +354,15 @@ static enum err topic_scan_prepare(struct controller_change *change,
 {
     struct topic_scan *scan =
         container_of(change, struct topic_scan, task.change);
-    struct internal_topics wanted = internal_topics_of(scan->topic);
+    const struct pipeline *pipeline =
+        pipelines_find(state->topics.pipelines, str_of(scan->pipeline));
+    struct internal_topics wanted = {0};
 
+    if (scan->topic != NULL) {
+        wanted = internal_topics_of(scan->topic);
+    } else if (pipeline != NULL) {
+        wanted = internal_topics_of_pipeline(pipeline, state);
+    }
     wanted.new_id = env_uuid(scan->task.env);
     wanted.at_ms = env_wall_ms(scan->task.env);
     return internal_topics_prepare(&wanted, change, state, why);
@@ -296,13 +377,18 @@ static void topic_scan_changed(struct controller_task *task)
     bool failed = err != ERR_NONE && !was_overtaken;
 
     if (failed && !task->is_closed) {
-        trace_gated(&scan->gate, env_now_ms(task->env), 1,
-                    "topic \"%s\" waits for its lanes or its dead-letter "
-                    "topic, will retry: %s",
-                    scan->topic->name.ptr, task->change.why.text);
+        trace_gated(
+            &scan->gate, env_now_ms(task->env), 1,
+            scan->topic == NULL ? "pipeline \"%s\" waits for its state or its "
+                                  "dead-letter topic, will retry: %s"
+                                : "topic \"%s\" waits for its lanes or its "
+                                  "dead-letter topic, will retry: %s",
+            scan->topic == NULL ? scan->pipeline : scan->topic->name.ptr,
+            task->change.why.text);
     }
     topic_scan_within(scan, failed ? SCAN_RETRY_MS : 0);
     topic_unref(scan->topic);
+    scan->topic = NULL;
 }
 
 /* Begins a scan, or goes on with it. */
@@ -323,7 +409,20 @@ static bool topic_scan_run(struct controller_task *task)
             return true;
         }
     }
+    while (task->change.term != 0 &&
+           scan->pipeline_at < pipelines_count(state->topics.pipelines)) {
+        struct internal_topics wanted = internal_topics_of_pipeline(
+            state->topics.pipelines->items[scan->pipeline_at++], state);
+
+        if (!internal_topics_are_complete(&wanted, state)) {
+            (void)str_copy(wanted.pipeline->name, scan->pipeline,
+                           sizeof(scan->pipeline));
+            task->change.prepare = topic_scan_prepare;
+            return true;
+        }
+    }
     scan->at = 0;
+    scan->pipeline_at = 0;
     if (scan->next_ms != INT64_MAX) {
         controller_task_schedule(
             task, MAX(scan->next_ms - env_now_ms(task->env), (int64_t)0));
@@ -339,6 +438,12 @@ static void topic_scan_on_applied(struct controller_watch *watch,
     const struct state *state = controller_state(scan->task.controller);
     const struct topic *topic = result->topic_after;
 
+    if (result->pipelines_changed ||
+        (topic == NULL && result->topic_before != NULL &&
+         pipelines_find_owner(state->topics.pipelines,
+                              result->topic_before->name) != NULL)) {
+        topic_scan_within(scan, 0);
+    }
     if (topic == NULL && result->topic_before != NULL) {
         struct str owner = topic_name_without_dlq(result->topic_before->name);
 

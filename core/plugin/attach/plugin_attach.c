@@ -101,6 +101,16 @@ static enum err plugin_attach_check_view(const struct state *state,
     return view_set_check(state, name, wanted, why);
 }
 
+/* As much of the wanted processor as decides about the internal topics. */
+static struct attachment
+plugin_attach_processor(const struct plugin_attach_lineup *lineup)
+{
+    return lineup->count == 0
+               ? (struct attachment){0}
+               : (struct attachment){.plugin = lineup->items->plugin,
+                                     .flags = lineup->items->flags};
+}
+
 /* Whether the topic may have the plugins. Only a partitioner needs it to exist.
  */
 static enum err plugin_attach_check(const struct plugin_attach *attach,
@@ -112,6 +122,13 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
     const struct topic *topic = topics_find(&state->topics, name);
     enum err err = ERR_NONE;
 
+    if (spec == NULL && attach->lineup->pipeline.len > 0) {
+        struct attachment processor = plugin_attach_processor(attach->lineup);
+
+        return state_check_pipeline(
+            state, name, attach->lineup->pipeline,
+            attach->lineup->count > 0 ? &processor : NULL, why);
+    }
     if (spec == NULL) {
         if (attach->lineup->view != NULL) {
             err = plugin_attach_check_view(state, name, attach->lineup->view,
@@ -224,6 +241,28 @@ static enum err plugin_attach_put(struct plugin_attach *attach,
     return plugin_attach_skip(&attach->change);
 }
 
+static enum err plugin_attach_pipeline_topics(struct plugin_attach *attach,
+                                              const struct state *state,
+                                              struct why *why)
+{
+    const struct plugin_attach_lineup *lineup = attach->lineup;
+    struct internal_topics wanted;
+    struct pipeline pipeline;
+
+    if (!pipeline_read(lineup->topic, lineup->pipeline, &attach->change.arena,
+                       &pipeline)) {
+        return plugin_attach_skip(&attach->change); /* it is being deleted */
+    }
+    pipeline.processor = plugin_attach_processor(lineup);
+    wanted = internal_topics_of_pipeline(&pipeline, state);
+    wanted.committed = lineup->committed;
+    wanted.committed_count = lineup->committed_count;
+    wanted.by = lineup->by;
+    wanted.new_id = attach->topic_id;
+    wanted.at_ms = attach->at_ms;
+    return internal_topics_prepare(&wanted, &attach->change, state, why);
+}
+
 static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
                                               const struct state *state,
                                               struct why *why)
@@ -233,6 +272,9 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
     const struct plugin_attach_lineup *lineup = attach->lineup;
     struct internal_topics wanted;
 
+    if (attach->spec == NULL && lineup->pipeline.len > 0) {
+        return plugin_attach_pipeline_topics(attach, state, why);
+    }
     if (topic == NULL || topic_is_view(topic)) {
         return plugin_attach_skip(&attach->change);
     }
@@ -297,6 +339,7 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
         topics_find_lineup(&state->topics, lineup->topic);
     bool is_same =
         lineup_count(now) == lineup->count &&
+        str_eq(now == NULL ? STR_NULL : now->pipeline, lineup->pipeline) &&
         (now == NULL ||
          (now->has_dead_letters == lineup->has_dead_letters &&
           now->dead_letter_retention_ms == lineup->dead_letter_retention_ms));
@@ -308,6 +351,7 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
         .items = arena_array(&change->arena, (size_t)lineup->count,
                              sizeof(*command->items)),
         .items_count = lineup->count,
+        .pipeline = lineup->pipeline,
         .has_dead_letters = lineup->has_dead_letters,
         .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
         .at_ms = attach->at_ms};

@@ -31,6 +31,11 @@ struct plugin_attach_lineup {
     struct author by;
     /* Not NULL: `topic` names a view, which gets this definition. */
     const struct view_wanted *view;
+    /* Not null: `topic` names a pipeline, which gets this definition. */
+    struct str pipeline;
+    /* Its topics that first get tidemark.committed.only=true. */
+    const struct str *committed;
+    int32_t committed_count;
 };
 
 /* Caller's memory, in use until done, like all that it points to. */
@@ -64,7 +69,8 @@ struct plugin_attach {
  * Errors (in attach->err): ERR_UNKNOWN_TOPIC_OR_PARTITION; ERR_INVALID_CONFIG
  *     (this topic cannot have this plugin; why says what to do instead);
  *     ERR_POLICY_VIOLATION (its lanes are more partitions than limits allow);
- *     those of view_set_check(), of expect() and of controller_change(). */
+ *     those of view_set_check(), state_check_pipeline(), expect() and
+ * controller_change(). */
 void plugin_attach_start(struct plugin_attach *attach, struct env *env);
 
 #endif

@@ -297,6 +297,14 @@ static void change_note_cluster(struct change_note *note,
         if (c->set_lineup.topic.len == 0) {
             change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
                         STR_LIT("change the assignors"));
+        } else if (c->set_lineup.pipeline.len > 0) {
+            change_note(
+                note, ACL_ALTER, ACL_CLUSTER, cluster,
+                arena_printf(&note->arena, "%s the pipeline \"%.*s\"",
+                             str_eq(c->set_lineup.pipeline, PIPELINE_ABSENT)
+                                 ? "delete"
+                                 : "set",
+                             STR_ARG(c->set_lineup.topic)));
         } else {
             change_note(note, ACL_ALTER, ACL_TOPIC, c->set_lineup.topic,
                         STR_LIT("change the serializers"));

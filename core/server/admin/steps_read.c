@@ -207,7 +207,8 @@ static void read_lineup(struct members *members, struct step *step)
          at != NULL && members->err == ERR_NONE; at = at->next) {
         struct members one = members_enter(members, at, "plugins");
 
-        items[lineup->count].stage = lineup_stage(step->topic);
+        items[lineup->count].stage =
+            lineup_stage(step->topic, lineup->pipeline);
         items[lineup->count].pattern = members_text_or_null(&one, "pattern");
         read_plugin(&one, step, &items[lineup->count++]);
         members_leave(members, &one);
@@ -234,6 +235,35 @@ static void read_view(struct members *members, struct step *step)
                   members->arena);
 }
 
+static void read_pipeline(struct members *members, struct step *step)
+{
+    struct plugin_attach_lineup *lineup = &step->to.lineup;
+    struct pipeline *pipeline = ARENA_NEW(members->arena, struct pipeline);
+    const struct jsontree *names = members_kind(
+        members, "committed_only", JSONTREE_ARRAY, "an array of topics");
+    struct str *committed =
+        arena_array(members->arena, members_count(names), sizeof(*committed));
+
+    for (const struct jsontree *at = names == NULL ? NULL : names->first;
+         at != NULL; at = at->next) {
+        if (at->kind != JSONTREE_TEXT) {
+            members_refuse(members, "committed_only", "an array of topics");
+        }
+        committed[lineup->committed_count++] = at->text;
+    }
+    lineup->committed = committed;
+    lineup->pipeline = members_text(members, "definition");
+    read_lineup(members, step);
+    if (members->err != ERR_NONE || str_eq(lineup->pipeline, PIPELINE_ABSENT)) {
+        return;
+    }
+    step->pipeline = pipeline;
+    if (!pipeline_read(step->topic, lineup->pipeline, members->arena,
+                       pipeline)) {
+        members_refuse(members, "definition", "a pipeline");
+    }
+}
+
 static void read_delete(struct members *members, struct step *step)
 {
     step->topic_id = read_id(members, false);
@@ -252,6 +282,7 @@ static const struct read_verb {
     {"plugin.shadow", STEP_ATTACH, read_shadow},
     {"plugin.lineup", STEP_LINEUP, read_lineup},
     {"view.set", STEP_LINEUP, read_view},
+    {"pipeline.set", STEP_LINEUP, read_pipeline},
     {"topic.delete", STEP_DELETE, read_delete},
 };
 
@@ -275,7 +306,7 @@ static enum err read_step(struct members *members, struct step *step)
             "\"topic.create\", \"topic.configs\", "
             "\"topic.partitions\", \"topic.copies\", "
             "\"plugin.attach\", \"plugin.shadow\", \"plugin.lineup\", "
-            "\"view.set\" or \"topic.delete\"");
+            "\"view.set\", \"pipeline.set\" or \"topic.delete\"");
         return members->err;
     }
     step->kind = verb->kind;

@@ -47,10 +47,10 @@ struct reload {
     size_t errors;  /* of plugins that do not fit their topics */
     size_t waiting; /* settings that wait for a restart */
 
-    int64_t auth_version; /* when the config was last noted */
-    bool awaits_level;    /* views or security wait for the feature level */
-    bool is_wanted;       /* a SIGHUP waits */
-    struct map created;   /* names of auto-created topics that wait */
+    int64_t auth_version;  /* when the config was last noted */
+    int32_t awaited_level; /* that some declarations need; 0: none */
+    bool is_wanted;        /* a SIGHUP waits */
+    struct map created;    /* names of auto-created topics that wait */
     struct list waiters;
     struct list creators; /* waiters whose topics are in created */
     int64_t next_note_ms;
@@ -172,7 +172,7 @@ static void reload_started(void *arg, const struct reconcile_result *result)
     void (*ready)(void *) = reload->ready;
     void *ready_arg = reload->ready_arg;
 
-    reload->awaits_level = result->awaits_level;
+    reload->awaited_level = result->awaited_level;
     reload->ready = NULL;
     reload_end(reload);
     ready(ready_arg); /* last, because it may close the reload */
@@ -242,12 +242,17 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
                  ", %zu view%s created or changed", result->views,
                  result->views == 1 ? "" : "s");
     }
+    if (result->pipelines > 0) {
+        snprintf(more + strlen(more), sizeof(more) - strlen(more),
+                 ", %zu pipeline%s created or changed", result->pipelines,
+                 result->pipelines == 1 ? "" : "s");
+    }
     if (result->rights > 0) {
         snprintf(more + strlen(more), sizeof(more) - strlen(more),
                  ", %zu item%s of security changed", result->rights,
                  result->rights == 1 ? "" : "s");
     }
-    reload->awaits_level = result->awaits_level;
+    reload->awaited_level = result->awaited_level;
     trace(TRACE_INFO,
           "read %s again: %zu partitioner%s changed, %zu topic%s created%s",
           reload->read->config_path, result->partitioners,
@@ -428,9 +433,9 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
 
 static bool reload_has_reached_level(const struct reload *reload)
 {
-    return reload->awaits_level &&
+    return reload->awaited_level > 0 &&
            controller_state(reload->options.controller)->schema_version >=
-               STATE_SCHEMA_OF_FEATURES;
+               reload->awaited_level;
 }
 
 static void reload_on_level(struct controller_watch *watch)
@@ -444,8 +449,10 @@ static void reload_on_level(struct controller_watch *watch)
 
 static void reload_secured(void *arg, const struct reconcile_result *result)
 {
-    (void)result;
-    reload_end(arg);
+    struct reload *reload = arg;
+
+    reload->awaited_level = result->awaited_level;
+    reload_end(reload);
 }
 
 /* Other brokers do the same now, so it follows the rules of their start. */
@@ -455,7 +462,7 @@ static void reload_secure(struct reload *reload)
         reload_options(reload, RECONCILE_CLUSTER_START, reload_secured);
 
     reload->is_running = true;
-    reload->awaits_level = false;
+    reload->awaited_level = 0;
     options.only_views = true;
     reconcile_start(&options);
 }

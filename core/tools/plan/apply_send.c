@@ -113,6 +113,9 @@ static bool apply_add_step(struct apply_batch *batch,
                           "another view of it failed")
                 : STR_LIT("left out, because an earlier step of this topic "
                           "failed"));
+    } else if (item->kind == PLAN_PIPELINE && map_count(&batch->failed) > 0) {
+        apply_tell(batch, item,
+                   STR_LIT("left out, because an earlier step failed"));
     } else if (bytes <= APPLY_REQUEST_BYTES_MAX) {
         JSON_ADD(&batch->steps, JSON_RAW(NULL, step));
         batch->items[batch->count++] = item;
@@ -176,6 +179,9 @@ static struct apply_link *apply_link_topics(const struct plan *plan)
         if (before != NULL) {
             before->next = &links[i];
             links[i].is_follower = true;
+        }
+        if (plan->items[i].is_pipeline) {
+            map_fini(&last); /* no later step may overtake it */
         }
     }
     map_fini(&last);

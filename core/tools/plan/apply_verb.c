@@ -237,7 +237,7 @@ static size_t apply_count(const struct plan *plan)
 {
     size_t count = policy_count_changes(&plan->policy);
 
-    for (int kind = 0; kind <= PLAN_DELETE; kind++) {
+    for (int kind = 0; kind < PLAN_ERROR; kind++) {
         count += plan->kinds[kind];
     }
     return count;

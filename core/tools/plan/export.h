@@ -30,8 +30,8 @@ struct export_topic {
     struct export_configs configs;
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */
-    const struct lineup *serializers;     /* NULL: none */
-    struct str view;   /* the definition, if it is a view; else null */
+    const struct lineup *serializers;     /* or a pipeline; NULL: none */
+    struct str view;   /* the definition of a view or a pipeline; else null */
     struct str unread; /* names of plugins that Kafka's protocol cannot read */
 };
 

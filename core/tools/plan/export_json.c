@@ -3,6 +3,7 @@
  *   {"topic":"a","partitions":3,"replication_factor":1,"configs":{...},
  *    "unsupported_configs":{...},"partitioner":{...},"serializers":[...]}
  *   {"view":"a.eu","definition":{"from":"a",...},"serializers":[...]}
+ *   {"pipeline":"split","definition":{"from":"a",...},"processor":{...}}
  *   {"groups":"billing*","assignor":{"plugin":"lag-aware","options":{},...}} */
 #include "tools/plan/export.h"
 
@@ -88,6 +89,15 @@ static void json_view(FILE *out, const struct export_topic *view)
     json_end_with_serializers(&row, view);
 }
 
+static void json_pipeline(FILE *out, const struct lineup *lineup)
+{
+    struct json row = JSON_BEGIN(out, JSON_TEXT("pipeline", lineup->topic),
+                                 JSON_RAW("definition", lineup->pipeline));
+
+    json_plugin(&row, "processor", lineup_at(lineup, 0));
+    jsonwrite_end_row(&row);
+}
+
 void export_write_json(const struct export *export, FILE *out)
 {
     const struct lineup *assignors = export_assignors(export);
@@ -95,6 +105,8 @@ void export_write_json(const struct export *export, FILE *out)
     for (size_t i = 0; i < export->count; i++) {
         if (str_is_null(export->topics[i].view)) {
             json_topic(out, &export->topics[i]);
+        } else if (lineup_is_pipeline(export->topics[i].serializers)) {
+            json_pipeline(out, export->topics[i].serializers);
         } else {
             json_view(out, &export->topics[i]);
         }

@@ -1,8 +1,8 @@
 /* export_lua.c - writes a cluster as a config file.
  *
- * The file has a comment, large options, `topics`, `views`, `groups`,
- * `security`, and the sources of plugins. The topics decide what the other
- * parts hold, so each part is first written to memory. */
+ * The file has a comment, large options, `topics`, `views`, `pipelines`,
+ * `groups`, `security`, and the sources of plugins. The topics decide what the
+ * other parts hold, so each part is first written to memory. */
 #include "tools/plan/export.h"
 
 #include "base/escape.h"
@@ -145,7 +145,7 @@ static void file_write_serializers(struct file_writer *w,
     }
 }
 
-/* attached: the partitioner or the shadow; may be NULL. */
+/* attached: the partitioner, the shadow or the processor; may be NULL. */
 static void file_write_partitioner(struct file_writer *w,
                                    const struct export_topic *topic,
                                    const struct attachment *attached)
@@ -212,7 +212,7 @@ static void file_write_topic(struct file_writer *w,
     fputs("  },\n", w->out);
 }
 
-/* The stored definition has the keys of the config. */
+/* Also writes a pipeline. The stored definition has the keys of the config. */
 static void file_write_view(struct file_writer *w,
                             const struct export_topic *view)
 {
@@ -231,23 +231,33 @@ static void file_write_view(struct file_writer *w,
         if (!is_default) {
             fputs("    ", w->out);
             literal_key(w->out, key.text);
-            literal_json(w->out, &value, 4, &w->arena);
+            if (str_eq(key.text, STR_LIT("memory"))) {
+                file_write_value(w, STR_LIT("memory.bytes"), value.text);
+            } else {
+                literal_json(w->out, &value, 4, &w->arena);
+            }
             fputs(",\n", w->out);
         }
     }
-    if (view->serializers != NULL) {
+    if (lineup_is_pipeline(view->serializers)) {
+        file_write_partitioner(w, view, lineup_at(view->serializers, 0));
+    } else if (view->serializers != NULL) {
         file_write_serializers(w, view);
     }
     fputs("  },\n", w->out);
 }
 
-static void file_write_views(struct file_writer *w, const struct export *export)
+static void file_write_views(struct file_writer *w, const struct export *export,
+                             bool are_pipelines)
 {
+    const char *head = are_pipelines ? "\npipelines = {\n" : "\nviews = {\n";
     size_t count = 0;
 
     for (size_t i = 0; i < export->count; i++) {
-        if (!str_is_null(export->topics[i].view)) {
-            fputs(count++ == 0 ? "\nviews = {\n" : "", w->out);
+        if (!str_is_null(export->topics[i].view) &&
+            lineup_is_pipeline(export->topics[i].serializers) ==
+                are_pipelines) {
+            fputs(count++ == 0 ? head : "", w->out);
             file_write_view(w, &export->topics[i]);
         }
     }
@@ -338,7 +348,8 @@ void export_write_lua(const struct export *export, FILE *out)
         }
     }
     fputs("}\n", w.out);
-    file_write_views(&w, export);
+    file_write_views(&w, export, false);
+    file_write_views(&w, export, true);
     file_write_groups(&w, export_assignors(export));
     export_write_security_lua(export, w.out);
     file_write_part(&options,

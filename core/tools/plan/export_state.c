@@ -2,6 +2,7 @@
 #include "tools/plan/export.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
+#include "plugin/attach/internal_topics.h"
 
 /* The topic whose dead letters the broker keeps in this one; NULL: none. */
 static const struct topic *export_find_owner(const struct state *state,
@@ -44,6 +45,30 @@ static bool export_is_changed(const struct topic *dlq,
     return is_changed;
 }
 
+/* Whether the topic is as the broker creates it for a pipeline. */
+static bool export_is_of_pipeline(struct export *export,
+                                  const struct topic *topic)
+{
+    const struct pipeline *owner =
+        pipelines_find_owner(export->state->topics.pipelines, topic->name);
+    struct internal_topics wanted;
+    struct command_create_topic usual;
+    int32_t same = 0;
+
+    if (owner == NULL || topic_has_partitioner(topic) ||
+        topic_has_shadow(topic) || lineup_count(topic->serializers) > 0) {
+        return false;
+    }
+    wanted = internal_topics_of_pipeline(owner, export->state);
+    usual = internal_topics_describe(
+        &wanted, !pipeline_writes(owner, topic->name), &export->arena);
+    for (int32_t i = 0; i < usual.configs_count; i++) {
+        same += str_eq(topic_find_override(topic, usual.configs[i].name),
+                       usual.configs[i].value);
+    }
+    return same == topic->overrides_count && topic->partitions_count == 1;
+}
+
 /* 0: the partitions have different numbers of replicas. */
 static int32_t export_count_replicas(const struct topic *topic)
 {
@@ -64,6 +89,7 @@ static void export_take_topic(struct export *export, const struct topic *topic)
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
         !export_selects(export, topic->name) ||
+        export_is_of_pipeline(export, topic) ||
         (owner != NULL && !export_is_changed(topic, owner))) {
         return;
     }
@@ -104,6 +130,17 @@ static void export_take_view(struct export *export, const struct topic *view)
     }
 }
 
+static void export_take_pipeline(struct export *export, struct str name)
+{
+    const struct lineup *lineup =
+        topics_find_lineup(&export->state->topics, name);
+
+    if (export_selects(export, name)) {
+        export->topics[export->count++] = (struct export_topic){
+            .name = name, .view = lineup->pipeline, .serializers = lineup};
+    }
+}
+
 static void export_take_defaults(struct export *export)
 {
     const struct cluster_configs *configs = export->state->configs;
@@ -126,7 +163,8 @@ static void export_take_defaults(struct export *export)
 void export_read_state(struct export *export, const struct state *state)
 {
     struct topic *topic;
-    size_t count = 0;
+    const struct pipelines *pipelines = state->topics.pipelines;
+    size_t count = (size_t)pipelines_count(pipelines);
     size_t at = 0;
 
     while (topics_next(&state->topics, &at, &topic)) {
@@ -146,6 +184,9 @@ void export_read_state(struct export *export, const struct state *state)
     }
     for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
         export_take_view(export, topic);
+    }
+    for (int32_t i = 0; i < pipelines_count(pipelines); i++) {
+        export_take_pipeline(export, pipelines->items[i]->name);
     }
     if (export->patterns_count == 0) {
         export_take_defaults(export);

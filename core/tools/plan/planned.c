@@ -292,23 +292,31 @@ struct settings *planned_empty_settings(void)
 static struct settings *planned_declare_deletions(const struct plan *saved)
 {
     static const struct topic_view any_view;
+    static const struct pipeline any_pipeline;
     struct settings *settings = planned_empty_settings();
 
     settings->topics = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
                                    sizeof(settings->topics[0]));
     settings->views = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
                                   sizeof(settings->views[0]));
+    settings->pipelines = arena_array(&settings->arena, saved->count,
+                                      sizeof(settings->pipelines[0]));
     for (size_t i = 0; i < saved->count; i++) {
         const struct plan_item *item = &saved->items[i];
         struct settings_topic gone = {.name = item->topic.ptr, .absent = true};
 
-        if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
+        if (item->is_pipeline) {
+            /* It no longer uses the deleted topics, or the plan was refused. */
+            gone.pipeline = &any_pipeline;
+            settings->pipelines[settings->pipeline_count++] = gone;
+        } else if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
             gone.view = &any_view;
             settings->views[settings->view_count++] = gone;
         } else if (item->kind == PLAN_DELETE) {
             settings->topics[settings->topic_count++] = gone;
         }
     }
+    settings_sort_topics(settings->pipelines, settings->pipeline_count);
     return settings;
 }
 

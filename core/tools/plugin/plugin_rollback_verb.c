@@ -28,7 +28,9 @@ static void rollback_told(void *arg, const struct plan_item *item,
         return;
     }
     (void)why_set(&why, ERR_INVALID, "%.*s%s%s: %.*s", STR_ARG(item->topic),
-                  item->topic.len > 0 ? " " : "", item->part, STR_ARG(error));
+                  item->topic.len > 0 ? " " : "",
+                  item->part == NULL ? plan_item_noun(item) : item->part,
+                  STR_ARG(error));
     (void)cli_failed(&why);
 }
 

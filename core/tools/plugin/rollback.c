@@ -78,7 +78,7 @@ static enum err rollback_take(struct rollback *rollback,
     if (use->attachment->stage == ATTACHMENT_CODEC ||
         !stored_plugin_is_selected(rollback->args, use->topic,
                                    use->attachment) ||
-        (use->topic.len > 0 &&
+        (use->topic.len > 0 && use->attachment->stage != ATTACHMENT_PROCESSOR &&
          topics_find(&stored->look.state.topics, use->topic) == NULL)) {
         return ERR_NONE;
     }
@@ -160,14 +160,21 @@ static enum err rollback_take_topic(struct rollback *rollback,
     return ERR_NONE;
 }
 
-/* A view keeps its definition, and gets earlier serializers. */
+/* A view or a pipeline keeps its definition, and gets earlier plugins. */
 static void rollback_declare_topic(struct stored_plugin *stored,
                                    struct settings_topic topic)
 {
     struct settings *settings = stored->settings;
-    const struct topic *now =
-        topics_find(&stored->look.state.topics, str_of(topic.name));
+    const struct topics *topics = &stored->look.state.topics;
+    struct str name = str_of(topic.name);
+    const struct topic *now = topics_find(topics, name);
 
+    topic.pipeline = pipelines_find(topics->pipelines, name);
+    if (topic.pipeline != NULL) {
+        topic.definition = topics_find_lineup(topics, name)->pipeline;
+        settings->pipelines[settings->pipeline_count++] = topic;
+        return;
+    }
     if (now == NULL || !topic_is_view(now)) {
         settings->topics[settings->topic_count++] = topic;
         return;
@@ -191,6 +198,8 @@ static enum err rollback_declare_all(struct rollback *rollback, struct why *why)
                                    sizeof(*settings->topics));
     settings->views = arena_array(&stored->arena, stored->uses_count + 1,
                                   sizeof(*settings->views));
+    settings->pipelines = arena_array(&stored->arena, stored->uses_count + 1,
+                                      sizeof(*settings->pipelines));
     for (size_t first = 0; first < stored->uses_count && !err; first = end) {
         struct str name = stored->uses[first].topic;
         struct settings_topic topic = {

@@ -154,6 +154,9 @@ struct str stored_plugin_subject(struct stored_plugin *stored, struct str topic,
     if (a->stage == ATTACHMENT_SHADOW_PARTITIONER) {
         return arena_printf(&stored->arena, "%.*s (shadow)", STR_ARG(topic));
     }
+    if (a->stage == ATTACHMENT_PROCESSOR) {
+        return arena_printf(&stored->arena, "pipeline %.*s", STR_ARG(topic));
+    }
     return topic.len > 0 ? topic
                          : arena_printf(&stored->arena, "groups %.*s",
                                         STR_ARG(a->pattern));

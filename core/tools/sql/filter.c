@@ -159,7 +159,8 @@ static bool filter_is_plugin_change(struct str name)
     return str_eq(name, STR_LIT("partitioner")) ||
            str_eq(name, STR_LIT("shadow_partitioner")) ||
            str_eq(name, STR_LIT("serializers")) ||
-           str_eq(name, STR_LIT("view")) ||
+           str_eq(name, STR_LIT("processor")) ||
+           str_eq(name, STR_LIT("pipeline")) || str_eq(name, STR_LIT("view")) ||
            str_eq(str_sub(name.ptr, MIN(name.len, assignor.len)), assignor);
 }
 

@@ -1,0 +1,150 @@
+/* plan_pipeline_core.c - compares the declared pipelines with the cluster. */
+#include "config/plan/plan_private.h"
+
+#include "base/array.h"
+
+bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
+                             struct str config)
+{
+    for (int32_t i = 0;
+         str_eq(config, STR_LIT(TOPIC_COMMITTED_ONLY)) && i < work->graph.count;
+         i++) {
+        if (pipeline_writes(work->graph.pipelines[i], topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Lists a topic that needs tidemark.committed.only=true. A broker replaces no
+ * stored value, because that may be newer than its file. */
+static void plan_list_committed(const struct plan_work *work,
+                                struct plan_item *item, struct str name)
+{
+    struct str key = STR_LIT(TOPIC_COMMITTED_ONLY);
+    const struct topic *topic = topics_find(&work->input->state->topics, name);
+    const struct settings_topic *wanted =
+        settings_find_topic(work->input->settings, name);
+    const struct settings_config *declared =
+        wanted == NULL ? NULL : settings_find_config(&wanted->configs, key);
+    bool is_settled =
+        topic != NULL && !str_is_null(topic_find_override(topic, key)) &&
+        (topic->settings.committed_only || work->input->is_for_broker);
+
+    if (!is_settled &&
+        (declared == NULL || strcmp(declared->value, "true") == 0)) {
+        *ARRAY_PUSH_LEAN(work->arena, item->committed, item->committed_count) =
+            name;
+    }
+}
+
+static void plan_refuse(const struct plan_work *work, struct plan_item *item,
+                        const struct why *why)
+{
+    item->kind = PLAN_ERROR;
+    item->why = arena_str(work->arena, str_of(why->text));
+}
+
+/* Completes the item of a declared pipeline. False: nothing differs. */
+static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
+{
+    static const struct settings_lineup none;
+    const struct state *state = work->input->state;
+    const struct settings_topic *wanted = item->wanted;
+    const struct pipeline *pipeline = wanted->pipeline;
+    const struct lineup *now = topics_find_lineup(&state->topics, item->topic);
+    struct why why;
+
+    now = lineup_is_pipeline(now) ? now : NULL;
+    item->definition_now = now == NULL ? STR_NULL : now->pipeline;
+    if (wanted->absent) {
+        item->kind = PLAN_DELETE;
+        item->why = STR_LIT("its topics stay");
+        item->lineup = &none;
+        item->lineup_now = now;
+        return now != NULL;
+    }
+    if (!work->input->is_for_broker &&
+        (state_allows_pipelines(state, &why) ||
+         pipeline_check(&work->graph, pipeline, &why))) {
+        plan_refuse(work, item, &why);
+        return true;
+    }
+    if (wanted->serializers == NULL) { /* its processor was skipped */
+        return false;
+    }
+    plan_fill_lineup(work, item, wanted->serializers, now);
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        plan_list_committed(work, item, pipeline->targets[i]);
+    }
+    if (pipeline_has_dead_letters(pipeline)) {
+        plan_list_committed(work, item,
+                            arena_printf(work->arena, "%s.dlq", wanted->name));
+    }
+    return item->plugins_count > 0 || item->committed_count > 0 ||
+           !str_eq(item->definition_now, wanted->definition);
+}
+
+/* Compares the owners of its topics first. wanted: may be NULL. */
+static void plan_compare_pipeline(struct plan_work *work,
+                                  const struct settings_topic *wanted,
+                                  struct map *seen)
+{
+    struct plan_item *item;
+    struct str name;
+
+    if (wanted == NULL || map_put(seen, str_of(wanted->name), seen) != NULL) {
+        return;
+    }
+    for (int32_t i = 0;
+         !str_is_null(name = pipeline_topic_at(wanted->pipeline, i)); i++) {
+        plan_compare_pipeline(work,
+                              settings_find_pipeline(work->input->settings,
+                                                     pipeline_owner_name(name)),
+                              seen);
+    }
+    item = plan_add(work, PLAN_PIPELINE, wanted, NULL, NULL);
+    item->is_pipeline = true;
+    item->place = (int32_t)work->count;
+    if (!plan_fill_pipeline(work, item)) {
+        work->count--;
+    }
+}
+
+/* Refuses an item of a topic or a view that would break a pipeline. */
+static void plan_guard_pipelines(const struct plan_work *work,
+                                 struct plan_item *item)
+{
+    const struct pipeline *user =
+        item->kind == PLAN_DELETE
+            ? pipeline_find_user(&work->graph, item->topic)
+            : NULL;
+    struct why why;
+
+    if (user != NULL) {
+        (void)why_set(&why, ERR_INVALID,
+                      "cannot be deleted, because the pipeline \"%s\" uses it: "
+                      "declare that pipeline with state = \"absent\" too",
+                      user->name.ptr);
+        plan_refuse(work, item, &why);
+    } else if ((item->kind == PLAN_LINEUP || item->kind == PLAN_PLUGIN) &&
+               item->wanted != NULL &&
+               settings_has_dead_letters(item->wanted) &&
+               pipeline_check_dead_letters(&work->graph, item->topic, &why)) {
+        plan_refuse(work, item, &why);
+    }
+}
+
+void plan_compare_pipelines(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    struct map seen = {0};
+
+    for (size_t i = 0; !work->input->is_for_broker && i < work->count; i++) {
+        plan_guard_pipelines(work, &work->items[i]);
+    }
+    for (size_t i = 0; i < settings->pipeline_count; i++) {
+        plan_compare_pipeline(work, &settings->pipelines[i], &seen);
+    }
+    map_fini(&seen);
+}

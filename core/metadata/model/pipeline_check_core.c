@@ -1,0 +1,303 @@
+/* pipeline_check_core.c - see pipeline_check_core.h. */
+#include "metadata/model/pipeline_check_core.h"
+
+struct check {
+    const struct pipeline_graph *graph;
+    struct str goal; /* the topic that closes a cycle */
+    /* The topic that each pipeline reads; null: the search has been there. */
+    struct str *sources;
+    struct arena arena;
+    struct why *why;
+};
+
+struct pipeline_graph pipeline_graph_of(const struct topics *topics)
+{
+    const struct pipelines *list = topics->pipelines;
+
+    return (struct pipeline_graph){
+        .topics = topics,
+        .pipelines =
+            list == NULL ? NULL : (const struct pipeline *const *)list->items,
+        .count = pipelines_count(list)};
+}
+
+static struct pipeline_topic check_describe(const struct check *check,
+                                            struct str name)
+{
+    const struct pipeline_graph *graph = check->graph;
+    const struct topic *topic =
+        graph->topics == NULL ? NULL : topics_find(graph->topics, name);
+    struct pipeline_topic facts = {.is_missing = graph->topics != NULL};
+
+    if (topic != NULL) {
+        facts = (struct pipeline_topic){
+            .exists = true,
+            .view_of = topic_is_view(topic) ? topic->view_of : STR_NULL,
+            .partitions = topic->partitions_count,
+            .has_plugins = topic_has_partitioner(topic) ||
+                           lineup_count(topic->serializers) > 0,
+            .has_dead_letters = topic_has_dead_letters(topic),
+            .has_own_policy = !str_is_null(
+                topic_find_override(topic, STR_LIT("cleanup.policy"))),
+            .settings = topic->settings};
+    }
+    if (graph->amend != NULL) {
+        graph->amend(graph, name, &facts);
+    }
+    return facts;
+}
+
+static struct str check_join(struct check *check, struct str name,
+                             const char *suffix)
+{
+    return arena_printf(&check->arena, "%.*s%s", STR_ARG(name), suffix);
+}
+
+/* --- cycles. Each search returns its path to the goal, or null. --- */
+
+static struct str check_source_of(const struct check *check,
+                                  const struct pipeline *pipeline)
+{
+    struct str source = check_describe(check, pipeline->from).view_of;
+
+    return str_is_null(source) ? pipeline->from : source;
+}
+
+static struct str check_search_topic(struct check *check, struct str topic);
+
+static struct str check_search_pipeline(struct check *check,
+                                        const struct pipeline *pipeline)
+{
+    struct str path = STR_NULL;
+
+    for (int32_t i = 0; i < pipeline->targets_count && str_is_null(path); i++) {
+        path = check_search_topic(check, pipeline->targets[i]);
+    }
+    if (str_is_null(path) && pipeline_has_dead_letters(pipeline)) {
+        path = check_search_topic(check,
+                                  check_join(check, pipeline->name, ".dlq"));
+    }
+    if (str_is_null(path) && pipeline_has_state(pipeline)) {
+        path = check_search_topic(
+            check, check_join(check, pipeline->name, PIPELINE_STATE_SUFFIX));
+    }
+    if (str_is_null(path)) {
+        return path;
+    }
+    path = arena_printf(&check->arena, "pipeline %s -> %.*s",
+                        pipeline->name.ptr, STR_ARG(path));
+    return str_eq(check_source_of(check, pipeline), pipeline->from)
+               ? path
+               : arena_printf(&check->arena, "view %s -> %s",
+                              pipeline->from.ptr, path.ptr);
+}
+
+static struct str check_search_topic(struct check *check, struct str topic)
+{
+    struct str path = STR_NULL;
+
+    if (str_eq(topic, check->goal)) {
+        return topic;
+    }
+    for (int32_t i = 0; i < check->graph->count && str_is_null(path); i++) {
+        if (str_eq(check->sources[i], topic)) {
+            check->sources[i] = STR_NULL;
+            path = check_search_pipeline(check, check->graph->pipelines[i]);
+        }
+    }
+    if (str_is_null(path) && check_describe(check, topic).has_dead_letters) {
+        path = check_search_topic(check, check_join(check, topic, ".dlq"));
+    }
+    return str_is_null(path) ? path
+                             : arena_printf(&check->arena, "%.*s -> %.*s",
+                                            STR_ARG(topic), STR_ARG(path));
+}
+
+/* Searches from the pipeline, or without one from the goal's dead letters. */
+static enum err check_cycle(struct check *check, const struct pipeline *first)
+{
+    const struct pipeline_graph *graph = check->graph;
+    struct str path;
+
+    check->sources =
+        arena_array(&check->arena, (size_t)graph->count, sizeof(struct str));
+    for (int32_t i = 0; i < graph->count; i++) {
+        if (first == NULL || !str_eq(graph->pipelines[i]->name, first->name)) {
+            check->sources[i] = check_source_of(check, graph->pipelines[i]);
+        }
+    }
+    path =
+        first != NULL
+            ? check_search_pipeline(check, first)
+            : check_search_topic(check, check_join(check, check->goal, ".dlq"));
+    return str_is_null(path)
+               ? ERR_NONE
+               : why_set(check->why, ERR_INVALID_CONFIG,
+                         "records would run in a cycle: %.*s -> %.*s; let a "
+                         "pipeline write to another topic",
+                         STR_ARG(check->goal), STR_ARG(path));
+}
+
+/* --- the other rules. Each returns the fault with its remedy, or NULL. --- */
+
+static const char *check_name(const struct check *check, struct str name)
+{
+    const struct topics *topics = check->graph->topics;
+    const struct lineup *lineup =
+        topics == NULL ? NULL : topics_find_lineup(topics, name);
+
+    if (topic_name_check(name, NULL) != ERR_NONE ||
+        name.len > TOPIC_LANES_OF_BYTES_MAX) {
+        return "is not valid: use 1 to 241 letters, digits, \".\", \"_\" and "
+               "\"-\"";
+    }
+    if (attachment_matches(STR_LIT("__*"), name) ||
+        !str_is_null(pipeline_owner_name(name))) {
+        return "is reserved: it must not begin with \"__\", or end in \".dlq\" "
+               "or \".state\"";
+    }
+    if (check_describe(check, name).exists ||
+        (topics != NULL && topics_find(topics, name) != NULL)) {
+        return "belongs to a topic or a view: rename the pipeline";
+    }
+    return lineup != NULL && !lineup_is_pipeline(lineup)
+               ? "still has the serializers of a deleted topic: rename the "
+                 "pipeline, or first apply state = \"absent\" for that topic"
+               : NULL;
+}
+
+static bool check_is_state_of(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline_owns(pipeline, topic) &&
+           str_is_null(topic_name_without_dlq(topic));
+}
+
+/* place: as for pipeline_topic_at(). */
+static const char *check_topic(const struct check *check,
+                               const struct pipeline *pipeline, int32_t place)
+{
+    struct str name = pipeline_topic_at(pipeline, place);
+    struct pipeline_topic topic = check_describe(check, name);
+    bool is_target = place < pipeline->targets_count;
+
+    if (topic_name_is_reserved(name) || pipeline_owns(pipeline, name)) {
+        return "is internal: use another topic";
+    }
+    if (topic.is_missing) {
+        return "does not exist or is declared absent: declare it in topics";
+    }
+    if (place == pipeline->targets_count + pipeline->lookups_count) {
+        return NULL;
+    }
+    if (!str_is_null(topic.view_of)) {
+        return "is a view, which only `from` can name: use a topic";
+    }
+    for (int32_t i = 0; is_target && i < check->graph->count; i++) {
+        if (check_is_state_of(check->graph->pipelines[i], name)) {
+            return "holds the state of a pipeline: write to another topic";
+        }
+    }
+    return !is_target && topic.settings.cleanup_policy == TOPIC_CLEANUP_DELETE
+               ? "must be compacted for a lookup: set its cleanup.policy to "
+                 "\"compact\""
+               : NULL;
+}
+
+static const char *check_state(const struct check *check, struct str name)
+{
+    struct pipeline_topic topic = check_describe(check, name);
+
+    for (int32_t i = 0; i < check->graph->count; i++) {
+        if (pipeline_writes(check->graph->pipelines[i], name)) {
+            return "is the target of a pipeline, so it cannot hold the state: "
+                   "rename this pipeline";
+        }
+    }
+    return topic.exists &&
+                   (topic.partitions != 1 || topic.has_plugins ||
+                    !topic.has_own_policy ||
+                    topic.settings.cleanup_policy != TOPIC_CLEANUP_COMPACT ||
+                    topic.settings.flush != TOPIC_FLUSH_COMMIT ||
+                    topic.settings.max_message_bytes <
+                        PIPELINE_STATE_BATCH_BYTES)
+               ? "cannot hold the state, which needs one partition, no "
+                 "plugins, cleanup.policy=compact, tidemark.flush=commit and "
+                 "max.message.bytes of 1MiB or more: delete that topic, or "
+                 "rename the pipeline"
+               : NULL;
+}
+
+static enum err check_refuse(const struct check *check, const char *noun,
+                             struct str name, const char *fault)
+{
+    return fault == NULL
+               ? ERR_NONE
+               : why_set(check->why, ERR_INVALID_CONFIG, "%s \"%.*s\" %s", noun,
+                         STR_ARG(name), fault);
+}
+
+enum err pipeline_check(const struct pipeline_graph *graph,
+                        const struct pipeline *pipeline, struct why *why)
+{
+    struct check check = {.graph = graph, .why = why};
+    struct str name = pipeline->name;
+    enum err err =
+        check_refuse(&check, "the name", name, check_name(&check, name));
+    int32_t others = 0;
+
+    for (int32_t i = 0; i < graph->count; i++) {
+        others += !str_eq(graph->pipelines[i]->name, name);
+    }
+    if (others >= PIPELINES_MAX) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "a cluster can have %d pipelines: delete or merge some",
+                       PIPELINES_MAX);
+    }
+    check.goal = check_source_of(&check, pipeline);
+    err = err ? err : check_cycle(&check, pipeline);
+    for (int32_t i = 0;
+         !err && !str_is_null(name = pipeline_topic_at(pipeline, i)); i++) {
+        err = check_refuse(&check, "topic", name,
+                           check_topic(&check, pipeline, i));
+    }
+    if (!err && pipeline_has_state(pipeline)) {
+        name = check_join(&check, pipeline->name, PIPELINE_STATE_SUFFIX);
+        err = check_refuse(&check, "topic", name, check_state(&check, name));
+    }
+    arena_reset(&check.arena);
+    return err;
+}
+
+enum err pipeline_check_dead_letters(const struct pipeline_graph *graph,
+                                     struct str topic, struct why *why)
+{
+    struct check check = {.graph = graph, .goal = topic, .why = why};
+    enum err err = check_cycle(&check, NULL);
+
+    arena_reset(&check.arena);
+    return err;
+}
+
+const struct pipeline *pipeline_find_user(const struct pipeline_graph *graph,
+                                          struct str topic)
+{
+    for (int32_t i = 0; i < graph->count; i++) {
+        const struct pipeline *pipeline = graph->pipelines[i];
+
+        if (pipeline_uses(pipeline, topic) ||
+            (check_is_state_of(pipeline, topic) && !pipeline->is_paused)) {
+            return pipeline;
+        }
+    }
+    return NULL;
+}
+
+bool pipeline_depends_on(const struct pipeline *pipeline,
+                         const struct topics *topics, struct str topic)
+{
+    const struct topic *source =
+        topics_resolve(topics, topics_find(topics, pipeline->from));
+
+    return pipeline_uses(pipeline, topic) ||
+           (source != NULL && str_eq(source->name, topic));
+}

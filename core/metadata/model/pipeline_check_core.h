@@ -1,0 +1,56 @@
+/* pipeline_check_core.h - whether a pipeline fits the topics and the other
+ * pipelines. `config check`, `plan` and the command share these rules.
+ * Pure; any thread. */
+#ifndef METADATA_PIPELINE_CHECK_CORE_H
+#define METADATA_PIPELINE_CHECK_CORE_H
+
+#include "metadata/model/topics_core.h"
+
+/* The least max.message.bytes of NAME.state. The largest entry fits. */
+enum { PIPELINE_STATE_BATCH_BYTES = 1 << 20 };
+
+/* The facts about a topic that the rules need. Zero: nothing is known, which
+ * passes all rules. */
+struct pipeline_topic {
+    bool exists;
+    bool is_missing;
+    struct str view_of; /* null: it is not a view */
+    int32_t partitions;
+    bool has_plugins;
+    bool has_dead_letters;
+    bool has_own_policy; /* its cleanup.policy is not a default */
+    struct topic_settings settings;
+};
+
+/* The stored topics and pipelines, or those after a config is applied. */
+struct pipeline_graph {
+    const struct topics *topics; /* NULL: the cluster is unknown */
+    const struct pipeline *const *pipelines;
+    int32_t count;
+    /* Adds the config's changes to the stored facts; may be NULL. */
+    void (*amend)(const struct pipeline_graph *graph, struct str name,
+                  struct pipeline_topic *topic);
+    const void *arg;
+};
+
+/* The stored graph. It borrows from topics. */
+struct pipeline_graph pipeline_graph_of(const struct topics *topics);
+
+/* The pipeline takes the place of the graph's pipeline with the same name.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err pipeline_check(const struct pipeline_graph *graph,
+                                 const struct pipeline *pipeline,
+                                 struct why *why);
+/* Whether a topic can get dead letters without closing a cycle.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err
+pipeline_check_dead_letters(const struct pipeline_graph *graph,
+                            struct str topic, struct why *why);
+/* A pipeline that prevents the deletion of the topic, or NULL. */
+const struct pipeline *pipeline_find_user(const struct pipeline_graph *graph,
+                                          struct str topic);
+/* Whether the pipeline uses the topic, or reads a view of it. */
+bool pipeline_depends_on(const struct pipeline *pipeline,
+                         const struct topics *topics, struct str topic);
+
+#endif
