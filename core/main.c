@@ -11,6 +11,7 @@
 #include "tools/plugin/plugin_verb.h"
 #include "tools/security/security_commands.h"
 #include "tools/job/job.h"
+#include "tools/pipeline/worker.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -53,6 +54,9 @@ int main(int argc, char **argv)
     main_seed_maps();
     if (job_is_meant(argc, argv)) {
         return job_main(groups, ARRAY_COUNT(groups));
+    }
+    if (worker_is_meant(argc, argv)) {
+        return worker_main();
     }
     if (argc == 3 && strcmp(argv[1], "help") == 0 &&
         help_print(&help, argv[2])) {

@@ -5,6 +5,7 @@
  * try_complete() closes them when nobody is missing, group_rebalance_due() when
  * the time is over. */
 #include "coordinator/group/group_private.h"
+#include "metadata/model/pipeline_core.h"
 
 #include "base/mem.h"
 #include "base/must.h"
@@ -50,7 +51,9 @@ void group_prepare(struct group *group, enum group_reason reason,
     }
     group_forget_plan(group);
     group->saving = false;
-    group->initial = group->state == GROUP_EMPTY;
+    /* A pipeline has one member, so it waits for no others. */
+    group->initial = group->state == GROUP_EMPTY &&
+                     str_is_null(pipeline_of_group(group->id));
     group->new_member_added = false;
     if (group->initial) {
         group->delay_left_ms =

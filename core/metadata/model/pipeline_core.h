@@ -25,6 +25,16 @@ enum {
     PIPELINE_MEMORY_BYTES = 256 << 20, /* the default */
 };
 
+/* The NAME in the id of a pipeline's group; null for other groups. */
+static inline struct str pipeline_of_group(struct str id)
+{
+    size_t len = sizeof(PIPELINE_ID_PREFIX) - 1;
+
+    return id.len > len && memcmp(id.ptr, PIPELINE_ID_PREFIX, len) == 0
+               ? str_sub(id.ptr + len, id.len - len)
+               : STR_NULL;
+}
+
 struct pipeline {
     _Atomic uint32_t refs; /* private */
     struct str name;

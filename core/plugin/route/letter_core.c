@@ -159,6 +159,33 @@ enum err letter_build(const struct letter_batch *letters, struct arena *arena,
     return ERR_NONE;
 }
 
+struct batch_record letter_make(const struct letter_single *single,
+                                struct arena *arena)
+{
+    const struct record *record = single->record;
+    struct letter_headers headers = {.count = record->headers_count};
+    struct validate_rules rules = {.now_ms = single->now_ms};
+
+    writer_init(&headers.writer, arena, record->headers.len + 1024);
+    writer_raw(&headers.writer, record->headers.ptr, record->headers.len);
+    letter_note_cause(&headers,
+                      &(struct letter_batch){.rules = &rules,
+                                             .topic = single->topic,
+                                             .partition = single->partition,
+                                             .client_id = single->client_id,
+                                             .principal = single->principal},
+                      &single->cause);
+    letter_note_number(&headers, "tidemark.dlq.timestamp",
+                       single->timestamp_ms);
+    letter_note_number(&headers, "tidemark.dlq.offset", single->offset);
+    return (struct batch_record){.timestamp = single->now_ms,
+                                 .key = record->key,
+                                 .value = record->value,
+                                 .headers_count = headers.count,
+                                 .headers_encoded =
+                                     writer_output(&headers.writer)};
+}
+
 int64_t letter_producer_id(struct uuid topic_id, int64_t incarnation,
                            int64_t lane_id)
 {

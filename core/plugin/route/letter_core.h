@@ -24,7 +24,7 @@ enum { LETTER_BYTES_MAX = 64 << 20 };
 
 /* Why a record is a dead letter. */
 struct letter_cause {
-    struct str stage; /* "on_produce", "encode" or "partition" */
+    struct str stage; /* the hook: "on_produce" */
     struct str plugin;
     struct str version;
     struct str reason;
@@ -61,6 +61,23 @@ struct letter_batch {
  * Errors: ERR_TOO_LARGE (over bytes_max or LETTER_BYTES_MAX). */
 MUST_USE enum err letter_build(const struct letter_batch *letters,
                                struct arena *arena, struct str *out);
+
+/* The record, or the entry of its state, for which a pipeline has failed. */
+struct letter_single {
+    const struct record *record;
+    struct letter_cause cause;
+    struct str topic;  /* the source */
+    int32_t partition; /* -1 for an entry, like the offset */
+    int64_t offset;
+    int64_t timestamp_ms;
+    int64_t now_ms;
+    struct str client_id;
+    struct str principal;
+};
+
+/* Its letter, with the further note "offset". The headers are in the arena. */
+struct batch_record letter_make(const struct letter_single *single,
+                                struct arena *arena);
 
 /* The producer id of dead letters, from a client's id in a lane of this topic.
  *

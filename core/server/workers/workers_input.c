@@ -1,5 +1,5 @@
 /* workers_input.c - tells a worker its pipeline, as one JSON object.
- * tools/pipeline/worker_input.c reads it. */
+ * tools/pipeline/worker_start.c reads it. */
 #include "server/workers/workers_private.h"
 
 #include "base/jsonwrite.h"

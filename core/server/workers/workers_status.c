@@ -67,15 +67,25 @@ static void workers_status_counted(struct workers_entry *entry,
 {
     struct worker_status *status = &entry->status;
 
-    workers_status_add(status->counters, WORKER_COUNTERS, row->first);
-    workers_status_add(status->emitted, PIPELINE_TARGETS_MAX,
-                       jsontree_member(row, "emitted"));
+    workers_status_add(status->counters, WORKER_COUNTERS,
+                       jsontree_member(row, "counters"));
+    workers_status_add(status->emitted, PIPELINE_TARGETS_MAX, row->first);
     status->state_keys = jsontree_number(row, "state_keys");
     status->memory_bytes = jsontree_number(row, "memory_bytes");
 }
 
-static void workers_status_running(struct workers_entry *entry,
-                                   const struct jsontree *row)
+static void workers_status_restored(struct workers_entry *entry,
+                                    const struct jsontree *row)
+{
+    (void)row;
+    if (entry->status.state == WORKER_STARTING) {
+        workers_status_set(entry, WORKER_RUNNING);
+    }
+}
+
+/* The worker is past the place where its predecessor has failed. */
+static void workers_status_passed(struct workers_entry *entry,
+                                  const struct jsontree *row)
 {
     (void)row;
     entry->backoff_ms = 0;
@@ -150,8 +160,9 @@ static void workers_status_row(struct workers_entry *entry, struct str line)
         const char *name;
         void (*take)(struct workers_entry *entry, const struct jsontree *row);
     } kinds[] = {
-        {"counted", workers_status_counted},
-        {"running", workers_status_running},
+        {"emitted", workers_status_counted},
+        {"restored", workers_status_restored},
+        {"passed", workers_status_passed},
         {"failure", workers_status_failure},
         {"script_error", workers_status_script_error},
         {"log", workers_status_log},

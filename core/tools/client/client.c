@@ -282,6 +282,18 @@ enum err client_connect(struct client *client, int32_t id,
     return ERR_CLOSED;
 }
 
+void client_init_connection(const struct client *client, int32_t node,
+                            struct connection *out)
+{
+    connection_init(out, STR_LIT(""), 0);
+    mem_free(out->address);
+    out->address = mem_printf("broker %" PRId32, node);
+    out->route = &client->route;
+    out->node = node;
+    out->client_id = client->id;
+    out->silence_ms = CLIENT_SILENCE_MS;
+}
+
 /* Requests that a live broker answers soon. Others wait for their deadline. */
 static bool client_is_quick(enum api_key key)
 {

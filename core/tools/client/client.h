@@ -45,6 +45,10 @@ void client_set_id(struct client *client, struct str id);
  * out: borrowed as long as the client. Errors: as for client_exchange(). */
 MUST_USE enum err client_connect(struct client *client, int32_t id,
                                  struct connection **out, struct why *why);
+/* Prepares a further connection to a node, for a client with a route. The
+ * caller connects it, and ends it with connection_fini() before the client. */
+void client_init_connection(const struct client *client, int32_t node,
+                            struct connection *out);
 /* Connects where needed and begins a request to a node of the last metadata, or
  * to CLIENT_ANY. x: its arena is set.
  * Errors: those of exchange_connect() and exchange_begin(); ERR_CLOSED for a

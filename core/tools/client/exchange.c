@@ -57,8 +57,7 @@ enum err exchange_send(struct exchange *x, struct why *why)
                             connection_now_ms() + x->timeout_ms, why);
 }
 
-/* Reads the frame of the answer and its header. */
-static enum err exchange_receive(struct exchange *x, struct why *why)
+enum err exchange_receive(struct exchange *x, struct why *why)
 {
     int64_t deadline_ms = connection_now_ms() + x->timeout_ms;
     uint8_t size[4];

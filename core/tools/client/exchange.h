@@ -63,8 +63,10 @@ MUST_USE enum err exchange_run(struct exchange *x, struct why *why);
             NAME##_response_decode(&(x)->reader, (x)->arena, (x)->version,     \
                                    response),                                  \
             exchange_finish(x, why)))
-/* Sends, and expects no answer (acks=0). */
+/* The two halves of exchange_run(). With acks=0, no answer comes. If the second
+ * fails, the caller closes the connection. */
 MUST_USE enum err exchange_send(struct exchange *x, struct why *why);
+MUST_USE enum err exchange_receive(struct exchange *x, struct why *why);
 /* Makes the connection's next request wait for the throttle time of this answer
  * (KIP-219), so that a quota does not look like a silent broker. */
 void exchange_throttle(struct exchange *x, int32_t throttle_ms);

@@ -41,6 +41,10 @@ struct member {
     struct client *client;
     struct str group;
     struct str topic;
+    struct str strategy;
+    struct str instance_id; /* null: it is not static */
+    int32_t session_ms;
+    int join_ms;          /* the longest wait for an answer while it joins */
     int32_t coordinator;  /* CLIENT_ANY: not known */
     char *id;             /* from mem_; "" before the first join */
     int32_t generation;   /* -1: not in the group */
@@ -55,13 +59,25 @@ struct member *member_open(struct client *client, struct str group,
 {
     struct member *member = MEM_NEW(struct member);
 
-    *member = (struct member){.client = client,
-                              .group = group,
-                              .topic = topic,
-                              .coordinator = CLIENT_ANY,
-                              .id = mem_dupz(""),
-                              .generation = -1};
+    *member =
+        (struct member){.client = client,
+                        .group = group,
+                        .topic = topic,
+                        .strategy = STR_LIT("range"),
+                        .session_ms = MEMBER_SESSION_MS,
+                        .join_ms = MEMBER_REBALANCE_MS + EXCHANGE_TIMEOUT_MS,
+                        .coordinator = CLIENT_ANY,
+                        .id = mem_dupz(""),
+                        .generation = -1};
     return member;
+}
+
+void member_make_sole(struct member *member, int32_t session_ms)
+{
+    member->strategy = STR_LIT("sole");
+    member->instance_id = STR_LIT("worker");
+    member->session_ms = session_ms;
+    member->join_ms = MEMBER_SESSION_MS;
 }
 
 bool member_must_join(enum err err)
@@ -152,18 +168,18 @@ static enum err member_join_once(struct member *member, struct arena *arena,
         return err;
     }
     join_group_request_protocol_init(&protocol);
-    protocol.name = STR_LIT("range");
+    protocol.name = member->strategy;
     protocol.metadata = member_subscription(member, arena);
     join_group_request_init(&request);
     request.group_id = member->group;
-    request.session_timeout_ms = MEMBER_SESSION_MS;
+    request.session_timeout_ms = member->session_ms;
     request.rebalance_timeout_ms = MEMBER_REBALANCE_MS;
     request.member_id = str_of(member->id);
-    request.group_instance_id = STR_NULL;
+    request.group_instance_id = member->instance_id;
     request.protocol_type = STR_LIT("consumer");
     request.protocols = &protocol;
     request.protocols_count = 1;
-    x.timeout_ms = MEMBER_REBALANCE_MS + EXCHANGE_TIMEOUT_MS;
+    x.timeout_ms = member->join_ms;
     err = member_note(member,
                       EXCHANGE_ASK(join_group, &x, &request, response, why));
     if (err) {
@@ -271,7 +287,7 @@ static enum err member_sync(struct member *member,
     request.group_id = member->group;
     request.generation_id = member->generation;
     request.member_id = str_of(member->id);
-    request.group_instance_id = STR_NULL;
+    request.group_instance_id = member->instance_id;
     request.protocol_type = STR_LIT("consumer");
     request.protocol_name = joined->protocol_name;
     if (str_eq(joined->leader, joined->member_id)) {
@@ -283,7 +299,7 @@ static enum err member_sync(struct member *member,
     if (err) {
         return err;
     }
-    x.timeout_ms = MEMBER_REBALANCE_MS + EXCHANGE_TIMEOUT_MS;
+    x.timeout_ms = member->join_ms;
     err = member_note(member,
                       EXCHANGE_ASK(sync_group, &x, &request, &response, why));
     if (!err && response.error_code != 0) {
@@ -342,7 +358,7 @@ enum err member_heartbeat(struct member *member, struct why *why)
         request.group_id = member->group;
         request.generation_id = member->generation;
         request.member_id = str_of(member->id);
-        request.group_instance_id = STR_NULL;
+        request.group_instance_id = member->instance_id;
         x.timeout_ms = MEMBER_SESSION_MS;
         err = member_note(
             member, EXCHANGE_ASK(heartbeat, &x, &request, &response, why));
@@ -442,7 +458,7 @@ enum err member_commit(struct member *member,
         request.group_id = member->group;
         request.generation_id_or_member_epoch = member->generation;
         request.member_id = str_of(member->id);
-        request.group_instance_id = STR_NULL;
+        request.group_instance_id = member->instance_id;
         request.topics = &topic;
         request.topics_count = 1;
         topic.name = member->topic;
@@ -485,7 +501,7 @@ static void member_leave(struct member *member)
         leave_group_request_init(&request);
         leave_group_request_member_identity_init(&identity);
         identity.member_id = str_of(member->id);
-        identity.group_instance_id = STR_NULL;
+        identity.group_instance_id = member->instance_id;
         request.group_id = member->group;
         request.member_id = str_of(member->id);
         request.members = &identity;

@@ -19,6 +19,10 @@ struct member;
 /* group, topic: borrowed. Talks to nobody yet. */
 struct member *member_open(struct client *client, struct str group,
                            struct str topic);
+/* Before the first join: makes it a static member, which replaces its
+ * predecessor at once. Its strategy has a name that no other client offers, so
+ * none can join the group beside it. */
+void member_make_sole(struct member *member, int32_t session_ms);
 /* Leaves the group, where it is in it. member: NULL is accepted. */
 void member_close(struct member *member);
 

@@ -15,12 +15,15 @@
  *   minute.
  * - Records were deleted meanwhile: reported; it continues at the first offset.
  * - An offset beyond the end, a damaged batch: final, and told. */
+#include "base/array.h"
+#include "base/mem.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/isolation_core.h"
 #include "tools/client/place.h"
 #include "tools/client/receiver.h"
 #include "wire/fetch.h"
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 
 enum {
@@ -29,7 +32,21 @@ enum {
     RECEIVER_PARTITION_BYTES_MAX = 1 << 20,
     RECEIVER_PAYLOAD_BYTES_MAX = 256 << 20,
     RECEIVER_RETRY_MS = 200,
+    RECEIVER_SILENCE_MS = 1500, /* of a leader, beyond the wait of its fetch */
     RECEIVER_PATIENCE_MS = 60000,
+};
+
+/* The fetches at one leader. */
+struct receiver_fetch {
+    int32_t node;
+    int32_t turn; /* the partition that the request names first */
+    int64_t asked_ms;
+    struct arena arena;
+    struct exchange x;
+    /* Only for receiver_follow(). */
+    struct connection connection;
+    int64_t late_ms; /* when the answer is late; 0: none is awaited */
+    struct receiver_fetch *next;
 };
 
 static bool receiver_has_ended(const struct receiver_partition *part)
@@ -226,6 +243,7 @@ static enum err receiver_out_of_range(struct receiver *receiver,
                 "tidemark: \"%.*s-%" PRId32 "\" begins at offset %" PRId64
                 " by now: the records from %" PRId64 " on were deleted\n",
                 STR_ARG(receiver->topic), part->index, first, part->position);
+        part->missed += first - part->position;
         part->position = first;
     }
     return ERR_NONE;
@@ -257,7 +275,7 @@ static void receiver_note_held(struct receiver *receiver,
 static enum err receiver_partition(struct receiver *receiver,
                                    struct receiver_partition *part,
                                    const struct fetch_response_partition *in,
-                                   struct why *why)
+                                   int64_t asked_ms, struct why *why)
 {
     enum err err = client_error(in->error_code);
 
@@ -265,6 +283,9 @@ static enum err receiver_partition(struct receiver *receiver,
         struct isolation isolation;
 
         receiver->fetched_bytes += MAX(in->records.bytes, 0);
+        part->asked_ms = asked_ms;
+        part->high_watermark = in->high_watermark;
+        part->stable_end = in->last_stable_offset;
         isolation_init(&isolation, in);
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
@@ -285,34 +306,38 @@ static enum err receiver_partition(struct receiver *receiver,
     return err;
 }
 
-/* The partitions that a node leads and that have not ended. */
-static void receiver_request(const struct receiver *receiver, int32_t node,
-                             int wait_ms, struct fetch_request *request,
-                             struct fetch_request_topic *topic,
-                             struct arena *arena)
+/* Asks for the partitions that the node leads and that have not ended. */
+static void receiver_request(const struct receiver *receiver,
+                             struct receiver_fetch *fetch, int wait_ms)
 {
-    fetch_request_init(request);
-    fetch_request_topic_init(topic);
-    request->replica_id = -1;
-    request->max_wait_ms = wait_ms;
-    request->min_bytes = 1;
-    request->max_bytes = RECEIVER_BYTES_MAX;
-    request->isolation_level = receiver->reads_uncommitted ? 0 : 1;
-    request->session_id = 0;
-    request->session_epoch = -1;
-    request->topics = topic;
-    request->topics_count = 1;
-    topic->topic = receiver->topic;
-    topic->partitions = arena_array(arena, (size_t)receiver->partition_count,
-                                    sizeof(*topic->partitions));
+    struct fetch_request_topic topic;
+    struct fetch_request request;
+
+    fetch_request_init(&request);
+    fetch_request_topic_init(&topic);
+    request.replica_id = -1;
+    request.max_wait_ms = wait_ms;
+    request.min_bytes = 1;
+    request.max_bytes = RECEIVER_BYTES_MAX;
+    request.isolation_level = receiver->reads_uncommitted ? 0 : 1;
+    request.session_id = 0;
+    request.session_epoch = -1;
+    request.topics = &topic;
+    request.topics_count = 1;
+    topic.topic = receiver->topic;
+    topic.partitions =
+        arena_array(&fetch->arena, (size_t)receiver->partition_count,
+                    sizeof(*topic.partitions));
     for (int32_t i = 0; i < receiver->partition_count; i++) {
-        const struct receiver_partition *part = &receiver->partitions[i];
+        const struct receiver_partition *part =
+            &receiver
+                 ->partitions[(fetch->turn + i) % receiver->partition_count];
         struct fetch_request_partition *out;
 
-        if (part->leader != node || receiver_has_ended(part)) {
+        if (part->leader != fetch->node || receiver_has_ended(part)) {
             continue;
         }
-        out = &topic->partitions[topic->partitions_count++];
+        out = &topic.partitions[topic.partitions_count++];
         fetch_request_partition_init(out);
         out->partition = part->index;
         out->current_leader_epoch = -1;
@@ -321,28 +346,61 @@ static void receiver_request(const struct receiver *receiver, int32_t node,
                                        ? receiver->partition_bytes
                                        : RECEIVER_PARTITION_BYTES_MAX;
     }
+    fetch_request_encode(&fetch->x.writer, fetch->x.version, &request);
+    fetch->x.timeout_ms += wait_ms;
+    fetch->asked_ms = client_now_ms();
 }
 
-/* All partitions of an answer, in its order. */
-static enum err receiver_answer(struct receiver *receiver,
-                                const struct fetch_response *response,
-                                struct why *why)
+/* NULL: it does not read this partition. The search begins at the index, which
+ * is the place if it reads all. */
+static struct receiver_partition *receiver_find(const struct receiver *receiver,
+                                                int32_t index)
 {
-    enum err err = client_error(response->error_code);
+    for (int64_t i = 0; index >= 0 && i < receiver->partition_count; i++) {
+        struct receiver_partition *part =
+            &receiver->partitions[(index + i) % receiver->partition_count];
 
+        if (part->index == index) {
+            return part;
+        }
+    }
+    return NULL;
+}
+
+/* Reads all partitions of an answer, in its order. The next request begins
+ * behind the last one with records, so that full answers starve none. */
+static enum err receiver_answer(struct receiver *receiver,
+                                struct receiver_fetch *fetch, struct why *why)
+{
+    struct fetch_response response;
+    enum err err;
+
+    fetch_response_init(&response);
+    fetch_response_decode(&fetch->x.reader, &fetch->arena, fetch->x.version,
+                          &response);
+    err = exchange_finish(&fetch->x, why);
+    if (err) {
+        return err;
+    }
+    exchange_throttle(&fetch->x, response.throttle_time_ms);
+    err = client_error(response.error_code);
     if (err) {
         return why_set(why, err, "could not fetch: %s", err_text(err));
     }
-    for (int32_t t = 0; t < response->responses_count; t++) {
-        const struct fetch_response_topic *topic = &response->responses[t];
+    receiver->answers++;
+    for (int32_t t = 0; t < response.responses_count; t++) {
+        const struct fetch_response_topic *topic = &response.responses[t];
 
-        for (int32_t p = 0; p < topic->partitions_count; p++) {
-            for (int32_t i = 0; !err && i < receiver->partition_count; i++) {
-                if (receiver->partitions[i].index ==
-                    topic->partitions[p].partition_index) {
-                    err = receiver_partition(receiver, &receiver->partitions[i],
-                                             &topic->partitions[p], why);
-                }
+        for (int32_t p = 0; !err && p < topic->partitions_count; p++) {
+            const struct fetch_response_partition *in = &topic->partitions[p];
+            struct receiver_partition *part =
+                receiver_find(receiver, in->partition_index);
+
+            if (part != NULL) {
+                err = receiver_partition(receiver, part, in, fetch->asked_ms,
+                                         why);
+                fetch->turn =
+                    in->records.bytes > 0 ? part->index + 1 : fetch->turn;
             }
         }
     }
@@ -353,24 +411,18 @@ static enum err receiver_answer(struct receiver *receiver,
 static enum err receiver_ask(struct receiver *receiver, int32_t node,
                              int wait_ms, struct why *why)
 {
-    struct arena arena = {0};
-    struct fetch_request_topic topic;
-    struct fetch_response response;
-    struct fetch_request request;
-    struct exchange x = {.arena = &arena};
+    struct receiver_fetch fetch = {.node = node, .x.arena = &fetch.arena};
     enum err err =
-        client_exchange(receiver->client, node, &x, API_FETCH, 12, why);
+        client_exchange(receiver->client, node, &fetch.x, API_FETCH, 12, why);
 
     if (!err) {
-        receiver_request(receiver, node, wait_ms, &request, &topic, &arena);
-        x.timeout_ms += wait_ms;
-        err = EXCHANGE_ASK(fetch, &x, &request, &response, why);
+        receiver_request(receiver, &fetch, wait_ms);
+        err = exchange_run(&fetch.x, why);
     }
     if (!err) {
-        exchange_throttle(&x, response.throttle_time_ms);
-        err = receiver_answer(receiver, &response, why);
+        err = receiver_answer(receiver, &fetch, why);
     }
-    arena_reset(&arena);
+    arena_reset(&fetch.arena);
     return err;
 }
 
@@ -406,23 +458,18 @@ static enum err receiver_retry(struct receiver *receiver, enum err err)
                : ERR_NONE;
 }
 
-enum err receiver_poll(struct receiver *receiver, int wait_ms, struct why *why)
+static enum err receiver_begin_round(struct receiver *receiver, struct why *why)
 {
-    int32_t first = receiver_next_node(receiver, -1);
-    bool alone = receiver_next_node(receiver, first) < 0;
-    enum err err = ERR_NONE;
-
     receiver->refused = ERR_NONE;
-    if (receiver->stale) {
-        client_sleep(receiver->client, RECEIVER_RETRY_MS);
-        err = receiver_refresh(receiver, why);
+    if (!receiver->stale) {
+        return ERR_NONE;
     }
-    /* With several leaders a quiet one must not hold up the others. */
-    for (int32_t node = receiver_next_node(receiver, -1);
-         !err && node >= 0 && !receiver->enough;
-         node = receiver_next_node(receiver, node)) {
-        err = receiver_ask(receiver, node, alone ? wait_ms : wait_ms / 5, why);
-    }
+    client_sleep(receiver->client, RECEIVER_RETRY_MS);
+    return receiver_refresh(receiver, why);
+}
+
+static enum err receiver_end_round(struct receiver *receiver, enum err err)
+{
     if (err == ERR_CLOSED || err == ERR_TIMEOUT ||
         err == ERR_LEADER_NOT_AVAILABLE) {
         return receiver_retry(receiver, err);
@@ -434,4 +481,136 @@ enum err receiver_poll(struct receiver *receiver, int wait_ms, struct why *why)
         receiver->failing_since_ms = 0;
     }
     return err;
+}
+
+enum err receiver_poll(struct receiver *receiver, int wait_ms, struct why *why)
+{
+    int32_t first = receiver_next_node(receiver, -1);
+    bool alone = receiver_next_node(receiver, first) < 0;
+    enum err err = receiver_begin_round(receiver, why);
+
+    /* With several leaders a quiet one must not hold up the others. */
+    for (int32_t node = receiver_next_node(receiver, -1);
+         !err && node >= 0 && !receiver->enough;
+         node = receiver_next_node(receiver, node)) {
+        err = receiver_ask(receiver, node, alone ? wait_ms : wait_ms / 5, why);
+    }
+    return receiver_end_round(receiver, err);
+}
+
+/* --- fetches that overlap --- */
+
+/* Sends a fetch to the leader, unless one is waiting there. */
+static enum err receiver_send(struct receiver *receiver, int32_t node,
+                              int wait_ms, struct why *why)
+{
+    struct receiver_fetch *fetch = receiver->fetches;
+    enum err err;
+
+    while (fetch != NULL && fetch->node != node) {
+        fetch = fetch->next;
+    }
+    if (fetch == NULL) {
+        fetch = MEM_NEW(struct receiver_fetch);
+        *fetch = (struct receiver_fetch){
+            .node = node, .x.arena = &fetch->arena, .next = receiver->fetches};
+        client_init_connection(receiver->client, node, &fetch->connection);
+        receiver->fetches = fetch;
+    }
+    if (fetch->late_ms != 0) {
+        return ERR_NONE;
+    }
+    err = exchange_connect(&fetch->connection, why);
+    err =
+        err ? err
+            : exchange_begin(&fetch->x, &fetch->connection, API_FETCH, 12, why);
+    if (!err) {
+        receiver_request(receiver, fetch, wait_ms);
+        err = exchange_send(&fetch->x, why);
+    }
+    if (err) {
+        connection_close(&fetch->connection);
+    } else {
+        fetch->late_ms = fetch->asked_ms + wait_ms + RECEIVER_SILENCE_MS;
+    }
+    arena_reset(&fetch->arena);
+    return err;
+}
+
+static void receiver_await(const struct receiver *receiver, int timeout_ms)
+{
+    struct pollfd *sockets = NULL;
+    size_t count = 0;
+
+    for (const struct receiver_fetch *at = receiver->fetches; at != NULL;
+         at = at->next) {
+        if (at->late_ms != 0) {
+            *ARRAY_PUSH_LEAN(NULL, sockets, count) =
+                (struct pollfd){.fd = at->connection.fd, .events = POLLIN};
+        }
+    }
+    (void)poll(sockets, count, timeout_ms);
+    mem_free(sockets);
+}
+
+/* Reads the answer if it has come. A silent leader may have been replaced. Its
+ * late answer does no harm, because records before the position are skipped. */
+static enum err receiver_collect(struct receiver *receiver,
+                                 struct receiver_fetch *fetch, struct why *why)
+{
+    enum err err;
+
+    if (poll(&(struct pollfd){.fd = fetch->connection.fd, .events = POLLIN}, 1,
+             0) > 0) {
+        err = exchange_receive(&fetch->x, why);
+    } else if (client_now_ms() > fetch->asked_ms + fetch->x.timeout_ms) {
+        err = why_set(why, ERR_TIMEOUT, "%s does not answer",
+                      fetch->connection.address);
+    } else {
+        if (client_now_ms() > fetch->late_ms) {
+            fetch->late_ms += RECEIVER_SILENCE_MS;
+            receiver->stale = true;
+        }
+        return ERR_NONE;
+    }
+    if (err) {
+        connection_close(&fetch->connection);
+    } else {
+        err = receiver_answer(receiver, fetch, why);
+    }
+    fetch->late_ms = 0;
+    arena_reset(&fetch->arena);
+    return err;
+}
+
+enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
+                         struct why *why)
+{
+    enum err err = receiver_begin_round(receiver, why);
+
+    for (int32_t node = receiver_next_node(receiver, -1); !err && node >= 0;
+         node = receiver_next_node(receiver, node)) {
+        err = receiver_send(receiver, node, wait_ms, why);
+    }
+    if (!err) {
+        receiver_await(receiver, return_ms);
+    }
+    for (struct receiver_fetch *at = receiver->fetches;
+         !err && at != NULL && !receiver->enough; at = at->next) {
+        if (at->late_ms != 0) {
+            err = receiver_collect(receiver, at, why);
+        }
+    }
+    return receiver_end_round(receiver, err);
+}
+
+void receiver_fini(struct receiver *receiver)
+{
+    while (receiver->fetches != NULL) {
+        struct receiver_fetch *fetch = receiver->fetches;
+
+        receiver->fetches = fetch->next;
+        connection_fini(&fetch->connection);
+        mem_free(fetch);
+    }
 }

@@ -19,6 +19,12 @@ struct receiver_partition {
     int32_t leader;
     int64_t position; /* of the next record */
     int64_t end;      /* stops before it; RECEIVER_NO_END: never */
+    /* Out, of the last answer: when its request was sent (client_now_ms()), and
+     * the partition's two ends. */
+    int64_t asked_ms;
+    int64_t high_watermark;
+    int64_t stable_end;
+    int64_t missed; /* out: offsets that were deleted before they were read */
     /* Private: since when an open transaction holds it; 0: none does. */
     int64_t held_since_ms;
 };
@@ -47,7 +53,9 @@ struct receiver {
                  const struct batch_header *batch);
     void *arg;
     int64_t fetched_bytes; /* out: of all batches that have come */
+    int64_t answers;       /* out: how many have come */
     /* private from here on */
+    struct receiver_fetch *fetches; /* of receiver_follow() */
     bool enough;
     bool told_held;
     bool stale;       /* a leader has moved */
@@ -60,6 +68,12 @@ struct receiver {
  *         or refuses with a retriable error, polls succeed for a minute. */
 MUST_USE enum err receiver_poll(struct receiver *receiver, int wait_ms,
                                 struct why *why);
+/* The same for a client with a route that reads without end. It keeps a fetch
+ * waiting at each leader, so a quiet leader delays no other. It returns after
+ * the first answers, a signal, or return_ms. receiver_fini() must follow. */
+MUST_USE enum err receiver_follow(struct receiver *receiver, int wait_ms,
+                                  int return_ms, struct why *why);
+void receiver_fini(struct receiver *receiver);
 /* Whether all partitions have come to their ends, or it was enough. */
 bool receiver_is_done(const struct receiver *receiver);
 

@@ -25,6 +25,7 @@
 #include "tools/client/client_topic.h"
 #include "tools/client/configs.h"
 #include "tools/client/sender.h"
+#include "tools/client/transactor.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
 
@@ -82,7 +83,8 @@ static enum err sender_refresh(struct sender *sender, struct why *why)
     struct arena arena = {0};
     struct metadata_response_topic *topic;
     enum err err =
-        client_topic_for(sender->client, sender->options.topic, true,
+        client_topic_for(sender->client, sender->options.topic,
+                         sender->options.transactor == NULL,
                          sender->options.partition, &arena, &topic, why);
 
     if (!err && sender->parts == NULL) {
@@ -157,7 +159,7 @@ enum err sender_open(struct client *client,
             why, ERR_INVALID, "topic \"%.*s\" has no partition %d: it has %d",
             STR_ARG(options->topic), options->partition, sender->part_count);
     }
-    if (!err && options->acks == -1) {
+    if (!err && options->acks == -1 && options->transactor == NULL) {
         int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
 
         do {
@@ -205,9 +207,10 @@ static void sender_queue(struct sender *sender, struct sender_part *part,
                          const struct sender_record *in, size_t bytes)
 {
     struct sender_item *item = ARENA_NEW(&part->arena, struct sender_item);
-    size_t count = (size_t)in->record.headers_count;
+    size_t count =
+        in->record.headers == NULL ? 0 : (size_t)in->record.headers_count;
     struct record_header *headers =
-        arena_array(&part->arena, count, sizeof(*headers));
+        count == 0 ? NULL : arena_array(&part->arena, count, sizeof(*headers));
 
     for (size_t i = 0; i < count; i++) {
         headers[i].key = arena_str(&part->arena, in->record.headers[i].key);
@@ -217,6 +220,8 @@ static void sender_queue(struct sender *sender, struct sender_part *part,
     item->record.key = arena_str(&part->arena, in->record.key);
     item->record.value = arena_str(&part->arena, in->record.value);
     item->record.headers = headers;
+    item->record.headers_encoded =
+        arena_str(&part->arena, in->record.headers_encoded);
     item->line = in->line;
     item->bytes = bytes;
     if (part->first == NULL) {
@@ -234,11 +239,12 @@ enum err sender_add(struct sender *sender, const struct sender_record *record,
                     struct why *why)
 {
     const struct batch_record *in = &record->record;
-    size_t bytes = in->key.len + in->value.len + SENDER_RECORD_BYTES;
+    size_t bytes = in->key.len + in->value.len + in->headers_encoded.len +
+                   SENDER_RECORD_BYTES;
     struct sender_part *part;
     bool alone;
 
-    for (int32_t i = 0; i < in->headers_count; i++) {
+    for (int32_t i = 0; in->headers != NULL && i < in->headers_count; i++) {
         bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
     }
     alone = bytes >= sender->batch_bytes / 2;
@@ -267,10 +273,14 @@ static enum err sender_build(const struct sender *sender,
     enum err err;
 
     options.attributes = (int16_t)sender->options.codec;
+    if (sender->options.transactor != NULL) {
+        options.attributes |= BATCH_TRANSACTIONAL;
+    }
     options.producer_id = sender->producer_id;
     options.producer_epoch = sender->producer_epoch;
     options.base_sequence = sender->producer_id < 0 ? -1 : part->sequence;
-    batch_builder_init(&builder, &part->arena, &options, 4096);
+    batch_builder_init(&builder, &part->arena, &options,
+                       MIN(part->queued_bytes, sender->batch_bytes));
     part->batch_count = 0;
     for (const struct sender_item *item = part->first; item != NULL;
          item = item->next) {
@@ -491,7 +501,9 @@ static void sender_request(struct sender *sender, int32_t node,
 {
     produce_request_init(request);
     produce_request_topic_init(topic);
-    request->transactional_id = STR_NULL;
+    request->transactional_id = sender->options.transactor == NULL
+                                    ? STR_NULL
+                                    : sender->options.transactor->id;
     request->acks = sender->options.acks;
     request->timeout_ms = EXCHANGE_TIMEOUT_MS;
     request->topic_data = topic;
@@ -523,8 +535,10 @@ static enum err sender_send(struct sender *sender, int32_t node,
     struct produce_response response;
     struct produce_request request;
     struct exchange x = {.arena = &arena};
+    /* From version 12 on, a write adds its partition to the transaction. */
+    int16_t version = sender->options.transactor == NULL ? 9 : 12;
     enum err err =
-        client_exchange(sender->client, node, &x, API_PRODUCE, 9, why);
+        client_exchange(sender->client, node, &x, API_PRODUCE, version, why);
 
     if (client_is_failover(sender->client, err)) {
         return ERR_NONE; /* nothing was sent: the batches stay */
@@ -632,12 +646,29 @@ static void sender_discard(struct sender *sender)
     }
 }
 
+/* Each transaction has a new epoch, whose sequences begin at 0. */
+static void sender_follow_transactor(struct sender *sender)
+{
+    const struct transactor *transactor = sender->options.transactor;
+
+    if (transactor == NULL || (transactor->producer_id == sender->producer_id &&
+                               transactor->epoch == sender->producer_epoch)) {
+        return;
+    }
+    sender->producer_id = transactor->producer_id;
+    sender->producer_epoch = transactor->epoch;
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        sender->parts[i].sequence = 0;
+    }
+}
+
 enum err sender_flush(struct sender *sender, struct why *why)
 {
     int64_t deadline_ms = client_now_ms() + SENDER_DELIVERY_MS;
     int64_t refused = sender->refused.count;
     enum err err = ERR_NONE;
 
+    sender_follow_transactor(sender);
     while (!err && sender->queued_bytes > 0) {
         if (sender->is_discarding) {
             sender_discard(sender);
@@ -670,6 +701,11 @@ enum err sender_flush(struct sender *sender, struct why *why)
 struct sender_refusal sender_refused(const struct sender *sender)
 {
     return sender->refused;
+}
+
+int32_t sender_partitions(const struct sender *sender)
+{
+    return sender->part_count;
 }
 
 int64_t sender_producer_id(const struct sender *sender)

@@ -11,6 +11,7 @@
 #include "wire/batch.h"
 
 struct sender;
+struct transactor;
 
 struct sender_options {
     struct str topic;  /* borrowed */
@@ -22,6 +23,9 @@ struct sender_options {
      * and the other records are written. May be NULL. */
     void (*refused)(void *arg, int64_t line, struct str reason);
     void *arg;
+    /* Writes in its transactions, with acks=all, and never creates the topic.
+     * Flush before each commit. Borrowed; NULL: none. */
+    const struct transactor *transactor;
 };
 
 struct sender_totals {
@@ -37,8 +41,8 @@ MUST_USE enum err sender_open(struct client *client,
 /* sender: NULL is accepted. */
 void sender_close(struct sender *sender);
 struct sender_record {
-    struct batch_record record; /* without headers_encoded */
-    int64_t line;               /* tells a refused record from others */
+    struct batch_record record;
+    int64_t line;      /* tells a refused record from others */
     int32_t partition; /* where a record without a key goes, modulo their
                           number; -1: by turns */
 };
@@ -64,6 +68,7 @@ struct sender_refusal {
 };
 struct sender_refusal sender_refused(const struct sender *sender);
 struct sender_totals sender_totals(const struct sender *sender);
+int32_t sender_partitions(const struct sender *sender);
 /* -1: it is not idempotent. */
 int64_t sender_producer_id(const struct sender *sender);
 

@@ -1,0 +1,28 @@
+/* clock_core.h - the time of a pipeline, by which entries of its state are due.
+ *
+ * It is the minimum over the source's partitions. In a backlog it follows the
+ * records, so windows are whole. On a quiet topic it follows the wall time, so
+ * they still close. Pure. */
+#ifndef PIPELINE_CLOCK_CORE_H
+#define PIPELINE_CLOCK_CORE_H
+
+#include "base/base.h"
+
+#define CLOCK_HELD INT64_MIN /* nothing is due */
+
+struct clock_partition {
+    int64_t newest_ms; /* its highest timestamp so far, or CLOCK_HELD */
+    bool is_at_end;    /* its last fetch has reached the high watermark */
+    int64_t asked_ms;  /* the wall time before that fetch */
+};
+
+int64_t clock_time_ms(const struct clock_partition *partitions, int32_t count,
+                      int64_t wall_ms);
+
+enum { CLOCK_WAIT_MS_MIN = 10, CLOCK_WAIT_MS_MAX = 500 };
+
+/* How long a fetch may wait if the next entry is due then. Only a fetch that
+ * begins after that time can move the clock there. */
+int clock_wait_ms(int64_t due_ms, int64_t wall_ms);
+
+#endif

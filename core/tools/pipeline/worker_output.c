@@ -1,0 +1,165 @@
+/* worker_output.c - writes the records of a pipeline, and commits them with its
+ * state and its offsets. */
+#include "tools/pipeline/worker_private.h"
+
+#include "base/mem.h"
+#include "base/murmur2.h"
+#include "tools/cli/input.h"
+#include "tools/pipeline/state_record_core.h"
+
+enum { WORKER_RECORD_BYTES = 40 }; /* beside key, value and headers, about */
+
+/* line: as worker_output_add() makes it. */
+static void worker_output_refused(void *arg, int64_t line, struct str reason)
+{
+    const struct worker_output *output = arg;
+    struct worker *worker = output->worker;
+    int32_t count = worker->source.partition_count;
+
+    sender_set_discarding(output->sender, true);
+    if (worker->err) {
+        return;
+    }
+    if (line >= 0) {
+        worker->failed_at =
+            (struct worker_place){(int32_t)(line % count), line / count};
+    }
+    worker->err = why_set(&worker->why, ERR_INVALID_RECORD,
+                          "topic \"%.*s\" rejects the output: %.*s; change the "
+                          "script or that topic",
+                          STR_ARG(output->topic), STR_ARG(reason));
+}
+
+/* The result of a call of a sender, for which a refusal is not an error. */
+static enum err worker_output_result(struct worker *worker, enum err err,
+                                     const struct why *why)
+{
+    if (err && !worker->err) {
+        return why_set(&worker->why, err, "%s", why->text);
+    }
+    return worker->err;
+}
+
+enum err worker_output_open(struct worker_output *output)
+{
+    struct worker *worker = output->worker;
+
+    return sender_open(
+        worker->client,
+        &(struct sender_options){.topic = output->topic,
+                                 .acks = -1,
+                                 .partition = -1,
+                                 .ignores_keys = true,
+                                 .refused = worker_output_refused,
+                                 .arg = output,
+                                 .transactor = &worker->transactor},
+        &output->sender, &worker->why);
+}
+
+enum err worker_output_add(struct worker_output *output,
+                           const struct batch_record *record, int32_t partition,
+                           struct worker_place cause)
+{
+    struct worker *worker = output->worker;
+    enum err err =
+        output->sender == NULL ? worker_output_open(output) : ERR_NONE;
+    struct why why;
+
+    if (err) {
+        return err;
+    }
+    if (partition < 0) {
+        partition = str_is_null(record->key)
+                        ? MAX(cause.partition, 0)
+                        : murmur2_partition(record->key,
+                                            sender_partitions(output->sender));
+    }
+    output->emitted++;
+    worker->output_bytes += record->key.len + record->value.len +
+                            record->headers_encoded.len + WORKER_RECORD_BYTES;
+    why.text[0] = '\0';
+    err = sender_add(output->sender,
+                     &(struct sender_record){
+                         .record = *record,
+                         .line = cause.offset * worker->source.partition_count +
+                                 cause.partition,
+                         .partition = partition},
+                     &why);
+    return worker_output_result(worker, err, &why);
+}
+
+bool worker_has_changes(const struct worker *worker)
+{
+    for (int32_t i = 0; i < worker->source.partition_count; i++) {
+        if (worker->source.partitions[i].position != worker->committed[i]) {
+            return true;
+        }
+    }
+    return worker->output_bytes > 0 ||
+           store_changed_bytes(worker->state.store) > 0;
+}
+
+/* Sends the last value of each changed key, and all queued records. */
+static enum err worker_flush(struct worker *worker)
+{
+    int64_t now_ms = input_now_ms();
+    struct why why = {""};
+    struct store_entry entry;
+    enum err err = ERR_NONE;
+
+    while (!err && store_take_change(worker->state.store, &entry)) {
+        struct state_record stored;
+
+        state_record_write(&entry, now_ms, &stored);
+        err = worker_output_add(worker->state_output, &stored.record, 0,
+                                WORKER_NOWHERE);
+    }
+    for (size_t i = 0; !err && i < ARRAY_COUNT(worker->outputs); i++) {
+        if (worker->outputs[i].sender != NULL) {
+            err = worker_output_result(
+                worker, sender_flush(worker->outputs[i].sender, &why), &why);
+        }
+    }
+    return err;
+}
+
+static enum err worker_end_transaction(struct worker *worker)
+{
+    const struct receiver *source = &worker->source;
+    struct member_offset *offsets =
+        mem_alloc((size_t)source->partition_count * sizeof(*offsets));
+    int32_t count = 0;
+    enum err err;
+
+    for (int32_t i = 0; i < source->partition_count; i++) {
+        if (source->partitions[i].position != worker->committed[i]) {
+            worker->committed[i] = source->partitions[i].position;
+            offsets[count++] = (struct member_offset){
+                .partition = i, .offset = worker->committed[i]};
+        }
+    }
+    err = transactor_commit(&worker->transactor, offsets, count, &worker->why);
+    mem_free(offsets);
+    return err;
+}
+
+enum err worker_commit(struct worker *worker)
+{
+    if (worker_has_changes(worker)) {
+        enum err err = worker_flush(worker);
+
+        err = err ? err : worker_end_transaction(worker);
+        if (err) {
+            return err;
+        }
+        worker->output_bytes = 0;
+        worker->committed_ms = client_now_ms();
+        worker->report.counters[WORKER_COMMITS]++;
+        worker_report_counters(worker);
+    } else if (worker->report.memory_bytes != worker_tables_bytes(worker)) {
+        worker_report_counters(worker);
+    }
+    worker->begun_ms = 0;
+    worker_report_script(worker);
+    return worker_heartbeat(worker);
+}

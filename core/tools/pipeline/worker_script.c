@@ -1,0 +1,243 @@
+/* worker_script.c - loads and calls the processor, and applies on_error. */
+#include "tools/pipeline/worker_private.h"
+
+#include "base/members.h"
+#include "base/must.h"
+#include "plugin/attach/runner.h"
+#include "plugin/route/letter_core.h"
+#include "plugin/tm/tm_log.h"
+#include "tools/cli/input.h"
+
+#include <stdlib.h>
+
+static void worker_set_variables(const struct jsontree *list,
+                                 struct arena *arena)
+{
+    for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
+        struct str value = jsontree_bytes(at, "value", arena);
+
+        if (!str_is_null(value)) {
+            (void)setenv(jsontree_bytes(at, "name", arena).ptr, value.ptr, 1);
+        }
+    }
+}
+
+static enum err worker_script_load(struct worker *worker,
+                                   const struct jsontree *given)
+{
+    struct arena *arena = &worker->arena;
+    const struct jsontree *list = jsontree_member(given, "files");
+    struct plugin_file *files =
+        arena_array(arena, members_count(list), sizeof(*files));
+    struct plugin_spec spec = {
+        .files = files,
+        .options = jsontree_bytes(given, "options", arena),
+        .topic = worker->source.topic,
+        .partitions = worker->source.partition_count,
+        .node_id = (int32_t)jsontree_number(given, "node_id"),
+        .generation = (int32_t)jsontree_number(given, "generation"),
+        .logs_load_once = true};
+
+    for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
+        files[spec.files_count++] =
+            (struct plugin_file){jsontree_bytes(at, "name", arena),
+                                 jsontree_bytes(at, "text", arena)};
+    }
+    worker_set_variables(jsontree_member(given, "variables"), arena);
+    runner_specify(ATTACHMENT_PROCESSOR,
+                   (size_t)jsontree_number(given, "memory_bytes"), &spec);
+    tm_log_divert(worker_report_log, NULL);
+    return plugin_program_new(&spec, &worker->program, &worker->why);
+}
+
+enum err worker_script_open(struct worker *worker)
+{
+    const struct jsontree *given = jsontree_member(worker->input, "processor");
+    struct processor_target *targets = arena_array(
+        &worker->arena, (size_t)worker->targets_count, sizeof(*targets));
+    struct processor_lookup *lookups = arena_array(
+        &worker->arena, (size_t)worker->lookups_count, sizeof(*lookups));
+    enum err err;
+
+    if (given->kind == JSONTREE_NULL) {
+        return ERR_NONE;
+    }
+    for (int32_t i = 0; i < worker->targets_count; i++) {
+        targets[i] = (struct processor_target){
+            worker->outputs[i].topic,
+            sender_partitions(worker->outputs[i].sender)};
+    }
+    for (int32_t i = 0; i < worker->lookups_count; i++) {
+        lookups[i] = (struct processor_lookup){
+            worker->lookups[i].receiver.topic, worker->lookups[i].store};
+    }
+    worker->on_error =
+        (enum attachment_on_error)jsontree_member(given, "on_error")->whole;
+    err = worker_script_load(worker, given);
+    if (err) {
+        return err;
+    }
+    return processor_open(
+        &(struct processor_options){.program = worker->program,
+                                    .context = &worker->context,
+                                    .targets = targets,
+                                    .lookups = lookups,
+                                    .targets_count = worker->targets_count,
+                                    .lookups_count = worker->lookups_count,
+                                    .state = worker->state.store,
+                                    .memory_bytes = worker->memory_bytes},
+        &worker->processor, &worker->why);
+}
+
+static struct worker_place worker_place_of(const struct processor_input *input)
+{
+    return (struct worker_place){input->partition, input->offset};
+}
+
+static enum err worker_add_letter(struct worker *worker,
+                                  const struct processor_input *input,
+                                  struct str reason)
+{
+    const struct jsontree *given = jsontree_member(worker->input, "processor");
+    enum plugin_hook hook =
+        input->offset < 0 ? PLUGIN_ON_DUE : PLUGIN_ON_RECORD;
+    struct letter_single single = {
+        .record = input->record,
+        .cause = {.stage = str_of(plugin_hook_name(hook)),
+                  .plugin = jsontree_member(given, "plugin")->text,
+                  .version = plugin_program_manifest(worker->program)->version,
+                  .reason = reason},
+        .topic = worker->source.topic,
+        .partition = input->partition,
+        .offset = input->offset,
+        .timestamp_ms = input->timestamp_ms,
+        .now_ms = input_now_ms(),
+        .client_id = worker->context.client_id,
+        .principal = worker->context.principal};
+    struct arena arena = {0};
+    struct batch_record letter = letter_make(&single, &arena);
+    enum err err =
+        worker_output_add(worker->letters_output, &letter,
+                          MAX(input->partition, 0), worker_place_of(input));
+
+    worker->report.counters[WORKER_DEAD_LETTERS]++;
+    arena_reset(&arena);
+    return err;
+}
+
+/* The call has left no trace, so all calls before it can be committed. */
+static enum err worker_stop_at(struct worker *worker,
+                               const struct processor_input *input,
+                               const struct processor_result *result)
+{
+    enum err err = worker_commit(worker);
+
+    if (err) {
+        return err;
+    }
+    worker_report_counters(worker);
+    worker->failed_at = worker_place_of(input);
+    return why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
+                   result->outcome == PROCESSOR_FAILED
+                       ? "; correct the script, or set on_error = "
+                         "\"dead_letter\" beside its name"
+                       : "");
+}
+
+static enum err worker_apply(struct worker *worker,
+                             const struct processor_input *input,
+                             const struct processor_result *result)
+{
+    int64_t *counters = worker->report.counters;
+    enum err err = ERR_NONE;
+
+    counters[WORKER_TIMEOUTS] += result->timeouts;
+    worker->report.has_called_script = true;
+    if (result->outcome == PROCESSOR_DONE) {
+        for (int32_t i = 0; !err && i < result->emits_count; i++) {
+            const struct processor_emit *emit = &result->emits[i];
+
+            err =
+                worker_output_add(&worker->outputs[emit->target], &emit->record,
+                                  emit->partition, worker_place_of(input));
+        }
+        return err;
+    }
+    if (result->outcome == PROCESSOR_DEAD_LETTER) {
+        return worker_add_letter(worker, input, result->reason);
+    }
+    counters[WORKER_FAILED]++;
+    worker_report_error(worker, worker_place_of(input), input->record->key,
+                        result->reason);
+    if (result->outcome == PROCESSOR_OVER_LIMIT ||
+        worker->on_error == ATTACHMENT_STOP) {
+        return worker_stop_at(worker, input, result);
+    }
+    if (worker->on_error == ATTACHMENT_DEAD_LETTER) {
+        return worker_add_letter(worker, input, result->reason);
+    }
+    counters[WORKER_SKIPPED]++;
+    return ERR_NONE;
+}
+
+static enum err worker_copy(struct worker *worker,
+                            const struct processor_input *input)
+{
+    struct batch_record copy = {.timestamp = input->timestamp_ms,
+                                .key = input->record->key,
+                                .value = input->record->value,
+                                .headers_count = input->record->headers_count,
+                                .headers_encoded = input->record->headers};
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < worker->targets_count; i++) {
+        err = worker_output_add(&worker->outputs[i], &copy, -1,
+                                worker_place_of(input));
+    }
+    return err;
+}
+
+enum err worker_script_record(struct worker *worker,
+                              const struct receiver_record *record)
+{
+    struct processor_input input = {.record = record->record,
+                                    .partition = record->partition,
+                                    .offset = record->offset,
+                                    .timestamp_ms = record->timestamp_ms};
+    struct processor_result result;
+
+    if (worker->processor == NULL) {
+        return worker_copy(worker, &input);
+    }
+    result = processor_on_record(worker->processor, &input);
+    return worker_apply(worker, &input, &result);
+}
+
+/* If the call fails, its entry takes the place of a record. */
+enum err worker_script_due(struct worker *worker)
+{
+    struct processor_result result =
+        processor_on_due(worker->processor, input_now_ms());
+    struct record record = {0};
+    struct processor_input input = {
+        .record = &record, .partition = -1, .offset = -1};
+    struct arena arena = {0};
+    struct store_entry entry;
+    enum err err;
+
+    if (result.outcome == PROCESSOR_DONE) {
+        return worker_apply(worker, &input, &result);
+    }
+    must(store_first_due(worker->state.store, &entry));
+    record.key = arena_str(&arena, entry.key);
+    record.value = entry.value;
+    input.timestamp_ms = entry.due_ms;
+    err = worker_apply(worker, &input, &result);
+    if (!err) {
+        store_set(
+            worker->state.store,
+            &(struct store_entry){.key = record.key, .due_ms = STORE_NEVER});
+    }
+    arena_reset(&arena);
+    return err;
+}

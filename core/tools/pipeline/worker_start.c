@@ -1,0 +1,144 @@
+/* worker_start.c - opens and closes the parts of a worker.
+ * server/workers/workers_input.c writes its input. */
+#include "tools/pipeline/worker_private.h"
+
+#include "base/mem.h"
+#include "io/loop/child.h"
+#include "tools/client/ask.h"
+
+volatile sig_atomic_t worker_is_stopping;
+
+static void worker_terminated(int number)
+{
+    (void)number;
+    worker_is_stopping = 1;
+}
+
+/* A terminal and `pkill` also send the broker's signals to its children. */
+static void worker_catch_signals(void)
+{
+    static const int ignored[] = {SIGINT, SIGHUP, SIGUSR1, SIGPIPE};
+
+    (void)sigaction(SIGTERM,
+                    &(struct sigaction){.sa_handler = worker_terminated}, NULL);
+    for (size_t i = 0; i < ARRAY_COUNT(ignored); i++) {
+        (void)signal(ignored[i], SIG_IGN);
+    }
+}
+
+static struct worker_table worker_table_of(struct worker *worker,
+                                           struct str topic)
+{
+    return (struct worker_table){
+        .worker = worker, .receiver.topic = topic, .store = store_new()};
+}
+
+static void worker_name_topics(struct worker *worker)
+{
+    const struct jsontree *input = worker->input;
+    struct worker_output *output = worker->outputs;
+
+    worker->source.topic = worker->context.topic;
+    for (const struct jsontree *at = jsontree_member(input, "lookups")->first;
+         at != NULL; at = at->next) {
+        worker->lookups[worker->lookups_count++] =
+            worker_table_of(worker, at->text);
+    }
+    for (const struct jsontree *at = jsontree_member(input, "targets")->first;
+         at != NULL; at = at->next) {
+        *output++ = (struct worker_output){.worker = worker, .topic = at->text};
+        worker->targets_count++;
+    }
+    output[0] = (struct worker_output){
+        .worker = worker,
+        .topic = arena_printf(&worker->arena, "%.*s" PIPELINE_STATE_SUFFIX,
+                              STR_ARG(worker->name))};
+    output[1] =
+        (struct worker_output){.worker = worker,
+                               .topic = arena_printf(&worker->arena, "%.*s.dlq",
+                                                     STR_ARG(worker->name))};
+    worker->state_output = &output[0];
+    worker->letters_output = &output[1];
+    worker->state = worker_table_of(worker, output[0].topic);
+}
+
+static void worker_read_input(struct worker *worker)
+{
+    struct arena *arena = &worker->arena;
+    const struct jsontree *input = child_enter("tidemark-worker", arena);
+    struct str name = jsontree_member(input, "name")->text;
+    struct str id =
+        arena_printf(arena, PIPELINE_ID_PREFIX "%.*s", STR_ARG(name));
+
+    worker->input = input;
+    worker->name = name;
+    worker->context = (struct plugin_context){
+        .topic = jsontree_member(input, "from")->text,
+        .client_id = id,
+        .principal = arena_printf(arena, "User:%s", id.ptr)};
+    worker->memory_bytes = (size_t)jsontree_number(input, "memory_bytes");
+    worker->suspect = (struct worker_place){
+        (int32_t)jsontree_number(input, "failed_partition"),
+        jsontree_number(input, "failed_offset")};
+    worker_name_topics(worker);
+}
+
+/* From here on, no earlier worker can commit. So this comes before the offsets
+ * and the state are read. */
+static enum err worker_fence(struct worker *worker)
+{
+    ask_as_job();
+    worker->client =
+        client_open_route(&(struct connection_route){ask_dial, mem_dupz("")},
+                          STR_LIT("the worker's broker"));
+    client_set_id(worker->client, worker->context.client_id);
+    worker->transactor =
+        (struct transactor){.client = worker->client,
+                            .id = worker->context.client_id,
+                            .topic = worker->source.topic,
+                            .timeout_ms = (int32_t)jsontree_number(
+                                worker->input, "transaction_ms")};
+    return transactor_init(&worker->transactor, &worker->why);
+}
+
+enum err worker_start(struct worker *worker)
+{
+    enum err err;
+
+    worker_catch_signals();
+    mem_keep_freed();
+    worker_read_input(worker);
+    err = worker_fence(worker);
+    err = err ? err : worker_source_open(worker);
+    err = err ? err : worker_commit(worker); /* the offsets of a first start */
+    for (int32_t i = 0; !err && i < worker->targets_count; i++) {
+        err = worker_output_open(&worker->outputs[i]);
+    }
+    err = err ? err : worker_script_open(worker);
+    if (!err && jsontree_member(worker->input, "has_state")->whole != 0) {
+        err = worker_restore_state(worker);
+    }
+    err = err ? err : worker_read_lookups(worker);
+    if (!err) {
+        worker_report_counters(worker);
+        worker_report_event("restored");
+    }
+    return err;
+}
+
+void worker_close(struct worker *worker)
+{
+    member_close(worker->member);
+    processor_close(worker->processor);
+    plugin_program_unref(worker->program);
+    for (size_t i = 0; i < ARRAY_COUNT(worker->outputs); i++) {
+        sender_close(worker->outputs[i].sender);
+    }
+    for (int32_t i = 0; i < worker->lookups_count; i++) {
+        store_free(worker->lookups[i].store);
+    }
+    store_free(worker->state.store);
+    receiver_fini(&worker->source);
+    client_close(worker->client);
+    arena_reset(&worker->arena);
+}

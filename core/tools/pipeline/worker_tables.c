@@ -1,0 +1,125 @@
+/* worker_tables.c - reads the state and the lookups into memory. */
+#include "tools/pipeline/worker_private.h"
+
+#include "base/units.h"
+#include "tools/cli/input.h"
+#include "tools/pipeline/state_record_core.h"
+
+/* A topic's history may hold keys that its later records delete. So the limit
+ * is exact only at the end, and until then this much more is allowed. */
+enum { WORKER_HISTORY_BYTES = 256 << 20 };
+
+static bool worker_table_load(const struct worker_table *table,
+                              const struct store_entry *entry)
+{
+    if (!str_is_null(entry->key)) {
+        store_load(table->store, entry);
+    }
+    return worker_tables_bytes(table->worker) <=
+           table->worker->memory_bytes + WORKER_HISTORY_BYTES;
+}
+
+static bool worker_take_state(void *arg, const struct receiver_record *record)
+{
+    struct store_entry entry = state_record_read(record->record);
+
+    return worker_table_load(arg, &entry);
+}
+
+static bool worker_take_row(void *arg, const struct receiver_record *record)
+{
+    return worker_table_load(
+        arg, &(struct store_entry){.key = record->record->key,
+                                   .value = record->record->value,
+                                   .due_ms = STORE_NEVER});
+}
+
+/* Reads each partition up to its end. One without an end gets the last stable
+ * offset of its first answer. */
+static enum err worker_table_read(struct worker_table *table)
+{
+    struct worker *worker = table->worker;
+    struct receiver *receiver = &table->receiver;
+
+    for (int wait_ms = 0; !receiver_is_done(receiver);
+         wait_ms = CLOCK_WAIT_MS_MAX) {
+        enum err err = wait_ms > 0 && worker_is_stopping
+                           ? why_set(&worker->why, ERR_CANCELLED,
+                                     "its worker has got SIGTERM")
+                           : receiver_poll(receiver, wait_ms, &worker->why);
+
+        err = err ? err : worker_heartbeat(worker);
+        if (err) {
+            return err;
+        }
+        for (int32_t i = 0; i < receiver->partition_count; i++) {
+            struct receiver_partition *part = &receiver->partitions[i];
+
+            if (part->end == RECEIVER_NO_END && part->asked_ms != 0) {
+                part->end = part->stable_end;
+            }
+        }
+    }
+    if (worker_tables_bytes(worker) > worker->memory_bytes) {
+        return why_set(
+            &worker->why, ERR_TOO_LARGE,
+            "with topic \"%.*s\", its state and lookups take more than %s: "
+            "raise `memory` of the pipeline",
+            STR_ARG(receiver->topic),
+            units_size_readable(&worker->arena, (int64_t)worker->memory_bytes));
+    }
+    return ERR_NONE;
+}
+
+static enum err worker_table_open(struct worker_table *table, receiver_cb take)
+{
+    table->receiver.take = take;
+    table->receiver.arg = table;
+    return worker_open_receiver(table->worker, &table->receiver);
+}
+
+/* A replaced leader could tell too low an end. The worker's own committed
+ * record is certainly behind all earlier state. */
+enum err worker_restore_state(struct worker *worker)
+{
+    struct batch_record mark = {.timestamp = input_now_ms(),
+                                .key = STR_LIT("")};
+    struct sender_partition_totals written;
+    enum err err =
+        worker_output_add(worker->state_output, &mark, 0, WORKER_NOWHERE);
+
+    err = err ? err : worker_commit(worker);
+    err = err ? err : worker_table_open(&worker->state, worker_take_state);
+    if (err) {
+        return err;
+    }
+    if (!sender_partition_totals(worker->state_output->sender, 0, &written) ||
+        written.first_offset < 0) {
+        return why_set(
+            &worker->why, ERR_INVALID,
+            "topic \"%s\" has moved a record of the state: remove its plugins",
+            worker->state_output->topic.ptr);
+    }
+    worker->state.receiver.partition_count = 1;
+    worker->state.receiver.partitions[0].end = written.first_offset + 1;
+    return worker_table_read(&worker->state);
+}
+
+enum err worker_read_lookups(struct worker *worker)
+{
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < worker->lookups_count; i++) {
+        struct worker_table *table = &worker->lookups[i];
+
+        if (table->receiver.partitions == NULL) {
+            err = worker_table_open(table, worker_take_row);
+        }
+        for (int32_t p = 0; p < table->receiver.partition_count; p++) {
+            table->receiver.partitions[p].end = RECEIVER_NO_END;
+            table->receiver.partitions[p].asked_ms = 0;
+        }
+        err = err ? err : worker_table_read(table);
+    }
+    return err;
+}
