@@ -3,6 +3,8 @@
 #include "base/streams.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
+#include "tools/client/client_topic.h"
+#include "tools/dlq/dlq_letter_core.h"
 #include "tools/dlq/dlq_replay.h"
 #include "tools/dlq/dlq_verb.h"
 #include "tools/plugin/shown.h"
@@ -202,6 +204,42 @@ static void dlq_job_run(struct dlq_job *job)
     }
 }
 
+/* receiver_cb. Only the letters of pipelines have this note. */
+static bool dlq_job_note_pipeline(void *arg, const struct receiver_record *in)
+{
+    *(bool *)arg = !str_is_null(dlq_letter_note(in->record, "offset"));
+    return false;
+}
+
+/* The letters of a pipeline have no topic to go back to. */
+static enum err dlq_job_refuse_pipeline(struct dlq_queue *queue,
+                                        struct why *why)
+{
+    bool is_pipeline = false;
+    struct dlq_visitor visitor = {.take = dlq_job_note_pipeline,
+                                  .arg = &is_pipeline};
+    struct metadata_response_topic *topic;
+    enum err err = ERR_NONE;
+
+    if (client_topic_for(queue->client, queue->topic, false, CLIENT_NO_LEADERS,
+                         &queue->arena, &topic,
+                         NULL) != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        return ERR_NONE;
+    }
+    for (int32_t p = 0; !err && !is_pipeline && p < queue->partitions; p++) {
+        err = dlq_queue_read(queue, p,
+                             (struct dlq_range){queue->first[p], queue->end[p]},
+                             &visitor, why);
+    }
+    return is_pipeline
+               ? why_set(
+                     why, ERR_INVALID,
+                     "the dead letters of a pipeline cannot be replayed: to "
+                     "process them, declare a pipeline with from = \"%.*s\"",
+                     STR_ARG(queue->name))
+               : err;
+}
+
 int dlq_verb_replay_sent(const struct args *args,
                          const struct jsontree *request)
 {
@@ -231,6 +269,7 @@ int dlq_verb_replay_sent(const struct args *args,
     if (dlq_queue_connect(cli, queue) &&
         cli_check(
             cli, dlq_queue_open(queue, str_of(args->operands[0]), &cli->why)) &&
+        cli_check(cli, dlq_job_refuse_pipeline(queue, &cli->why)) &&
         (request != NULL
              ? dlq_fix_open_sent(fix, cli, request, queue->topic,
                                  queue->partitions)

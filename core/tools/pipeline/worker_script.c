@@ -10,6 +10,8 @@
 
 #include <stdlib.h>
 
+enum { WORKER_SHOWN_KEY_BYTES = 80 };
+
 static void worker_set_variables(const struct jsontree *list,
                                  struct arena *arena)
 {
@@ -130,6 +132,7 @@ static enum err worker_stop_at(struct worker *worker,
                                const struct processor_input *input,
                                const struct processor_result *result)
 {
+    struct str key = input->record->key;
     enum err err = worker_commit(worker);
 
     if (err) {
@@ -137,11 +140,16 @@ static enum err worker_stop_at(struct worker *worker,
     }
     worker_report_counters(worker);
     worker->failed_at = worker_place_of(input);
-    return why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
-                   result->outcome == PROCESSOR_FAILED
-                       ? "; correct the script, or set on_error = "
-                         "\"dead_letter\" beside its name"
-                       : "");
+    err = why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
+                  result->outcome == PROCESSOR_FAILED
+                      ? "; correct the script, or set on_error = "
+                        "\"dead_letter\" beside its name"
+                      : "");
+    key.len = MIN(key.len, (size_t)WORKER_SHOWN_KEY_BYTES);
+    return input->offset < 0
+               ? why_wrap(&worker->why, err, "in on_due for the key \"%.*s\"",
+                          STR_ARG(key))
+               : err;
 }
 
 static enum err worker_apply(struct worker *worker,

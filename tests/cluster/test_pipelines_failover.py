@@ -1,0 +1,76 @@
+"""The worker of a pipeline follows its leader among three brokers."""
+import os
+import signal
+
+import pytest
+
+from cluster import until
+from network import Relay
+from pipelines import SUM, Operator, is_alive
+
+CONFIG = """
+topics = { src = { partitions = 6 }, out = { partitions = 6 } }
+pipelines = { p = { from = "src", to = "out", processor = "sum" } }"""
+
+
+def begin(cluster, path):
+    """Returns an operator at another broker than the worker's, and that one."""
+    op = Operator(path, cluster[1].data)
+    op.apply(CONFIG, sum=SUM)
+    op.send_ones(1000)
+    op.check_sums(1000)
+    cluster.wait_in_sync()
+    host = cluster.leader("src")
+    op.data = cluster.others(host)[0].data
+    assert op.status()["broker"] == host.id
+    return op, host
+
+
+@pytest.mark.parametrize("fault", ["kill", "stop", "isolate"])
+def test_another_broker_goes_on_with_the_state(new_cluster, tmp_path, fault):
+    cluster = new_cluster(network=Relay).start()
+    op, host = begin(cluster, tmp_path)
+    pid = op.pid()
+    op.send_ones(20_000)
+    if fault == "isolate":
+        cluster.network.isolate(host)
+    else:
+        getattr(host, fault)()
+    cluster.leader("src")
+    op.send_ones(1000)
+    op.read("out", 22_000)
+    until("the old worker's end", lambda: not is_alive(pid))
+    cluster.network.heal()
+    cluster.start()
+    op.send_ones(1000)
+    op.check_sums(23_000)
+
+
+def test_a_worker_that_wakes_up_late_commits_nothing(new_cluster, tmp_path):
+    cluster = new_cluster().start()
+    op, host = begin(cluster, tmp_path)
+    pid = op.pid()
+    os.kill(pid, signal.SIGSTOP)
+    op.send_ones(1000)
+    host.pause()
+    cluster.leader("src")
+    op.read("out", 2000)
+    os.kill(pid, signal.SIGCONT)
+    host.resume()
+    until("the old worker's end", lambda: not is_alive(pid))
+    op.send_ones(1000)
+    op.check_sums(3000)
+
+
+def test_the_worker_outlasts_the_other_brokers(new_cluster, tmp_path):
+    cluster = new_cluster().start()
+    op, host = begin(cluster, tmp_path)
+    op.data = host.data
+    for turn, other in enumerate(cluster.others(host), 1):
+        op.send_ones(10_000)
+        other.kill()
+        op.send_ones(10_000)
+        op.read("out", 1000 + 20_000 * turn)
+        cluster.start()
+        cluster.wait_in_sync()
+    op.check_sums(41_000)

@@ -1,0 +1,48 @@
+/* clock_core_test.c - the time of a pipeline. */
+#include "tools/pipeline/clock_core.h"
+#include "lib/fixture.h"
+
+static void the_slowest_partition_sets_the_time(void **state)
+{
+    struct clock_partition parts[] = {{.newest_ms = 700},
+                                      {.newest_ms = CLOCK_HELD}};
+
+    (void)state;
+    assert_true(clock_time_ms(parts, 2, 1000) == CLOCK_HELD);
+    parts[1].newest_ms = 300;
+    assert_int_equal(clock_time_ms(parts, 2, 1000), 300);
+    parts[1].is_at_end = true;
+    parts[1].asked_ms = 900;
+    assert_int_equal(clock_time_ms(parts, 2, 1000), 700);
+    parts[0].newest_ms = 950;
+    assert_int_equal(clock_time_ms(parts, 2, 1000), 900);
+}
+
+static void a_record_from_the_future_does_not_pass_the_wall_time(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        clock_time_ms(&(struct clock_partition){.newest_ms = INT64_MAX}, 1,
+                      1000),
+        1000);
+}
+
+static void fetches_are_short_only_around_a_due_time(void **state)
+{
+    (void)state;
+    assert_int_equal(clock_wait_ms(INT64_MAX, 5000), CLOCK_WAIT_MS_MAX);
+    assert_int_equal(clock_wait_ms(5200, 5000), 200);
+    assert_int_equal(clock_wait_ms(4900, 5000), CLOCK_WAIT_MS_MIN);
+    assert_int_equal(clock_wait_ms(INT64_MIN, 5000), CLOCK_WAIT_MS_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_slowest_partition_sets_the_time),
+        cmocka_unit_test(a_record_from_the_future_does_not_pass_the_wall_time),
+        cmocka_unit_test(fetches_are_short_only_around_a_due_time),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
