@@ -8,6 +8,7 @@
 #include "coordinator/group/coordinator_private.h"
 #include "coordinator/group/member_walk.h"
 #include "coordinator/group/pending.h"
+#include "metadata/model/pipeline_core.h"
 #include <stdio.h>
 
 enum {
@@ -47,6 +48,7 @@ enum err correct_check_group(const struct coordinator *coordinator,
     struct member_view members[CORRECT_MEMBERS_TOLD];
     uint32_t count = member_walk_sample(coordinator, group_id, members,
                                         CORRECT_MEMBERS_TOLD);
+    struct str pipeline = pipeline_of_group(group_id);
     char text[480] = "";
 
     if (err != ERR_NONE) {
@@ -54,6 +56,12 @@ enum err correct_check_group(const struct coordinator *coordinator,
     }
     if (removal_is_empty(coordinator, group_id)) {
         return ERR_NONE;
+    }
+    if (!str_is_null(pipeline)) {
+        return why_set(why, ERR_NON_EMPTY_GROUP,
+                       "pipeline \"%.*s\" is running: give it paused = true in "
+                       "the config, and apply that first",
+                       STR_ARG(pipeline));
     }
     correct_tell_members(members, count, text, sizeof(text));
     return why_set(why, ERR_NON_EMPTY_GROUP,
