@@ -121,7 +121,7 @@ void live_pipelines(struct admin_call *call)
         controller_image(call->options->controller)->pipelines;
 
     call->names_broker = false; /* only the worker's row has a "broker" */
-    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
         pipelines_write(call, all->items[i]);
     }
     admin_done(call);

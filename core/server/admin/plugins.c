@@ -32,7 +32,6 @@ static void plugins_add(struct plugins_uses *uses, struct plugins_use use)
 }
 
 static void plugins_collect(const struct topics *topics,
-                            const struct pipelines *pipelines,
                             struct plugins_uses *uses)
 {
     const struct lineup *lineup;
@@ -50,15 +49,12 @@ static void plugins_collect(const struct topics *topics,
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         struct str name = lineup->topic.len == 0 ? STR_NULL : lineup->topic;
+        const struct pipeline *pipeline =
+            pipelines_find(topics->pipelines, lineup->topic);
 
         for (int32_t i = 0; (a = lineup_at(lineup, i)) != NULL; i++) {
-            plugins_add(uses, (struct plugins_use){name, a, i, NULL});
+            plugins_add(uses, (struct plugins_use){name, a, i, pipeline});
         }
-    }
-    for (int32_t i = 0; pipelines != NULL && i < pipelines->count; i++) {
-        const struct pipeline *p = pipelines->items[i];
-
-        plugins_add(uses, (struct plugins_use){p->name, &p->processor, 0, p});
     }
 }
 
@@ -135,13 +131,11 @@ plugins_each(struct admin_call *call,
                           const struct plugins_use *use, struct runner *runner))
 {
     const struct topics *topics = &plugins_metadata(call)->topics;
-    const struct pipelines *pipelines =
-        controller_image(call->options->controller)->pipelines;
     struct plugins_uses uses = {0};
 
-    plugins_collect(topics, pipelines, &uses);
+    plugins_collect(topics, &uses);
     uses.items = arena_array(&call->arena, uses.count + 1, sizeof(*uses.items));
-    plugins_collect(topics, pipelines, &uses);
+    plugins_collect(topics, &uses);
     qsort(uses.items, uses.count, sizeof(*uses.items), plugins_compare);
     for (size_t i = 0; i < uses.count; i++) {
         const struct plugins_use *use = &uses.items[i];

@@ -8,7 +8,7 @@ void problems_find_pipelines(struct problems *problems)
     struct controller *controller = problems->options->controller;
     const struct pipelines *all = controller_image(controller)->pipelines;
 
-    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
         struct str name = all->items[i]->name;
         const struct worker_status *worker =
             workers_find(problems->options->workers, name);

@@ -175,7 +175,7 @@ bool metrics_gather_pipelines(struct metrics *m)
     const struct pipeline *pipeline;
     const struct worker_status *worker;
 
-    if (all == NULL || m->pipeline == all->count) {
+    if (m->pipeline == pipelines_count(all)) {
         return false;
     }
     pipeline = all->items[m->pipeline++];

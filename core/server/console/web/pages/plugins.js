@@ -176,7 +176,8 @@ async function sourceCard(view, name, shown, generations) {
 /** @param {View} view @param {string} name */
 async function pluginPage(view, name) {
   const generations = await query(sql`select generation, kind, version, running, put_at, by_principal,
-    (select min(topic) from plugin_attachments where plugin = name) as topic from plugins where name = ${name} order by generation desc`, view);
+    ifnull((select min(source) from pipelines where processor = ${name}), (select min(topic) from plugin_attachments where plugin = name)) as topic
+    from plugins where name = ${name} order by generation desc`, view);
   if (generations.length === 0) throw new ApiError(`the cluster has no plugin "${name}"`);
   const shown = generations.find((one) => one.generation === Number(view.query.get("generation"))) ?? generations.find((one) => one.running) ?? generations[0];
   const { generation, kind, version, topic } = shown;

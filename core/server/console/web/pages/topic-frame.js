@@ -5,7 +5,7 @@ import { addPartitions, deleteTopic, placeOf, trimTopic } from "./topic-actions.
 /** @typedef {import("../ui.js").Row} Row */
 /**
  * @typedef {Row & {name: string, partitions: number, views: Row[], hasDeadLetters: boolean, declared?: Row}} Topic
- * A row of `topics`. `declared` is the row of live.declared.
+ * A row of `topics`. `declared` is the row of live.declared. `pipeline` names the pipeline whose state or dead letters it holds.
  */
 
 /** The heading rarely changes, and each action refreshes it. */
@@ -25,7 +25,9 @@ export async function loadTopic(name, signal) {
   const [declared] = await call("live.declared", { topic: name }, { signal });
   const views = rows.filter((other) => other.view_of === name);
   const hasDeadLetters = rows.some((other) => other.name === `${name}.dlq`);
-  return { ...row, name, partitions: row.partitions, views, hasDeadLetters, declared };
+  const owner = name.replace(/\.(dlq|state)$/, "");
+  const isOwned = owner !== name && !lacks("alter") && (await call("live.pipelines", {}, { signal })).some((one) => one.name === owner);
+  return { ...row, name, partitions: row.partitions, views, hasDeadLetters, declared, pipeline: isOwned && owner };
 }
 
 /**
@@ -54,12 +56,13 @@ function tabsOf(name, active, hasDeadLetters) {
 
 /** @param {Topic} topic */
 function badgesOf(topic) {
-  const { name, declared, view_of } = topic;
+  const { name, declared, view_of, pipeline } = topic;
   const origin = name.replace(/\.dlq$/, "");
   return [
     kindBadges(topic),
     view_of && h("span.muted", "of ", link(view_of, href(["topics", view_of]))),
-    origin !== name && h("span.muted", "of ", link(origin, href(["topics", origin, "dead-letters"]))),
+    pipeline && h("span.muted", "of the pipeline ", link(pipeline, href(["pipelines", pipeline]))),
+    !pipeline && origin !== name && h("span.muted", "of ", link(origin, href(["topics", origin, "dead-letters"]))),
     declared && h("span", { title: `Declared in ${placeOf(declared.file, declared.line)}` }, badge("declared")),
   ];
 }
