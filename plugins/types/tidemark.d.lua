@@ -559,6 +559,12 @@ tm = {}
 ---@field produce fun(self: tidemark.Trial, record: table, ctx?: table): { verdict: string, reason?: string, key?: string, value?: string, headers: table<string, string>, timestamp: integer }
 ---Runs decode and on_fetch; raises if they fail.
 ---@field fetch fun(self: tidemark.Trial, record: table, ctx?: table): { verdict: string, reason?: string, key?: string, value?: string, headers: table<string, string>, timestamp: integer }
+---Runs on_record: its emits, and the reason of a dead letter.
+---@field process fun(self: tidemark.Trial, record: table): tidemark.Emit[], string?
+---Moves the clock forward, and runs the timers that are due.
+---@field advance fun(self: tidemark.Trial, ms: integer): tidemark.Emit[]
+---Sets values by key for tm.lookup.
+---@field lookup fun(self: tidemark.Trial, topic: string, rows: table)
 
 ---What test files can use.
 ---@class tidemark.t

@@ -227,3 +227,28 @@ def test_linked_code_keeps_its_warning_until_it_is_run(broker, console):
     expect(card(page, "What a plugin can do")).to_contain_text(
         "partition(key, all, available, record, ctx)")
     expect(warning).to_have_count(0)
+
+
+def test_a_processor_shows_its_emits_and_timers(broker, raw, console):
+    topic = unique("clicks")
+    calls.create(raw, topic, 1)
+    calls.append(raw, topic, batch([HTML.encode()], key=[b"ada"]))
+    page = console(broker, route("playground", topic=topic))
+    page.get_by_label("Start from an example").select_option(
+        label="Count in windows, in a pipeline")
+    expect(page.locator(".change .badge")).to_have_text(["1 emit", "no emit"])
+    expect(change(page, "timer")).to_contain_text('{"count":1}')
+
+    write(page, """return { api = 1, needs = { "state" },
+      on_record = function(record)
+        for _ = 1, 12 do tm.emit { topic = "copies" } end
+        tm.state.set("k", tm.lookup("users", record.key) or 1, 0)
+      end,
+      on_due = function(key) tm.state.set(key, 1, 1 << 62) end }""")
+    expect(page.get_by_text("the first 1000 timers")).to_be_visible()
+    page.get_by_role("button", name="Emitted 1").click()
+    expect(change(page, "12 emits")).to_contain_text("and 2 more emits")
+    expect(page.locator(".change .after").first).to_contain_text(HTML)
+    page.get_by_role("button", name="Use this plugin").click()
+    expect(page.locator("dialog .code-block")).to_contain_text(
+        'to = { "copies" }, lookup = { "users" }, processor = "count-keys"')

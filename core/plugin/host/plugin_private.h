@@ -74,8 +74,8 @@ void plugin_warn(struct plugin *plugin, const char *text);
 void plugin_check_verdict(struct plugin *plugin, bool is_returned);
 
 /* The end of messages for scripts that try one of these. */
-#define PLUGIN_NO_ROUTING   "sending a record to another topic is not supported"
-#define PLUGIN_NO_SPLITTING "splitting a record into several is not supported"
+#define PLUGIN_NO_ROUTING   "sending a record to another topic needs a pipeline"
+#define PLUGIN_NO_SPLITTING "splitting a record into several needs a pipeline"
 
 #define PLUGIN_ZERO_INDEX                                                      \
     "a list of partitions has no index 0, because Lua counts from 1: add 1, "  \

@@ -238,9 +238,19 @@ static int plugin_record_index(lua_State *lua)
     return 1;
 }
 
+const char *plugin_record_read_only(bool is_processor)
+{
+    return is_processor ? "a record is read-only; tm.emit { value = ... } "
+                          "writes a changed copy"
+                        : "a record is read-only; a serializer changes it by "
+                          "returning the new value, or a table such as { value "
+                          "= ..., headers = ... }";
+}
+
 static int plugin_record_assign(lua_State *lua)
 {
-    return luaL_error(lua, PLUGIN_RECORD_READ_ONLY);
+    return luaL_error(lua, "%s",
+                      plugin_record_read_only(tm_host_of(lua)->call != NULL));
 }
 
 /* __tostring: key, headers and value. */

@@ -32,9 +32,7 @@ extern const struct plugin_record_field plugin_record_fields[];
 extern const struct tm_function plugin_record_methods[];
 
 /* The message for a script that assigns to a record. */
-#define PLUGIN_RECORD_READ_ONLY                                                \
-    "a record is read-only; a serializer changes it by returning the new "     \
-    "value, or a table such as { value = ..., headers = ... }"
+const char *plugin_record_read_only(bool is_processor);
 
 /* Explains that a record has no such field, in why. Returns false if it has. */
 bool plugin_record_lacks(const char *name, struct why *why);

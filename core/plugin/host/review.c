@@ -51,12 +51,16 @@ static void review_record(const struct review *r)
         return;
     }
     if (is_assigned && review_is(r, 2, "")) {
-        complaint_add(r->errors, r->place, NULL, PLUGIN_RECORD_READ_ONLY);
+        complaint_add(
+            r->errors, r->place, NULL, "%s",
+            plugin_record_read_only(r->manifest->kind_id == PLUGIN_PROCESSOR));
     } else if (is_assigned && review_is(r, 1, "headers")) {
         complaint_add(r->warnings, r->place, NULL,
                       "record.headers is a copy, so this has no effect; change "
-                      "`local headers = record.headers`, and return "
-                      "{ headers = headers }");
+                      "`local headers = record.headers`, and %s "
+                      "{ headers = headers }",
+                      r->manifest->kind_id == PLUGIN_PROCESSOR ? "call tm.emit"
+                                                               : "return");
     } else if (!review_is(r, 1, "?") &&
                plugin_record_lacks(r->parts[1], &why)) {
         complaint_add(r->warnings, r->place, NULL, "%s", why.text);
@@ -102,11 +106,34 @@ static void review_needs(const struct review *r)
     }
 }
 
+/* Complains if a plugin of another kind uses a function of processors. */
+static bool review_needs_processor(const struct review *r)
+{
+    if (r->manifest->kind_id == PLUGIN_PROCESSOR ||
+        !(review_is(r, 1, "emit") || review_is(r, 1, "lookup") ||
+          review_is(r, 1, "state"))) {
+        return false;
+    }
+    complaint_add(r->is_library ? r->warnings : r->errors, r->place, NULL,
+                  "tm.%s " TM_ONLY_PROCESSORS ", but this plugin is %s",
+                  r->parts[1], plugin_kind_phrase(r->manifest->kind_id));
+    return true;
+}
+
 static void review_verdict(const struct review *r)
 {
     for (size_t i = 0; i < tm_verdict.count; i++) {
-        if (r->access == NAMES_DISCARDED &&
-            review_is(r, 1, tm_verdict.functions[i].name)) {
+        if (!review_is(r, 1, tm_verdict.functions[i].name)) {
+            continue;
+        }
+        if (r->manifest->kind_id == PLUGIN_PROCESSOR &&
+            !review_is(r, 1, "dead_letter")) {
+            complaint_add(r->is_library ? r->warnings : r->errors, r->place,
+                          NULL,
+                          "a processor cannot return tm.%s(): return nothing, "
+                          "or tm.dead_letter()",
+                          r->parts[1]);
+        } else if (r->access == NAMES_DISCARDED) {
             complaint_add(r->warnings, r->place, NULL,
                           "tm.%s() has no effect unless it is returned; write "
                           "`return tm.%s(...)`",
@@ -129,7 +156,7 @@ static void review_use(struct review *r, const struct names_use *use)
         review_record(r);
     } else if (vm_run(&r->vm, review_look_up, r, &why) == ERR_INVALID) {
         complaint_add(r->errors, r->place, NULL, "%s", why.text);
-    } else if (review_is(r, 0, "tm")) {
+    } else if (review_is(r, 0, "tm") && !review_needs_processor(r)) {
         review_needs(r);
         review_verdict(r);
     }

@@ -38,6 +38,7 @@ struct trial {
     size_t cases;
     struct arena arena; /* of one record */
     struct plugin *plugins[TRIAL_PLUGINS_MAX];
+    struct trial_processor processors[TRIAL_PLUGINS_MAX];
     size_t count;
 };
 
@@ -74,6 +75,7 @@ static const char trial_plugin_name[] = "plugin";
 /* The userdata of t.plugin(). */
 struct trial_plugin {
     struct plugin *plugin;
+    struct trial_processor *processor;
 };
 
 /* Pushes the plugin with the options of the table at 1. */
@@ -111,6 +113,7 @@ static int trial_plugin(lua_State *lua)
     if (err) {
         return luaL_error(lua, "%s", why.text);
     }
+    kept->processor = &trial->processors[trial->count];
     trial->plugins[trial->count++] = kept->plugin;
     return 1;
 }
@@ -219,6 +222,21 @@ struct plugin *trial_check_plugin(lua_State *lua, enum plugin_kind kind)
                    plugin_kind_phrase(kind), plugin_kind_phrase(own));
     }
     return it->plugin;
+}
+
+struct trial_processor *trial_check_processor(lua_State *lua)
+{
+    struct plugin *plugin = trial_check_plugin(lua, PLUGIN_PROCESSOR);
+    const struct trial_plugin *it = lua_touserdata(lua, 1);
+    const struct plugin_context context = {
+        .topic = trial_of(lua)->spec->plugin.topic};
+    struct why why;
+
+    if (it->processor->run.processor == NULL &&
+        dry_run_open(&it->processor->run, plugin->program, &context, &why)) {
+        luaL_error(lua, "%s", why.text);
+    }
+    return it->processor;
 }
 
 struct arena *trial_read_record(lua_State *lua, int ctx,
@@ -403,6 +421,13 @@ const struct tm_function trial_functions[] = {
     {NULL, NULL, NULL, NULL},
 };
 
+static const luaL_Reg trial_methods[] = {
+    {"partition", trial_partition}, {"assign", trial_assign},
+    {"produce", trial_produce},     {"fetch", trial_fetch},
+    {"process", trial_process},     {"advance", trial_advance},
+    {"lookup", trial_lookup},       {NULL, NULL},
+};
+
 static int trial_run_file(lua_State *lua)
 {
     struct trial *trial = lua_touserdata(lua, 1);
@@ -418,14 +443,7 @@ static int trial_run_file(lua_State *lua)
     lua_setglobal(lua, "t");
     luaL_newmetatable(lua, trial_plugin_name);
     lua_newtable(lua);
-    lua_pushcfunction(lua, trial_partition);
-    lua_setfield(lua, -2, "partition");
-    lua_pushcfunction(lua, trial_assign);
-    lua_setfield(lua, -2, "assign");
-    lua_pushcfunction(lua, trial_produce);
-    lua_setfield(lua, -2, "produce");
-    lua_pushcfunction(lua, trial_fetch);
-    lua_setfield(lua, -2, "fetch");
+    luaL_setfuncs(lua, trial_methods, 0);
     lua_setfield(lua, -2, "__index");
     lua_pushboolean(lua, 0);
     lua_setfield(lua, -2, "__metatable");
@@ -461,6 +479,8 @@ enum err trial_run(const struct trial_spec *spec,
     }
     while (trial->count > 0) {
         plugin_close(trial->plugins[--trial->count]);
+        dry_run_close(&trial->processors[trial->count].run);
+        arena_reset(&trial->processors[trial->count].arena);
     }
     tm_shared_unref(trial->host.shared);
     tm_host_fini(&trial->host);

@@ -3,6 +3,7 @@
 #ifndef PLUGIN_TRIAL_PRIVATE_H
 #define PLUGIN_TRIAL_PRIVATE_H
 
+#include "plugin/host/dry_run.h"
 #include "plugin/host/trial.h"
 #include <lua.h>
 
@@ -16,5 +17,19 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
 /* plugin:produce(record [, ctx]) and plugin:fetch(record [, ctx]) */
 int trial_produce(lua_State *lua);
 int trial_fetch(lua_State *lua);
+
+struct trial_processor {
+    struct dry_run run;
+    struct arena arena; /* for the names of its lookups */
+    int64_t clock_ms;
+    int64_t offset; /* of the next record */
+};
+
+/* The processor at index 1, opened. Raises if the plugin is of another kind. */
+struct trial_processor *trial_check_processor(lua_State *lua);
+/* plugin:process(record), plugin:advance(ms) and plugin:lookup(topic, rows) */
+int trial_process(lua_State *lua);
+int trial_advance(lua_State *lua);
+int trial_lookup(lua_State *lua);
 
 #endif

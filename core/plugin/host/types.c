@@ -299,6 +299,16 @@ struct str types_text(struct arena *arena)
                 "Runs on_produce and encode; raises if they fail.");
     types_field(&out, "fetch", TYPES_SERIALIZE,
                 "Runs decode and on_fetch; raises if they fail.");
+    types_field(
+        &out, "process",
+        "fun(self: tidemark.Trial, record: table): tidemark.Emit[], string?",
+        "Runs on_record: its emits, and the reason of a dead letter.");
+    types_field(&out, "advance",
+                "fun(self: tidemark.Trial, ms: integer): tidemark.Emit[]",
+                "Moves the clock forward, and runs the timers that are due.");
+    types_field(&out, "lookup",
+                "fun(self: tidemark.Trial, topic: string, rows: table)",
+                "Sets values by key for tm.lookup.");
     types_class(&out, "t", "What test files can use.");
     types_functions(&out, arena, trial_functions);
     types_add(&out, "t = {}\n");

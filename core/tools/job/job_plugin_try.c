@@ -5,6 +5,8 @@
 #include "tools/job/job_private.h"
 
 #include "tools/cli/cli.h"
+#include "tools/plugin/decide_processor.h"
+#include "tools/plugin/emits.h"
 #include "tools/plugin/kit_sent.h"
 #include "tools/plugin/latest.h"
 #include "tools/plugin/shown.h"
@@ -22,6 +24,7 @@ struct try_job {
     int64_t offset;                    /* of that record */
     enum err err;                      /* of decide_add() */
     struct why why;
+    bool is_stopped;
 };
 
 /* decide.take */
@@ -29,20 +32,24 @@ static void try_print(void *arg, const struct decision *decision)
 {
     struct try_job *job = arg;
     struct json row = JSON_BEGIN(stdout, JSON_NONE);
-    struct json before;
 
-    if (job->decide.serializers_count > 0) {
+    if (job->decide.processor != NULL) {
+        emits_write_call(&row, decision, true);
+    } else if (job->decide.serializers_count > 0) {
         shown_result(&row, &job->decide, decision, SHOWN_FOR_PAGES_BYTES);
     } else {
         shown_placement(&row, decision, SHOWN_FOR_PAGES_BYTES);
     }
     JSON_ADD(&row, JSON_NUMBER("ns", job->decide.spent_ns));
-    before = jsonwrite_object(&row, "before");
-    JSON_ADD(&before, JSON_NUMBER("partition", decision->from),
-             JSON_NUMBER("offset", job->offset),
-             JSON_NUMBER("timestamp", job->before->timestamp));
-    shown_record(&before, job->before, SHOWN_FOR_PAGES_BYTES);
-    jsonwrite_end(&before);
+    if (!decision->is_timer) {
+        struct json before = jsonwrite_object(&row, "before");
+
+        JSON_ADD(&before, JSON_NUMBER("partition", decision->from),
+                 JSON_NUMBER("offset", job->offset),
+                 JSON_NUMBER("timestamp", job->before->timestamp));
+        shown_record(&before, job->before, SHOWN_FOR_PAGES_BYTES);
+        jsonwrite_end(&before);
+    }
     tryout_write_log(&row, &job->tryout);
     jsonwrite_end_row(&row);
 }
@@ -60,15 +67,38 @@ static bool try_take(void *arg, const struct receiver_record *in)
 
     job->tryout.overruns = job->decide.overruns;
     if (!tryout_admit(&job->tryout, in->record)) {
+        job->is_stopped = true;
         return false;
     }
     job->before = &record;
     job->offset = in->offset;
     job->decide.spent_ns = 0;
-    job->err = decide_add(&job->decide, &record, in->partition,
-                          job->decide.records + 1, &job->why);
+    job->err = decide_add(
+        &job->decide, &record, in->partition,
+        job->decide.processor != NULL ? in->offset : job->decide.records + 1,
+        &job->why);
     job->before = NULL;
     return !job->err;
+}
+
+static void try_run_timers(struct try_job *job)
+{
+    for (int i = 0; decide_processor_has_timer(&job->decide); i++) {
+        if (i == TRYOUT_RECORDS_MAX) {
+            JSON_ROW(stdout,
+                     JSON_TEXT("stopped",
+                               arena_printf(&job->kit.arena,
+                                            "only the first %d timers were run",
+                                            i)));
+            return;
+        }
+        job->tryout.overruns = job->decide.overruns;
+        if (!tryout_admit(&job->tryout, &(struct record){0})) {
+            return;
+        }
+        job->decide.spent_ns = 0;
+        decide_processor_run_timer(&job->decide);
+    }
 }
 
 static enum err try_start(struct try_job *job, const struct jsontree *request,
@@ -113,6 +143,9 @@ static enum err try_run(struct try_job *job, const struct jsontree *request,
               : latest_place(receiver, topic, last, true, &job->kit.arena, why);
     while (!err && !receiver_is_done(receiver)) {
         err = receiver_poll(receiver, TRY_WAIT_MS, why);
+    }
+    if (!err && !job->err && !job->is_stopped) {
+        try_run_timers(job);
     }
     return job->err ? why_set(why, job->err, "%s", job->why.text) : err;
 }

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/murmur2.h"
 #include "tools/plugin/decide.h"
+#include "tools/plugin/decide_processor.h"
 #include "plugin/host/trial.h"
 #include <time.h>
 
@@ -76,6 +77,9 @@ enum err decide_add(struct decide *decide, const struct batch_record *record,
         partition = str_is_null(record->key)
                         ? decide->turn
                         : murmur2_partition(record->key, decide->partitions);
+    }
+    if (decide->processor != NULL) {
+        return decide_processor_add(decide, record, partition, line, why);
     }
     item = &decide->items[decide->count++];
     item->record = decide_copy(&decide->arena, record);
@@ -505,6 +509,7 @@ enum err decide_flush(struct decide *decide, struct why *why)
 void decide_free(struct decide *decide)
 {
     arena_reset(&decide->arena);
+    dry_run_close(&decide->dry_run);
     mem_free(decide->items);
     mem_free((void *)decide->lanes);
 }

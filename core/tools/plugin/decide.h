@@ -10,6 +10,7 @@
 #include "tools/plugin/topic_checks.h"
 #include "metadata/model/lineup_core.h"
 #include "plugin/host/chain.h"
+#include "plugin/host/dry_run.h"
 #include "plugin/view/topic_view_core.h"
 
 enum { DECIDE_RECORDS_MAX = 1000, DECIDE_PARTITIONS_MAX = 100000 };
@@ -34,7 +35,11 @@ struct decision {
     int32_t to;      /* the same, unless the plugin names another */
     const char *why; /* the plugin failed; NULL: it did not */
     enum chain_fate fate;
-    const char *reason; /* NULL: none */
+    const char *reason;                 /* NULL: none */
+    const struct processor_emit *emits; /* of a processor */
+    int32_t emits_count;
+    bool is_timer; /* the call was on_due, for `key` at due_ms */
+    int64_t due_ms;
     /* The rest is set for serializers. */
     struct batch_record result; /* what a consumer gets; headers are encoded */
     size_t stored_bytes;        /* of the value */
@@ -53,6 +58,7 @@ struct decide {
     struct decide_plugin serializers[LINEUP_SERIALIZERS_MAX];
     int32_t serializers_count;
     struct decide_plugin partitioner; /* its plugin may be NULL */
+    struct plugin_program *processor; /* runs alone; NULL: none */
     bool is_strict;                   /* as in struct plugin_batch */
     bool is_declared; /* the settings are the config's, and not made up */
     /* Borrowed; NULL: none. The serializers are this view's: records are only
@@ -72,12 +78,15 @@ struct decide {
     int64_t moved;      /* ... and how many go to another partition ... */
     int64_t spent_ns;   /* ... in this time, that of the plugin alone */
     int64_t overruns;   /* out: how often a plugin ran out of time or memory */
-    struct arena arena; /* private from here on: of what is queued */
+    size_t state_bytes; /* out: the peak of a processor's state */
+    bool has_timers_left;       /* out: on_due kept setting new timers */
+    struct arena arena;         /* private from here on: of what is queued */
     struct decide_item *items;  /* from mem_, as are the lanes */
     struct decide_item **lanes; /* the last record of each partition */
     int32_t count;
     size_t bytes;
     int32_t turn;
+    struct dry_run dry_run;
 };
 
 /* partition: that the client chose; -1: by key, or by turns.

@@ -110,6 +110,8 @@ void kit_hand_over(const struct kit *kit, struct decide *decide)
 
     if (manifest->kind_id == PLUGIN_SERIALIZER) {
         decide->serializers[decide->serializers_count++] = plugin;
+    } else if (manifest->kind_id == PLUGIN_PROCESSOR) {
+        decide->processor = kit->program;
     } else {
         decide->partitioner = plugin;
     }

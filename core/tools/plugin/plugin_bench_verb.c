@@ -8,6 +8,8 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/input.h"
 #include "tools/cli/print.h"
+#include "tools/plugin/decide_processor.h"
+#include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
 #include "tools/plugin/plugin_verb.h"
@@ -23,6 +25,7 @@ enum { BENCH_ROUNDS_MAX = 200, BENCH_MS = 1000 };
 struct bench_job {
     struct cli cli;
     struct decide decide;
+    struct emits emits;
     struct verdicts verdicts;
     int round;            /* only the first one is counted */
     enum input_form form; /* of the lines, as the first round found it */
@@ -43,11 +46,17 @@ static void bench_take(void *arg, const struct decision *decision)
     if (job->round > 0) {
         return;
     }
+    emits_count(&job->emits, decision);
     verdicts_add(&job->verdicts, decision);
     job->from[decision->from]++;
     job->to[decision->to] +=
         job->decide.serializers_count > 0 || decision->fate == CHAIN_KEEP;
-    if (decision->why != NULL && job->first_error.text[0] == '\0') {
+    if (decision->why == NULL || job->first_error.text[0] != '\0') {
+        return;
+    }
+    if (decision->is_timer) {
+        why_set(&job->first_error, ERR_INVALID, "a timer: %s", decision->why);
+    } else {
         why_set(&job->first_error, ERR_INVALID, "line %" PRId64 ": %s",
                 decision->line, decision->why);
     }
@@ -88,6 +97,7 @@ static enum err bench_round(struct bench_job *job, int fd, struct why *why)
                        args_value(job->cli.args, "input"), input.lines.number);
     } else {
         err = decide_flush(&job->decide, why);
+        decide_processor_finish(&job->decide);
     }
     job->form = input.form;
     input_free(&input);
@@ -139,6 +149,14 @@ static void bench_print_json(const struct bench_job *job, size_t memory)
         JSON_NUMBER("memory_bytes", memory));
     struct json list;
 
+    if (job->decide.processor != NULL) {
+        emits_write_counts(&row, &job->emits);
+        JSON_ADD(&row,
+                 JSON_WORD("error",
+                           job->failed == 0 ? NULL : job->first_error.text));
+        jsonwrite_end_row(&row);
+        return;
+    }
     if (has_serializers) {
         verdicts_write_json(&row, &job->verdicts, job->first_error.text);
         jsonwrite_end_row(&row);
@@ -159,7 +177,18 @@ static void bench_print_json(const struct bench_job *job, size_t memory)
     jsonwrite_end_row(&row);
 }
 
-static void bench_print(const struct bench_job *job, struct arena *arena,
+static void bench_print_failure(const struct bench_job *job,
+                                struct arena *arena)
+{
+    if (job->failed > 0) {
+        printf("%s failed, the first one at ",
+               print_number(arena, job->failed).ptr);
+        print_field(stdout, str_of(job->first_error.text));
+        fputc('\n', stdout);
+    }
+}
+
+static void bench_print(struct bench_job *job, struct arena *arena,
                         size_t memory)
 {
     struct print_table table = {
@@ -170,6 +199,11 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
     printf("%s records: %.0f ns each, with %s KiB of memory\n",
            print_number(arena, job->records).ptr, job->record_ns,
            print_number(arena, (int64_t)(memory + 1023) / 1024).ptr);
+    if (job->decide.processor != NULL) {
+        emits_end(&job->emits, &job->decide, stdout);
+        bench_print_failure(job, arena);
+        return;
+    }
     if (job->decide.serializers_count > 0) {
         verdicts_print(&job->verdicts, job->first_error.text, arena);
         return;
@@ -178,12 +212,7 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
            print_number(arena, job->moved).ptr,
            100.0 * (double)job->moved / (double)job->records);
     verdicts_print_refused(&job->verdicts, arena);
-    if (job->failed > 0) {
-        printf("%s failed, the first one at ",
-               print_number(arena, job->failed).ptr);
-        print_field(stdout, str_of(job->first_error.text));
-        fputc('\n', stdout);
-    }
+    bench_print_failure(job, arena);
     fputc('\n', stdout);
     for (int32_t i = 0; i < job->decide.partitions; i++) {
         print_table_add(&table,
@@ -216,7 +245,7 @@ static enum err bench_run(struct bench_job *job, const struct kit_chain *chain,
     err = bench_rounds(job, fd, why);
     close(fd);
     if (!err && !client_stop) {
-        size_t memory = 0;
+        size_t memory = job->decide.state_bytes;
 
         for (int32_t i = 0; i < chain->count; i++) {
             memory += plugin_memory_bytes(chain->kits[i].plugin);

@@ -54,7 +54,8 @@
     }
 
 static const struct args_option plugin_new_options[] = {
-    {"kind", "KIND", "partitioner (default), serializer, view or assignor"},
+    {"kind", "KIND",
+     "partitioner (default), serializer, view, assignor\nor processor"},
     CLI_IGNORED_PROFILE,
 };
 
@@ -176,7 +177,8 @@ static const struct args_command plugin_table[] = {
               "input is a\nrecord, as for `tidemark produce`. Exits with 1 "
               "when the plugin fails for one.\nFor an assignor, it shows the "
               "plan for a group. Without FILE, it runs all\nplugins that the "
-              "config declares for --topic.",
+              "config declares for --topic. For a processor, it shows "
+              "the\nemits, and runs the timers at the end.",
      .example = "echo '{\"country\":\"de\"}' | tidemark plugin run "
                 "plugins/by-country.lua",
      OPTIONS(plugin_run_options),
@@ -198,7 +200,8 @@ static const struct args_command plugin_table[] = {
               "topic. Prints\nhow many it would move, change or refuse. "
               "For an assignor, it prints the\nplan for the members and lag of "
               "--group. Changes nothing. A plugin that the\nconfig declares "
-              "there has its options; without FILE, all such plugins run.",
+              "there has its options; without FILE, all such plugins run.\nFor "
+              "a processor, it prints the emits.",
      .example = "tidemark plugin replay plugins/by-country.lua --topic orders "
                 "--last 100000",
      OPTIONS(plugin_replay_options),

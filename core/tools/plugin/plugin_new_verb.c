@@ -178,11 +178,10 @@ int plugin_verb_new(const struct args *args)
     struct cli cli = {.args = args};
 
     if (!plugin_templates_find(kind == NULL ? "partitioner" : kind, &start)) {
-        cli_misuse(
-            &cli,
-            "--kind: expected partitioner, serializer, view or assignor, got "
-            "\"%s\"",
-            kind);
+        cli_misuse(&cli,
+                   "--kind: expected partitioner, serializer, view, assignor "
+                   "or processor, got \"%s\"",
+                   kind);
         return cli_end(&cli);
     }
     if (!plugin_new_is_name(name)) {

@@ -7,6 +7,8 @@
 #include "base/map.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
+#include "tools/plugin/decide_processor.h"
+#include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
 #include "tools/plugin/latest.h"
@@ -32,6 +34,7 @@ struct replay_job {
     struct receiver receiver;
     struct kit_chain chain;
     struct decide decide;
+    struct emits emits;
     struct verdicts verdicts;
     struct map moves; /* by the bytes of from and to */
     struct arena arena;
@@ -48,6 +51,10 @@ static void replay_count(void *arg, const struct decision *decision)
     struct str key = str_sub(pair, sizeof(pair));
     struct replay_move *move;
 
+    if (job->decide.processor != NULL) {
+        emits_take(&job->emits, decision);
+        return;
+    }
     verdicts_add(&job->verdicts, decision);
     if (decision->why != NULL && job->first_error.text[0] == '\0') {
         why_set(&job->first_error, ERR_INVALID,
@@ -230,10 +237,17 @@ static void replay_topic(struct replay_job *job, int64_t last)
               : latest_place(&job->receiver, topic, last, false, &job->arena,
                              &cli->why);
     err = err ? err : replay_read(job, &cli->why);
-    if (client_stop || cli_check(cli, err)) {
-        (args_has(cli->args, "json") ? replay_print_json : replay_print)(job);
-        cli_take_code(cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
+    emits_flush(&job->emits);
+    if (!client_stop && !cli_check(cli, err)) {
+        return;
     }
+    if (job->decide.processor != NULL) {
+        decide_processor_finish(&job->decide);
+        emits_end(&job->emits, &job->decide, stdout);
+    } else {
+        (args_has(cli->args, "json") ? replay_print_json : replay_print)(job);
+    }
+    cli_take_code(cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
 }
 
 /* With the client open. */
@@ -263,6 +277,7 @@ int plugin_verb_replay(const struct args *args)
         .chain = {.topic = str_of(args_value(args, "topic")),
                   .group = str_of(args_value(args, "group")),
                   .may_skip_config = true},
+        .emits = {.is_json = args_has(args, "json"), .is_of_topic = true},
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = replay_count}};
     bool is_of_group = args_has(args, "group");
     int64_t last;

@@ -7,26 +7,23 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/input.h"
 #include "tools/cli/print.h"
+#include "tools/plugin/decide_processor.h"
+#include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
 #include "tools/plugin/plugin_verb.h"
 #include "tools/plugin/shown.h"
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
-#include "plugin/lua/value.h"
 #include <inttypes.h>
 #include <stdio.h>
 
-enum {
-    RUN_ROWS_MAX = 1000,
-    RUN_TEXT_BYTES = 30,
-    RUN_RESULT_BYTES = 200,
-    RUN_LINGER_MS = 5
-};
+enum { RUN_ROWS_MAX = 1000, RUN_LINGER_MS = 5 };
 
 struct run_job {
     struct cli cli;
     struct decide decide;
+    struct emits emits;
     struct input input;
     struct print_table table;
     struct arena arena; /* of its rows */
@@ -34,24 +31,6 @@ struct run_job {
     int64_t *counts; /* of the records that each partition would store */
     bool json;
 };
-
-/* A text as a cell: short, on one line. */
-static struct str run_cell(struct arena *arena, struct str text,
-                           size_t bytes_max)
-{
-    size_t bytes = MIN(text.len, bytes_max);
-
-    if (str_is_null(text)) {
-        return STR_LIT("-");
-    }
-    while (bytes < text.len && bytes > 0 &&
-           ((uint8_t)text.ptr[bytes] & 0xc0) == 0x80) {
-        bytes--; /* not within a character */
-    }
-    return arena_printf(arena, "%s%s",
-                        value_escape(arena, str_sub(text.ptr, bytes)).ptr,
-                        bytes < text.len ? "..." : "");
-}
 
 static const char *run_note(struct arena *arena,
                             const struct decision *decision)
@@ -81,36 +60,14 @@ static void run_take_placement(struct run_job *job,
     print_table_add(
         &job->table,
         (struct str[]){arena_printf(arena, "%" PRId64, decision->line),
-                       run_cell(arena, decision->key, RUN_TEXT_BYTES),
-                       run_cell(arena, decision->value, RUN_TEXT_BYTES),
+                       shown_cell(arena, decision->key, SHOWN_TEXT_BYTES),
+                       shown_cell(arena, decision->value, SHOWN_TEXT_BYTES),
                        arena_printf(arena, "%" PRId32, decision->from),
                        decision->fate != CHAIN_KEEP
                            ? STR_LIT("-")
                            : arena_printf(arena, "%" PRId32, decision->to),
                        arena_str(arena, str_of(run_note(arena, decision)))});
     job->rows++;
-}
-
-/* "a=1, b=2" */
-static struct str run_headers(struct arena *arena,
-                              const struct batch_record *record)
-{
-    struct str out = STR_LIT("none");
-    struct record_header header;
-    struct reader r;
-
-    reader_init(&r, record->headers_encoded.ptr, record->headers_encoded.len);
-    for (int32_t i = 0;
-         i < record->headers_count && record_header_next(&r, &header); i++) {
-        if (out.len > RUN_RESULT_BYTES) {
-            return arena_printf(arena, "%s, ...", out.ptr);
-        }
-        out = arena_printf(arena, "%s%s%s=%s", i == 0 ? "" : out.ptr,
-                           i == 0 ? "" : ", ",
-                           run_cell(arena, header.key, RUN_RESULT_BYTES).ptr,
-                           run_cell(arena, header.value, RUN_RESULT_BYTES).ptr);
-    }
-    return out;
 }
 
 /* Adds "label: text" to a list with semicolons. */
@@ -132,18 +89,20 @@ static struct str run_result(struct run_job *job,
     struct str out = arena_str(arena, str_of(reason == NULL ? "" : reason));
 
     if (decision->is_changed[DECIDE_VALUE]) {
-        out = run_join(arena, out, out.len > 0 ? "value: " : "",
-                       run_cell(arena, result->value, RUN_RESULT_BYTES).ptr);
+        out =
+            run_join(arena, out, out.len > 0 ? "value: " : "",
+                     shown_cell(arena, result->value, SHOWN_RESULT_BYTES).ptr);
     }
     if (decision->is_changed[DECIDE_KEY]) {
         out = run_join(arena, out, "key: ",
-                       run_cell(arena, result->key, RUN_RESULT_BYTES).ptr);
+                       shown_cell(arena, result->key, SHOWN_RESULT_BYTES).ptr);
     }
     if (shown_needs_key_change(&job->decide, decision)) {
         out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
     }
     if (decision->is_changed[DECIDE_HEADERS]) {
-        out = run_join(arena, out, "headers: ", run_headers(arena, result).ptr);
+        out =
+            run_join(arena, out, "headers: ", shown_headers(arena, result).ptr);
     }
     if (decision->is_changed[DECIDE_TIMESTAMP]) {
         out = run_join(arena, out, "timestamp: ",
@@ -169,8 +128,8 @@ static void run_take_verdict(struct run_job *job,
         return;
     }
     cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
-    cells[count++] = run_cell(arena, decision->key, RUN_TEXT_BYTES);
-    cells[count++] = run_cell(arena, decision->value, RUN_TEXT_BYTES);
+    cells[count++] = shown_cell(arena, decision->key, SHOWN_TEXT_BYTES);
+    cells[count++] = shown_cell(arena, decision->value, SHOWN_TEXT_BYTES);
     if (job->decide.partitioner.plugin != NULL) {
         cells[count++] = arena_printf(arena, "%" PRId32, decision->from);
         cells[count++] = decision->fate > CHAIN_MARKED
@@ -217,6 +176,7 @@ static void run_print(struct run_job *job)
         arena_reset(&job->arena);
         job->rows = 0;
     }
+    emits_flush(&job->emits);
     fflush(stdout);
 }
 
@@ -288,6 +248,19 @@ static void run_records(struct run_job *job)
     cli_take_code(&job->cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
 }
 
+static void run_processor(struct run_job *job)
+{
+    job->emits.is_json = job->json;
+    job->decide.take = emits_take;
+    job->decide.arg = &job->emits;
+    cli_catch_signals();
+    if (cli_check(&job->cli, run_lines(job, &job->cli.why))) {
+        decide_processor_finish(&job->decide);
+        emits_end(&job->emits, &job->decide, stderr);
+    }
+    cli_take_code(&job->cli, job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED);
+}
+
 int plugin_verb_run(const struct args *args)
 {
     struct run_job job = {.cli.args = args,
@@ -308,6 +281,8 @@ int plugin_verb_run(const struct args *args)
     if (cli_take_code(&job.cli, kit_chain_open(&chain, args, &job.decide))) {
         if (kit_is_assignor(chain.kits)) {
             kit_assignor_run(&job.cli, chain.kits);
+        } else if (job.decide.processor != NULL) {
+            run_processor(&job);
         } else {
             run_records(&job);
         }

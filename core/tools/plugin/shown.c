@@ -4,6 +4,43 @@
 #include "base/must.h"
 #include "tools/plugin/verdicts.h"
 #include "plugin/host/trial.h"
+#include "plugin/lua/value.h"
+
+struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max)
+{
+    size_t bytes = MIN(text.len, bytes_max);
+
+    if (str_is_null(text)) {
+        return STR_LIT("-");
+    }
+    while (bytes < text.len && bytes > 0 &&
+           ((uint8_t)text.ptr[bytes] & 0xc0) == 0x80) {
+        bytes--; /* not within a character */
+    }
+    return arena_printf(arena, "%s%s",
+                        value_escape(arena, str_sub(text.ptr, bytes)).ptr,
+                        bytes < text.len ? "..." : "");
+}
+
+struct str shown_headers(struct arena *arena, const struct batch_record *record)
+{
+    struct str out = STR_LIT("none");
+    struct record_header header;
+    struct reader r;
+
+    reader_init(&r, record->headers_encoded.ptr, record->headers_encoded.len);
+    for (int32_t i = 0;
+         i < record->headers_count && record_header_next(&r, &header); i++) {
+        if (out.len > SHOWN_RESULT_BYTES) {
+            return arena_printf(arena, "%s, ...", out.ptr);
+        }
+        out = arena_printf(
+            arena, "%s%s%s=%s", i == 0 ? "" : out.ptr, i == 0 ? "" : ", ",
+            shown_cell(arena, header.key, SHOWN_RESULT_BYTES).ptr,
+            shown_cell(arena, header.value, SHOWN_RESULT_BYTES).ptr);
+    }
+    return out;
+}
 
 void shown_record(struct json *row, const struct batch_record *record,
                   size_t bytes_max)

@@ -1,11 +1,21 @@
-/* shown.h - adds records, and the decisions about them, to a JSON object. */
+/* shown.h - shows records and decisions as JSON, or as cells of a table. */
 #ifndef CLI_PLUGIN_SHOWN_H
 #define CLI_PLUGIN_SHOWN_H
 
 #include "tools/cli/record_json.h"
 #include "tools/plugin/decide.h"
 
-enum { SHOWN_FOR_PAGES_BYTES = 4096 };
+enum {
+    SHOWN_FOR_PAGES_BYTES = 4096,
+    SHOWN_TEXT_BYTES = 30,
+    SHOWN_RESULT_BYTES = 200,
+};
+
+/* A text as a cell: short, on one line. */
+struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max);
+/* Encoded headers as a cell: "a=1, b=2". */
+struct str shown_headers(struct arena *arena,
+                         const struct batch_record *record);
 
 /* Adds "key", "value" and "headers". Each bytes_max is that of
  * record_json_write_fields(). */

@@ -319,7 +319,7 @@ def test_check_leaves_correct_plugins_alone(kit):
 
 
 @pytest.mark.parametrize("body,said,code", [
-    ("return { topic = 'x' }", "another topic is not supported", 1),
+    ("return { topic = 'x' }", "another topic needs a pipeline", 1),
     ("return { { value = 'a' }, { value = 'b' } }", "splitting a record", 1),
     ("return 'a', 'b'", "splitting a record", 0),
     ("return r", "returned the record, which is read-only", 1),

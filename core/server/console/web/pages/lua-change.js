@@ -71,3 +71,23 @@ export function recordChange({ topic, before, after, changed, verdict, aside }, 
       changed.map((part) => partChange(part, before, after))),
     notes);
 }
+
+/**
+ * The records that one call of a processor has emitted.
+ * @param {Row} row
+ */
+export function emitLines({ emits, emits_count: count }) {
+  /** @param {Row} emit */
+  const labelOf = (emit) => [emit.topic && `to ${visible(emit.topic)}`, "partition" in emit && `partition ${emit.partition}`,
+    fieldOf(emit, "key") && `key ${PARTS.key(emit)}`, emit.headers.length > 0 && PARTS.headers(emit)].filter(Boolean).join(" · ");
+  return count > 0 && h("div.change-lines.mono",
+    emits.map((/** @type {Row} */ emit) => h("div.change-line.after", h("div.muted", labelOf(emit)), PARTS.value(emit))),
+    count > emits.length && h("div.change-line.faint", `and ${format.plural(count - emits.length, "more emit")}`));
+}
+
+/**
+ * One call of on_due.
+ * @param {Row} row @param {Child} verdict @param {Child[]} notes
+ */
+export const timerChange = (row, verdict, ...notes) => h("li.change",
+  h("div.change-head", verdict, h("span.change-key.mono", PARTS.key(row)), h("span.hint.nowrap", `timer, due ${format.time(row.due)}`)), notes);

@@ -56,16 +56,22 @@ function luaValue(value) {
   return items.length === 0 ? "{}" : `{ ${items.join(", ")} }`;
 }
 
+/** @param {string} table @param {string} name @param {string[]} lines */
+const declaration = (table, name, lines) => `${table} = {\n  ${luaKey(name)} = {\n${lines.map((text) => `    ${text},\n`).join("")}  },\n}\n`;
+
 /**
  * The lines of config.lua that attach a plugin.
  * @param {Plugin} plugin
- * @param {{topic: string, kind: string, view?: string | null, settings: [string, any][]}} use
+ * @param {{topic: string, kind: string, view?: string | null, pipeline?: {to: string[], lookup: string[]}, settings: [string, any][]}} use
  *   With `view`, it runs in that view of the topic. `settings` stand beside the options.
  */
-export function configLines(plugin, { topic, kind, view, settings }) {
+export function configLines(plugin, { topic, kind, view, pipeline, settings }) {
   const entries = [...optionsOf(plugin), ...settings].map(luaEntry);
   const item = entries.length === 0 ? luaText(plugin.name) : `{ ${[luaText(plugin.name), ...entries].join(", ")} }`;
+  if (pipeline) {
+    const lookup = pipeline.lookup.length > 0 ? [`lookup = ${luaValue(pipeline.lookup)}`] : [];
+    return declaration("pipelines", plugin.name, [`from = ${luaText(topic)}`, `to = ${luaValue(pipeline.to)}`, ...lookup, `processor = ${item}`]);
+  }
   const line = kind === "partitioner" ? `partitioner = ${item}` : `serializers = { ${item} }`;
-  const [table, name, lines] = view ? ["views", view, [`from = ${luaText(topic)}`, line]] : ["topics", topic, [line]];
-  return `${table} = {\n  ${luaKey(name)} = {\n${lines.map((text) => `    ${text},\n`).join("")}  },\n}\n`;
+  return view ? declaration("views", view, [`from = ${luaText(topic)}`, line]) : declaration("topics", topic, [line]);
 }

@@ -94,4 +94,24 @@ return {
 }
 `,
   },
+  {
+    label: "Count in windows, in a pipeline",
+    name: "count-keys",
+    options: "",
+    source: `-- Counts the records of each key and minute.
+return {
+  api = 1,
+  needs = { "state" },
+  on_record = function(record)
+    local minute = record.timestamp // 60000 * 60000
+    local key = (record.key or "") .. " " .. minute
+    local count = (tm.state.get(key) or 0) + 1
+    tm.state.set(key, count, minute + 65000)
+  end,
+  on_due = function(key, count)
+    tm.emit { key = key, value = { count = count } }
+  end,
+}
+`,
+  },
 ];

@@ -1,6 +1,6 @@
 // The right half of the playground: the records of a run, and where a partitioner would put them.
 import { badge, barChart, card, empty, format, h, notice, pager, patch, segmented, sentence } from "../ui.js";
-import { logLines, reasonLine, recordChange } from "./lua-change.js";
+import { emitLines, logLines, reasonLine, recordChange, timerChange } from "./lua-change.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").Child} Child */
@@ -10,6 +10,9 @@ const PAGE_RECORDS = 10;
 const BARS_MAX = 48;
 /** @type {Record<string, [string, "warn" | "bad"]>} */
 const VERDICTS = { mark: ["marked", "warn"], drop: ["dropped", "warn"], dead_letter: ["dead letter", "warn"], reject: ["rejected", "bad"] };
+// The filter for the records on which a plugin has an effect.
+/** @type {Record<string, string>} */
+const EFFECTS = { partitioner: "moved", serializer: "changed", processor: "emitted" };
 
 /** @param {Row} row */
 const isRefused = (row) => !row.error && ["drop", "dead_letter", "reject"].includes(row.verdict);
@@ -20,6 +23,7 @@ const FILTERS = {
   all: () => true,
   changed: (row) => row.changed?.length > 0,
   moved: isMoved,
+  emitted: (row) => row.emits_count > 0,
   refused: isRefused,
   failed: (row) => Boolean(row.error),
 };
@@ -31,6 +35,7 @@ const timeOf = (ns) => (ns < 1e6 ? `${Number((ns / 1000).toFixed(ns < 10_000 ? 1
 function verdictOf(row) {
   if (row.error) return badge("failed", "bad");
   if (row.verdict && row.verdict !== "keep") return badge(...(VERDICTS[row.verdict] ?? [row.verdict, "warn"]));
+  if (row.emits) return row.emits_count > 0 ? badge(format.plural(row.emits_count, "emit"), "ok") : badge("no emit");
   if (isMoved(row)) return badge(`partition ${row.from} → ${row.to}`, "info");
   if (!row.changed) return badge(`stays in ${row.from}`);
   return row.changed.length > 0 ? badge("changed", "ok") : badge("unchanged");
@@ -39,9 +44,11 @@ function verdictOf(row) {
 /** @param {Run} run @param {Row} row */
 function resultOf({ topic, loaded }, row) {
   const reason = row.error ?? row.reason;
+  const notes = [emitLines(row), reason && reasonLine(reason, row.error ? "bad" : "warn"), logLines(row)];
+  if (!row.before) return timerChange(row, verdictOf(row), ...notes);
   const stored = loaded.hooks.includes("encode") && `stored in ${format.bytes(row.stored_bytes)} · `;
   return recordChange({ topic, before: row.before, after: row, changed: row.changed ?? [], verdict: verdictOf(row), aside: [stored, timeOf(row.ns)] },
-    reason && reasonLine(reason, row.error ? "bad" : "warn"), logLines(row));
+    ...notes);
 }
 
 /**
@@ -73,12 +80,13 @@ export function resultsCard(view) {
   /** @param {Run} run */
   const show = (run) => {
     const isPartitioner = run.loaded.kind === "partitioner";
-    const records = run.rows.filter((row) => row.before).sort((a, b) => Number(b.before.timestamp) - Number(a.before.timestamp) || b.line - a.line);
+    const records = run.rows.filter((row) => row.before).reverse().sort((a, b) => Number(b.before.timestamp) - Number(a.before.timestamp));
+    const calls = [...run.rows.filter((row) => "due" in row).reverse(), ...records];
     const start = /** @type {Row} */ (run.rows.find((row) => row.partitions));
     const stopped = run.rows.find((row) => row.stopped)?.stopped;
-    const names = ["all", isPartitioner ? "moved" : "changed", "refused", "failed"];
+    const names = ["all", EFFECTS[run.loaded.kind], "refused", "failed"];
     const filter = names.find((name) => name === view.query.get("show")) ?? "all";
-    const shown = records.filter(FILTERS[filter]);
+    const shown = calls.filter(FILTERS[filter]);
     const pages = Math.ceil(shown.length / PAGE_RECORDS);
     const offset = PAGE_RECORDS * Math.max(Math.min(Number.parseInt(view.query.get("page") ?? "") || 1, pages) - 1, 0);
     /** @param {import("../routes.js").Query} changes */
@@ -97,7 +105,7 @@ export function resultsCard(view) {
     patch(summary, summaryOf(records, isPartitioner), isPartitioner && start.partitions > BARS_MAX && ` · the ${BARS_MAX} fullest partitions`);
     patch(body,
       h("div.toolbar.table-tools", segmented(
-        names.map((name) => [name, `${name[0].toUpperCase()}${name.slice(1)} ${format.count(records.filter(FILTERS[name]).length)}`]),
+        names.map((name) => [name, `${name[0].toUpperCase()}${name.slice(1)} ${format.count(calls.filter(FILTERS[name]).length)}`]),
         filter, (name) => change({ show: name === "all" ? null : name, page: null }))),
       isPartitioner && chart.node,
       stopped && notice({ tone: "warn", title: "The run stopped early" }, sentence(stopped)),

@@ -62,6 +62,16 @@ function topicField(view, onchange) {
 }
 
 /**
+ * The topics that a processor has emitted to, and those that its source looks up.
+ * @param {Plugin} plugin @param {Run} run
+ */
+function pipelineOf({ name, source }, { topic, rows }) {
+  const to = new Set(rows.flatMap((row) => row.emits ?? []).flatMap((emit) => emit.topic ?? []));
+  const lookup = new Set([...source.matchAll(/tm\.lookup\(\s*["']([\w.-]+)["']/g)].map((match) => match[1]));
+  return { to: to.size > 0 ? [...to] : [`${topic}.${name}`], lookup: [...lookup] };
+}
+
+/**
  * Where a plugin belongs. A view takes only on_fetch, and only a view can leave records out for consumers.
  * @param {Plugin} plugin @param {Run} run @param {string | null} source if the run has read a view
  */
@@ -75,13 +85,14 @@ function placeOf({ name }, { topic, loaded, rows }, source) {
 /** @param {Plugin} plugin @param {Run} run @param {AbortSignal} signal */
 async function showHowToAttach(plugin, run, signal) {
   const { loaded, rows } = run;
-  const place = placeOf(plugin, run, await sourceOf(run.topic, signal).catch(() => null));
+  const pipeline = loaded.kind === "processor" ? pipelineOf(plugin, run) : undefined;
+  const place = pipeline ? { topic: run.topic, view: null } : placeOf(plugin, run, await sourceOf(run.topic, signal).catch(() => null));
   if (signal.aborted) return;
   /** @type {[string, any][]} */
   const settings = [];
   if (rows.some((row) => row.verdict === "dead_letter") || plugin.source.includes("tm.dead_letter")) settings.push(["on_error", "dead_letter"]);
   if (rows.some((row) => row.changed?.includes("key"))) settings.push(["allow_key_change", true]);
-  const lines = configLines(plugin, { ...place, kind: loaded.kind, settings });
+  const lines = configLines(plugin, { ...place, kind: loaded.kind, pipeline, settings });
   const file = `${plugin.name}.lua`;
   dialog({
     title: "Use this plugin",
@@ -91,7 +102,8 @@ async function showHowToAttach(plugin, run, signal) {
         toolbar(button(`Download ${file}`, { icon: "download", onclick: () => download(file, plugin.source) }),
           button("Copy the source", { icon: "copy", onclick: () => copy(plugin.source) })),
         plugin.files && `It also needs ${plugin.files.map(({ name }) => `plugins/${name}`).join(", ")}.`),
-      field("2. Add these lines to config.lua", codeBlock(lines), `Keep the settings and serializers that the ${place.view ? "view" : "topic"} already has.`),
+      field("2. Add these lines to config.lua", codeBlock(lines), pipeline ? "List every topic that the plugin emits to, and declare those that are new."
+        : `Keep the settings and serializers that the ${place.view ? "view" : "topic"} already has.`),
       field("3. See the plan, and apply it", command(["tidemark", "apply"])),
     ],
   });
@@ -101,6 +113,7 @@ const reference = () => card({ title: "What a plugin can do", actions: link("All
   [code("on_produce(record, ctx)"), ["Runs before a record is stored. Return nothing to keep it, or a string to replace its value."]],
   [code("on_fetch(record, ctx)"), "Does the same for each consumer, and changes nothing on disk."],
   [code("partition(key, all, available, record, ctx)"), "Returns one of all partitions, or nil to keep the producer's choice."],
+  [code("on_record(record, ctx)"), ["Runs in a pipeline, and writes to other topics with ", code("tm.emit { ... }"), "."]],
   [code("record"), ["Has ", code("key"), ", ", code("value"), ", ", code("headers"), " and ", code('record:json("a.b")'), "."]],
   [code("tm.reject(why)"), ["Return it to refuse a record. There are also ", code("tm.dead_letter"), ", ", code("tm.drop"), " and ", code("tm.mark"), "."]],
   [code("print(...)"), "Its lines appear below the record."],

@@ -1,0 +1,47 @@
+-- %s: counts the records of each key in windows of time.
+--
+--   tidemark plugin test plugins/%s.lua    runs %s_test.lua
+--   echo hello | tidemark plugin run plugins/%s.lua --key ada
+--
+-- To use it, write in config.lua:
+--
+--   pipelines = {
+--     counting = { from = "clicks", to = "counts", processor = "%s" },
+--   }
+
+local GRACE_MS = 5000 -- a window waits this long for late records
+local window -- init() sets it
+
+---@type tidemark.Processor
+return {
+  api = 1, -- the version of this interface
+  kind = "processor",
+  name = "%s",
+  version = "1.0.0",
+  needs = { "state" },
+
+  -- The options that config.lua may set.
+  options = {
+    window = { type = "duration", default = "1m", min = "1s" },
+  },
+
+  -- Runs once, before any record.
+  init = function(options)
+    window = options.window
+  end,
+
+  -- Runs for each record. It may call tm.emit { ... } any number of
+  -- times; tm.emit {} copies the record.
+  on_record = function(record)
+    local start = record.timestamp // window * window
+    local entry = start .. " " .. (record.key or "")
+    local count = (tm.state.get(entry) or 0) + 1
+    tm.state.set(entry, count, start + window + GRACE_MS)
+  end,
+
+  -- Runs when an entry of the state is due, after it was deleted.
+  on_due = function(entry, count)
+    local start, key = entry:match("(%S+) (.*)")
+    tm.emit { key = key, value = { start = tonumber(start), count = count } }
+  end,
+}
