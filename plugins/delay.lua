@@ -5,7 +5,8 @@
 --
 -- Records keep their key, value and headers, and the order of their partition.
 -- They get a new timestamp. Waiting records count towards the pipeline's
--- `memory`, and each must have less than 1 MB.
+-- `memory`, and each must have less than 1 MB. Those without a key go to
+-- partition 0.
 local by
 
 -- Packs a string that may be nil.

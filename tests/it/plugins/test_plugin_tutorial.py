@@ -79,9 +79,11 @@ def test_the_examples_of_the_page_are_good(tmp_path):
                             + section("Settings", REFERENCE), re.M)]
     assert len(examples) >= 20
     Reader(tmp_path).check_config(
-        "topics, groups, views = {}, {}, {}\n" + "".join(
+        "topics, groups, views, pipelines = {}, {}, {}, {}\n" + "".join(
             f"groups.g{n} = {{ {example} }}\n" if example.startswith("assignor")
             else f'views.v{n} = {{ from = "t0", {example} }}\n'
             if '"sample"' in example
+            else f'pipelines.p{n} = {{ from = "t0", to = "t1", {example} }}\n'
+            if example.startswith("processor")
             else f"topics.t{n} = {{ partitions = 3, {example} }}\n"
             for n, example in enumerate(examples)))
