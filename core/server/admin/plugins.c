@@ -322,6 +322,13 @@ static void plugins_settled(void *call)
     admin_done(call);
 }
 
+static void plugins_loaded(void *arg)
+{
+    struct admin_call *call = arg;
+
+    workers_settle(call->options->workers, plugins_settled, call);
+}
+
 static void plugins_caught_up(struct controller_barrier *barrier)
 {
     struct admin_call *call =
@@ -332,7 +339,7 @@ static void plugins_caught_up(struct controller_barrier *barrier)
         return;
     }
     plugin_manager_retry(call->options->plugins);
-    plugin_manager_settle(call->options->plugins, plugins_settled, call);
+    plugin_manager_settle(call->options->plugins, plugins_loaded, call);
 }
 
 static void plugins_settle(struct admin_call *call)

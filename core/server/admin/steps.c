@@ -6,6 +6,7 @@
  *   steps_confirm_start: every broker runs the plugins */
 #include "server/admin/admin.h"
 #include "server/admin/steps_read.h"
+#include "server/workers/workers.h"
 #include "config/apply/steps_confirm.h"
 #include "config/apply/steps_log.h"
 #include "config/apply/steps_preflight.h"
@@ -84,9 +85,16 @@ static void steps_tell_skipped(struct steps_confirm *confirm, int32_t broker_id)
     (void)ADMIN_ROW(call, JSON_NUMBER("skipped_broker", broker_id));
 }
 
+static void steps_workers_settled(void *steps)
+{
+    steps_end(steps);
+}
+
 static void steps_confirmed(struct steps_confirm *confirm)
 {
-    steps_end(container_of(confirm, struct steps, confirm));
+    struct steps *steps = container_of(confirm, struct steps, confirm);
+
+    workers_settle(steps->call->options->workers, steps_workers_settled, steps);
 }
 
 static void steps_finish(struct steps_queue *queue)

@@ -10,6 +10,15 @@ enum {
     WORKERS_BACKOFF_MS_MIN = 100,
     WORKERS_BACKOFF_MS_MAX = 30000,
     WORKERS_GRACE_MS = 1500, /* for the last commit, before SIGKILL */
+    WORKERS_SETTLE_MS = 3000,
+    WORKERS_SETTLE_LOOK_MS = 5,
+};
+
+struct workers_wait {
+    struct list node;
+    int64_t deadline_ms;
+    void (*done)(void *arg);
+    void *arg;
 };
 
 static int64_t workers_now_ms(const struct workers_entry *entry)
@@ -256,6 +265,33 @@ static void workers_retire(struct workers_entry *entry)
     mem_free(entry);
 }
 
+static void workers_end_waits(struct workers *workers)
+{
+    bool is_busy = false;
+
+    list_each(node, &workers->entries)
+    {
+        const struct workers_entry *entry =
+            container_of(node, struct workers_entry, node);
+
+        is_busy |= entry->process.is_told_to_stop ||
+                   entry->status.state == WORKER_STARTING;
+    }
+    list_each_safe(node, &workers->waits)
+    {
+        struct workers_wait *wait =
+            container_of(node, struct workers_wait, node);
+
+        if (is_busy && env_now_ms(workers->task.env) < wait->deadline_ms) {
+            controller_task_schedule(&workers->task, WORKERS_SETTLE_LOOK_MS);
+            return;
+        }
+        list_remove(node);
+        wait->done(wait->arg);
+        mem_free(wait);
+    }
+}
+
 static bool workers_run(struct controller_task *task)
 {
     struct workers *workers = container_of(task, struct workers, task);
@@ -281,6 +317,7 @@ static bool workers_run(struct controller_task *task)
             workers_retire(entry);
         }
     }
+    workers_end_waits(workers);
     if (stopped != NULL && list_is_empty(&workers->entries)) {
         workers->stopped = NULL;
         stopped(workers->options.arg);
@@ -322,12 +359,25 @@ struct workers *workers_open(const struct workers_options *options)
 
     workers->options = *options;
     list_init(&workers->entries);
+    list_init(&workers->waits);
     return workers;
 }
 
 void workers_start(struct workers *workers)
 {
     workers->is_started = true;
+    controller_task_schedule(&workers->task, 0);
+}
+
+void workers_settle(struct workers *workers, void (*done)(void *arg), void *arg)
+{
+    struct workers_wait *wait = MEM_NEW(struct workers_wait);
+
+    *wait = (struct workers_wait){.deadline_ms = env_now_ms(workers->task.env) +
+                                                 WORKERS_SETTLE_MS,
+                                  .done = done,
+                                  .arg = arg};
+    list_push(&workers->waits, &wait->node);
     controller_task_schedule(&workers->task, 0);
 }
 

@@ -38,6 +38,10 @@ struct workers_options {
 /* Runs no worker before workers_start(). */
 struct workers *workers_open(const struct workers_options *options);
 void workers_start(struct workers *workers);
+/* Calls done later, when no worker starts or stops any more, or after 3 s. So
+ * after an apply, a pause or start = "end" has taken effect. */
+void workers_settle(struct workers *workers, void (*done)(void *arg),
+                    void *arg);
 /* Lets all workers commit and end. done: gets options.arg, perhaps at once. */
 void workers_stop(struct workers *workers, void (*done)(void *arg));
 /* When no worker runs, and before controller_close(). */

@@ -38,6 +38,7 @@ struct workers {
     struct workers_options options;
     struct list entries;
     struct map by_name;
+    struct list waits;   /* of workers_settle(), the oldest first */
     uint64_t seen_index; /* of the image */
     bool is_started;
     void (*stopped)(void *arg);

@@ -309,7 +309,7 @@ def test_a_failed_timer_keeps_its_entry_or_becomes_a_letter(op):
     assert op.values("out") == []
 
 
-@pytest.mark.parametrize(("body", "due", "said"), [
+@pytest.mark.parametrize("body,due,said", [
     ("while true do tm.emit {} end", "", "16 MiB"),
     ("while true do pcall(tm.emit, {}) end", "", "16 MiB"),
     ("for i = 1, 1e9 do tm.state.set('k' .. i, 'v') end", "", "memory"),
