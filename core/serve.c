@@ -205,7 +205,7 @@ static int serve_check(const struct args *args)
     }
     settings_warn(settings, NULL, stderr);
     printf(
-        "%s: %zu listener%s, %zu topic%s%s, data in %s\n",
+        "%s: %zu listener%s, %zu topic%s%s%s, data in %s\n",
         settings->config_path == NULL
             ? "good, without a config.lua"
             : arena_printf(args->arena, "%s: good", settings->config_path).ptr,
@@ -215,6 +215,12 @@ static int serve_check(const struct args *args)
             ? ""
             : arena_printf(args->arena, ", %zu view%s", settings->view_count,
                            settings->view_count == 1 ? "" : "s")
+                  .ptr,
+        settings->pipeline_count == 0
+            ? ""
+            : arena_printf(args->arena, ", %zu pipeline%s",
+                           settings->pipeline_count,
+                           settings->pipeline_count == 1 ? "" : "s")
                   .ptr,
         settings->node.data_dir);
     settings_free(settings);

@@ -41,7 +41,7 @@ local GATED = { "server/api", "coordinator/group" }
 -- Exported functions that no C file of core/ calls, and what they are for.
 local UNCALLED = {
     ["a test looks into what the product only changes"] =
-        "state_find_offset reserve_is_held",
+        "reserve_is_held",
     ["the text of a transcript"] = "row_kind_name",
     ["a step of the simulator or of a fuzzer"] =
         "log_abandon group_effects_clear",

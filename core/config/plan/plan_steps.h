@@ -21,6 +21,8 @@
  *    "files":[...]}]}   topic "": the assignors; from: the old lineup's index
  *   {"do":"view.set","definition":"{...}",...}   as plugin.lineup, with the
  *    text of view_write(); it creates the view if topic_id is null
+ *   {"do":"pipeline.set","definition":"{...}","committed_only":["b"],...}
+ *    as plugin.lineup, with the text of pipeline_read(), or PIPELINE_ABSENT
  *   {"do":"topic.delete","topic":"a","topic_id":"..."}   also a view
  *
  * Each also has "file" (a full path) and "line", where the topic is declared;

@@ -203,9 +203,13 @@ static void pipelines_check_graph(struct settings_work *work)
     struct pipeline_graph graph =
         settings_graph(out, NULL, work->complaints.arena);
 
-    /* Each pipeline would repeat the error about their number. */
-    for (size_t i = graph.count > PIPELINES_MAX ? PIPELINES_MAX : 0;
-         i < out->pipeline_count; i++) {
+    if (graph.count > PIPELINES_MAX) {
+        complaint_add(&work->complaints, work->pipelines->place, "pipelines",
+                      "a cluster can have %d pipelines, not %d: merge some",
+                      PIPELINES_MAX, graph.count);
+        return;
+    }
+    for (size_t i = 0; i < out->pipeline_count; i++) {
         const struct settings_topic *wanted = &out->pipelines[i];
         struct str name = wanted->pipeline->name;
         struct why why = {"a topic or a view is declared with this name too: "

@@ -1485,6 +1485,99 @@ static void a_view_and_its_serializers_change_in_one_image(void **unused)
     node_fini(&n);
 }
 
+#define FLOW(from, to) " {\"from\":\"" from "\",\"to\":[\"" to "\"]} "
+
+/* Adds the topic u, and the pipeline x from v to u, which has state. */
+static void node_begin_with_pipeline(struct node *n)
+{
+    node_begin_with_view(n);
+    node_say(n, "migrate 9");
+    node_say(n, "topic u U 1");
+    node_say(n, "topic x.state S 1 cleanup.policy=compact");
+    node_say(n, "plugin q 1 one");
+    assert_int_equal(
+        node_try(n, "pipeline x" FLOW("v", "u") "q:1:32:skip")->err, ERR_NONE);
+}
+
+static const struct pipeline *node_pipeline(struct node *n)
+{
+    return pipelines_find(meta_image(n->meta)->pipelines, STR_LIT("x"));
+}
+
+static void a_pipeline_gets_a_new_index_only_with_a_change(void **unused)
+{
+    struct node n;
+    uint64_t index;
+
+    node_begin_with_pipeline(&n);
+    index = meta_applied(n.meta);
+    for (int i = 2; i <= PLUGIN_GENERATIONS_KEPT + 2; i++) {
+        node_say(&n, arena_printf(&n.arena, "plugin q %d text", i).ptr);
+    }
+    node_say(&n, "pipeline x" FLOW("v", "u") "q:1:32:skip");
+    node_say(&n, "pipeline a" FLOW("t", "u"));
+    node_restart_unchanged(&n);
+    assert_ptr_equal(meta_image(n.meta)->pipelines->items[1],
+                     node_pipeline(&n));
+    assert_int_equal(node_pipeline(&n)->index, index);
+    assert_int_equal(node_pipeline(&n)->processor.on_error, ATTACHMENT_SKIP);
+    assert_non_null(image_find_plugin(meta_image(n.meta), STR_LIT("q"), 1));
+    node_say(&n, "pipeline x" FLOW("v", "u") "q:3:32:skip");
+    assert_int_equal(node_pipeline(&n)->index, meta_applied(n.meta));
+    assert_null(image_find_plugin(meta_image(n.meta), STR_LIT("q"), 1));
+    node_say(&n, "pipeline x {\"state\":\"absent\"}");
+    assert_null(node_pipeline(&n));
+    node_restart_unchanged(&n);
+    node_expect(&n, "select topic from plugin_attachments", "v\n");
+    node_fini(&n);
+}
+
+static void commands_that_would_break_a_pipeline_are_refused(void **unused)
+{
+    static const char *const cases[][2] = {
+        {"pipeline y" FLOW("u", "t"),
+         "u -> pipeline y -> t -> view v -> pipeline x -> u"},
+        {"pipeline y" FLOW("x.state", "t"), "cycle"},
+        {"serializers u p:1:1:dead_letter", "u -> u.dlq -> pipeline back"},
+        {"pipeline y" FLOW("t", "v"), "is a view"},
+        {"pipeline y" FLOW("t", "x.state"), "holds the state"},
+        {"pipeline y" FLOW("t", "lost"), "does not exist"},
+        {"pipeline y" FLOW("t", "u") "q:1:32:stop", "cannot hold the state"},
+        {"pipeline y" FLOW("t", "u") "q:1:0:stop q:1:0:stop", "only one"},
+        {"pipeline v" FLOW("t", "u"), "belongs to a topic"},
+        {"pipeline v {\"state\":\"absent\"}", "no pipeline"},
+        {"pipeline y {\"from\":\"t\"}", "malformed"},
+        {"pipeline y {\"from\":\"t\",\"to\":[\"u\"]", "malformed"},
+        {"topic x X 1", "name of a pipeline"},
+        {"view x X t text", "name of a pipeline"},
+        {"serializers x", "name of a pipeline"},
+        {"untopic V", "uses it"},
+        {"untopic U", "uses it"},
+        {"untopic S", "paused = true"},
+        {"grow S 1 1", "holds the state"},
+        {"alter S cleanup.policy", "holds the state"},
+        {"serializers x.state p:1:1", "holds the state"},
+    };
+    struct node n;
+    int64_t digest;
+
+    node_begin_with_pipeline(&n);
+    node_say(&n, "topic y.state Y 1");
+    node_say(&n, "topic u.dlq D 1");
+    node_say(&n, "pipeline back" FLOW("u.dlq", "t"));
+    digest = state_digest(meta_state(n.meta));
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const char *why = node_try(&n, cases[i][0])->why.text;
+
+        if (strstr(why, cases[i][1]) == NULL) {
+            fail_msg("%s: %s", cases[i][0], why);
+        }
+        assert_int_equal(state_digest(meta_state(n.meta)), digest);
+    }
+    node_restart_unchanged(&n);
+    node_fini(&n);
+}
+
 static void a_view_has_offsets_in_the_partitions_of_its_source(void **unused)
 {
     struct node n;
@@ -1589,6 +1682,8 @@ int main(void)
         cmocka_unit_test(a_view_has_offsets_in_the_partitions_of_its_source),
         cmocka_unit_test(a_view_drops_the_codec_that_a_deleted_topic_left),
         cmocka_unit_test(refused_changes_of_views_leave_no_trace),
+        cmocka_unit_test(a_pipeline_gets_a_new_index_only_with_a_change),
+        cmocka_unit_test(commands_that_would_break_a_pipeline_are_refused),
         cmocka_unit_test(the_wal_does_not_grow_without_end),
         cmocka_unit_test(a_hundred_thousand_offsets_are_written_and_read_back),
         cmocka_unit_test(it_works_on_real_threads_too),

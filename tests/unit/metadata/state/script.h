@@ -20,6 +20,7 @@
  *   serializers TOPIC [NAME:GENERATION:FLAGS[:ON_ERROR]]...
  *   assignors [PATTERN[:NAME:GENERATION]]...
  *   view NAME LETTER FROM DEFINITION [NAME:GENERATION:FLAGS[:ON_ERROR]]...
+ *   pipeline NAME DEFINITION [NAME:GENERATION:FLAGS:ON_ERROR]
  *   failed TOPIC COUNT                  COUNT errors of plugin "p"
  *
  * A letter is a topic id of 16 times that letter. Times are a thousand times
@@ -164,12 +165,16 @@ static inline void script_lineup(const struct script_words *w,
 {
     struct command_set_lineup *l = &c->set_lineup;
     bool is_of_groups = str_eq(w->words[0], STR_LIT("assignors"));
+    int first = is_of_groups ? 1 : 2;
 
     c->type = COMMAND_SET_LINEUP;
     l->topic = is_of_groups ? STR_LIT("") : w->words[1];
     l->items = arena_array(arena, (size_t)w->count, sizeof(*l->items));
     l->at_ms = at_ms;
-    for (int i = is_of_groups ? 1 : 2; i < w->count; i++) {
+    if (str_eq(w->words[0], STR_LIT("pipeline"))) {
+        l->pipeline = w->words[first++];
+    }
+    for (int i = first; i < w->count; i++) {
         struct command_set_lineup_item *item = &l->items[l->items_count++];
         struct str parts[4] = {0};
         int count;
@@ -623,7 +628,8 @@ static inline struct str script_encode(const char *line, int64_t at_ms,
         script_plugin(&w, arena, at_ms, &c);
     } else if (script_is(&w, "attach") || script_is(&w, "detach")) {
         script_attach(&w, at_ms, &c);
-    } else if (script_is(&w, "serializers") || script_is(&w, "assignors")) {
+    } else if (script_is(&w, "serializers") || script_is(&w, "assignors") ||
+               script_is(&w, "pipeline")) {
         script_lineup(&w, arena, at_ms, &c);
     } else if (script_is(&w, "view")) {
         script_view(&w, arena, at_ms, &c);

@@ -1,0 +1,37 @@
+"""The pipelines of config.lua reach every broker of a cluster."""
+from cluster import until
+from two_configs import apply
+
+CONFIG = """
+topics = { a = {}, b = {} }
+pipelines = { p = { from = 'a', to = 'b', paused = true, processor = inline [[
+  return { api = 1, needs = { 'state' }, on_record = function() end } ]] } }
+"""
+
+
+def all_have(cluster, query, rows):
+    until(query, lambda: all(cluster[i].sql(query) == rows for i in (1, 2, 3)))
+
+
+def test_a_pipeline_waits_for_the_level_and_keeps_an_apply(new_cluster,
+                                                           tmp_path):
+    cluster = new_cluster(config=CONFIG)
+    cluster[3].settings["cluster.max_feature_level"] = 8
+    cluster.start()
+    cluster[1].wait_says("need feature level 9, and the cluster is at 8")
+    cluster[3].stop()
+    del cluster[3].settings["cluster.max_feature_level"]
+    cluster.start()
+    all_have(cluster, "select count(*) from config_history "
+             "where name = 'pipeline'", [(1,)])
+    all_have(cluster, "select topic, json_array_length(replicas) "
+             "from partitions where topic like 'p.%' order by 1",
+             [("p.dlq", 3), ("p.state", 3)])
+
+    apply(tmp_path, cluster[2].data, CONFIG + "pipelines.p.start = 'end'")
+    cluster[3].stop()
+    cluster.start()
+    cluster[3].wait_says("pipeline p: start end -> first (not applied)")
+    all_have(cluster, "select pipeline ->> 'start' from plugin_lineups",
+             [("end",)])
+    assert " error " not in cluster.told()
