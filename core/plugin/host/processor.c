@@ -17,8 +17,7 @@ struct processor {
     struct plugin *plugin;
     int context_ref; /* ctx in the plugin's registry, or LUA_NOREF */
     struct tm_call call;
-    const struct processor_input *input; /* NULL: the call is for `due` */
-    struct store_entry due;
+    const struct processor_input *input; /* NULL: the call is for call.due */
     struct batch_header position; /* only its base offset, for record.offset */
     bool is_dead_letter;
     struct why why;
@@ -82,7 +81,7 @@ static void processor_push_record(lua_State *lua, struct processor *processor)
 /* Pushes on_due and its two arguments, and deletes the entry. */
 static void processor_push_due(lua_State *lua, struct processor *processor)
 {
-    const struct store_entry *due = &processor->due;
+    const struct store_entry *due = &processor->call.due;
     struct plugin *plugin = processor->plugin;
 
     vm_begin_input(&plugin->vm, due->key.len);
@@ -261,6 +260,7 @@ struct processor_result processor_on_record(struct processor *processor,
                                             const struct processor_input *input)
 {
     processor->input = input;
+    processor->call.due.key = STR_NULL;
     processor->call.defaults =
         (struct batch_record){.timestamp = input->timestamp_ms,
                               .key = input->record->key,
@@ -275,9 +275,9 @@ struct processor_result processor_on_due(struct processor *processor,
 {
     struct store *state = processor->call.options.state;
 
-    must(store_first_due(state, &processor->due));
+    must(store_first_due(state, &processor->call.due));
     if (processor->plugin->hook_refs[PLUGIN_ON_DUE] == LUA_REFNIL) {
-        store_set(state, &(struct store_entry){.key = processor->due.key});
+        store_set(state, &(struct store_entry){.key = processor->call.due.key});
         return (struct processor_result){.outcome = PROCESSOR_DONE};
     }
     processor->input = NULL;

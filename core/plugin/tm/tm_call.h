@@ -10,8 +10,9 @@
 struct tm_call {
     struct processor_options options;
     struct batch_record defaults; /* for the parts that an emit leaves out */
-    size_t state_bytes_max;       /* at the end of the call */
-    struct arena arena;           /* for the emits */
+    struct store_entry due; /* for which on_due runs; else its key is null */
+    size_t state_bytes_max; /* at the end of the call */
+    struct arena arena;     /* for the emits */
     struct processor_emit *emits;
     int32_t emits_count;
     size_t emitted_bytes;

@@ -50,6 +50,21 @@ static void tm_state_note_growth(lua_State *lua, struct tm_call *call)
     }
 }
 
+/* A timer that sets itself without a later time would run for ever. */
+static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
+                                 const struct store_entry *entry)
+{
+    if (str_eq(entry->key, call->due.key) &&
+        entry->due_ms <= call->due.due_ms) {
+        luaL_where(lua, 1);
+        why_set(&call->excess, ERR_LIMIT,
+                "%son_due sets its own key again without a later time; `due` "
+                "counts milliseconds since 1970, not from now",
+                lua_tostring(lua, -1));
+        tm_call_halt(lua, call);
+    }
+}
+
 static int tm_state_set(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "state");
@@ -80,6 +95,7 @@ static int tm_state_set(lua_State *lua)
                           "bytes; spread the data over several keys",
                           PROCESSOR_ENTRY_BYTES_MAX);
     }
+    tm_state_check_timer(lua, call, &entry);
     tm_call_add_time(lua, entry.key.len + entry.value.len);
     store_set(state, &entry);
     if (store_bytes(state) > before_bytes) {

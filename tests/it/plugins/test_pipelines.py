@@ -217,6 +217,18 @@ def test_only_committed_records_count_and_an_open_transaction_holds_the_clock(
     assert op.values("out", 1) == ["2"]
 
 
+def test_the_shipped_processors_work_in_a_row(op):
+    op.apply("""topics = { src = {}, mid = {}, out = {} }
+      pipelines = { p = { from = "src", to = "mid", processor = "dedup" },
+        q = { from = "mid", to = "out", processor = { "delay", by = "1s" } } }
+      """)
+    op.send("src", *({"key": f"k{i % 50}", "value": str(i)}
+                     for i in range(200)))
+    assert op.values("out", 50) == [str(i) for i in range(50)]
+    assert all(late["timestamp"] >= early["timestamp"] + 1000 for late, early
+               in zip(op.read("out"), op.read("mid"), strict=True))
+
+
 def test_a_lookup_sees_each_earlier_value(op):
     op.apply(config("processor = 's', lookup = { 'names' }",
                     topics=f"names = {{ partitions = 3, {COMPACT} }}"),
@@ -407,7 +419,7 @@ def test_a_script_gets_its_secret_and_logs_through_the_broker(
     op = start()
     op.apply(config("processor = { 's', key = secret('env:PEPPER') }"),
              s="""local key
-      return { api = 1, options = { key = { "secret", required = true } },
+      return { api = 1, options = { key = { type = "secret", required = true } },
         init = function(options) key = options.key end,
         on_record = function(record)
           tm.log.warn("saw " .. record.value)

@@ -16,7 +16,8 @@ FIELDS = ['"ada"', '"42"', "42", "42.0", "4.2e3", "false", '{"a":1}', "[1]",
 OTHERS = ["{}", "[1]", "7", "null"]
 
 # Example: its field, its result for each record, and its options. A result is a
-# partition, or: - unchanged, c changed, r rejected, d dropped or a dead letter,
+# partition, a processor's number of emits, or:
+# - unchanged, c changed, r rejected, d dropped or a dead letter,
 # ! failed with a reason.
 EXPECTED = {
     "README big-orders": ("total", "11110111 11 111"),
@@ -29,6 +30,10 @@ EXPECTED = {
     "FORMATS add-currency": ("currency", "-------- cc !!!"),
     "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
     "views adults": ("born", "dddddddd dd ddd"),
+    "README sum": ("total", "!1111!!! !! !!!"),
+    "pipelines split": ("items", "!!!!!!!! !! !!!"),
+    "pipelines enrich": ("customer", "111!!!!! 11 !!!"),
+    "pipelines count": ("page", "00000!!! !! !!!"),
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
     "templates partitioner": ("country", "12------ -- ---"),
@@ -70,6 +75,8 @@ def examples():
 def result(row):
     if row.get("error"):
         return "!"
+    if "emits" in row:
+        return str(len(row["emits"]))
     if "verdict" not in row:
         return "-" if row["to"] == row["from"] else str(row["to"])
     if row["verdict"] != "keep":
@@ -89,7 +96,8 @@ def test_an_example_is_right_for_any_json(tmp_path, name):
     values = FIELDS
     for part in reversed(path.split(".")):
         values = [f'{{"{part}":{value}}}' for value in values]
-    lines = "\n".join(json.dumps({"partition": 8, "value": value})
+    key = {"key": "k"} if "on_record" in file.read_text() else {}
+    lines = "\n".join(json.dumps({"partition": 8, "value": value, **key})
                       for value in values + OTHERS)
 
     def run(verb, *more):
@@ -98,10 +106,11 @@ def test_an_example_is_right_for_any_json(tmp_path, name):
              *(f"--option={option}" for option in options)], cwd=tmp_path,
             input=lines, text=True, capture_output=True,
             timeout=100, check=False)
-        assert done.stderr == ""
+        assert re.fullmatch(r"(.* tm.lookup returns nil.*\n)?", done.stderr)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
     (checked,) = run("check")
     assert checked["errors"] == checked["warnings"] == []
-    rows = run("run", "--partitions=10", "--records")
+    rows = [row for row in run("run", "--partitions=10", "--records")
+            if "due" not in row]
     assert "".join(map(result, rows)) == expected.replace(" ", "")

@@ -36,9 +36,9 @@ TICK = """return { api = 1, needs = { "state" },
     if not record.key then return tm.dead_letter("no key") end
     tm.state.set(record.key, 1, 0)
   end,
-  on_due = function(key)
+  on_due = function(key, n)
     if key == "bad" then error("a bad timer") end
-    tm.state.set(key, 1, 0)
+    tm.state.set(key, n + 1, n)
   end }"""
 
 
@@ -131,7 +131,7 @@ def test_a_test_file_has_lookups_dead_letters_and_failures(kit):
       end)
       t.fails("endless", function()
         p:process { key = "k" }
-        p:advance(1)
+        p:advance(1000000)
       end, "100000 new timers")""")
     assert kit.run("test", "split", "tick").endswith("5 passed, 0 failed\n")
 
