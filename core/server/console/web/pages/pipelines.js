@@ -21,7 +21,7 @@ const EXAMPLE = `pipelines = {
 }`;
 
 /** Below feature level 8, `topics` lacks view_of, and the inner query finds the outer one. */
-const VIEWS = sql`select name, (select view_of from topics where name = t.name) as source from topics t, (select null as view_of) where source not null`;
+const VIEWS = sql`select name, (select view_of from topics where name = t.name) as origin from topics t, (select null as view_of) where origin not null`;
 const QUERIES = [
   sql`select *, now() as at, name || '.dlq' in (select name from topics) as has_letters,
     name || '.state' in (select name from topics) as has_state from pipelines order by name`,
@@ -74,8 +74,8 @@ async function loadSteps(signal, samples) {
       ...(row.has_letters ? [{ from: box, to: topic(`${name}.dlq`), kind: "letters", label: labelOf(rateOf((one) => one.dead_letters)) }] : []),
     ] };
   };
-  return [...pipelines.map(pipeline), ...views.map(({ name, source }) =>
-    ({ name, edges: [{ from: topic(source), to: topic(name), kind: "view", label: labelOf(latest(source), latest(name, "lag")) }] }))];
+  return [...pipelines.map(pipeline), ...views.map(({ name, origin }) =>
+    ({ name, edges: [{ from: topic(origin), to: topic(name), kind: "view", label: labelOf(latest(origin), latest(name, "lag")) }] }))];
 }
 
 /**
