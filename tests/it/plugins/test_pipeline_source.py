@@ -1,0 +1,50 @@
+"""A pipeline reads its source through the source's plugins."""
+import pytest
+
+import calls
+import txn
+from serving import serving
+from test_view_fetch import OBEY, UPPER
+from viewing import put, read
+
+pytestmark = pytest.mark.ours
+
+CONFIG = """topics = { source = { serializers = { "%s" } }, target = {} }
+pipelines = { copy = { from = "source", to = "target" } }"""
+
+
+@pytest.fixture
+def site(tmp_path):
+    with serving(tmp_path, {"obey": OBEY, "upper": UPPER}) as served:
+        yield served
+
+
+def declare(site, plugin):
+    site.config(CONFIG % plugin)
+    site.run("apply", "--yes")
+
+
+def test_it_gets_committed_records_with_masks(site):
+    declare(site, "upper")
+    with (txn.Producer(site.broker.bootstrap, "id").init() as p,
+          site.connect() as raw):
+        p.send("source", b"no").abort().send("source", b"yes", None).commit()
+        assert txn.read(raw, "target", until=2) == [b"YES", None]
+
+
+def test_it_waits_for_a_disabled_plugin(site):
+    def attempts():
+        return sum(row["batches"] for row in site.rows("plugin", "stats"))
+
+    site.declare("source", '"obey"')
+    with site.connect() as raw:
+        put(raw, "source", [b"loop", b"loop"], [b"good"])
+        txn.until(lambda: calls.fetch(raw, "source") and
+                  "source: serializer obey is disabled" in site.broker.log())
+        assert read(raw, "source", 2) == [(2, None)]
+        assert calls.commit(raw, "tidemark.pipeline.copy", "source", 2) == 0
+        before = attempts()
+        declare(site, "obey")
+        txn.until(lambda: attempts() > before)
+        declare(site, "upper")
+        assert txn.read(raw, "target", until=1) in ([b"GOOD"], [b"good"])
