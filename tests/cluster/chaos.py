@@ -15,6 +15,7 @@ import time
 import pytest
 
 import chaos_check
+import chaos_ledger
 import chaos_report
 import chaos_security
 import chaos_sum
@@ -29,8 +30,9 @@ from chaos_group import ReadingGroup
 from chaos_load import END, Witness, end_of, look_up, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
-from chaos_topics import (ALL_PARTITIONS, GROUP, GROUP_TOPIC, SOURCE, TARGETS,
-                          TOPICS, VIEW_PARTITIONS, topic_of)
+from chaos_topics import (ALL_PARTITIONS, BALANCES, GROUP, GROUP_TOPIC,
+                          REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
+                          VIEW_PARTITIONS, topic_of)
 from cluster import until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
@@ -47,6 +49,12 @@ PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
 def memory_kib(node):
     status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
     return int(re.search(r"RssAnon:\s*(\d+)", status)[1])
+
+
+def fail_pipeline(name, problems):
+    if problems:
+        title = f"PIPELINE {name}: {len(problems)} problems"
+        pytest.fail("\n".join([title, *problems[:12]]), pytrace=False)
 
 
 class Run:
@@ -223,6 +231,7 @@ class Run:
         self.fail_for(problems)
         for pipeline in self.pipelines:
             self.check_pipeline(pipeline)
+        self.check_ledger()
         self.check_group()
         self.check_views()
         return sum(unread.values())
@@ -253,26 +262,47 @@ class Run:
         self.wait("the group is stable, with its protocol and its assignor",
                   self.group.is_stable)
 
-    def check_pipeline(self, pipeline):
+    def wait_consumed(self, group):
+        """Until the group has committed the end of the source."""
+        def offsets():
+            return dict(self.cluster[1].sql(
+                'select "partition", "offset" from offsets where group_id = ?',
+                group))
+
         ends = {lane[1]: self.end_offset(lane) for lane in SOURCE.lanes()}
-        while (before := pipeline.offsets()) != ends:  # a backlog may be long
-            self.wait(f"{pipeline.group} goes on from {before} to {ends}",
-                      lambda old=before: pipeline.offsets() != old)
+        while (before := offsets()) != ends:  # a backlog may be long
+            self.wait(f"{group} goes on from {before} to {ends}",
+                      lambda old=before: offsets() != old)
+
+    def payments(self):
+        return [r for r in self.sent() if r.lane[0] == SOURCE.name]
+
+    def check_ledger(self):
+        def problems():
+            return chaos_ledger.check(
+                self.payments(), self.witness.stored([BALANCES]),
+                self.witness.stored([REMINDERS]),
+                list(self.read_again((STATE.name, 0), 0).values()))
+
+        self.wait_consumed(chaos_ledger.GROUP)
+        with contextlib.suppress(TimeoutError):  # the checker names the records
+            self.wait("all timers have run", lambda: not problems())
+        self.wait_read([BALANCES, REMINDERS])
+        fail_pipeline(chaos_ledger.NAME, problems())
+
+    def check_pipeline(self, pipeline):
+        self.wait_consumed(pipeline.group)
         outcomes = pipeline.outcomes.copy()
         self.wait_read(pipeline.topics)
         target, *compacted = pipeline.topics
         stored = self.witness.stored([target])
-        problems = chaos_sum.check(
-            target, [r for r in self.sent() if r.lane[0] == SOURCE.name],
-            stored, outcomes)
+        problems = chaos_sum.check(target, self.payments(), stored, outcomes)
         for topic in compacted:
             kept = [copy for partition in topic.partitions()
                     for copy in self.read_again(partition, 0).values()]
             for copies in (self.witness.stored([topic]), kept):
                 problems += chaos_sum.check_compacted(stored, copies)
-        if problems:
-            title = f"PIPELINE {pipeline.group}: {len(problems)} problems"
-            pytest.fail("\n".join([title, *problems[:12]]), pytrace=False)
+        fail_pipeline(pipeline.group, problems)
 
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process
@@ -342,6 +372,7 @@ class Run:
             self.say(f"the workers of {pipeline.group} reported " + ", ".join(
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
+        self.say(f"the Lua pipeline summed {len(self.payments())} payments")
         self.say(self.group.summary())
         shown = sum(len(self.witness.seen[view]) for view in VIEW_PARTITIONS)
         self.say(f"the views showed {shown} records")

@@ -6,14 +6,18 @@ rolled back until the cluster is healthy again, and no replica outside the ISR
 is made leader."""
 import collections
 import contextlib
+import os
+import pathlib
 import shutil
+import signal
 import subprocess
 import threading
 import time
 
 import folders
 import injuries
-from chaos_topics import ALL_PARTITIONS, LINEUPS, by_topic, config, topic_of
+from chaos_topics import (ALL_PARTITIONS, LINEUPS, SOURCE, by_topic, config,
+                          topic_of)
 from node import Closed
 from test_clocks import DAY, set_clock
 
@@ -44,6 +48,20 @@ def place(node, replicas):
 def older_folder(node):
     """A copy of its data folder from an earlier kill; it may not exist."""
     return node.folder / "older"
+
+
+def open_lua_worker(nodes):
+    """The broker and a pidfd of a running worker of the Lua pipeline, or None.
+    A pid could belong to another process by the end of a pause."""
+    by_pid = {node.process.pid: node for node in nodes if node.alive()}
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            state, parent, *_ = (path / "stat").read_bytes().rpartition(
+                b") ")[2].split()
+            if (int(parent) in by_pid and state != b"T"
+                    and b"--pipeline" in (path / "cmdline").read_bytes()):
+                return by_pid[int(parent)], os.pidfd_open(int(path.name))
+    return None
 
 
 class Faults:
@@ -77,6 +95,8 @@ class Faults:
             watch()
             if now >= due:
                 self.inject()
+                if self.chance.random() < 0.3:
+                    self.harm_lua_worker()
                 due = now + self.chance.choice(INTERVALS)
             if now >= worker_due:
                 self.harm_worker()
@@ -211,6 +231,25 @@ class Faults:
             else:
                 worker.kill(takes_new_id=how == "replaced")
 
+    def harm_lua_worker(self):
+        """A pause may outlast the worker's transaction and its leader."""
+        def send(number):
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(worker, number)
+
+        def end():
+            send(signal.SIGCONT)
+            os.close(worker)
+
+        if found := open_lua_worker(self.cluster):
+            node, worker = found
+            how = self.chance.choice(("killed", "killed", "paused", "deposed"))
+            self.begin(f"worker of Lua {how}", f"on {node.id}", [], end,
+                       scale=0 if how == "killed" else 3)
+            send(signal.SIGKILL if how == "killed" else signal.SIGSTOP)
+            if how == "deposed":
+                self.elect([SOURCE.name])
+
     # Disks
 
     def harm_disk(self):
@@ -340,9 +379,10 @@ class Faults:
         detail = ", ".join(f"{t}-{i} to {to}" for (t, i), to in wanted.items())
         self.request("move", detail, lambda node: place(node, wanted))
 
-    def elect(self):
+    def elect(self, topics=None):
         """The second replica of some topics' partitions becomes the first."""
-        topics = self.chance.sample(sorted({t for t, _ in ALL_PARTITIONS}), 5)
+        topics = topics or self.chance.sample(
+            sorted({t for t, _ in ALL_PARTITIONS}), 5)
         self.request("elect", " ".join(topics), lambda node: place(node, {
             (t["Name"], p["PartitionIndex"]): ids[1:] + ids[:1]
             for t in node.metadata(*topics)["Topics"] for p in t["Partitions"]

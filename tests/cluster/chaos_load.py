@@ -9,8 +9,9 @@ import chaos_security
 import records
 import txn
 from chaos_check import Sent, Stored
-from chaos_topics import (ALL_PARTITIONS, KEYS, PARTITIONS, SOURCE, TARGETS,
-                          TOPICS, VIEW_PARTITIONS, by_topic, topic_of)
+from chaos_topics import (ALL_PARTITIONS, BALANCES, KEYS, PARTITIONS,
+                          REMINDERS, SOURCE, TARGETS, TOPICS, VIEW_PARTITIONS,
+                          by_topic, topic_of)
 from node import Closed
 from workload import Worker
 from writer_process import WriterProcess
@@ -162,14 +163,21 @@ class Fetcher(Worker):
                 self.fetch(connection)
 
     def fetch(self, connection):
+        """The targets of the Lua pipeline are read with default settings."""
+        topics = by_topic(self.witness.positions)
+        targets = {t.name: topics.pop(t.name) for t in (BALANCES, REMINDERS)}
+        self.fetch_topics(connection, targets, isolation_level=0)
+        self.fetch_topics(connection, topics, isolation_level=1)
+
+    def fetch_topics(self, connection, topics, isolation_level):
         answer = connection.call(
             "Fetch", 6, ReplicaId=-1, MaxWaitMs=0, MinBytes=0, MaxBytes=1 << 26,
-            IsolationLevel=1,
+            IsolationLevel=isolation_level,
             Topics=[{"Topic": topic, "Partitions": [
                 {"Partition": index, "FetchOffset": offset,
                  "PartitionMaxBytes": 1 << 20}
                 for index, offset in offsets.items()]}
-                for topic, offsets in by_topic(self.witness.positions).items()])
+                for topic, offsets in topics.items()])
         for topic in answer["Responses"]:
             for part in topic["Partitions"]:
                 partition = topic["Topic"], part["PartitionIndex"]

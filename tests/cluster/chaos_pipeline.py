@@ -112,12 +112,6 @@ class Pipeline:
             self.outcomes[name] = (
                 list(map(int, keys)) if kind == "committed" else None)
 
-    def offsets(self):
-        """The committed offsets of its group, by partition."""
-        return dict(self.cluster[1].sql(
-            'select "partition", "offset" from offsets where group_id = ?',
-            self.group))
-
 
 def start_pipelines(cluster):
     return [Pipeline(cluster, BOOKED, LATEST), Pipeline(cluster, ROUTED)]

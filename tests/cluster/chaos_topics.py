@@ -5,6 +5,7 @@ import collections
 import dataclasses
 import shutil
 
+import chaos_ledger
 import chaos_security
 import chaos_views
 from chaos_check import DROPPED, REJECTED
@@ -21,6 +22,7 @@ PLUGINS = {
     "strict": """return { api = 1, on_produce = function(record)
       if tonumber(record.key) % 35 == 0 then return tm.reject("bad") end
     end }""",
+    chaos_ledger.NAME: chaos_ledger.PLUGIN,
     "sevens": chaos_views.PLUGIN,
     **{f"stamp-{stamp}": f"""return {{ api = 1, on_produce = function(record)
       return record.value .. " {stamp}"
@@ -86,9 +88,11 @@ class Topic:
 
 # The pipelines read the source, and write the targets in transactions.
 SOURCE = Topic("payments")
-TARGETS = BOOKED, LATEST, ROUTED = (
+TARGETS = BOOKED, LATEST, ROUTED, BALANCES, REMINDERS, STATE = (
     Topic("booked"), Topic("latest", is_compacted=True),
-    Topic("routed", moves=True, sifts=True))
+    Topic("routed", moves=True, sifts=True),
+    Topic("balances"), Topic("reminders", moves=True),
+    Topic(f"{chaos_ledger.NAME}.state", width=1, is_compacted=True))
 TOPICS = {topic.name: topic for topic in (
     SOURCE, *TARGETS,
     Topic("plain"),
@@ -126,7 +130,8 @@ def config(lineup=LINEUPS[0]):
             'coordinator = { consumer_session = "10s" }\n'
             f'groups = {{ {GROUP} = {{ assignor = "{ASSIGNOR}" }} }}\n'
             'topics = {}\n' +
-            "".join(topic.declaration(lineup) for topic in TOPICS.values()) +
+            "".join(topic.declaration(lineup) for topic in TOPICS.values()
+                    if topic != STATE) + chaos_ledger.CONFIG +
             chaos_views.config(KEYS) + chaos_security.CONFIG)
 
 

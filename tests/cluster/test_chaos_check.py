@@ -1,8 +1,10 @@
 """The checker of `make chaos` finds planted faults, and nothing else."""
 import dataclasses
+import itertools
 
 import pytest
 
+import chaos_ledger
 import chaos_sum
 import chaos_views
 from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
@@ -161,3 +163,36 @@ def test_a_view_shows_exactly_the_matching_records():
     assert kinds(right | {3: source[3]}) == [("revealed by a view", 3)]
     assert kinds(right | {7: source[7]._replace(value=b"w")}) == [
         ("revealed by a view", 7)]
+
+
+def ledger(amounts):
+    """The balances, reminders and state after these payments to account 0."""
+    def copies(pairs):
+        return [Stored(LANE, at, *pair) for at, pair in enumerate(pairs)]
+
+    sums = list(itertools.accumulate(amounts))
+    return {"balances": copies((b"0", b"p %d %d" % pair)
+                               for pair in zip(amounts, sums, strict=True)),
+            "reminders": copies((b"%d" % n, b"p %d" % n) for n in amounts),
+            "state": copies([*((b"0", b"%d" % total) for total in sums),
+                             (b"p 5", b"5"), (b"p 5", None)])}
+
+
+LEDGER = ledger([5, 10])
+
+
+@pytest.mark.parametrize("planted, kinds", (
+    ({}, []),
+    ({"balances": ledger([5])["balances"]}, ["missing balance"]),
+    ({"balances": ledger([5, 10, 10])["balances"]}, ["surplus balance"]),
+    (ledger([10, 5]), ["out of order"]),
+    ({"balances": ledger([5])["balances"] + ledger([10])["balances"]},
+     ["wrong sum"]),
+    ({"reminders": LEDGER["reminders"][1:]}, ["missing reminder"]),
+    ({"reminders": ledger([5, 5, 10])["reminders"]}, ["surplus reminder"]),
+    ({"state": ledger([5])["state"]}, ["missing state", "surplus state"]),
+    ({"state": LEDGER["state"][:-1]}, ["surplus state"])))
+def test_a_planted_fault_of_the_lua_pipeline_is_found(planted, kinds):
+    problems = chaos_ledger.check([sent(5, LANE), sent(10, LANE)],
+                                  **LEDGER | planted)
+    assert [line.split(":")[0] for line in problems] == kinds
