@@ -21,6 +21,7 @@ import one_test
 import operator_goals
 import options
 import partitions
+import pipelines
 import plugins
 import records
 import results
@@ -57,6 +58,7 @@ CASES = {
     "views": views.run,
     "view_source": views.run_source,
     "view_beside": views.run_beside,
+    "pipelines": pipelines.run,
     "assignors": assignors.run,
     "group_join": group_join.run,
     "records": records.run,

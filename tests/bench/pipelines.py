@@ -1,0 +1,228 @@
+"""A Lua pipeline beside Kafka Streams on Apache Kafka; restoring its state; its
+cost while it is idle.
+
+Each broker runs on the first core, and each worker on the last."""
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import signal
+import statistics
+import subprocess
+import time
+from collections.abc import Iterator
+
+import apache_kafka
+import ask
+import brokers
+import validators
+import warmup
+from cases import client
+from options import PAIRS, SCALE, TMP, WARM_S, WITH_KAFKA
+from results import Row, above, expect, progress, short, spread
+
+RECORDS = {"rate": int(2_000_000 * SCALE), "p99_ms": int(2000 * SCALE)}
+KEYS = int(100_000 * SCALE), int(1_000_000 * SCALE)
+IDLE_S = 10 * SCALE
+RATE_MIN, RATIO_MIN, P99_MS_MAX, GROWTH_MAX = 250_000, 2, 150, 12  # the goals
+OURS = "Tidemark"
+# The batch.size of its producer. The first is the default.
+STREAMS = {"Kafka Streams": 16 << 10, "Streams, large batches": 256 << 10}
+# Frees the disk during a long warm-up.
+RETENTION = {"retention.bytes": str(150 * RECORDS["rate"]),
+             "segment.bytes": str(128 << 20)}
+SCRIPTS = {
+    "rekey": """return { api = 1, on_record = function(record)
+      tm.emit { key = record:json("country") }
+    end }""",
+    "keep": """return { api = 1, needs = { "state" }, on_record = function(r)
+      if r.value == "?" then
+        tm.emit { value = tm.state.get(r.key) }
+      else
+        tm.state.set(r.key, r.value)
+      end
+    end }"""}
+CONFIG = """topics = { source = {}, target = {} }
+pipelines = { job = { from = "source", to = "target", processor = "job" } }"""
+
+
+class Broker(validators.Broker):
+    """A broker with one pipeline."""
+
+    def __init__(self, script: str) -> None:
+        super().__init__()
+        self.script = script
+
+    def command(self) -> list[str]:
+        command, folder = super().command(), pathlib.Path(self.dir)
+        (folder / "plugins/job.lua").write_text(SCRIPTS[self.script])
+        (folder / "config.lua").write_text(CONFIG)
+        return command
+
+    def worker(self) -> int:
+        """Waits until the worker runs, and returns its pid."""
+        return json.loads(ask.wait_for("the pipeline runs", lambda: (
+            subprocess.run(
+                [brokers.TIDEMARK, "sql", "--json", "--data", self.dir,
+                 "select pid from pipelines where state = 'running'"],
+                check=True, stdout=subprocess.PIPE).stdout), 60))["pid"]
+
+    def send(self, lines: Iterator[str]) -> None:
+        self.kcat("-P", "-t", "source", "-K:", data="\n".join(lines).encode())
+
+    def target_end(self) -> int:
+        return ask.record_count(self.port, "target", [0])
+
+    def wait_output(self, offset: int) -> None:
+        ask.wait_for("the pipeline commits output",
+                     lambda: self.target_end() > offset, pause_s=0.002)
+
+
+@contextlib.contextmanager
+def running(script: str) -> Iterator[Broker]:
+    broker = Broker(script)
+    try:
+        broker.begin()
+        broker.worker()
+        yield broker
+    finally:
+        broker.end()
+
+
+@dataclasses.dataclass
+class Job:
+    """A broker and a worker, which cases.client() measures together."""
+    name: str
+    boot: str
+    pids: list[int]
+    names: tuple[str, str, str]  # of the source, the target and the group
+
+    def pin(self) -> None:
+        for pid, core in zip(self.pids, (brokers.BROKER_CPU,
+                                         brokers.CLIENT_CPU), strict=True):
+            warmup.set_cores(warmup.threads([pid]), {int(core)})
+
+    def measure(self, figure: str) -> dict[str, float]:
+        return client(
+            self, RECORDS[figure], *apache_kafka.load_program("RekeyLoad"),
+            self.boot, *self.names, figure, RECORDS[figure], prints=(figure,))
+
+    def turns(self) -> dict[str, list[float]]:
+        self.pin()
+        progress(f"measuring {self.name}")
+        os.sync()
+        return {figure: [self.measure(figure)[figure] for _ in range(PAIRS)]
+                for figure in RECORDS}
+
+
+class Kafka(brokers.Kafka):
+    def command(self) -> list[str]:
+        return apache_kafka.prepare(
+            self.dir, 1, self.port, {1: brokers.free_port()},
+            {"log.retention.check.interval.ms": 5000})
+
+
+def measure_streams(kafka: Kafka, name: str) -> dict[str, list[float]]:
+    names = tuple(f"{part}{STREAMS[name]}"
+                  for part in ("source", "target", "group"))
+    for topic in names[:2]:
+        ask.create_topic(kafka.port, topic, RETENTION)
+        ask.wait_for_leader(kafka.port, topic)
+    java, _only_quick_compiler, *program = apache_kafka.load_program("Rekey")
+    with open(TMP / "streams.log", "ab") as log:
+        streams = subprocess.Popen(
+            [java, *program, kafka.boot, *names, TMP / "streams",
+             str(STREAMS[name])], stdout=log, stderr=log)
+    try:
+        job = Job(name, kafka.boot, [kafka.pid, streams.pid], names)
+        warmup.set_cores(warmup.threads(job.pids), brokers.CPUS)
+        if not warmup.repeat(name, lambda: job.measure("rate"), 2 * WARM_S):
+            progress(f"{name} was still warming up: raise WARM")
+        return job.turns()
+    finally:
+        streams.kill()
+        streams.wait()
+
+
+def row(title: str, samples: dict[str, list[float]], missed: list[str]) -> Row:
+    return Row({"figure": title, **{
+        name: spread(samples[name]) if name in samples else ""
+        for name in (OURS, *STREAMS)}}, samples, missed)
+
+
+def compare() -> Iterator[Row]:
+    with running("rekey") as broker:
+        found = {OURS: Job(OURS, broker.boot, [broker.pid, broker.worker()], (
+            "source", "target", "tidemark.pipeline.job")).turns()}
+    if WITH_KAFKA:
+        with contextlib.closing(Kafka()) as kafka:
+            kafka.start()
+            found |= {name: measure_streams(kafka, name) for name in STREAMS}
+    rates, delays = ({name: turns[figure] for name, turns in found.items()}
+                     for figure in RECORDS)
+    goals = {short(RATE_MIN): RATE_MIN, **{
+        f"{RATIO_MIN} x {name}": RATIO_MIN * statistics.median(rates[name])
+        for name in rates if name != OURS}}
+    yield row("records a second", rates,
+              [f"rate >= {goal}" for goal, least in goals.items()
+               if statistics.median(rates[OURS]) < least])
+    yield row("from ack to output, p99, ms", delays,
+              above(statistics.median(delays[OURS]), P99_MS_MAX, "p99 in ms"))
+
+
+def restore_ms(keys: int) -> float:
+    """From the kill of a worker to the first output of the next one."""
+    asked = range(keys - 1, 0, -keys // 100)
+    with running("keep") as broker:
+        broker.send(f"key-{n}:{n if n < keys else '?'}"
+                    for n in range(keys + 1))
+        broker.wait_output(0)
+        worker, offset = broker.worker(), broker.target_end()
+        os.kill(worker, signal.SIGSTOP)
+        broker.send(f"key-{n}:?" for n in asked)
+        began = time.monotonic()
+        os.kill(worker, signal.SIGKILL)
+        broker.wait_output(offset)
+        spent = time.monotonic() - began
+        expect(broker.kcat("-C", "-q", "-t", "target", "-o", str(offset), "-c",
+                           str(len(asked))).split(),
+               [b"%d" % n for n in asked], "restored values")
+    return spent * 1000
+
+
+def restore() -> Iterator[Row]:
+    times = {keys: [restore_ms(keys) for _ in range(PAIRS)] for keys in KEYS}
+    for keys, turns in times.items():
+        growth = statistics.median(turns) / statistics.median(times[KEYS[0]])
+        yield row(f"restart with {keys:,} keys of state, ms", {OURS: turns},
+                  above(growth, GROWTH_MAX, "growth for ten times the keys"))
+
+
+def written_bytes(pids: list[int]) -> int:
+    text = "".join(pathlib.Path(f"/proc/{pid}/io").read_text() for pid in pids)
+    return sum(map(int, re.findall(r"\nwrite_bytes: (\d+)", text)))
+
+
+def idle() -> Iterator[Row]:
+    with running("keep") as broker:
+        broker.send(f"key:{value}" for value in "1?")
+        broker.wait_output(0)
+        pids = [broker.pid, broker.worker()]
+        time.sleep(IDLE_S)  # for the delayed writes of that transaction
+        before = written_bytes(pids)
+        time.sleep(IDLE_S)
+        written = written_bytes(pids) - before
+        memory = brokers.idle_memory(pids[1:])
+    yield row(f"idle: bytes written in {IDLE_S:g} s", {OURS: [written]},
+              above(written, 0, "bytes written while idle"))
+    for kind, figure in ("private", "private"), ("resident", "rss"):
+        yield row(f"idle: {kind} memory of the worker, MB",
+                  {OURS: [memory[f"idle_{figure}_mb"]]}, [])
+
+
+def run() -> Iterator[Row]:
+    yield from compare()
+    yield from restore()
+    yield from idle()
