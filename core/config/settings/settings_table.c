@@ -633,7 +633,7 @@ const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
     [PIPELINE_FIELD_PROCESSOR] =
         {.path = "processor",
          .type = SETTING_PLUGIN,
-         .example = "dedup",
+         .example = "split",
          .about = "Plugin that gets each record: its name, or a table of its "
                   "name, its options and the setting below. Without it, "
                   "records are copied to each target."},

@@ -1,9 +1,9 @@
 /* pipeline_core.c - see pipeline_core.h. */
 #include "metadata/model/pipeline_core.h"
 
-#include "base/array.h"
 #include "base/jsonscan.h"
 #include "base/mem.h"
+#include "base/must.h"
 #include "metadata/model/topic_config_core.h"
 
 /* Every script may return tm.dead_letter(), whatever its on_error is. */
@@ -102,7 +102,7 @@ static bool pipeline_read_names(const struct jsonscan_value *list, int32_t most,
 {
     struct jsonscan scan = {.at = list->text.ptr,
                             .end = list->text.ptr + list->text.len};
-    struct str *names = NULL;
+    struct str *names = arena_array(arena, (size_t)most, sizeof(*names));
     struct jsonscan_value name;
 
     *count = 0;
@@ -111,7 +111,7 @@ static bool pipeline_read_names(const struct jsonscan_value *list, int32_t most,
             pipeline_lists(names, *count, name.text)) {
             return false;
         }
-        *ARRAY_PUSH_LEAN(arena, names, *count) = arena_str(arena, name.text);
+        names[(*count)++] = arena_str(arena, name.text);
     }
     *out = names;
     return *count > 0;

@@ -195,6 +195,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
                                      re.M)
     assignor, unassigned = examples.pop("Groups")
     retention, = examples.pop("Dead letters")
+    *pipeline, deleted = examples.pop("Pipelines")
+    on_error, = examples.pop("Processors")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join
     who, *resources, allow, deny, host = examples["ACLs"]
@@ -217,6 +219,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         "return function(key, all) return all[1] end")
     (tmp_path / "my-plugins/large.lua").write_text(
         "return { api = 1, on_fetch = function() end }")
+    (tmp_path / "my-plugins/split.lua").write_text(
+        "return { api = 1, on_record = function() end }")
     *view, absent = examples["Views"]
     (tmp_path / "config.lua").write_text("\n".join([
         *examples["Broker"],
@@ -236,6 +240,11 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",
         "topics.orders = {}",
         f"views = {{ v = {{ {join(view)} }}, w = {{ {absent} }} }}",
+        "topics.items, topics.large = {}, {}",
+        "topics.customers = { config = { ['cleanup.policy'] = 'compact' } }",
+        f"pipelines = {{ p = {{ {join(pipeline)} }}, q = {{ {deleted} }},",
+        "  r = { from = 'items', to = 'large',",
+        f"    processor = {{ 'split', {on_error} }} }} }}",
         f"groups = {{ a = {{ {assignor} }},",
         f"  b = {{ assignor = {{ 'lag-aware', {unassigned} }} }} }}"]))
     done = run(tmp_path, "config", "check")
