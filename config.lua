@@ -111,6 +111,13 @@ topics = {
 --   },
 -- }
 
+-- A pipeline reads one topic, runs a Lua processor on each record, and writes to
+-- other topics, exactly once. See core/docs/pipelines.md.
+-- topics["users.unique"] = {}
+-- pipelines = {
+--   unique = { from = "users", to = "users.unique", processor = "dedup" },
+-- }
+
 -- Assignors decide which member of a consumer group reads which partitions.
 -- groups = { ["billing*"] = { assignor = "lag-aware" } }
 

@@ -235,7 +235,8 @@ static enum err dlq_job_refuse_pipeline(struct dlq_queue *queue,
                ? why_set(
                      why, ERR_INVALID,
                      "the dead letters of a pipeline cannot be replayed: to "
-                     "process them, declare a pipeline with from = \"%.*s\"",
+                     "process them, declare a pipeline with from = \"%.*s\" "
+                     "and the same targets",
                      STR_ARG(queue->name))
                : err;
 }

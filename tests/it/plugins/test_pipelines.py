@@ -10,6 +10,7 @@ import pytest
 import txn
 from pages import Reader, page
 from pipelines import SUM, Operator, is_alive
+from test_backup import restored
 from txn import until
 
 pytestmark = pytest.mark.ours
@@ -437,3 +438,41 @@ def test_a_removed_pipeline_ends_its_worker(op):
     pid = op.pid()
     op.apply(config(None) + "pipelines = { p = { state = 'absent' } }")
     until(lambda: not is_alive(pid))
+
+
+def test_a_restored_backup_goes_on_without_a_gap_or_a_duplicate(op, tmp_path):
+    op.apply(config(), s=SUM.replace(
+        "tm.emit", "for _ = 1, 20000 do end; tm.emit"))  # so that it lags
+    op.send_ones(10_000)
+    op.read("out", 1)
+    op.run("backup", tmp_path / "backup")
+    with restored(tmp_path / "backup") as copy:
+        Operator(tmp_path, copy.data).check_sums(10_000)
+
+
+@pytest.mark.slow
+def test_the_worker_outlasts_the_epochs_of_its_producer_id(op):
+    with txn.Producer(op.broker.bootstrap, GROUP) as earlier:
+        earlier.init()
+        while earlier.epoch < 32755:
+            earlier.init()
+    op.apply(config(out="partitions = 3, partitioner = 'crc32'"), s=SUM)
+    for count in range(10, 201, 10):
+        op.send_ones(10)
+        op.read("out", count)
+    op.check_sums(200)
+    assert op.status()["restarts"] == 0
+
+
+@pytest.mark.slow
+def test_200_pipelines_run_stop_and_start(op):
+    op.apply(config(None) + """pipelines = {}
+      for i = 1, 200 do
+        pipelines["p" .. i] = { from = "src", to = "out", processor = "s" }
+      end""", s=SUM)
+    op.send_ones(1)
+    op.broker.stop()
+    op.broker.assert_clean()
+    op.broker.restart()
+    op.send_ones(1)
+    assert sorted(op.values("out", 400)) == ["1"] * 200 + ["2"] * 200
