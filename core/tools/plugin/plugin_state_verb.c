@@ -188,7 +188,9 @@ static void state_errors_cells(struct arena *arena,
     cells[0] = state_time(arena, row, "at");
     cells[1] = state_cell(arena, row, "topic");
     cells[2] = state_cell(arena, row, "partition");
-    cells[3] = state_cell(arena, row, "record");
+    cells[3] = jsontree_number(row, "record") < 0
+                   ? STR_LIT("-")
+                   : state_cell(arena, row, "record");
     cells[4] = state_cell(arena, row, "offset");
     cells[5] = jsontree_member(row, "key_base64")->kind == JSONTREE_TEXT
                    ? arena_printf(arena, "base64:%s",

@@ -16,6 +16,12 @@ const BEND = 1;
 const LABEL = 3;
 const UNIT_PX = { min: 20, max: 36 };
 const ROW_PX = 72;
+/** An edge that would climb further is hard to follow, so it ends at a copy of its box. */
+const CLIMB_ROWS_MAX = 4;
+
+/** @type {string | null | undefined} */
+let litKey;
+addEventListener("hashchange", () => (litKey = null));
 
 /** @param {number} column */
 const leftOf = (column) => Math.floor(column / 2) * (BOX + LABEL + 2 * BEND) + (column % 2) * (BOX + BEND);
@@ -24,9 +30,9 @@ const rightOf = (column) => leftOf(column) + (column % 2 ? LABEL : BOX);
 
 /**
  * Gives the cell of each box and label in reading order, and the cells that each edge connects.
- * @param {Edge[][]} groups each begins below the one before it
+ * @param {Edge[]} edges
  */
-function layOut(groups) {
+function layOut(edges) {
   /** @type {Map<string, Cell & {box?: Box, edge?: Edge}>} */
   const cells = new Map();
   /** @type {Map<Edge, Cell[]>} */
@@ -35,7 +41,6 @@ function layOut(groups) {
   const columns = new Map();
   /** @type {number[]} */
   const freeRows = [];
-  const edges = groups.flat();
   /** @param {Box} box @returns {number} */
   const columnOf = ({ key }) => {
     if (!columns.has(key)) {
@@ -51,6 +56,11 @@ function layOut(groups) {
   };
   /** @param {Edge} edge @param {Cell} start */
   const route = (edge, start) => {
+    const climb = Math.max(start.row, freeRows[start.column + 1] ?? 0) - (cells.get(edge.to.key)?.row ?? Infinity);
+    if (edge.kind !== "lookup" && climb > CLIMB_ROWS_MAX) {
+      edge = { ...edge, to: { ...edge.to, key: `${edge.to.key} after ${edge.from.key}`, note: "also shown above" } };
+      columns.set(edge.to.key, start.column + 2);
+    }
     const last = columnOf(edge.to);
     const path = [start, take(start.column + 1, Math.max(start.row, cells.has(edge.to.key) ? 0 : freeRows[last] ?? 0))];
     cells.set(`${edge.from.key} > ${edge.to.key}`, { ...path[1], edge });
@@ -67,10 +77,7 @@ function layOut(groups) {
     for (const edge of edges.filter(({ from }) => from.key === box.key)) route(edge, cell);
     return cell;
   };
-  for (const group of groups) {
-    const top = Math.max(0, ...freeRows);
-    for (const { from, kind } of group) if (kind !== "lookup" && columnOf(from) === 0) place(from, top);
-  }
+  for (const { from, kind } of edges) if (kind !== "lookup" && columnOf(from) === 0) place(from, Math.max(0, ...freeRows));
   return { cells, routes, width: rightOf(freeRows.length - 1), height: ROW_PX * Math.max(0, ...freeRows) };
 }
 
@@ -86,27 +93,44 @@ function svg(tag, attributes, children = []) {
 const lineOf = (path) => path.map(({ column, row }, index) => {
   if (index === 0) return `M${rightOf(column)} ${(row + 0.5) * ROW_PX}`;
   const drop = (row - path[index - 1].row) * ROW_PX;
-  return `c${BEND * 0.7} 0 0 ${drop} ${BEND} ${drop}H${rightOf(column)}`;
+  return `c${BEND * 0.7} 0 0 ${drop} ${BEND} ${drop}H${(index < path.length - 1 ? rightOf : leftOf)(column)}`;
 }).join("");
 
 /**
- * Long names often differ only at their end.
- * @param {string} name @param {number} half
+ * Splits a long name into two lines, after a separator if possible. The second line keeps the end, where names often differ.
+ * @param {string} name @param {number} room the characters of a line
  */
-const shorten = (name, half) => (name.length > 2 * half + 1 ? `${name.slice(0, half)}…${name.slice(-half)}` : name);
+function nameOf(name, room) {
+  const end = name.length <= room ? "" : name.slice(-room).replace(/^[^._-]*[._-]/, "") || name.slice(-room);
+  return [h("strong", name.slice(0, name.length - end.length)), h("strong", end)];
+}
 
-/** @param {Edge[][]} groups */
-export function graph(groups) {
-  const { cells, routes, width, height } = layOut(groups);
-  const ends = new Set(groups.flat().map(({ to }) => to.key));
+/**
+ * Highlights the edges of the box that has the pointer or the focus.
+ * @param {Event} event
+ */
+function highlight({ type, target, currentTarget }) {
+  litKey = type.endsWith("out") ? null : /** @type {Element} */ (target).closest("a")?.dataset.key;
+  for (const path of /** @type {Element} */ (currentTarget).querySelectorAll("path")) {
+    path.classList.toggle("lit", path.dataset.from === litKey || path.dataset.to === litKey);
+  }
+}
+
+/** @param {Edge[]} edges */
+export function graph(edges) {
+  const { cells, routes, width, height } = layOut(edges);
+  const ends = new Set([...routes.keys()].map(({ to }) => to.key));
   const size = { height: `${height}px`, minWidth: `${width * UNIT_PX.min}px`, maxWidth: `${width * UNIT_PX.max}px` };
-  return h("div.graph-scroll", h("div.graph", { style: size },
+  const drawing = h("div.graph", { style: size },
     svg("svg", { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", "aria-hidden": "true" },
-      [...routes].map(([{ kind }, path]) => svg("path", { class: kind, d: lineOf(path) }))),
+      [...routes].map(([{ from, to, kind }, path]) => svg("path",
+        { class: from.key === litKey || to.key === litKey ? `${kind} lit` : kind, "data-from": from.key, "data-to": to.key, d: lineOf(path) }))),
     [...cells].map(([key, { column, row, box, edge }]) => {
       const style = { top: `${(row + 0.5) * ROW_PX}px`, left: `${100 * leftOf(column) / width}%`, right: `${100 - 100 * rightOf(column) / width}%` };
       if (edge) return h("div.graph-label", { "data-key": key, style, role: "group", title: `${edge.from.name} to ${edge.to.name}` }, edge.label);
       return box && h("a.graph-box", { "data-key": key, style, href: box.href, title: box.title ?? box.name, class: `${box.kind} ${ends.has(key) ? "entered" : ""}` },
-        h("strong", shorten(box.name, width > rightOf(4) ? 14 : 27)), h("span.hint", box.note));
-    })));
+        nameOf(box.name, width * UNIT_PX.max > innerWidth ? 15 : 24), h("span.hint", box.note));
+    }));
+  for (const type of ["pointerover", "pointerout", "focusin", "focusout"]) drawing.addEventListener(type, highlight);
+  return h("div.graph-scroll", { "data-key": "graph" }, drawing);
 }

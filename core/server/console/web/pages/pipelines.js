@@ -1,6 +1,6 @@
 // The graph of all pipelines and views, and the page of one pipeline.
 import {
-  badge, button, card, codeBlock, columns, empty, facts, format, h, href, icon, input, link, live, loadStyle, moment, notice, page, pager,
+  badge, button, card, codeBlock, columns, empty, facts, format, h, href, icon, input, link, live, loadStyle, notice, page, pager,
   patch, queries, sql, tile, tiles,
 } from "../ui.js";
 import { graph } from "./pipeline-graph.js";
@@ -23,8 +23,9 @@ const EXAMPLE = `pipelines = {
 /** Below feature level 8, `topics` lacks view_of, and the inner query finds the outer one. */
 const VIEWS = sql`select name, (select view_of from topics where name = t.name) as origin from topics t, (select null as view_of) where origin not null`;
 const QUERIES = [
-  sql`select *, now() as at, name || '.dlq' in (select name from topics) as has_letters,
-    name || '.state' in (select name from topics) as has_state from pipelines order by name`,
+  sql`select *, now() as at, name || '.state' in (select name from topics) as has_state,
+    name in (select topic from plugin_attachments where on_error = 'dead_letter')
+      or exists (select 1 from partitions where topic = name || '.dlq' and high_watermark > 0) as has_letters from pipelines order by name`,
   sql`${VIEWS} order by name`,
   sql`select topic, metric, max(value) as value from history_latest where metric in ('records_in_per_second', 'lag') group by 1, 2`,
 ];
@@ -102,7 +103,7 @@ function groupsOf(steps) {
 }
 
 /** @param {Step[]} steps */
-const graphOf = (steps) => graph(groupsOf(steps).map((group) => group.flatMap(({ edges }) => edges)));
+const graphOf = (steps) => graph(steps.flatMap(({ edges }) => edges));
 
 /**
  * An error can quote records, so backticks in it must not look like a command.
@@ -172,7 +173,7 @@ function detailsOf(row, steps) {
     card({ flush: true }, graphOf([row, ...neighbours].slice(0, STEPS_A_PAGE))),
     columns(
       card({ title: "Worker" }, facts([
-        ["Status", [badge(state, TONES[state]), " ", row.state_at && h("span.hint", moment(row.state_at))]],
+        ["Status", [badge(state, TONES[state]), " ", row.state_at && h("span.hint", `for ${format.duration(Math.max(row.at - row.state_at, 0))}`)]],
         ["Processor", processor ? link(processor, href(["plugins"], { plugin: processor })) : "none: records are copied"],
         ["Broker", broker == null ? null : link(broker, href(["brokers", broker]))],
         ["Process", row.pid],
