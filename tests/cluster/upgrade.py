@@ -162,6 +162,8 @@ def test_a_rolling_upgrade_with_a_step_back_loses_nothing(new_cluster):
         for node in cluster:
             assert rows(node, "sql", "select count(*) as n from brokers") == [
                 {"n": 3}]
+            if node.program == PROGRAM:
+                assert rows(node, "sql", "select * from pipelines") == []
 
         rolling.restart(two, PROGRAM)
         until("the level rises", lambda: stored_levels(cluster) == {NEW})

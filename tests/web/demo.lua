@@ -1,5 +1,5 @@
 -- The config of tests/web/demo: a small shop.
--- luacheck: globals topics views security
+-- luacheck: globals topics views pipelines security
 topics = {
   orders = {
     partitions = 6,
@@ -26,6 +26,8 @@ topics = {
   ledger = { partitions = 2 },
   thumbnails = { partitions = 1, config = { ["max.message.bytes"] = "2MiB" } },
   returns = { partitions = 1 },
+  payouts = { partitions = 3 },
+  customs = { partitions = 1 },
 }
 
 views = {
@@ -33,6 +35,15 @@ views = {
     from = "orders",
     where = { ["value.customer.country"] = { "DE", "FR", "NL" } },
   },
+}
+
+pipelines = {
+  ["pay-once"] = {
+    from = "payments",
+    to = "payouts",
+    processor = { "dedup", on_error = "dead_letter" },
+  },
+  ["copy-eu"] = { from = "orders.eu", to = "customs" },
 }
 
 security = {

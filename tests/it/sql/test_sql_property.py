@@ -43,6 +43,9 @@ def fill(site, raw):
                 timestamp=1_700_000_000_000 + i % 2 * 86_400_500,
                 producer=(producer_id(raw), 0, 0)), partition=i % 2)
     delete(raw, "gone")
+    site.config('pipelines = { ["8"] = '
+                '{ from = "7", to = "masked", paused = true } }')
+    site.run("apply", "--yes")
     for i, group in enumerate(("billing", "3", "Billing", "old")):
         for topic in TOPICS[i % 2:]:
             assert commit(raw, group, topic, i) == 0
