@@ -1,9 +1,10 @@
 /* view_definition.c - fuzzes the stored form of a view, and with it the checks
  * of a config. The first line is the view, and the rest is a record's key and
- * value.
+ * value. The first line is also read as the definition of a pipeline.
  *
  * A view that was written and loaded again must be the same view. */
 #include "base/must.h"
+#include "metadata/model/pipeline_check_core.h"
 #include "plugin/view/view_read.h"
 #include "plugin/view/view_write.h"
 
@@ -31,6 +32,19 @@ static void check_view(const struct topic_view *view, struct str value,
     must(str_eq(view_write(&again, arena), text));
 }
 
+static void check_pipeline(struct str definition, struct arena *arena)
+{
+    struct pipeline pipeline;
+    struct why why;
+
+    if (pipeline_read(STR_LIT("p"), definition, arena, &pipeline) &&
+        !pipeline_check(&(struct pipeline_graph){0}, &pipeline, &why)) {
+        must(pipeline.targets_count <= PIPELINE_TARGETS_MAX);
+        must(pipeline.lookups_count <= PIPELINE_LOOKUPS_MAX);
+        must(!pipeline_writes(&pipeline, pipeline.from));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const uint8_t *end = bytes == 0 ? NULL : memchr(data, '\n', bytes);
@@ -42,6 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     if (!view_read(str_sub(data, first), &arena, &view, &why)) {
         check_view(&view, str_sub(data + first, bytes - first), &arena);
     }
+    check_pipeline(str_sub(data, first - (end != NULL)), &arena);
     arena_reset(&arena);
     return 0;
 }
