@@ -27,6 +27,7 @@ struct store_node {
     bool is_deleted;
     bool is_json;
     bool is_tentative;
+    bool is_new;  /* if tentative: its key had no node at store_begin() */
     char bytes[]; /* the key, then the value */
 };
 
@@ -235,11 +236,17 @@ void store_set(struct store *store, const struct store_entry *entry)
     struct store_node *node = store_new_node(entry);
     struct store_node *old = store_remove(store, node);
 
+    node->is_new = old == NULL || (old->is_tentative && old->is_new);
     if (store->has_begun && old != NULL && !old->is_tentative) {
         old->next = store->replaced;
         store->replaced = old;
     } else {
         store_free_chain(old);
+    }
+    /* No limit counts deleted keys, so one call must not pile them up. */
+    if (store->has_begun && node->is_new && node->is_deleted) {
+        mem_free(node);
+        return;
     }
     node->is_tentative = store->has_begun;
     list_push(store->has_begun ? &store->tentative : &store->changed,

@@ -85,7 +85,11 @@ static void write_some(struct store *store, struct model *model, uint64_t *seed)
 
         store_set(store, &entry);
         model->entries[entry.key.len] = entry;
-        model->is_changed[entry.key.len] = true;
+        /* A key that comes and goes within a call must take no memory. */
+        model->is_changed[entry.key.len] =
+            way == PLAIN || !str_is_null(entry.value) ||
+            !str_is_null(before.entries[entry.key.len].value) ||
+            before.is_changed[entry.key.len];
     }
     expect_entries(store, model);
     if (way == KEPT) {
