@@ -1,5 +1,7 @@
 """The pipelines of config.lua reach every broker of a cluster."""
 from cluster import until
+from test_membership import commit_until_the_log_is_cut
+from test_metadata import equal_tables
 from two_configs import apply
 
 CONFIG = """
@@ -35,3 +37,25 @@ def test_a_pipeline_waits_for_the_level_and_keeps_an_apply(new_cluster,
     all_have(cluster, "select pipeline ->> 'start' from plugin_lineups",
              [("end",)])
     assert " error " not in cluster.told()
+
+
+def test_a_snapshot_and_a_restart_keep_the_pipelines(new_cluster, tmp_path):
+    cluster = new_cluster()
+    for node in cluster:  # a small volume keeps few old entries
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    cluster.wait_brokers()
+    config = CONFIG + "pipelines.q = { from = 'a', to = 'b', paused = true }\n"
+    apply(tmp_path, cluster[1].data, config)
+    commit_until_the_log_is_cut(cluster, cluster.create("other", 12))
+    emptied, restarted = cluster.others(cluster.controller())
+    restarted.stop()
+    cluster.start()
+    emptied.kill()
+    emptied.lose_disk()
+    cluster.start()
+    emptied.wait_says("installed a snapshot")
+    apply(tmp_path, emptied.data, config + "pipelines.q.start = 'end'")
+    tables = equal_tables(cluster)
+    assert (len(tables["plugin_lineups"]), len(tables["digest"])) == (2, 1)
+    for node in emptied, restarted:
+        assert node.cli("export").stdout.count("paused = true") == 2

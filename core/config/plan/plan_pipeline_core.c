@@ -119,6 +119,7 @@ static void plan_guard_pipelines(const struct plan_work *work,
         item->kind == PLAN_DELETE
             ? pipeline_find_user(&work->graph, item->topic)
             : NULL;
+    struct pipeline_topic topic = pipeline_topic_of(&work->graph, item->topic);
     struct why why;
 
     if (user != NULL) {
@@ -127,10 +128,8 @@ static void plan_guard_pipelines(const struct plan_work *work,
                       "declare that pipeline with state = \"absent\" too",
                       user->name.ptr);
         plan_refuse(work, item, &why);
-    } else if ((item->kind == PLAN_LINEUP || item->kind == PLAN_PLUGIN) &&
-               item->wanted != NULL &&
-               settings_has_dead_letters(item->wanted) &&
-               pipeline_check_dead_letters(&work->graph, item->topic, &why)) {
+    } else if (item->kind < PLAN_DELETE &&
+               pipeline_check_topic(&work->graph, item->topic, &topic, &why)) {
         plan_refuse(work, item, &why);
     }
 }

@@ -5,16 +5,6 @@
 #include "metadata/model/pipeline_check_core.h"
 #include "plugin/view/topic_view_core.h"
 
-static void graph_set_configs(const struct settings_configs *configs,
-                              struct topic_settings *out)
-{
-    for (size_t i = 0; i < configs->count; i++) {
-        /* The settings have checked the value. */
-        (void)!topic_config_set(out, str_of(configs->items[i].name),
-                                str_of(configs->items[i].value), NULL);
-    }
-}
-
 static void graph_amend_topic(const struct pipeline_graph *graph,
                               const struct settings_topic *wanted,
                               struct pipeline_topic *topic)
@@ -23,16 +13,15 @@ static void graph_amend_topic(const struct pipeline_graph *graph,
 
     if (!topic->exists) {
         topic->partitions = settings->defaults.partitions;
-        topic_settings_init(&topic->settings);
-        if (graph->topics != NULL) {
-            topic->settings = graph->topics->defaults;
-        }
-        graph_set_configs(&settings->defaults.configs, &topic->settings);
     }
-    graph_set_configs(&wanted->configs, &topic->settings);
-    topic->has_own_policy |=
-        settings_find_config(&wanted->configs, STR_LIT("cleanup.policy")) !=
-        NULL;
+    for (size_t i = 0; i < wanted->resets.count; i++) {
+        pipeline_topic_set(topic, str_of(wanted->resets.items[i].name),
+                           STR_NULL);
+    }
+    for (size_t i = 0; i < wanted->configs.count; i++) {
+        pipeline_topic_set(topic, str_of(wanted->configs.items[i].name),
+                           str_of(wanted->configs.items[i].value));
+    }
     if (wanted->partitions > 0) {
         topic->partitions = wanted->partitions;
     }

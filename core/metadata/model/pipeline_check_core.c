@@ -1,11 +1,18 @@
 /* pipeline_check_core.c - see pipeline_check_core.h. */
 #include "metadata/model/pipeline_check_core.h"
 
+#define CHECK_STATE_NEEDS                                                      \
+    "one partition, no plugins, and its own cleanup.policy=compact, "          \
+    "tidemark.flush=commit and max.message.bytes of 1MiB or more"
+
+/* The largest entry of a state fits. */
+enum { CHECK_STATE_BATCH_BYTES = 1 << 20 };
+
 struct check {
     const struct pipeline_graph *graph;
-    struct str goal; /* the topic that closes a cycle */
-    /* The topic that each pipeline reads; null: the search has been there. */
-    struct str *sources;
+    struct str goal;     /* the topic that closes a cycle */
+    struct str *sources; /* the topic that each pipeline reads */
+    struct map seen;     /* the topics that the search has reached */
     struct arena arena;
     struct why *why;
 };
@@ -21,10 +28,28 @@ struct pipeline_graph pipeline_graph_of(const struct topics *topics)
         .count = pipelines_count(list)};
 }
 
-static struct pipeline_topic check_describe(const struct check *check,
-                                            struct str name)
+void pipeline_topic_set(struct pipeline_topic *topic, struct str config,
+                        struct str value)
 {
-    const struct pipeline_graph *graph = check->graph;
+    struct topic_settings own = {.flush = TOPIC_FLUSH_ASYNC};
+
+    if (!str_is_null(value)) {
+        /* A bad value counts as none. */
+        (void)!topic_config_set(&own, config, value, NULL);
+    }
+    if (str_eq(config, STR_LIT("cleanup.policy"))) {
+        topic->cleanup_policy = own.cleanup_policy;
+    } else if (str_eq(config, STR_LIT("tidemark.flush"))) {
+        topic->is_durable = own.flush == TOPIC_FLUSH_COMMIT;
+    } else if (str_eq(config, STR_LIT("max.message.bytes"))) {
+        topic->takes_large_batches =
+            own.max_message_bytes >= CHECK_STATE_BATCH_BYTES;
+    }
+}
+
+struct pipeline_topic pipeline_topic_of(const struct pipeline_graph *graph,
+                                        struct str name)
+{
     const struct topic *topic =
         graph->topics == NULL ? NULL : topics_find(graph->topics, name);
     struct pipeline_topic facts = {.is_missing = graph->topics != NULL};
@@ -36,10 +61,11 @@ static struct pipeline_topic check_describe(const struct check *check,
             .partitions = topic->partitions_count,
             .has_plugins = topic_has_partitioner(topic) ||
                            lineup_count(topic->serializers) > 0,
-            .has_dead_letters = topic_has_dead_letters(topic),
-            .has_own_policy = !str_is_null(
-                topic_find_override(topic, STR_LIT("cleanup.policy"))),
-            .settings = topic->settings};
+            .has_dead_letters = topic_has_dead_letters(topic)};
+        for (int32_t i = 0; i < topic->overrides_count; i++) {
+            pipeline_topic_set(&facts, topic->overrides[i].name,
+                               topic->overrides[i].value);
+        }
     }
     if (graph->amend != NULL) {
         graph->amend(graph, name, &facts);
@@ -58,7 +84,7 @@ static struct str check_join(struct check *check, struct str name,
 static struct str check_source_of(const struct check *check,
                                   const struct pipeline *pipeline)
 {
-    struct str source = check_describe(check, pipeline->from).view_of;
+    struct str source = pipeline_topic_of(check->graph, pipeline->from).view_of;
 
     return str_is_null(source) ? pipeline->from : source;
 }
@@ -99,13 +125,16 @@ static struct str check_search_topic(struct check *check, struct str topic)
     if (str_eq(topic, check->goal)) {
         return topic;
     }
+    if (map_put(&check->seen, topic, check) != NULL) {
+        return STR_NULL;
+    }
     for (int32_t i = 0; i < check->graph->count && str_is_null(path); i++) {
         if (str_eq(check->sources[i], topic)) {
-            check->sources[i] = STR_NULL;
             path = check_search_pipeline(check, check->graph->pipelines[i]);
         }
     }
-    if (str_is_null(path) && check_describe(check, topic).has_dead_letters) {
+    if (str_is_null(path) &&
+        pipeline_topic_of(check->graph, topic).has_dead_letters) {
         path = check_search_topic(check, check_join(check, topic, ".dlq"));
     }
     return str_is_null(path) ? path
@@ -130,6 +159,7 @@ static enum err check_cycle(struct check *check, const struct pipeline *first)
         first != NULL
             ? check_search_pipeline(check, first)
             : check_search_topic(check, check_join(check, check->goal, ".dlq"));
+    map_fini(&check->seen);
     return str_is_null(path)
                ? ERR_NONE
                : why_set(check->why, ERR_INVALID_CONFIG,
@@ -156,7 +186,7 @@ static const char *check_name(const struct check *check, struct str name)
         return "is reserved: it must not begin with \"__\", or end in \".dlq\" "
                "or \".state\"";
     }
-    if (check_describe(check, name).exists ||
+    if (pipeline_topic_of(check->graph, name).exists ||
         (topics != NULL && topics_find(topics, name) != NULL)) {
         return "belongs to a topic or a view: rename the pipeline";
     }
@@ -172,12 +202,25 @@ static bool check_is_state_of(const struct pipeline *pipeline, struct str topic)
            str_is_null(topic_name_without_dlq(topic));
 }
 
+static bool check_fits_lookup(const struct pipeline_topic *topic)
+{
+    return !topic->exists ||
+           (topic->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+}
+
+static bool check_fits_state(const struct pipeline_topic *topic)
+{
+    return !topic->exists || (topic->partitions == 1 && !topic->has_plugins &&
+                              topic->cleanup_policy == TOPIC_CLEANUP_COMPACT &&
+                              topic->is_durable && topic->takes_large_batches);
+}
+
 /* place: as for pipeline_topic_at(). */
 static const char *check_topic(const struct check *check,
                                const struct pipeline *pipeline, int32_t place)
 {
     struct str name = pipeline_topic_at(pipeline, place);
-    struct pipeline_topic topic = check_describe(check, name);
+    struct pipeline_topic topic = pipeline_topic_of(check->graph, name);
     bool is_target = place < pipeline->targets_count;
 
     if (topic_name_is_reserved(name) || pipeline_owns(pipeline, name)) {
@@ -197,15 +240,15 @@ static const char *check_topic(const struct check *check,
             return "holds the state of a pipeline: write to another topic";
         }
     }
-    return !is_target && topic.settings.cleanup_policy == TOPIC_CLEANUP_DELETE
-               ? "must be compacted for a lookup: set its cleanup.policy to "
-                 "\"compact\""
+    return !is_target && !check_fits_lookup(&topic)
+               ? "must be compacted for a lookup: set its own cleanup.policy "
+                 "to \"compact\""
                : NULL;
 }
 
 static const char *check_state(const struct check *check, struct str name)
 {
-    struct pipeline_topic topic = check_describe(check, name);
+    struct pipeline_topic topic = pipeline_topic_of(check->graph, name);
 
     for (int32_t i = 0; i < check->graph->count; i++) {
         if (pipeline_writes(check->graph->pipelines[i], name)) {
@@ -213,18 +256,10 @@ static const char *check_state(const struct check *check, struct str name)
                    "rename this pipeline";
         }
     }
-    return topic.exists &&
-                   (topic.partitions != 1 || topic.has_plugins ||
-                    !topic.has_own_policy ||
-                    topic.settings.cleanup_policy != TOPIC_CLEANUP_COMPACT ||
-                    topic.settings.flush != TOPIC_FLUSH_COMMIT ||
-                    topic.settings.max_message_bytes <
-                        PIPELINE_STATE_BATCH_BYTES)
-               ? "cannot hold the state, which needs one partition, no "
-                 "plugins, cleanup.policy=compact, tidemark.flush=commit and "
-                 "max.message.bytes of 1MiB or more: delete that topic, or "
-                 "rename the pipeline"
-               : NULL;
+    return check_fits_state(&topic)
+               ? NULL
+               : "cannot hold the state, which needs " CHECK_STATE_NEEDS
+                 ": delete that topic, or rename the pipeline";
 }
 
 static enum err check_refuse(const struct check *check, const char *noun,
@@ -268,12 +303,32 @@ enum err pipeline_check(const struct pipeline_graph *graph,
     return err;
 }
 
-enum err pipeline_check_dead_letters(const struct pipeline_graph *graph,
-                                     struct str topic, struct why *why)
+enum err pipeline_check_topic(const struct pipeline_graph *graph,
+                              struct str name,
+                              const struct pipeline_topic *topic,
+                              struct why *why)
 {
-    struct check check = {.graph = graph, .goal = topic, .why = why};
-    enum err err = check_cycle(&check, NULL);
+    struct check check = {.graph = graph, .goal = name, .why = why};
+    enum err err;
 
+    for (int32_t i = 0; i < graph->count; i++) {
+        const struct pipeline *pipeline = graph->pipelines[i];
+
+        if (check_is_state_of(pipeline, name) && !check_fits_state(topic)) {
+            return why_set(why, ERR_POLICY_VIOLATION,
+                           "topic \"%.*s\" holds the state of a pipeline, so "
+                           "it needs " CHECK_STATE_NEEDS,
+                           STR_ARG(name));
+        }
+        if (pipeline_looks_up(pipeline, name) && !check_fits_lookup(topic)) {
+            return why_set(
+                why, ERR_POLICY_VIOLATION,
+                "topic \"%.*s\" is a lookup of the pipeline \"%s\", so it must "
+                "stay compacted: first apply that pipeline without it",
+                STR_ARG(name), pipeline->name.ptr);
+        }
+    }
+    err = topic->has_dead_letters ? check_cycle(&check, NULL) : ERR_NONE;
     arena_reset(&check.arena);
     return err;
 }

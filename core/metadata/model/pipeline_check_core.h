@@ -6,9 +6,6 @@
 
 #include "metadata/model/topics_core.h"
 
-/* The least max.message.bytes of NAME.state. The largest entry fits. */
-enum { PIPELINE_STATE_BATCH_BYTES = 1 << 20 };
-
 /* The facts about a topic that the rules need. Zero: nothing is known, which
  * passes all rules. */
 struct pipeline_topic {
@@ -18,8 +15,11 @@ struct pipeline_topic {
     int32_t partitions;
     bool has_plugins;
     bool has_dead_letters;
-    bool has_own_policy; /* its cleanup.policy is not a default */
-    struct topic_settings settings;
+    /* By its own configs alone. Defaults can change, and they differ between
+     * brokers until these have agreed. */
+    int64_t cleanup_policy; /* 0: it has none */
+    bool is_durable;
+    bool takes_large_batches;
 };
 
 /* The stored topics and pipelines, or those after a config is applied. */
@@ -36,16 +36,23 @@ struct pipeline_graph {
 /* The stored graph. It borrows from topics. */
 struct pipeline_graph pipeline_graph_of(const struct topics *topics);
 
+struct pipeline_topic pipeline_topic_of(const struct pipeline_graph *graph,
+                                        struct str name);
+/* Changes one of its own configs. value: null removes it. */
+void pipeline_topic_set(struct pipeline_topic *topic, struct str config,
+                        struct str value);
+/* Whether a changed topic still fits as a lookup or a state, and its dead
+ * letters close no cycle. Errors: ERR_POLICY_VIOLATION, ERR_INVALID_CONFIG. */
+MUST_USE enum err pipeline_check_topic(const struct pipeline_graph *graph,
+                                       struct str name,
+                                       const struct pipeline_topic *topic,
+                                       struct why *why);
+
 /* The pipeline takes the place of the graph's pipeline with the same name.
  * Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err pipeline_check(const struct pipeline_graph *graph,
                                  const struct pipeline *pipeline,
                                  struct why *why);
-/* Whether a topic can get dead letters without closing a cycle.
- * Errors: ERR_INVALID_CONFIG. */
-MUST_USE enum err
-pipeline_check_dead_letters(const struct pipeline_graph *graph,
-                            struct str topic, struct why *why);
 /* A pipeline that prevents the deletion of the topic, or NULL. */
 const struct pipeline *pipeline_find_user(const struct pipeline_graph *graph,
                                           struct str topic);

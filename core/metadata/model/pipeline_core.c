@@ -55,13 +55,6 @@ const struct pipeline *pipelines_find_owner(const struct pipelines *list,
     return pipeline_owns(owner, topic) ? owner : NULL;
 }
 
-const struct pipeline *pipelines_find_by_state(const struct pipelines *list,
-                                               struct str topic)
-{
-    return pipeline_names_state(topic) ? pipelines_find_owner(list, topic)
-                                       : NULL;
-}
-
 struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place)
 {
     int32_t lookup = place - pipeline->targets_count;
@@ -83,11 +76,16 @@ static bool pipeline_lists(const struct str *names, int32_t count,
     return false;
 }
 
+bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic)
+{
+    return pipeline_lists(pipeline->lookups, pipeline->lookups_count, topic);
+}
+
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic)
 {
     return str_eq(pipeline->from, topic) ||
            pipeline_lists(pipeline->targets, pipeline->targets_count, topic) ||
-           pipeline_lists(pipeline->lookups, pipeline->lookups_count, topic);
+           pipeline_looks_up(pipeline, topic);
 }
 
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic)

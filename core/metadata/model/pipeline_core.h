@@ -79,14 +79,12 @@ bool pipeline_owns(const struct pipeline *pipeline, struct str topic);
 /* The pipeline that owns the topic, or NULL. */
 const struct pipeline *pipelines_find_owner(const struct pipelines *list,
                                             struct str topic);
-/* The same, but only for NAME.state. */
-const struct pipeline *pipelines_find_by_state(const struct pipelines *list,
-                                               struct str topic);
 
 /* Counts the targets, the lookups and then the source; null behind them. */
 struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place);
 /* Whether the topic is one of those. */
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic);
+bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic);
 /* Whether the topic is a target, or holds the dead letters. */
 bool pipeline_writes(const struct pipeline *pipeline, struct str topic);
 

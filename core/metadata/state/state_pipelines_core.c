@@ -48,62 +48,64 @@ enum err state_check_pipeline(const struct state *state, struct str name,
     return err;
 }
 
-/* Empty if no topic has the id. The command refuses that itself. */
-static struct str guard_name(const struct topics *topics, struct uuid id)
+/* The topic that the command changes; null if no pipeline can object. */
+static struct str guard_name(const struct topics *topics,
+                             const struct command *c)
 {
-    const struct topic *topic = topics_find_id(topics, id);
+    const struct topic *topic = NULL;
 
-    return topic == NULL ? STR_LIT("") : topic->name;
-}
-
-static enum err guard_state(const struct topics *topics, struct str topic,
-                            const char *part, struct why *why)
-{
-    return pipelines_find_by_state(topics->pipelines, topic) == NULL
-               ? ERR_NONE
-               : why_set(why, ERR_POLICY_VIOLATION,
-                         "topic \"%.*s\" holds the state of a pipeline, so its "
-                         "%s cannot change",
-                         STR_ARG(topic), part);
-}
-
-static enum err guard_configs(const struct topics *topics,
-                              const struct command_alter_topic *c,
-                              struct why *why)
-{
-    for (int32_t i = 0; i < c->configs_count; i++) {
-        struct str name = c->configs[i].name;
-        struct str value = c->configs[i].value;
-
-        if ((str_eq(name, STR_LIT("cleanup.policy")) &&
-             !str_eq(value, STR_LIT("compact"))) ||
-            (str_eq(name, STR_LIT("tidemark.flush")) &&
-             !str_eq(value, STR_LIT("commit")))) {
-            return guard_state(topics, guard_name(topics, c->topic_id),
-                               "cleanup.policy and tidemark.flush", why);
-        }
+    if (c->type == COMMAND_CREATE_TOPIC) {
+        return topics_find(topics, c->create_topic.name) == NULL
+                   ? c->create_topic.name
+                   : STR_NULL;
     }
-    return ERR_NONE;
+    if (c->type == COMMAND_SET_LINEUP && c->set_lineup.pipeline.len == 0) {
+        return c->set_lineup.topic;
+    }
+    if (c->type == COMMAND_DELETE_TOPIC) {
+        topic = topics_find_id(topics, c->delete_topic.topic_id);
+    } else if (c->type == COMMAND_ALTER_TOPIC) {
+        topic = topics_find_id(topics, c->alter_topic.topic_id);
+    } else if (c->type == COMMAND_ADD_PARTITIONS) {
+        topic = topics_find_id(topics, c->add_partitions.topic_id);
+    } else if (c->type == COMMAND_ATTACH_PLUGIN) {
+        topic = topics_find_id(topics, c->attach_plugin.topic_id);
+    }
+    return topic == NULL ? STR_NULL : topic->name;
 }
 
-static enum err guard_plugins(const struct topics *topics, struct str topic,
-                              bool has_dead_letters, struct why *why)
+/* Changes the facts as the command would. */
+static void guard_foresee(const struct command *c, struct pipeline_topic *topic)
 {
-    struct pipeline_graph graph = pipeline_graph_of(topics);
-    enum err err = pipelines_find(topics->pipelines, topic) != NULL
-                       ? topics_check_name(topics, topic, why)
-                       : guard_state(topics, topic, "plugins", why);
-
-    return err || !has_dead_letters
-               ? err
-               : pipeline_check_dead_letters(&graph, topic, why);
+    topic->exists = true;
+    if (c->type == COMMAND_CREATE_TOPIC) {
+        topic->partitions = c->create_topic.partitions_count;
+        for (int32_t i = 0; i < c->create_topic.configs_count; i++) {
+            pipeline_topic_set(topic, c->create_topic.configs[i].name,
+                               c->create_topic.configs[i].value);
+        }
+    } else if (c->type == COMMAND_ALTER_TOPIC) {
+        for (int32_t i = 0; i < c->alter_topic.configs_count; i++) {
+            pipeline_topic_set(topic, c->alter_topic.configs[i].name,
+                               c->alter_topic.configs[i].value);
+        }
+    } else if (c->type == COMMAND_ADD_PARTITIONS) {
+        topic->partitions += c->add_partitions.partitions_count;
+    } else if (c->type == COMMAND_SET_LINEUP) {
+        topic->has_plugins = true;
+        topic->has_dead_letters = c->set_lineup.has_dead_letters;
+    } else {
+        topic->has_plugins = true;
+        topic->has_dead_letters =
+            str_eq(c->attach_plugin.stage, STR_LIT("partitioner")) &&
+            str_eq(c->attach_plugin.on_error, STR_LIT("dead_letter"));
+    }
 }
 
-static enum err guard_deletion(const struct topics *topics, struct str topic,
-                               struct why *why)
+static enum err guard_deletion(const struct pipeline_graph *graph,
+                               struct str topic, struct why *why)
 {
-    struct pipeline_graph graph = pipeline_graph_of(topics);
-    const struct pipeline *user = pipeline_find_user(&graph, topic);
+    const struct pipeline *user = pipeline_find_user(graph, topic);
 
     return user == NULL
                ? ERR_NONE
@@ -118,30 +120,20 @@ static enum err guard_deletion(const struct topics *topics, struct str topic,
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why)
 {
-    const struct topics *topics = &state->topics;
+    struct pipeline_graph graph = pipeline_graph_of(&state->topics);
+    struct str name = guard_name(&state->topics, c);
+    struct pipeline_topic topic;
 
-    switch (c->type) {
-    case COMMAND_DELETE_TOPIC:
-        return guard_deletion(
-            topics, guard_name(topics, c->delete_topic.topic_id), why);
-    case COMMAND_ALTER_TOPIC:
-        return guard_configs(topics, &c->alter_topic, why);
-    case COMMAND_ADD_PARTITIONS:
-        return guard_state(topics,
-                           guard_name(topics, c->add_partitions.topic_id),
-                           "partitions", why);
-    case COMMAND_ATTACH_PLUGIN:
-        return guard_plugins(
-            topics, guard_name(topics, c->attach_plugin.topic_id),
-            str_eq(c->attach_plugin.stage, STR_LIT("partitioner")) &&
-                str_eq(c->attach_plugin.on_error, STR_LIT("dead_letter")),
-            why);
-    case COMMAND_SET_LINEUP:
-        return c->set_lineup.pipeline.len > 0
-                   ? ERR_NONE
-                   : guard_plugins(topics, c->set_lineup.topic,
-                                   c->set_lineup.has_dead_letters, why);
-    default:
+    if (graph.count == 0 || str_is_null(name)) {
         return ERR_NONE;
     }
+    if (pipelines_find(state->topics.pipelines, name) != NULL) {
+        return topics_check_name(&state->topics, name, why);
+    }
+    if (c->type == COMMAND_DELETE_TOPIC) {
+        return guard_deletion(&graph, name, why);
+    }
+    topic = pipeline_topic_of(&graph, name);
+    guard_foresee(c, &topic);
+    return pipeline_check_topic(&graph, name, &topic, why);
 }

@@ -168,6 +168,42 @@ def test_targets_show_only_committed_records(site, start_broker):
     assert site.rows("select log_index from plugin_lineups") == index
 
 
+def test_a_rollback_keeps_the_configs_of_a_target(site, start_broker):
+    config = TOPICS + pipeline() + (
+        "topics.b.config = { ['tidemark.committed.only'] = false }")
+    site.start(start_broker, config)
+    site.plugin("count", SCRIPT + " -- edited")
+    site.apply(config)
+    site.run("plugin", "rollback", "count", "--yes")
+    assert site.rows(COMMITTED) == [("b", "false"), ("p.dlq", "true")]
+
+
+def test_a_lookup_stays_compacted(site, start_broker):
+    def policy(value):
+        return f"{{ config = {{ ['cleanup.policy'] = {value} }} }}\n"
+
+    base = TOPICS + "defaults = " + policy("'compact'") + "topics.c = "
+    enrich = pipeline("processor = 'count', lookup = 'c', paused = true")
+    site.start(start_broker, base + "{}")
+    assert "its own cleanup.policy" in site.apply(enrich, code=1)
+    site.apply(base + policy("'compact'") + enrich)
+    error = 'is a lookup of the pipeline "p"'
+    assert error in site.plan(base + policy("'delete'"), code=1)[0]
+    assert error in site.run("topic", "alter", "c", "--config",
+                             "cleanup.policy=delete", code=1)
+    site.apply(base + policy("'compact,delete'"))
+
+
+def test_a_view_stays_while_a_pipeline_reads_it(site, start_broker):
+    site.start(start_broker, TOPICS + "views = { v = { from = 'a' } }\n"
+               + pipeline("paused = true", source="v"))
+    assert 'pipeline "p"' in site.run("topic", "delete", "v", "--yes", code=1)
+    for view, error in [("v = { state = 'absent' }", '"p" uses it'),
+                        ("v = { from = 'b' }", 'reads "a"'),
+                        ("p = { from = 'a' }", "name of a pipeline")]:
+        assert error in site.plan(f"views = {{ {view} }}", code=1)[0]
+
+
 def test_the_newer_side_wins(site, start_broker):
     config = TOPICS + pipeline()
     site.start(start_broker, config)

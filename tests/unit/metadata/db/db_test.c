@@ -1493,7 +1493,8 @@ static void node_begin_with_pipeline(struct node *n)
     node_begin_with_view(n);
     node_say(n, "migrate 9");
     node_say(n, "topic u U 1");
-    node_say(n, "topic x.state S 1 cleanup.policy=compact");
+    node_say(n, "topic x.state S 1 cleanup.policy=compact "
+                "tidemark.flush=commit max.message.bytes=2000000");
     node_say(n, "plugin q 1 one");
     assert_int_equal(
         node_try(n, "pipeline x" FLOW("v", "u") "q:1:32:skip")->err, ERR_NONE);
@@ -1556,13 +1557,18 @@ static void commands_that_would_break_a_pipeline_are_refused(void **unused)
         {"untopic S", "paused = true"},
         {"grow S 1 1", "holds the state"},
         {"alter S cleanup.policy", "holds the state"},
+        {"alter S tidemark.flush=async", "holds the state"},
+        {"alter S max.message.bytes=1000", "holds the state"},
+        {"topic z.state Z 1", "holds the state"},
         {"serializers x.state p:1:1", "holds the state"},
     };
     struct node n;
     int64_t digest;
 
     node_begin_with_pipeline(&n);
-    node_say(&n, "topic y.state Y 1");
+    /* It would fit with this broker's defaults, but not with another's. */
+    node_say(&n, "topic y.state Y 1 cleanup.policy=compact");
+    node_say(&n, "pipeline z" FLOW("t", "u") "q:1:32:stop");
     node_say(&n, "topic u.dlq D 1");
     node_say(&n, "pipeline back" FLOW("u.dlq", "t"));
     digest = state_digest(meta_state(n.meta));
