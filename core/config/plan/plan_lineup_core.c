@@ -141,10 +141,7 @@ void plan_compare_lineup(struct plan_work *work,
                            str_of(wanted == NULL ? "" : wanted->name));
     const struct settings_lineup *lineup = work->input->settings->assignors;
     bool is_view = wanted != NULL && wanted->view != NULL;
-    struct plan_plugin *plugins;
     struct plan_item *item;
-    struct str failure = STR_NULL;
-    size_t count;
 
     if (wanted != NULL) {
         lineup = wanted->absent ? &none : wanted->serializers;
@@ -156,25 +153,20 @@ void plan_compare_lineup(struct plan_work *work,
         return;
     }
     lineup = plan_settle_retention(work, lineup, now);
-    plugins = arena_array(work->arena,
-                          (size_t)lineup->count + (size_t)lineup_count(now),
-                          sizeof(*plugins));
-    count = plan_pair_plugins(work, lineup, now, plugins);
+    item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
+                    is_view ? NULL : part);
+    plan_fill_lineup(work, item, lineup, now);
     if (now != NULL) {
-        failure = plan_failures_claim(work->input->failures, now->topic,
-                                      lineup_stage(now->topic, now->pipeline),
-                                      work->arena);
+        item->failure = plan_failures_claim(
+            work->input->failures, now->topic,
+            lineup_stage(now->topic, now->pipeline), work->arena);
     }
-    if (count == 0 && str_is_null(failure) &&
+    if (item->plugins_count == 0 && str_is_null(item->failure) &&
         (!is_view || (topic != NULL &&
                       str_eq(topic->view_definition, wanted->definition))) &&
         (now == NULL ||
          (now->has_dead_letters == lineup->has_dead_letters &&
           now->dead_letter_retention_ms == lineup->dead_letter_retention_ms))) {
-        return;
+        work->count--; /* nothing differs */
     }
-    item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
-                    is_view ? NULL : part);
-    item->failure = failure;
-    plan_fill_lineup(work, item, lineup, now);
 }

@@ -115,21 +115,13 @@ static void plan_compare_pipeline(struct plan_work *work,
 static void plan_guard_pipelines(const struct plan_work *work,
                                  struct plan_item *item)
 {
-    const struct pipeline *user =
-        item->kind == PLAN_DELETE
-            ? pipeline_find_user(&work->graph, item->topic)
-            : NULL;
     struct pipeline_topic topic = pipeline_topic_of(&work->graph, item->topic);
     struct why why;
 
-    if (user != NULL) {
-        (void)why_set(&why, ERR_INVALID,
-                      "cannot be deleted, because the pipeline \"%s\" uses it: "
-                      "declare that pipeline with state = \"absent\" too",
-                      user->name.ptr);
-        plan_refuse(work, item, &why);
-    } else if (item->kind < PLAN_DELETE &&
-               pipeline_check_topic(&work->graph, item->topic, &topic, &why)) {
+    if ((item->kind == PLAN_DELETE &&
+         pipeline_check_deletion(&work->graph, item->topic, &why)) ||
+        (item->kind < PLAN_DELETE &&
+         pipeline_check_topic(&work->graph, item->topic, &topic, &why))) {
         plan_refuse(work, item, &why);
     }
 }

@@ -333,18 +333,23 @@ enum err pipeline_check_topic(const struct pipeline_graph *graph,
     return err;
 }
 
-const struct pipeline *pipeline_find_user(const struct pipeline_graph *graph,
-                                          struct str topic)
+enum err pipeline_check_deletion(const struct pipeline_graph *graph,
+                                 struct str topic, struct why *why)
 {
     for (int32_t i = 0; i < graph->count; i++) {
         const struct pipeline *pipeline = graph->pipelines[i];
 
         if (pipeline_uses(pipeline, topic) ||
             (check_is_state_of(pipeline, topic) && !pipeline->is_paused)) {
-            return pipeline;
+            return why_set(
+                why, ERR_POLICY_VIOLATION,
+                "the pipeline \"%s\" uses it: first apply %s for that pipeline",
+                pipeline->name.ptr,
+                pipeline_owns(pipeline, topic) ? "paused = true"
+                                               : "state = \"absent\"");
         }
     }
-    return NULL;
+    return ERR_NONE;
 }
 
 bool pipeline_depends_on(const struct pipeline *pipeline,

@@ -53,9 +53,9 @@ MUST_USE enum err pipeline_check_topic(const struct pipeline_graph *graph,
 MUST_USE enum err pipeline_check(const struct pipeline_graph *graph,
                                  const struct pipeline *pipeline,
                                  struct why *why);
-/* A pipeline that prevents the deletion of the topic, or NULL. */
-const struct pipeline *pipeline_find_user(const struct pipeline_graph *graph,
-                                          struct str topic);
+/* Whether the topic or view can be deleted. Errors: ERR_POLICY_VIOLATION. */
+MUST_USE enum err pipeline_check_deletion(const struct pipeline_graph *graph,
+                                          struct str topic, struct why *why);
 /* Whether the pipeline uses the topic, or reads a view of it. */
 bool pipeline_depends_on(const struct pipeline *pipeline,
                          const struct topics *topics, struct str topic);

@@ -6,12 +6,6 @@
 #include "base/must.h"
 #include "metadata/model/topic_config_core.h"
 
-/* Every script may return tm.dead_letter(), whatever its on_error is. */
-bool pipeline_has_dead_letters(const struct pipeline *pipeline)
-{
-    return !str_is_null(pipeline->processor.plugin);
-}
-
 const struct pipeline *pipelines_find(const struct pipelines *list,
                                       struct str name)
 {

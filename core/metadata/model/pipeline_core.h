@@ -65,8 +65,11 @@ static inline bool pipeline_has_state(const struct pipeline *pipeline)
     return (pipeline->processor.flags & ATTACHMENT_HAS_STATE) != 0;
 }
 
-/* Whether the controller keeps NAME.dlq in existence. */
-bool pipeline_has_dead_letters(const struct pipeline *pipeline);
+/* The same for NAME.dlq. Every script may return tm.dead_letter(). */
+static inline bool pipeline_has_dead_letters(const struct pipeline *pipeline)
+{
+    return !str_is_null(pipeline->processor.plugin);
+}
 
 /* Borrowed as long as the list; NULL: there is none. list: may be NULL. */
 const struct pipeline *pipelines_find(const struct pipelines *list,

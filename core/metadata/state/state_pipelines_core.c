@@ -102,21 +102,6 @@ static void guard_foresee(const struct command *c, struct pipeline_topic *topic)
     }
 }
 
-static enum err guard_deletion(const struct pipeline_graph *graph,
-                               struct str topic, struct why *why)
-{
-    const struct pipeline *user = pipeline_find_user(graph, topic);
-
-    return user == NULL
-               ? ERR_NONE
-               : why_set(why, ERR_POLICY_VIOLATION,
-                         "the pipeline \"%s\" uses it: first apply %s for that "
-                         "pipeline",
-                         user->name.ptr,
-                         pipeline_owns(user, topic) ? "paused = true"
-                                                    : "state = \"absent\"");
-}
-
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why)
 {
@@ -131,7 +116,7 @@ enum err state_guard_pipelines(const struct state *state,
         return topics_check_name(&state->topics, name, why);
     }
     if (c->type == COMMAND_DELETE_TOPIC) {
-        return guard_deletion(&graph, name, why);
+        return pipeline_check_deletion(&graph, name, why);
     }
     topic = pipeline_topic_of(&graph, name);
     guard_foresee(c, &topic);

@@ -67,28 +67,23 @@ static int32_t internal_topics_partitions(const struct internal_topics *wanted)
     return wanted->pipeline != NULL ? 1 : wanted->topic->partitions_count;
 }
 
-static bool internal_topics_lack_state(const struct internal_topics *wanted,
-                                       const struct state *state)
+/* NAME.dlq or NAME.state; NULL: it does not exist. */
+static const struct topic *
+internal_topics_find(const struct internal_topics *wanted,
+                     const struct state *state, const char *suffix)
 {
     char name[TOPIC_NAME_BYTES_MAX + 1];
 
-    if (wanted->pipeline == NULL || !pipeline_has_state(wanted->pipeline)) {
-        return false;
-    }
-    snprintf(name, sizeof(name), "%s" PIPELINE_STATE_SUFFIX,
-             wanted->pipeline->name.ptr);
-    return topics_find(&state->topics, str_of(name)) == NULL;
+    snprintf(name, sizeof(name), "%s%s", internal_topics_owner(wanted).ptr,
+             suffix);
+    return topics_find(&state->topics, str_of(name));
 }
 
-static const struct topic *
-internal_topics_find_dlq(const struct internal_topics *wanted,
-                         const struct state *state)
+static bool internal_topics_lack_state(const struct internal_topics *wanted,
+                                       const struct state *state)
 {
-    char name[TOPIC_NAME_BYTES_MAX];
-
-    return topics_find(
-        &state->topics,
-        topic_name_of_dead_letters(internal_topics_owner(wanted), name));
+    return wanted->pipeline != NULL && pipeline_has_state(wanted->pipeline) &&
+           internal_topics_find(wanted, state, PIPELINE_STATE_SUFFIX) == NULL;
 }
 
 static bool internal_topics_lack_lanes(const struct internal_topics *wanted,
@@ -106,7 +101,7 @@ static bool internal_topics_lack_dlq(const struct internal_topics *wanted,
     if (!wanted->has_dead_letters) {
         return false;
     }
-    dlq = internal_topics_find_dlq(wanted, state);
+    dlq = internal_topics_find(wanted, state, ".dlq");
     return dlq == NULL ||
            dlq->partitions_count < internal_topics_partitions(wanted);
 }
@@ -280,7 +275,7 @@ enum err internal_topics_prepare(const struct internal_topics *wanted,
     struct command_create_topic *create = &change->command.create_topic;
     bool lacks_state = internal_topics_lack_state(wanted, state);
     const struct topic *dlq = wanted->has_dead_letters
-                                  ? internal_topics_find_dlq(wanted, state)
+                                  ? internal_topics_find(wanted, state, ".dlq")
                                   : NULL;
 
     if (lacks_state || (wanted->has_dead_letters && dlq == NULL)) {

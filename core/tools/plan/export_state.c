@@ -15,58 +15,31 @@ static const struct topic *export_find_owner(const struct state *state,
     return owner != NULL && topic_has_dead_letters(owner) ? owner : NULL;
 }
 
-/* Whether the broker gives this value to the dead letters of the owner. */
-static bool export_is_inherited(const struct topic_override *config,
-                                const struct topic *owner)
+/* Whether it is a NAME.dlq or NAME.state as the broker creates it. */
+static bool export_is_internal(struct export *export, const struct topic *topic,
+                               const struct topic *owner)
 {
-    int64_t number;
-
-    if (str_eq(config->name, STR_LIT("cleanup.policy"))) {
-        return str_eq(config->value, STR_LIT("delete"));
-    }
-    if (str_eq(config->name, STR_LIT("retention.ms"))) {
-        return owner->serializers != NULL &&
-               str_to_i64(config->value, &number) && number != 0 &&
-               number == owner->serializers->dead_letter_retention_ms;
-    }
-    return str_eq(config->value, topic_find_override(owner, config->name));
-}
-
-/* Whether somebody has changed the topic of dead letters. */
-static bool export_is_changed(const struct topic *dlq,
-                              const struct topic *owner)
-{
-    bool is_changed = topic_has_partitioner(dlq) || topic_has_shadow(dlq) ||
-                      lineup_count(dlq->serializers) > 0;
-
-    for (int32_t i = 0; i < dlq->overrides_count; i++) {
-        is_changed |= !export_is_inherited(&dlq->overrides[i], owner);
-    }
-    return is_changed;
-}
-
-/* Whether the topic is as the broker creates it for a pipeline. */
-static bool export_is_of_pipeline(struct export *export,
-                                  const struct topic *topic)
-{
-    const struct pipeline *owner =
+    const struct pipeline *pipeline =
         pipelines_find_owner(export->state->topics.pipelines, topic->name);
+    bool is_state = str_is_null(topic_name_without_dlq(topic->name));
     struct internal_topics wanted;
     struct command_create_topic usual;
     int32_t same = 0;
 
-    if (owner == NULL || topic_has_partitioner(topic) ||
-        topic_has_shadow(topic) || lineup_count(topic->serializers) > 0) {
+    if (pipeline != NULL && topic->partitions_count == 1) {
+        wanted = internal_topics_of_pipeline(pipeline, export->state);
+    } else if (owner != NULL) {
+        wanted = internal_topics_of(owner);
+    } else {
         return false;
     }
-    wanted = internal_topics_of_pipeline(owner, export->state);
-    usual = internal_topics_describe(
-        &wanted, !pipeline_writes(owner, topic->name), &export->arena);
+    usual = internal_topics_describe(&wanted, is_state, &export->arena);
     for (int32_t i = 0; i < usual.configs_count; i++) {
         same += str_eq(topic_find_override(topic, usual.configs[i].name),
                        usual.configs[i].value);
     }
-    return same == topic->overrides_count && topic->partitions_count == 1;
+    return same == topic->overrides_count && !topic_has_partitioner(topic) &&
+           !topic_has_shadow(topic) && lineup_count(topic->serializers) == 0;
 }
 
 /* 0: the partitions have different numbers of replicas. */
@@ -89,8 +62,7 @@ static void export_take_topic(struct export *export, const struct topic *topic)
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
         !export_selects(export, topic->name) ||
-        export_is_of_pipeline(export, topic) ||
-        (owner != NULL && !export_is_changed(topic, owner))) {
+        export_is_internal(export, topic, owner)) {
         return;
     }
     out = &export->topics[export->count++];
