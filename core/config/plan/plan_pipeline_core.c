@@ -42,6 +42,8 @@ static void plan_refuse(const struct plan_work *work, struct plan_item *item,
                         const struct why *why)
 {
     item->kind = PLAN_ERROR;
+    item->configs = NULL; /* they would be shown instead of the reason */
+    item->configs_count = 0;
     item->why = arena_str(work->arena, str_of(why->text));
 }
 
