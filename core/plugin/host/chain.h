@@ -95,6 +95,8 @@ struct chain_view {
     enum chain_halt halt; /* ... for this reason */
     int64_t last_try_offset; /* an overrun up to this record is a failure */
     bool stops_on_error;     /* a failure halts the batch too */
+    /* For a pipeline's source: on_error decides, and only overruns halt. */
+    bool keeps_failures;
 };
 
 struct chain_input {

@@ -4,6 +4,13 @@
 #include "plugin/host/plugin_private.h"
 #include "plugin/tm/tm_headers.h"
 
+static bool chain_verdict_hides_failures(const struct chain_pass *pass)
+{
+    const struct chain_view *view = pass->run->input->view;
+
+    return view != NULL && !view->keeps_failures;
+}
+
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
 {
     enum chain_on_error given = pass->member->on_error;
@@ -11,7 +18,7 @@ enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
         given == CHAIN_ON_ERROR_DEAD_LETTER || given == CHAIN_ON_ERROR_DROP;
     bool keeps = given == CHAIN_ON_ERROR_MARK || given == CHAIN_ON_ERROR_PASS;
 
-    if (pass->run->input->view != NULL) {
+    if (chain_verdict_hides_failures(pass)) {
         return CHAIN_ON_ERROR_DROP;
     }
     if (pass->hook == PLUGIN_DECODE) {
@@ -276,7 +283,7 @@ void chain_verdict_apply(struct chain_pass *pass,
 {
     enum chain_fate fate = answer->fate;
 
-    if (fate == CHAIN_KEEP && pass->run->input->view != NULL) {
+    if (fate == CHAIN_KEEP && chain_verdict_hides_failures(pass)) {
         chain_verdict_check_withheld(pass, &answer->record);
     }
     if (fate == CHAIN_KEEP) {

@@ -207,6 +207,7 @@ enum err render_filter(const struct render_filter *filter, struct str stored,
         .arena = arena,
         .state = {.end = header->record_count,
                   .last_try_offset = filter->last_try_offset,
+                  .keeps_failures = filter->keeps_failures,
                   .stops_on_error = filter->view->stops_on_error},
         .header = *header,
         .out = out};

@@ -16,6 +16,7 @@ struct render_filter {
     struct chain_input own;
     int64_t first_offset;    /* earlier records are left out */
     int64_t last_try_offset; /* as in struct chain_view */
+    bool keeps_failures;     /* likewise */
     bool takes_zstd;
 };
 

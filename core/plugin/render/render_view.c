@@ -21,7 +21,7 @@ enum {
 
 struct view_run {
     struct render_view *render;
-    struct view_counts *counts; /* NULL for a topic, as is filter.view */
+    struct view_counts *counts; /* NULL for a topic */
     struct plugin_context source_context;
     struct plugin_context own_context;
     struct render_chain source;
@@ -47,6 +47,7 @@ static struct chain_input view_chain_input(struct render_chain *chain)
 
 static void view_begin(struct view_run *run)
 {
+    static const struct topic_view all = {.has_tombstones = true};
     const struct render_view *render = run->render;
     const struct plugin_context *reader = &render->reader;
     bool is_view = topic_is_view(render->view);
@@ -67,7 +68,8 @@ static void view_begin(struct view_run *run)
     run->own.context = &run->own_context;
     run->own.runs_shadows = run->own.may_hide = true;
     run->filter = (struct render_filter){
-        .view = is_view ? view_read_topic(render->view) : NULL,
+        .view = is_view ? view_read_topic(render->view) : &all,
+        .keeps_failures = !is_view,
         .reader = condition_reader_of(reader->principal, reader->roles,
                                       reader->roles_count),
         .source = view_chain_input(&run->source),
@@ -148,7 +150,7 @@ static enum err view_filter(struct view_run *run, struct str stored,
     if (render->waits_for_plugins &&
         (!str_is_null(run->source.absent) || !str_is_null(run->own.absent))) {
         *out = (struct render_filtered){.halt = CHAIN_HALT_ABSENT};
-    } else if (topic_is_view(render->view)) {
+    } else if (render->waits_for_plugins) {
         err = render_filter(&run->filter, stored, header, arena, out);
     } else {
         err = view_show_all(run, stored, header, arena, out);

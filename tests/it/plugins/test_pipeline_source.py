@@ -4,7 +4,7 @@ import pytest
 import calls
 import txn
 from serving import serving
-from test_view_fetch import OBEY, UPPER
+from test_view_fetch import OBEY, SLOW, UPPER
 from viewing import put, read
 
 pytestmark = pytest.mark.ours
@@ -15,7 +15,8 @@ pipelines = { copy = { from = "source", to = "target" } }"""
 
 @pytest.fixture
 def site(tmp_path):
-    with serving(tmp_path, {"obey": OBEY, "upper": UPPER}) as served:
+    with serving(tmp_path, {"obey": OBEY, "upper": UPPER,
+                            "slow": SLOW}) as served:
         yield served
 
 
@@ -30,6 +31,21 @@ def test_it_gets_committed_records_with_masks(site):
           site.connect() as raw):
         p.send("source", b"no").abort().send("source", b"yes", None).commit()
         assert txn.read(raw, "target", until=2) == [b"YES", None]
+
+
+def test_a_batch_that_takes_too_long_gives_no_nulls(site):
+    declare(site, "slow")
+    with site.connect() as raw:
+        put(raw, "source", [b"a", b"b", b"c"])
+        assert txn.read(raw, "target", until=3) == [b"a", b"b", b"c"]
+
+
+def test_a_failed_mask_gives_what_a_consumer_gets(site):
+    declare(site, "obey")
+    with site.connect() as raw:
+        put(raw, "source", [b"a", b"fail", b"c"])
+        assert txn.read(raw, "target", until=3) == [b"a", None, b"c"]
+    assert "tidemark.mark" in str(site.consume("target")[1]["headers"])
 
 
 def test_it_waits_for_a_disabled_plugin(site):
