@@ -49,8 +49,10 @@ return {
     local latest = "latest " .. record.partition
     due = math.max(due, tm.state.get(latest) or 0)
     tm.state.set(latest, due)
-    tm.state.set(("%d %019d"):format(record.partition, record.offset),
-      table.concat(parts), due)
+    -- Offsets would not do as keys: they repeat after a reset or a new `from`.
+    local serial = (tm.state.get("serial") or 0) + 1
+    tm.state.set("serial", serial)
+    tm.state.set(("%019d"):format(serial), table.concat(parts), due)
   end,
   on_due = function(_, packed)
     local parts, headers = unpack_all(packed), {}
