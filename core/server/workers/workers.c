@@ -10,6 +10,7 @@ enum {
     WORKERS_BACKOFF_MS_MIN = 100,
     WORKERS_BACKOFF_MS_MAX = 30000,
     WORKERS_GRACE_MS = 1500, /* for the last commit, before SIGKILL */
+    WORKERS_SILENCE_MS = 30000,
     WORKERS_SETTLE_MS = 3000,
     WORKERS_SETTLE_LOOK_MS = 5,
 };
@@ -54,6 +55,9 @@ static void workers_output(void *arg, struct str bytes)
 {
     struct workers_entry *entry = arg;
 
+    if (!entry->process.is_told_to_stop) {
+        entry->due_ms = workers_now_ms(entry) + WORKERS_SILENCE_MS;
+    }
     workers_status_read(entry, bytes);
     child_read(entry->process.child);
 }
@@ -104,6 +108,8 @@ static void workers_spawn(struct workers_entry *entry,
         .output = workers_output,
         .ended = workers_ended,
         .arg = entry});
+    entry->due_ms = workers_now_ms(entry) + WORKERS_SILENCE_MS;
+    controller_task_schedule(&entry->workers->task, WORKERS_SILENCE_MS);
 }
 
 /* If the entry's time has not come, this schedules a run for then. */
@@ -222,6 +228,13 @@ static void workers_follow(struct workers_entry *entry,
     if (entry->process.child != NULL) {
         if (has_changed || entry->process.is_told_to_stop) {
             workers_terminate(entry);
+        } else if (workers_is_due(entry)) {
+            entry->process.has_reported_failure = true;
+            workers_status_fail(
+                entry, STR_LIT("its worker has made no progress for 30 s; "
+                               "`tidemark cluster status` shows whether its "
+                               "topics can be read and written"));
+            child_kill(entry->process.child);
         }
         return;
     }

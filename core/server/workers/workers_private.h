@@ -25,7 +25,7 @@ struct workers_entry {
     uint64_t fingerprint;
     uint64_t targets_fingerprint; /* of the names behind status.emitted */
     struct workers_process process;
-    /* When a stopping process is killed, or else when the next one starts. */
+    /* When a silent or stopping process is killed, or the next one starts. */
     int64_t due_ms;
     int64_t backoff_ms;
     struct worker_place failed_at;
