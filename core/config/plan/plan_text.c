@@ -331,6 +331,7 @@ static void plan_tell_pipeline(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
     struct arena *arena = to->arena;
+    const struct attachment *now = lineup_at(item->lineup_now, 0);
     char mark = str_is_null(item->definition_now) ? '+' : '~';
     struct str text = plan_pipeline_text(item->definition_now,
                                          item->wanted->definition, arena);
@@ -338,6 +339,12 @@ static void plan_tell_pipeline(const struct plan_teller *to)
     if (item->plugins_count > 0) {
         text = plan_append(text, "processor", plan_plugin_text(item, arena),
                            arena);
+    }
+    if (now != NULL && pipeline_has_state(item->wanted->pipeline) &&
+        (now->flags & ATTACHMENT_HAS_STATE) != 0 &&
+        !str_eq(now->plugin, item->wanted->pipeline->processor.plugin)) {
+        text = arena_printf(arena, "%s; keeps the state of %s", text.ptr,
+                            now->plugin.ptr);
     }
     if (item->backlog >= 0) {
         text = arena_printf(
@@ -427,7 +434,9 @@ static void plan_tell_change(const struct plan_teller *to)
     case PLAN_UNMANAGED:
         plan_say(
             to, '?',
-            item->attached == NULL
+            item->is_pipeline ? STR_LIT("not in the file, unmanaged; it stays "
+                                        "until you write state = \"absent\"")
+            : item->attached == NULL
                 ? STR_LIT("not in the file, unmanaged")
                 : arena_printf(to->arena, "%.*s: not in the file, unmanaged",
                                STR_ARG(value_escape(to->arena,

@@ -330,15 +330,22 @@ static void manifest_unknown(struct manifest *m, struct str name)
     struct arena *arena = m->options->arena;
     const char *names[ARRAY_COUNT(manifest_keys)];
     const char *near;
+    const char *hint = "what users can set is declared in options = { ... }";
     size_t count = 0;
 
     for (; manifest_keys[count].name != NULL; count++) {
         names[count] = manifest_keys[count].name;
     }
     near = complaint_nearest(name, names, count);
+    name = arena_str(arena, name);
+    if (lua_getfield(m->lua, -1, name.ptr) == LUA_TFUNCTION) {
+        hint = "the hooks are partition, on_produce, on_fetch, encode, decode, "
+               "assign, on_record and on_due";
+    }
+    lua_pop(m->lua, 1);
     manifest_complain(
-        m, arena_str(arena, name).ptr, "a plugin has no such key; ",
-        near == NULL ? "what users can set is declared in options = { ... }"
+        m, name.ptr, "a plugin has no such key; ",
+        near == NULL ? hint
                      : arena_printf(arena, "did you mean \"%s\"?", near).ptr);
 }
 

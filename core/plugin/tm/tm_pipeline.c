@@ -55,10 +55,11 @@ static int32_t emit_find_target(lua_State *lua,
     }
     luaL_pushresult(&names);
     if (str_is_null(topic)) {
-        return luaL_error(lua,
-                          "tm.emit: topic is missing, and the pipeline has "
-                          "several targets: %s",
-                          lua_tostring(lua, -1));
+        return luaL_error(
+            lua,
+            "tm.emit: topic is missing or nil, and the pipeline has "
+            "several targets: %s",
+            lua_tostring(lua, -1));
     }
     return luaL_error(
         lua,

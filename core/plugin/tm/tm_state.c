@@ -7,6 +7,9 @@
 /* A call may exceed the limit by this much, if it deletes as much later. */
 enum { STATE_SLACK_BYTES = 4 << 20 };
 
+/* In 1973. A smaller `due` beside a larger timestamp is meant as a duration. */
+#define STATE_DATE_MS_MIN INT64_C(100000000000)
+
 static struct str tm_state_read_key(lua_State *lua, const char *field)
 {
     struct str key = tm_call_read_key(lua, 1, field);
@@ -41,8 +44,8 @@ static void tm_state_note_growth(lua_State *lua, struct tm_call *call)
     }
     luaL_where(lua, 1);
     why_set(&call->excess, ERR_LIMIT,
-            "%sthe state and the lookups need more than %g MiB; raise the "
-            "pipeline's `memory`, or give entries a due time",
+            "%sthe state and the lookups need more than %.4g MiB; raise the "
+            "pipeline's `memory`, or let entries be due sooner",
             lua_tostring(lua, -1),
             (double)call->options.memory_bytes / (1 << 20));
     if (bytes - call->state_bytes_max > STATE_SLACK_BYTES) {
@@ -54,6 +57,12 @@ static void tm_state_note_growth(lua_State *lua, struct tm_call *call)
 static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
                                  const struct store_entry *entry)
 {
+    if (entry->due_ms > 0 && entry->due_ms < STATE_DATE_MS_MIN &&
+        call->defaults.timestamp >= STATE_DATE_MS_MIN) {
+        tm_log_pitfall(lua, "tm.state.set: the entry is due at once, because "
+                            "`due` counts milliseconds since 1970; write, for "
+                            "example, record.timestamp + 60000");
+    }
     if (str_eq(entry->key, call->due.key) &&
         entry->due_ms <= call->due.due_ms) {
         luaL_where(lua, 1);

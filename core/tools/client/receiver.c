@@ -396,12 +396,13 @@ static enum err receiver_answer(struct receiver *receiver,
             struct receiver_partition *part =
                 receiver_find(receiver, in->partition_index);
 
-            if (part != NULL) {
-                err = receiver_partition(receiver, part, in, fetch->asked_ms,
-                                         why);
-                fetch->turn =
-                    in->records.bytes > 0 ? part->index + 1 : fetch->turn;
+            if (part == NULL) {
+                continue;
             }
+            if (in->records.bytes > 0 && !receiver->enough) {
+                fetch->turn = part->index + 1;
+            }
+            err = receiver_partition(receiver, part, in, fetch->asked_ms, why);
         }
     }
     return err;
@@ -588,6 +589,7 @@ enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
 {
     enum err err = receiver_begin_round(receiver, why);
 
+    receiver->enough = false;
     for (int32_t node = receiver_next_node(receiver, -1); !err && node >= 0;
          node = receiver_next_node(receiver, node)) {
         err = receiver_send(receiver, node, wait_ms, why);
@@ -595,8 +597,8 @@ enum err receiver_follow(struct receiver *receiver, int wait_ms, int return_ms,
     if (!err) {
         receiver_await(receiver, return_ms);
     }
-    for (struct receiver_fetch *at = receiver->fetches;
-         !err && at != NULL && !receiver->enough; at = at->next) {
+    for (struct receiver_fetch *at = receiver->fetches; !err && at != NULL;
+         at = at->next) {
         if (at->late_ms != 0) {
             err = receiver_collect(receiver, at, why);
         }

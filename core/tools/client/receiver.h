@@ -70,7 +70,8 @@ MUST_USE enum err receiver_poll(struct receiver *receiver, int wait_ms,
                                 struct why *why);
 /* The same for a client with a route that reads without end. It keeps a fetch
  * waiting at each leader, so a quiet leader delays no other. It returns after
- * the first answers, a signal, or return_ms. receiver_fini() must follow. */
+ * the first answers, a signal, or return_ms. After take() has had enough, the
+ * next call goes on there. receiver_fini() must follow. */
 MUST_USE enum err receiver_follow(struct receiver *receiver, int wait_ms,
                                   int return_ms, struct why *why);
 void receiver_fini(struct receiver *receiver);

@@ -17,7 +17,7 @@ int64_t dlq_letter_time(const struct record *record, int64_t timestamp);
 /* The timestamp that its client gave it. stored: the letter's own timestamp,
  * which is the client's if no note has that. */
 int64_t dlq_letter_timestamp(const struct record *record, int64_t stored);
-/* Whether a serializer of TOPIC.dlq has withheld its value from the reader. */
+/* Whether a serializer has withheld a record's value from the reader. */
 bool dlq_letter_is_withheld(const struct record *record);
 
 /* The place of a dead letter among the records of its topic. */

@@ -1,18 +1,47 @@
 /* clock_core.c - see clock_core.h. */
 #include "tools/pipeline/clock_core.h"
 
-int64_t clock_time_ms(const struct clock_partition *partitions, int32_t count,
+enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000 };
+
+static int64_t clock_time_of(const struct clock_partition *part)
+{
+    return part->is_at_end && part->asked_ms >= part->quiet_at_ms
+               ? part->asked_ms
+               : part->newest_ms;
+}
+
+int32_t clock_find_slowest(const struct clock_partition *partitions,
+                           int32_t count)
+{
+    int32_t slowest = 0;
+
+    for (int32_t i = 1; i < count; i++) {
+        if (clock_time_of(&partitions[i]) <
+            clock_time_of(&partitions[slowest])) {
+            slowest = i;
+        }
+    }
+    return slowest;
+}
+
+int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms)
 {
-    int64_t time_ms = wall_ms;
+    int64_t time_ms;
 
     for (int32_t i = 0; i < count; i++) {
-        const struct clock_partition *part = &partitions[i];
+        struct clock_partition *part = &partitions[i];
 
-        time_ms =
-            MIN(time_ms, part->is_at_end ? part->asked_ms : part->newest_ms);
+        if (part->newest_ms > part->seen_ms && part->end > part->seen_end) {
+            part->seen_ms = part->newest_ms;
+            part->seen_end = part->end;
+            part->quiet_at_ms = part->newest_ms < wall_ms - CLOCK_OLD_MS
+                                    ? wall_ms + CLOCK_QUIET_MS
+                                    : 0;
+        }
     }
-    return time_ms;
+    time_ms = clock_time_of(&partitions[clock_find_slowest(partitions, count)]);
+    return MIN(time_ms, wall_ms);
 }
 
 /* An entry that is long overdue shows that the clock is held, for example by an

@@ -2,7 +2,11 @@
  *
  * It is the minimum over the source's partitions. In a backlog it follows the
  * records, so windows are whole. On a quiet topic it follows the wall time, so
- * they still close. Pure. */
+ * they still close.
+ *
+ * Old records that keep arriving count as a backlog too, although the worker
+ * keeps up with them. They come from an import, or from the backlog of an
+ * earlier pipeline. Pure. */
 #ifndef PIPELINE_CLOCK_CORE_H
 #define PIPELINE_CLOCK_CORE_H
 
@@ -14,10 +18,19 @@ struct clock_partition {
     int64_t newest_ms; /* its highest timestamp so far, or CLOCK_HELD */
     bool is_at_end;    /* its last fetch has reached the high watermark */
     int64_t asked_ms;  /* the wall time before that fetch */
+    int64_t end;       /* its high watermark */
+    int64_t seen_ms;   /* private from here on: newest_ms and end, when both had
+                          last risen */
+    int64_t seen_end;
+    int64_t quiet_at_ms; /* from then on, the old records have ended */
 };
 
-int64_t clock_time_ms(const struct clock_partition *partitions, int32_t count,
+/* Returns the time. */
+int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                       int64_t wall_ms);
+/* The partition that holds the clock back. */
+int32_t clock_find_slowest(const struct clock_partition *partitions,
+                           int32_t count);
 
 enum { CLOCK_WAIT_MS_MIN = 10, CLOCK_WAIT_MS_MAX = 500 };
 

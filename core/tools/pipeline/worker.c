@@ -4,7 +4,6 @@
 
 #include "base/mem.h"
 #include "io/loop/child.h"
-#include "tools/cli/input.h"
 #include "tools/pipeline/worker_private.h"
 
 #include <inttypes.h>
@@ -92,7 +91,8 @@ static bool worker_take(void *arg, const struct receiver_record *record)
     struct worker *worker = arg;
 
     worker->err = worker_handle(worker, record);
-    return !worker->err && !worker_is_stopping;
+    return !worker->err && !worker_is_stopping &&
+           store_bytes(worker->state.store) <= worker->state_bytes_mark;
 }
 
 static void worker_note_missed(struct worker *worker,
@@ -110,30 +110,6 @@ static void worker_note_missed(struct worker *worker,
     mem_free(text);
 }
 
-static int64_t worker_next_due_ms(const struct worker *worker)
-{
-    struct store_entry entry;
-
-    return store_first_due(worker->state.store, &entry) ? entry.due_ms
-                                                        : STORE_NEVER;
-}
-
-static int64_t worker_clock_ms(struct worker *worker)
-{
-    int64_t wall_ms = input_now_ms();
-    int64_t now_ms = client_now_ms();
-
-    for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        const struct receiver_partition *part = &worker->source.partitions[i];
-
-        worker->clock[i].is_at_end =
-            part->asked_ms != 0 && part->position >= part->high_watermark;
-        worker->clock[i].asked_ms = wall_ms - (now_ms - part->asked_ms);
-    }
-    return clock_time_ms(worker->clock, worker->source.partition_count,
-                         wall_ms);
-}
-
 /* The time until the next commit is allowed. */
 static int worker_pause_ms(const struct worker *worker)
 {
@@ -143,7 +119,7 @@ static int worker_pause_ms(const struct worker *worker)
 
 static enum err worker_fetch(struct worker *worker)
 {
-    int wait_ms = clock_wait_ms(worker_next_due_ms(worker), input_now_ms());
+    int wait_ms = worker_clock_pace(worker);
     int return_ms = worker_has_changes(worker) ? worker_pause_ms(worker)
                                                : 2 * CLOCK_WAIT_MS_MAX;
     struct why why = {""};
@@ -165,7 +141,7 @@ static enum err worker_fetch(struct worker *worker)
 
 static enum err worker_run_timers(struct worker *worker)
 {
-    int64_t clock_ms = worker_clock_ms(worker);
+    int64_t clock_ms = worker_clock_advance(worker);
     size_t left = store_count(worker->state.store) + WORKER_CHAINED_TIMERS;
     enum err err = ERR_NONE;
 

@@ -24,10 +24,12 @@ static void worker_output_refused(void *arg, int64_t line, struct str reason)
         worker->failed_at =
             (struct worker_place){(int32_t)(line % count), line / count};
     }
-    worker->err = why_set(&worker->why, ERR_INVALID_RECORD,
-                          "topic \"%.*s\" rejects the output: %.*s; change the "
-                          "script or that topic",
-                          STR_ARG(output->topic), STR_ARG(reason));
+    worker->err = why_set(
+        &worker->why, ERR_INVALID_RECORD,
+        "topic \"%.*s\" rejects the output%s: %.*s; change that topic%s",
+        STR_ARG(output->topic),
+        line < 0 && output != worker->state_output ? " of on_due" : "",
+        STR_ARG(reason), worker->program == NULL ? "" : " or the script");
 }
 
 /* The result of a call of a sender, for which a refusal is not an error. */

@@ -38,7 +38,8 @@ struct worker_report {
     char *error_row;     /* the members of the first unreported error */
     int32_t errors;      /* that it stands for */
     bool has_called_script;
-    int64_t next_ms; /* for errors and metrics */
+    int64_t next_ms;  /* for errors and metrics */
+    int64_t alive_ms; /* when it last said that it is alive */
 };
 
 struct worker {
@@ -54,6 +55,7 @@ struct worker {
     struct receiver source;
     int64_t *committed;            /* by partition; -1: none */
     struct clock_partition *clock; /* by partition */
+    size_t state_bytes_mark; /* beyond it, the rest of an answer is dropped */
 
     struct plugin_program *program; /* NULL: records are copied */
     struct processor *processor;
@@ -101,8 +103,16 @@ MUST_USE enum err worker_open_receiver(struct worker *worker,
                                        struct receiver *receiver);
 /* Joins the group, and moves to its offsets. */
 MUST_USE enum err worker_source_open(struct worker *worker);
-/* Keeps the worker in its group. Long loops call it often. */
+/* Tells the group and the broker that it is alive. Long loops call it often. */
 MUST_USE enum err worker_heartbeat(struct worker *worker);
+
+/* worker_clock.c: STORE_NEVER if no entry has a time. */
+int64_t worker_next_due_ms(const struct worker *worker);
+/* After a fetch. Returns the time up to which entries are due. */
+int64_t worker_clock_advance(struct worker *worker);
+/* Chooses the partitions of the next fetch, and returns how long it may wait.
+ */
+int worker_clock_pace(struct worker *worker);
 
 /* worker_tables.c: reads the state, up to the worker's own first record. */
 MUST_USE enum err worker_restore_state(struct worker *worker);
@@ -125,7 +135,7 @@ MUST_USE enum err worker_commit(struct worker *worker);
 size_t worker_tables_bytes(const struct worker *worker);
 /* After a commit. */
 void worker_report_counters(struct worker *worker);
-/* name: "restored" or "passed". */
+/* name: "restored", "passed" or "alive". */
 void worker_report_event(const char *name);
 /* A tm_log_cb. */
 void worker_report_log(void *arg, enum trace_level level, struct str text);

@@ -77,7 +77,7 @@ void worker_report_error(struct worker *worker, struct worker_place place,
     struct memtext text;
     struct json members;
 
-    if (worker->report.errors++ > 0) {
+    if (worker->program == NULL || worker->report.errors++ > 0) {
         return;
     }
     key.len = MIN(key.len, (size_t)WORKER_REPORT_KEY_BYTES);

@@ -7,6 +7,7 @@
 #include "plugin/route/letter_core.h"
 #include "plugin/tm/tm_log.h"
 #include "tools/cli/input.h"
+#include "tools/dlq/dlq_letter_core.h"
 
 #include <stdlib.h>
 
@@ -62,6 +63,7 @@ enum err worker_script_open(struct worker *worker)
     enum err err;
 
     if (given->kind == JSONTREE_NULL) {
+        worker->on_error = ATTACHMENT_STOP;
         return ERR_NONE;
     }
     for (int32_t i = 0; i < worker->targets_count; i++) {
@@ -141,7 +143,8 @@ static enum err worker_stop_at(struct worker *worker,
     worker_report_counters(worker);
     worker->failed_at = worker_place_of(input);
     err = why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
-                  result->outcome == PROCESSOR_FAILED
+                  result->outcome == PROCESSOR_FAILED &&
+                          !dlq_letter_is_withheld(input->record)
                       ? "; correct the script, or set on_error = "
                         "\"dead_letter\" beside its name"
                       : "");
@@ -160,7 +163,7 @@ static enum err worker_apply(struct worker *worker,
     enum err err = ERR_NONE;
 
     counters[WORKER_TIMEOUTS] += result->timeouts;
-    worker->report.has_called_script = true;
+    worker->report.has_called_script = worker->program != NULL;
     if (result->outcome == PROCESSOR_DONE) {
         for (int32_t i = 0; !err && i < result->emits_count; i++) {
             const struct processor_emit *emit = &result->emits[i];
@@ -214,6 +217,16 @@ enum err worker_script_record(struct worker *worker,
                                     .timestamp_ms = record->timestamp_ms};
     struct processor_result result;
 
+    /* It looks like a tombstone, which would delete its key in a target. */
+    if (dlq_letter_is_withheld(record->record)) {
+        result = (struct processor_result){
+            .outcome = PROCESSOR_FAILED,
+            .reason = STR_LIT(
+                "a plugin of the source has withheld the value; `tidemark "
+                "consume --headers` shows why. Correct that plugin, or read "
+                "through a view, which hides such records")};
+        return worker_apply(worker, &input, &result);
+    }
     if (worker->processor == NULL) {
         return worker_copy(worker, &input);
     }

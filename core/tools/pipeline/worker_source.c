@@ -4,7 +4,7 @@
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
 
-enum { WORKER_RETRY_MS = 50 };
+enum { WORKER_RETRY_MS = 50, WORKER_ALIVE_MS = 3000 };
 
 static enum err worker_find_partitions(struct worker *worker,
                                        struct receiver *receiver,
@@ -55,6 +55,10 @@ enum err worker_heartbeat(struct worker *worker)
 {
     enum err err = member_heartbeat(worker->member, &worker->why);
 
+    if (client_now_ms() - worker->report.alive_ms >= WORKER_ALIVE_MS) {
+        worker->report.alive_ms = client_now_ms();
+        worker_report_event("alive");
+    }
     return member_must_join(err) ? worker_join(worker) : err;
 }
 

@@ -105,7 +105,8 @@ def test_the_life_of_a_pipeline(site, start_broker):
     assert '{"pipeline":"p",' in site.run("export", "--json")
 
     assert site.plan("strict = true\n" + TOPICS)[0] == (
-        "? pipeline p  not in the file, unmanaged")
+        "? pipeline p  not in the file, unmanaged; it stays until you write "
+        'state = "absent"')
     gone = "topics = { b = { state = 'absent' } }\n"
     for config, error in [(gone, 'the pipeline "p" uses it'),
                           ("topics = { p = {} }", "a pipeline has this name"),

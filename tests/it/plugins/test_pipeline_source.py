@@ -40,12 +40,14 @@ def test_a_batch_that_takes_too_long_gives_no_nulls(site):
         assert txn.read(raw, "target", until=3) == [b"a", b"b", b"c"]
 
 
-def test_a_failed_mask_gives_what_a_consumer_gets(site):
+def test_a_failed_mask_stops_it_and_deletes_no_key(site):
     declare(site, "obey")
     with site.connect() as raw:
         put(raw, "source", [b"a", b"fail", b"c"])
-        assert txn.read(raw, "target", until=3) == [b"a", None, b"c"]
-    assert "tidemark.mark" in str(site.consume("target")[1]["headers"])
+        txn.until(lambda: 'offset 1 of "source-0": a plugin of the source has '
+                  "withheld" in site.broker.log())
+        declare(site, "upper")
+        assert txn.read(raw, "target", until=3) == [b"a", b"FAIL", b"C"]
 
 
 def test_it_waits_for_a_disabled_plugin(site):

@@ -230,6 +230,54 @@ def test_the_shipped_processors_work_in_a_row(op):
                in zip(op.read("out"), op.read("mid"), strict=True))
 
 
+def test_timers_keep_the_state_small_in_an_uneven_backlog(op):
+    op.apply(config(None, src="partitions = 3"))
+    first = (int(time.time()) - 86400) * 1000
+    for partition in range(3):  # each alone exceeds the memory in one fetch
+        op.send("src", *({"value": "x" * 20,
+                          "timestamp": first + 1000 * (i + 5000 * partition)}
+                         for i in range(10_000)), partition=partition)
+    op.apply(config("processor = 'delay', memory = '1MiB'",
+                    src="partitions = 3"))
+    row = until(lambda: (row := op.status()) and (
+        row["error"] or row["emitted"] == 30_000) and row)
+    assert row["error"] is None
+
+
+def test_delayed_records_outlive_a_change_of_the_source(op):
+    text = config("processor = { 'delay', by = '3s' }", topics="other = {}")
+    op.apply(text)
+    op.send("other", "b")
+    op.send("src", "a")
+    op.status(lag=0)
+    op.apply(text.replace("'src'", "'other'"))
+    op.status(emitted=2)
+    assert op.values("out", 2) == ["a", "b"]
+
+
+@pytest.mark.slow
+def test_a_silent_worker_is_replaced(op):
+    op.apply(config(""))
+    pid = op.pid()
+    time.sleep(35)
+    assert op.pid() == pid  # an idle worker is not silent
+    os.kill(pid, signal.SIGSTOP)
+    op.send("src", "v")
+    assert op.values("out", 1) == ["v"]
+    assert "no progress for 30 s" in op.broker.log()
+
+
+def test_slips_get_a_hint(op):
+    op.apply(config(), s=script("tm.state.set('k', 1, 60000); tm.emit {}"))
+    op.send("src", "v")
+    op.read("out", 1)
+    until(lambda: "record.timestamp + 60000" in op.broker.log())
+    assert "keeps the state" in op.apply(config("processor = 'dedup'"))
+    assert "it stays until you write" in op.apply(config(None))
+    with pytest.raises(AssertionError, match="on_record and on_due"):
+        op.apply(config(), s="return { api = 1, process = function() end }")
+
+
 def test_a_lookup_sees_each_earlier_value(op):
     op.apply(config("processor = 's', lookup = { 'names' }",
                     topics=f"names = {{ partitions = 3, {COMPACT} }}"),

@@ -8,21 +8,21 @@ static void the_slowest_partition_sets_the_time(void **state)
                                       {.newest_ms = CLOCK_HELD}};
 
     (void)state;
-    assert_true(clock_time_ms(parts, 2, 1000) == CLOCK_HELD);
+    assert_true(clock_advance(parts, 2, 1000) == CLOCK_HELD);
     parts[1].newest_ms = 300;
-    assert_int_equal(clock_time_ms(parts, 2, 1000), 300);
+    assert_int_equal(clock_advance(parts, 2, 1000), 300);
     parts[1].is_at_end = true;
     parts[1].asked_ms = 900;
-    assert_int_equal(clock_time_ms(parts, 2, 1000), 700);
+    assert_int_equal(clock_advance(parts, 2, 1000), 700);
     parts[0].newest_ms = 950;
-    assert_int_equal(clock_time_ms(parts, 2, 1000), 900);
+    assert_int_equal(clock_advance(parts, 2, 1000), 900);
 }
 
 static void a_record_from_the_future_does_not_pass_the_wall_time(void **state)
 {
     (void)state;
     assert_int_equal(
-        clock_time_ms(&(struct clock_partition){.newest_ms = INT64_MAX}, 1,
+        clock_advance(&(struct clock_partition){.newest_ms = INT64_MAX}, 1,
                       1000),
         1000);
 }
@@ -36,12 +36,30 @@ static void fetches_are_short_only_around_a_due_time(void **state)
     assert_int_equal(clock_wait_ms(INT64_MIN, 5000), CLOCK_WAIT_MS_MAX);
 }
 
+static void old_records_hold_the_clock_while_they_keep_coming(void **state)
+{
+    struct clock_partition part = {.is_at_end = true};
+
+    (void)state;
+    for (part.asked_ms = 100000; part.asked_ms < 105000;
+         part.asked_ms += 1000) {
+        part.newest_ms++;
+        part.end++;
+        assert_int_equal(clock_advance(&part, 1, part.asked_ms),
+                         part.newest_ms);
+    }
+    assert_int_equal(clock_advance(&part, 1, 105000), 5);
+    part.asked_ms = 106000;
+    assert_int_equal(clock_advance(&part, 1, 106000), 106000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_slowest_partition_sets_the_time),
         cmocka_unit_test(a_record_from_the_future_does_not_pass_the_wall_time),
         cmocka_unit_test(fetches_are_short_only_around_a_due_time),
+        cmocka_unit_test(old_records_hold_the_clock_while_they_keep_coming),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

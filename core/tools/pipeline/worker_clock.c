@@ -1,0 +1,69 @@
+/* worker_clock.c - moves the clock, and paces the partitions by it.
+ *
+ * Entries are due only when the slowest partition reaches their time. So a
+ * backlog could fill the memory with entries that an even reading would have
+ * deleted long ago. Two rules prevent that:
+ * - An answer ends early when it has grown the state much, so timers can run.
+ * - Above half of the memory, a backlog waits while another partition is behind
+ * it. */
+#include "tools/pipeline/worker_private.h"
+
+#include "tools/cli/input.h"
+
+enum { WORKER_GROWTH_SHARE = 8 }; /* of the memory, between runs of timers */
+
+int64_t worker_next_due_ms(const struct worker *worker)
+{
+    struct store_entry entry;
+
+    return store_first_due(worker->state.store, &entry) ? entry.due_ms
+                                                        : STORE_NEVER;
+}
+
+int64_t worker_clock_advance(struct worker *worker)
+{
+    int64_t wall_ms = input_now_ms();
+    int64_t now_ms = client_now_ms();
+
+    for (int32_t i = 0; i < worker->source.partition_count; i++) {
+        const struct receiver_partition *part = &worker->source.partitions[i];
+        struct clock_partition *clock = &worker->clock[i];
+
+        clock->is_at_end =
+            part->asked_ms != 0 && part->position >= part->high_watermark;
+        clock->end = part->high_watermark;
+        clock->asked_ms = wall_ms - (now_ms - part->asked_ms);
+    }
+    return clock_advance(worker->clock, worker->source.partition_count,
+                         wall_ms);
+}
+
+int worker_clock_pace(struct worker *worker)
+{
+    int32_t count = worker->source.partition_count;
+    int64_t due_ms = worker_next_due_ms(worker);
+    size_t state_bytes = store_bytes(worker->state.store);
+    size_t lookups_bytes = worker_tables_bytes(worker) - state_bytes;
+    size_t room_bytes =
+        worker->memory_bytes - MIN(worker->memory_bytes, lookups_bytes);
+    bool is_tight = due_ms != STORE_NEVER && state_bytes > room_bytes / 2;
+    const struct clock_partition *slowest =
+        &worker->clock[clock_find_slowest(worker->clock, count)];
+    int64_t wall_ms = input_now_ms();
+    size_t waiting = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        struct receiver_partition *part = &worker->source.partitions[i];
+        /* A timestamp in the future would make its partition wait until then.
+         */
+        bool waits = is_tight && &worker->clock[i] != slowest &&
+                     part->position < part->stable_end &&
+                     worker->clock[i].newest_ms < wall_ms;
+
+        part->end = waits ? part->position : RECEIVER_NO_END;
+        waiting += waits;
+    }
+    worker->state_bytes_mark =
+        state_bytes + room_bytes / WORKER_GROWTH_SHARE / (waiting + 1);
+    return waiting > 0 ? CLOCK_WAIT_MS_MIN : clock_wait_ms(due_ms, wall_ms);
+}
