@@ -6,7 +6,7 @@ import pytest
 
 from cluster import until
 from network import Relay
-from pipelines import SUM, Operator, is_alive
+from pipelines import PADDED_SUM, Operator, is_alive
 
 CONFIG = """
 topics = { src = { partitions = 6 }, out = { partitions = 6 } }
@@ -16,7 +16,7 @@ pipelines = { p = { from = "src", to = "out", processor = "sum" } }"""
 def begin(cluster, path):
     """Returns an operator at another broker than the worker's, and that one."""
     op = Operator(path, cluster[1].data)
-    op.apply(CONFIG, sum=SUM)
+    op.apply(CONFIG, sum=PADDED_SUM)
     op.send_ones(1000)
     op.check_sums(1000)
     cluster.wait_in_sync()

@@ -7,6 +7,8 @@
  *    error it stays; after a pause the metadata is read again.
  * 4. This is repeated until all queues are empty.
  *
+ * In a transaction, full batches leave without a flush: sender_send_ahead().
+ *
  * A batch keeps its sequence, so the broker recognises one that it has already.
  *
  * Failure modes:
@@ -35,6 +37,8 @@ enum {
     SENDER_RECORD_BYTES = 40,       /* a record takes at most so much more */
     SENDER_RETRY_MS = 100,
     SENDER_DELIVERY_MS = 60000,
+    /* From this version on, a write adds its partition to the transaction. */
+    SENDER_TRANSACTION_VERSION = 12,
 };
 
 /* A record that waits for its acknowledgement. */
@@ -52,6 +56,9 @@ struct sender_part {
     struct arena arena; /* of the queue and the batches */
     struct sender_item *first;
     struct sender_item *last;
+    /* A queue that never runs empty frees its start through a second arena. */
+    struct arena older_arena;
+    const struct sender_item *older_last; /* NULL: that arena is empty */
     size_t queued_bytes;
     struct str batch;      /* of the first records; null: none */
     int32_t batch_count;   /* records in it */
@@ -75,6 +82,9 @@ struct sender {
     struct why refused_why;
     struct sender_totals totals;
     bool is_discarding;
+    struct connection connection; /* of `ahead` */
+    struct exchange ahead;
+    bool is_ahead; /* its answer is not read yet */
 };
 
 /* Reads the topic's leaders. The first time it also makes the partitions. */
@@ -148,6 +158,7 @@ enum err sender_open(struct client *client,
 
     sender->client = client;
     sender->options = *options;
+    sender->connection = (struct connection){.node = -1, .fd = -1};
     sender->producer_id = -1;
     sender->producer_epoch = -1;
     sender->batch_bytes = SENDER_BATCH_BYTES;
@@ -181,7 +192,9 @@ void sender_close(struct sender *sender)
     }
     for (int32_t i = 0; i < sender->part_count; i++) {
         arena_reset(&sender->parts[i].arena);
+        arena_reset(&sender->parts[i].older_arena);
     }
+    connection_fini(&sender->connection);
     mem_free(sender->parts);
     mem_free(sender);
 }
@@ -233,35 +246,6 @@ static void sender_queue(struct sender *sender, struct sender_part *part,
     sender->refused.last_line = in->line;
     part->queued_bytes += bytes;
     sender->queued_bytes += bytes;
-}
-
-enum err sender_add(struct sender *sender, const struct sender_record *record,
-                    struct why *why)
-{
-    const struct batch_record *in = &record->record;
-    size_t bytes = in->key.len + in->value.len + in->headers_encoded.len +
-                   SENDER_RECORD_BYTES;
-    struct sender_part *part;
-    bool alone;
-
-    for (int32_t i = 0; in->headers != NULL && i < in->headers_count; i++) {
-        bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
-    }
-    alone = bytes >= sender->batch_bytes / 2;
-    if (alone && sender->queued_bytes > 0) {
-        enum err err = sender_flush(sender, why);
-
-        if (err) {
-            return err;
-        }
-    }
-    part = sender_choose(sender, record);
-    sender_queue(sender, part, record, bytes);
-    if (alone || part->queued_bytes >= sender->batch_bytes ||
-        sender->queued_bytes >= SENDER_QUEUED_BYTES) {
-        return sender_flush(sender, why);
-    }
-    return ERR_NONE;
 }
 
 /* Builds a batch of the first records that wait: at least one. */
@@ -316,9 +300,15 @@ static enum err sender_build_all(struct sender *sender, struct why *why)
 static void sender_unqueue(struct sender *sender, struct sender_part *part)
 {
     for (; part->batch_count > 0; part->batch_count--) {
-        part->queued_bytes -= part->first->bytes;
-        sender->queued_bytes -= part->first->bytes;
-        part->first = part->first->next;
+        const struct sender_item *item = part->first;
+
+        part->queued_bytes -= item->bytes;
+        sender->queued_bytes -= item->bytes;
+        part->first = item->next;
+        if (item == part->older_last) {
+            part->older_last = NULL;
+            arena_reset(&part->older_arena);
+        }
     }
     part->batch = STR_NULL;
     if (part->first == NULL) {
@@ -526,17 +516,32 @@ static void sender_request(struct sender *sender, int32_t node,
     }
 }
 
+static enum err sender_decode(struct sender *sender, struct exchange *x,
+                              struct why *why)
+{
+    struct produce_response response;
+    enum err err;
+
+    produce_response_init(&response);
+    produce_response_decode(&x->reader, x->arena, x->version, &response);
+    err = exchange_finish(x, why);
+    if (err) {
+        return err;
+    }
+    exchange_throttle(x, response.throttle_time_ms);
+    return sender_answer(sender, &response, why);
+}
+
 /* One request to one leader. With acks=0 nobody answers. */
 static enum err sender_send(struct sender *sender, int32_t node,
                             struct why *why)
 {
     struct arena arena = {0};
     struct produce_request_topic topic;
-    struct produce_response response;
     struct produce_request request;
     struct exchange x = {.arena = &arena};
-    /* From version 12 on, a write adds its partition to the transaction. */
-    int16_t version = sender->options.transactor == NULL ? 9 : 12;
+    int16_t version =
+        sender->options.transactor == NULL ? 9 : SENDER_TRANSACTION_VERSION;
     enum err err =
         client_exchange(sender->client, node, &x, API_PRODUCE, version, why);
 
@@ -556,13 +561,7 @@ static enum err sender_send(struct sender *sender, int32_t node,
                              &sender->parts[topic.partition_data[i].index], -1);
         }
     } else if (!err) {
-        produce_response_init(&response);
-        produce_response_decode(&x.reader, &arena, x.version, &response);
-        err = exchange_finish(&x, why);
-        if (!err) {
-            exchange_throttle(&x, response.throttle_time_ms);
-            err = sender_answer(sender, &response, why);
-        }
+        err = sender_decode(sender, &x, why);
     }
     arena_reset(&arena);
     return err;
@@ -662,11 +661,122 @@ static void sender_follow_transactor(struct sender *sender)
     }
 }
 
+/* Reads the answer to sender_send_ahead(). If it is lost, the batches stay. */
+static enum err sender_collect(struct sender *sender, struct why *why)
+{
+    struct exchange x = sender->ahead;
+    struct arena arena = {0};
+    enum err err = ERR_NONE;
+
+    if (!sender->is_ahead) {
+        return ERR_NONE;
+    }
+    sender->is_ahead = false;
+    x.arena = &arena;
+    if (exchange_receive(&x, why)) {
+        connection_close(&sender->connection);
+    } else {
+        err = sender_decode(sender, &x, why);
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* Returns whether the request has left. */
+static bool sender_write_ahead(struct sender *sender, int32_t node,
+                               struct why *why)
+{
+    struct exchange *x = &sender->ahead;
+    struct produce_request_topic topic;
+    struct produce_request request;
+    struct arena arena = {0};
+    enum err err;
+
+    if (sender->connection.node != node) {
+        connection_fini(&sender->connection);
+        client_init_connection(sender->client, node, &sender->connection);
+    }
+    x->arena = &arena;
+    err = exchange_connect(&sender->connection, why);
+    err = err ? err
+              : exchange_begin(x, &sender->connection, API_PRODUCE,
+                               SENDER_TRANSACTION_VERSION, why);
+    if (!err) {
+        sender_request(sender, node, &request, &topic, &arena);
+        produce_request_encode(&x->writer, x->version, &request);
+        err = exchange_send(x, why);
+    }
+    if (err) {
+        connection_close(&sender->connection);
+    }
+    x->arena = NULL;
+    arena_reset(&arena);
+    return !err;
+}
+
+/* Sends the batches for the leader of a full queue, and does not wait: the
+ * caller works on while the broker syncs. A flush deals with any left-over
+ * batch. */
+static enum err sender_send_ahead(struct sender *sender,
+                                  struct sender_part *part, struct why *why)
+{
+    enum err err = sender_collect(sender, why);
+
+    if (err) {
+        return err;
+    }
+    if (!sender_is_done(sender) || sender->is_discarding || part->leader < 0) {
+        return sender_flush(sender, why);
+    }
+    sender_follow_transactor(sender);
+    err = sender_build_all(sender, why);
+    sender->is_ahead = !err && sender_write_ahead(sender, part->leader, why);
+    if (part->older_last == NULL) {
+        part->older_last = part->last;
+        part->older_arena = part->arena;
+        part->arena = (struct arena){0};
+    }
+    return err;
+}
+
+enum err sender_add(struct sender *sender, const struct sender_record *record,
+                    struct why *why)
+{
+    const struct batch_record *in = &record->record;
+    size_t bytes = in->key.len + in->value.len + in->headers_encoded.len +
+                   SENDER_RECORD_BYTES;
+    struct sender_part *part;
+    bool alone;
+
+    for (int32_t i = 0; in->headers != NULL && i < in->headers_count; i++) {
+        bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
+    }
+    alone = bytes >= sender->batch_bytes / 2;
+    if (alone && sender->queued_bytes > 0) {
+        enum err err = sender_flush(sender, why);
+
+        if (err) {
+            return err;
+        }
+    }
+    part = sender_choose(sender, record);
+    sender_queue(sender, part, record, bytes);
+    if (alone || sender->queued_bytes >= SENDER_QUEUED_BYTES) {
+        return sender_flush(sender, why);
+    }
+    if (part->queued_bytes < sender->batch_bytes * (sender->is_ahead ? 2 : 1)) {
+        return ERR_NONE;
+    }
+    return sender->options.transactor == NULL
+               ? sender_flush(sender, why)
+               : sender_send_ahead(sender, part, why);
+}
+
 enum err sender_flush(struct sender *sender, struct why *why)
 {
     int64_t deadline_ms = client_now_ms() + SENDER_DELIVERY_MS;
     int64_t refused = sender->refused.count;
-    enum err err = ERR_NONE;
+    enum err err = sender_collect(sender, why);
 
     sender_follow_transactor(sender);
     while (!err && sender->queued_bytes > 0) {

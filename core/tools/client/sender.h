@@ -24,7 +24,8 @@ struct sender_options {
     void (*refused)(void *arg, int64_t line, struct str reason);
     void *arg;
     /* Writes in its transactions, with acks=all, and never creates the topic.
-     * Flush before each commit. Borrowed; NULL: none. */
+     * The client needs a route. Flush before each commit. Borrowed; NULL: none.
+     */
     const struct transactor *transactor;
 };
 

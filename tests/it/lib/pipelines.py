@@ -12,6 +12,8 @@ SUM = """return { api = 1, needs = { "state" }, on_record = function(record)
   tm.state.set(record.key, sum)
   tm.emit { value = tostring(sum) }
 end }"""
+# Its output fills batches, which the worker sends without waiting.
+PADDED_SUM = SUM.replace("(sum) }", "(sum), headers = { h = ('x'):rep(500) } }")
 
 
 def is_alive(pid):

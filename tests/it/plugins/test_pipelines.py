@@ -9,7 +9,7 @@ import pytest
 
 import txn
 from pages import Reader, page
-from pipelines import SUM, Operator, is_alive
+from pipelines import PADDED_SUM, SUM, Operator, is_alive
 from test_backup import restored
 from txn import until
 
@@ -116,10 +116,11 @@ def test_new_partitions_are_read_and_written(op):
     assert [row["partition"] for row in op.read("out", 1)] == [2]
 
 
-@pytest.mark.parametrize("out", ["", ", partitioner = 'crc32'"])
+@pytest.mark.parametrize("out", [
+    "partitions = 100", "partitions = 100, partitioner = 'crc32'",
+    "config = { ['max.message.bytes'] = 100000 }"])
 def test_killed_workers_and_brokers_count_each_record_once(op, out):
-    op.apply(config(src="partitions = 100", out="partitions = 100" + out),
-             s=SUM)
+    op.apply(config(src="partitions = 100", out=out), s=PADDED_SUM)
     pid = None
     for turn in range(6):
         pid = op.pid(but=pid)
