@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import time
 
@@ -47,12 +48,18 @@ def script(body, due=""):
 
 @pytest.fixture
 def start(tmp_path, start_broker):
+    brokers = []
+
     def start(**settings):
         broker = start_broker(**settings)
         operator = Operator(tmp_path, broker.dir())
         operator.broker = broker
+        brokers.append(broker)
         return operator
-    return start
+
+    yield start
+    for broker in brokers:  # a restart would hide the crash of a worker
+        assert not re.search(r"worker has ended \((?!signal 9)", broker.log())
 
 
 @pytest.fixture
