@@ -244,7 +244,8 @@ def test_a_processor_shows_its_emits_and_timers(broker, raw, console):
         for _ = 1, 12 do tm.emit { topic = "copies" } end
         tm.state.set("k", tm.lookup("users", record.key) or 1, 0)
       end,
-      on_due = function(key, n) tm.state.set(key, n + 1, (1 << 62) + n) end }""")
+      on_due = function(key, n) tm.state.set(key, n + 1, (1 << 62) + n) end
+    }""")
     expect(page.get_by_text("the first 1000 timers")).to_be_visible()
     page.get_by_role("button", name="Emitted 1").click()
     expect(change(page, "12 emits")).to_contain_text("and 2 more emits")

@@ -38,7 +38,7 @@ def test_the_guide_and_the_tests_of_a_user(tmp_path):
     assert "==== openssl (= " in notice.read_text()
     assert "libssl" not in run(tmp_path, "ldd", "site/tidemark/bin/tidemark")
 
-    plugin, topic = blocks(page("README.md"), "lua")
+    plugin, topic = blocks(page("README.md"), "lua")[:2]
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins/big-orders.lua").write_text(plugin)
     (tmp_path / "config.lua").write_text(page("config.lua") + topic)

@@ -476,7 +476,8 @@ def test_a_script_gets_its_secret_and_logs_through_the_broker(
     op = start()
     op.apply(config("processor = { 's', key = secret('env:PEPPER') }"),
              s="""local key
-      return { api = 1, options = { key = { type = "secret", required = true } },
+      return { api = 1,
+        options = { key = { type = "secret", required = true } },
         init = function(options) key = options.key end,
         on_record = function(record)
           tm.log.warn("saw " .. record.value)

@@ -210,9 +210,10 @@ def test_bad_records_affect_no_other_record(served, raw, topic, on_error):
                          ids=("partitioner", "serializer"))
 def test_huge_records_affect_no_other_record(served, raw, topic, plugin):
     declare(served, topic, f"partitions = 2, {plugin}")
-    huge = b"[" + (b"[" * 20 + b"0" + b"]" * 20 + b",") * 24_000 + b"0]"
+    # 43 MB as tables: a state may exceed its 32 MiB by an eighth unnoticed.
+    huge = b"[" + (b"[" * 20 + b"0" + b"]" * 20 + b",") * 30_000 + b"0]"
     for _ in range(4):
-        produce(raw, topic, batch([huge]))
+        produce(raw, topic, batch([huge], gzipped=True))
     good = b'{"customer": "customer-1"}'
     send(served, topic, [good])
     assert stored(raw, topic, int("partitioner" in plugin))[-1:] == [good]
