@@ -175,14 +175,12 @@ static struct workers_survey workers_survey(const struct pipeline *pipeline,
 {
     struct workers_survey survey = {.image = image};
     struct arena arena = {0};
+    struct str name;
 
     fingerprint_int(&survey.fingerprint, (int64_t)pipeline->index);
-    workers_survey_topic(&survey, pipeline->from);
-    for (int32_t i = 0; i < pipeline->targets_count; i++) {
-        workers_survey_topic(&survey, pipeline->targets[i]);
-    }
-    for (int32_t i = 0; i < pipeline->lookups_count; i++) {
-        workers_survey_topic(&survey, pipeline->lookups[i]);
+    for (int32_t i = 0; !str_is_null(name = pipeline_topic_at(pipeline, i));
+         i++) {
+        workers_survey_topic(&survey, name);
     }
     if (pipeline_has_state(pipeline)) {
         workers_survey_topic(&survey,
@@ -313,7 +311,7 @@ static bool workers_run(struct controller_task *task)
     void (*stopped)(void *arg) = workers->stopped;
 
     workers->seen_index = image->index;
-    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
         if (workers_is_ours(workers, all->items[i], image)) {
             workers_follow(workers_entry_of(workers, all->items[i]->name),
                            all->items[i], image);

@@ -19,8 +19,8 @@ struct clock_partition {
     bool is_at_end;    /* its last fetch has reached the high watermark */
     int64_t asked_ms;  /* the wall time before that fetch */
     int64_t end;       /* its high watermark */
-    int64_t seen_ms;   /* private from here on: newest_ms and end, when both had
-                          last risen */
+    /* Private. The values of newest_ms and end when both last rose. */
+    int64_t seen_ms;
     int64_t seen_end;
     int64_t quiet_at_ms; /* from then on, the old records have ended */
 };

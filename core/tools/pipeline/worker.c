@@ -154,7 +154,7 @@ static enum err worker_run_timers(struct worker *worker)
     return err;
 }
 
-/* Whether the last worker's failure has had its chance to come again. */
+/* Whether all partitions have answered, and the failed record is behind. */
 static bool worker_is_past_suspect(const struct worker *worker)
 {
     for (int32_t i = 0; i < worker->source.partition_count; i++) {

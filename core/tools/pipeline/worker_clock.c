@@ -3,9 +3,8 @@
  * Entries are due only when the slowest partition reaches their time. So a
  * backlog could fill the memory with entries that an even reading would have
  * deleted long ago. Two rules prevent that:
- * - An answer ends early when it has grown the state much, so timers can run.
- * - Above half of the memory, a backlog waits while another partition is behind
- * it. */
+ * - When a fetch has added much state, its rest is dropped and timers run.
+ * - Above half of the memory, each backlog waits for the slowest partition. */
 #include "tools/pipeline/worker_private.h"
 
 #include "tools/cli/input.h"
@@ -54,8 +53,7 @@ int worker_clock_pace(struct worker *worker)
 
     for (int32_t i = 0; i < count; i++) {
         struct receiver_partition *part = &worker->source.partitions[i];
-        /* A timestamp in the future would make its partition wait until then.
-         */
+        /* A partition with a future timestamp must not wait until then. */
         bool waits = is_tight && &worker->clock[i] != slowest &&
                      part->position < part->stable_end &&
                      worker->clock[i].newest_ms < wall_ms;

@@ -6,7 +6,7 @@
 #include "plugin/lua/watchdog.h"
 #include "tools/client/client_topic.h"
 
-/* on_due may set timers for ever. So many run, and so many for each entry. */
+/* on_due may set timers for ever. The limit grows with the entries. */
 enum { DECIDE_TIMERS = 100, DECIDE_ENTRY_TIMERS = 10 };
 
 static void decide_processor_take(struct decide *decide,

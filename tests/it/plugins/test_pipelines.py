@@ -17,6 +17,7 @@ from txn import until
 pytestmark = pytest.mark.ours
 
 GROUP = "tidemark.pipeline.p"
+REFERENCE = "core/docs/reference/pipelines.md"
 # Changes the state and emits before it fails for a value that is not a number.
 PICKY = """return { api = 1, needs = { "state" }, on_record = function(record)
   tm.state.set(record.value, true)
@@ -176,6 +177,9 @@ def test_a_reload_keeps_the_state(start):
     assert op.values("out", 2) == ["5", "sum 7"]
     assert not is_alive(pid)
     assert "failing" not in op.broker.log()
+    query = re.search(r"select key, .*", page(REFERENCE))[0]
+    until(lambda: [str(row["value"]) for row in op.rows(
+        "sql", query.replace("count.state", "p.state"))] == ["7"])
 
 
 def test_types_and_timers_of_the_state_outlive_the_worker(op):
