@@ -28,6 +28,7 @@ struct image {
     const struct pipelines *pipelines;    /* NULL: none yet */
     struct cluster_configs *configs;      /* NULL: none yet */
     const struct auth *auth;              /* never NULL */
+    const struct registry *registry;      /* NULL: no schemas yet */
     struct seal_key seal; /* the key of auth->seal_id, or the missing key */
     struct topic_trie *topics_by_name; /* private from here on */
     struct topic_trie *topics_by_id;

@@ -19,6 +19,7 @@
 #include "metadata/model/groups_core.h"
 #include "metadata/model/offsets_core.h"
 #include "metadata/model/plugin_sources_core.h"
+#include "metadata/model/registry_core.h"
 #include "metadata/model/topics_core.h"
 #include "metadata/model/witness_core.h"
 #include "metadata/model/transactions_core.h"
@@ -56,8 +57,9 @@ struct state {
     struct groups groups;
     struct corrections corrections;
     struct transactions transactions;
-    struct plugin_sources *plugins; /* NULL: none yet */
-    const struct auth *auth;        /* never NULL */
+    struct plugin_sources *plugins;  /* NULL: none yet */
+    const struct auth *auth;         /* never NULL */
+    const struct registry *registry; /* NULL: no schemas yet */
     int64_t producer_id_next;
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     struct witness witness; /* of this node alone: not stored, not digested */

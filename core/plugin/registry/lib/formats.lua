@@ -1,0 +1,27 @@
+-- The types of schemas, and the interface of their modules.
+
+---A parsed schema. Its format adds fields of its own.
+---@class registry.Parsed
+---@field identity string equal for equal schemas; it need not cover the references
+---@field form string the schema with its references: see `struct registry_schema`
+
+---@class registry.Import
+---@field name string as the importing schema calls it
+---@field schema registry.Parsed of the same type. Several schemas may share it, so it must not be changed
+
+---`parse` gets UTF-8 without a byte-order mark, and the direct references. It refuses with `errors.invalid`.
+---`problems` lists why the reader cannot read the writer's values. Each sentence names a field, and a remedy that
+---changes the new schema. `render` gives the text that a client gets; without it, that is the first spelling.
+---@class registry.Format
+---@field parse fun(text: string, imports: registry.Import[]): registry.Parsed
+---@field problems fun(reader: registry.Parsed, writer: registry.Parsed, is_reader_new: boolean): string[]
+---@field render? fun(text: string, form: string, is_serialized: boolean): string
+
+local MODULES = { AVRO = "lib.avro", JSON = "lib.jsonschema", PROTOBUF = "lib.protobuf" }
+
+---Loads the module of a type. Returns nil for an unknown type.
+---@param name any
+---@return registry.Format?
+return function(name)
+    return MODULES[name] and require(MODULES[name])
+end

@@ -1,0 +1,83 @@
+"""A broker that serves the schema registry, and a client of its REST API."""
+import contextlib
+import http.client
+import json
+import re
+import struct
+from urllib.parse import quote
+
+from serving import serving
+
+LISTENER = {"listeners.2.name": "REGISTRY", "listeners.2.bind": "127.0.0.1:0",
+            "listeners.2.http": "true", "listeners.2.registry": "true"}
+TYPE = "application/vnd.schemaregistry.v1+json"
+
+
+def record(name="User", **fields):
+    """An Avro schema. A field is a type, or a pair of type and default."""
+    return {"type": "record", "name": name, "fields": [
+        {"name": key, "type": value[0], "default": value[1]}
+        if isinstance(value, tuple) else {"name": key, "type": value}
+        for key, value in fields.items()]}
+
+
+def body(schema, kind="AVRO", **more):
+    """The body of a registration."""
+    text = schema if isinstance(schema, str) else json.dumps(schema)
+    return {"schema": text, "schemaType": kind, **more}
+
+
+def framed(schema_id, payload):
+    """A value as a registry's serializers write it."""
+    return struct.pack(">bi", 0, schema_id) + payload
+
+
+class Registry:
+    """The registry of one broker. log: returns what the broker has printed."""
+
+    def __init__(self, log):
+        self.log = log
+
+    @property
+    def url(self):
+        return re.findall(r"schema registry at (https?://[\w.]+:\d+)",
+                          self.log())[-1]
+
+    def request(self, method, target, content=None, headers=None):
+        """The status and the bytes of the answer."""
+        if content is not None and not isinstance(content, bytes):
+            content = json.dumps(content).encode()
+        with contextlib.closing(http.client.HTTPConnection(
+                self.url.split("//")[1], timeout=120)) as connection:
+            connection.request(method, target, content,
+                               {"Content-Type": TYPE, **(headers or {})})
+            answer = connection.getresponse()
+            return answer.status, answer.read()
+
+    def call(self, method, target, content=None, code=200, headers=None):
+        """The answer's JSON. With an error's code, that error's message."""
+        status, text = self.request(method, target, content, headers)
+        assert status == int(str(code)[:3]), text
+        answer = json.loads(text)
+        if code == 200:
+            return answer
+        assert answer["error_code"] == code, answer
+        return answer["message"]
+
+    def get(self, target, code=200):
+        return self.call("GET", target, code=code)
+
+    def register(self, subject, schema, kind="AVRO", code=200, **more):
+        """The schema's id. With an error's code, that error's message."""
+        answer = self.call(
+            "POST", f"/subjects/{quote(subject, safe='')}/versions",
+            body(schema, kind, **more), code)
+        return answer["id"] if code == 200 else answer
+
+
+@contextlib.contextmanager
+def serving_registry(path, plugins=None, **settings):
+    """As serving(), with the member `registry`."""
+    with serving(path, plugins or {}, **LISTENER, **settings) as one:
+        one.registry = Registry(one.broker.log)
+        yield one
