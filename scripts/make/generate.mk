@@ -27,6 +27,11 @@ build/gen/plugin/host/shipped.c: scripts/gen/embed.lua \
     $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
 	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/host/plugin_shipped.h $@ $(filter-out $<,$^)
 
+GEN_plugin/registry := build/gen/plugin/registry/texts.c
+build/gen/plugin/registry/texts.c: scripts/gen/embed.lua $(wildcard /usr/include/google/protobuf/*.proto) \
+    $(filter-out %.d.lua,$(wildcard core/plugin/registry/lib/*.lua))
+	@mkdir -p $(@D) && $(LUA) $< --paths registry_store_texts plugin/registry/registry_store.h $@ $(filter-out $<,$^)
+
 GEN_tools/plugin := build/gen/tools/plugin/templates.c
 build/gen/tools/plugin/templates.c: scripts/gen/embed.lua $(wildcard core/tools/plugin/templates/*.lua)
 	@mkdir -p $(@D) && $(LUA) $< --paths plugin_templates_files tools/plugin/plugin_templates.h $@ $(filter-out $<,$^)

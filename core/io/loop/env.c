@@ -28,6 +28,7 @@
 #include "base/must.h"
 #include "io/loop/login_work.h"
 #include "io/loop/loop_private.h"
+#include "io/loop/registry_work.h"
 #include "io/loop/view_work.h"
 
 #include <errno.h>
@@ -268,6 +269,11 @@ void login_work_submit(struct loop *loop, struct work *work)
 void view_work_submit(struct loop *loop, struct work *work)
 {
     loop_submit(loop, loop->loops->scanners, work);
+}
+
+void registry_work_submit(struct loop *loop, struct work *work)
+{
+    loop_submit(loop, loop->loops->registry, work);
 }
 
 /* ---- fences ---- */

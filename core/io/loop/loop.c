@@ -210,6 +210,7 @@ static void loops_join(struct loops *loops, unsigned threads)
     work_pool_close(loops->computers);
     work_pool_close(loops->logins);
     work_pool_close(loops->scanners);
+    work_pool_close(loops->registry);
 }
 
 static void loops_free(struct loops *loops)
@@ -239,6 +240,8 @@ enum err loops_open(unsigned count, unsigned work_threads, struct loops **out,
     loops->logins = work_pool_open("login", (count + 1) / 2);
     loops->scanners = work_pool_open("view", count);
     work_pool_set_niceness(loops->scanners, LOOP_VIEW_NICENESS);
+    loops->registry = work_pool_open("registry", 2);
+    work_pool_set_niceness(loops->registry, LOOP_VIEW_NICENESS);
     while (loops->count < count) {
         status = loop_init(&loops->at[loops->count], loops, loops->count);
         if (status != 0) {

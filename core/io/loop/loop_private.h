@@ -65,6 +65,7 @@ struct loops {
     struct work_pool *computers; /* of threads that compute */
     struct work_pool *logins;    /* see login_work.h */
     struct work_pool *scanners;  /* see view_work.h */
+    struct work_pool *registry;  /* see registry_work.h */
     /* The cluster's time minus the monotonic clock; 0: it is unknown. */
     _Atomic int64_t cluster_offset_ms;
     struct env_clocks clocks;

@@ -363,6 +363,7 @@ enum err registry_change(const struct registry *before,
     }
     draft = registry_draft(before);
     draft->revision++;
+    draft->last_id = MAX(draft->last_id, change->last_id);
     for (int32_t i = 0; i < change->schemas_count && !err; i++) {
         err = change_schema(draft, &change->schemas[i], why);
     }

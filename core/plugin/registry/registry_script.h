@@ -34,8 +34,10 @@ struct registry_answer {
     /* The answer holds once this change is stored. NULL: there is none. */
     struct command_change_registry *change;
     enum registry_right right;
-    struct str subject; /* of that right; may be REGISTRY_DEFAULTS */
-    /* It is a known schema by its id, which an old registry may give too. */
+    struct str subject;  /* of that right; may be REGISTRY_DEFAULTS */
+    bool overrides_mode; /* it also needs REGISTRY_ALTER */
+    /* The cluster need not confirm it: a schema by its id, or an unknown path.
+     */
     bool is_final;
 };
 
@@ -48,6 +50,11 @@ void registry_script_close(struct registry_script *script);
 struct registry_answer registry_script_run(
     struct registry_script *script, const struct registry *registry,
     const struct registry_request *request, struct arena *arena);
+/* The same with less time. False: the request has exceeded a limit. */
+bool registry_script_try(struct registry_script *script,
+                         const struct registry *registry,
+                         const struct registry_request *request, int limit_ms,
+                         struct arena *arena, struct registry_answer *out);
 
 /* An error of the API, in the arena. code: such as 40301. */
 struct registry_answer registry_script_error(struct arena *arena, int code,

@@ -48,9 +48,10 @@ void tm_out_begin(lua_State *lua)
 char *tm_out_room(lua_State *lua, size_t bytes)
 {
     struct tm_out *out = &tm_host_of(lua)->out;
+    size_t limit = MAX(tm_host_of(lua)->out_bytes_max, (size_t)TM_BYTES_MAX);
 
-    if (bytes > TM_BYTES_MAX - out->bytes) {
-        luaL_error(lua, "the result has more than %d bytes", TM_BYTES_MAX);
+    if (bytes > limit - out->bytes) {
+        luaL_error(lua, "the result has more than %d bytes", (int)limit);
     }
     if (out->bytes + bytes > out->capacity) {
         out->capacity = MAX(out->bytes + bytes, out->capacity * 2);

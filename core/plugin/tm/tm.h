@@ -91,6 +91,7 @@ struct tm_host {
     size_t warned_count;
     bool has_made_verdict; /* for the current record */
     struct tm_out out;     /* kept here, so that an error does not lose it */
+    size_t out_bytes_max;  /* 0: TM_BYTES_MAX */
     struct arena scratch;
     struct spellings spellings;
     /* For the current record, the script has read JSON behind a registry's

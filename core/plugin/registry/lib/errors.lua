@@ -9,6 +9,7 @@ local errors = {}
 ---@param code integer
 ---@param format string
 ---@param ... any
+---@return any never
 function errors.raise(code, format, ...)
     error({ error_code = code, message = format:format(...) }, 0)
 end
@@ -17,8 +18,9 @@ end
 ---@param line integer? of its text
 ---@param format string the mistake and its remedy
 ---@param ... any
+---@return any never
 function errors.invalid(line, format, ...)
-    errors.raise(42201, "%s%s", line and ("line %d: "):format(line) or "", format:format(...))
+    return errors.raise(42201, "%s%s", line and ("line %d: "):format(line) or "", format:format(...))
 end
 
 return errors

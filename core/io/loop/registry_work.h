@@ -1,0 +1,11 @@
+/* registry_work.h - two threads for the Lua of the schema registry. They have a
+ * lower priority than the plugin threads, so that no record waits for them. */
+#ifndef IO_LOOP_REGISTRY_WORK_H
+#define IO_LOOP_REGISTRY_WORK_H
+
+#include "io/loop/loop.h"
+
+/* As env_compute(), with keys of its own. */
+void registry_work_submit(struct loop *loop, struct work *work);
+
+#endif

@@ -1,0 +1,162 @@
+-- The routes that look up, test and register a schema.
+local candidate = require("lib.candidate")
+local errors = require("lib.errors")
+local read = require("lib.read")
+local settings = require("lib.settings")
+local store = require("store")
+local versions = require("lib.versions")
+
+local register = {}
+
+local IMPORT_FIRST = "import into a cluster before producers register schemas there"
+
+---The subject's version of this schema. A live version is preferred.
+---@param new registry.Candidate
+---@param subject string
+---@param with_deleted boolean?
+---@return registry.Version?
+local function find_version(new, subject, with_deleted)
+    local live, deleted
+    for _, id in ipairs(store.ids(new.fingerprint)) do
+        for _, use in ipairs(store.uses(id, subject)) do
+            if use.deleted then
+                deleted = use
+            elseif not live or use.version > live.version then
+                live = use
+            end
+        end
+    end
+    return live or with_deleted and deleted or nil
+end
+
+---@param request registry.Request
+---@return table
+function register.look_up(request)
+    versions.need_subject(request.subject, request.flags.deleted)
+    local version = find_version(candidate.read(request.body, true), request.subject, request.flags.deleted)
+        or errors.raise(40403, "subject \"%s\" has no version with this schema: register it first", request.subject)
+    return read.show(request, version)
+end
+
+---@param request registry.Request
+---@return table
+function register.test(request)
+    local new, level = candidate.read(request.body), settings.level(request.subject)
+    local problems = request.number and candidate.problems_with(new, versions.need(request), level)
+        or candidate.problems(new, request.subject, level)
+    return {
+        is_compatible = #problems == 0,
+        messages = request.flags.verbose and (problems[1] and problems or tm.json.array()) or nil,
+    }
+end
+
+---@param subject string
+---@return integer
+local function next_number(subject)
+    local latest = versions.latest(subject, true)
+    return versions.number(latest and latest.version + 1 or 1)
+        or errors.raise(42202, "subject \"%s\" has used up its version numbers: use another subject", subject)
+end
+
+---Stores a version, and its schema if that is new.
+---@param request registry.Request
+---@param new registry.Candidate
+---@param version registry.Version
+---@return table
+local function store_version(request, new, version)
+    local stored = store.schema(version.id)
+    local schema = stored and stored.text and stored or new
+    new.id = version.id
+    if not request.flags.dryRun then
+        if schema == new then
+            store.put_schema(new)
+        end
+        store.put_version(version)
+        store.put_subject(store.subject(version.subject))
+    end
+    return read.show(request, version, schema)
+end
+
+---Registers with the id, and perhaps the version, of another registry. That one has checked compatibility.
+---@param request registry.Request
+---@param id integer
+---@param number integer?
+---@return table
+local function import(request, id, number)
+    local subject, new = request.subject, candidate.read(request.body, true)
+    local stored = store.schema(id)
+    if stored and stored.fingerprint ~= new.fingerprint then
+        errors.raise(42205, "id %d belongs to another schema here, and an id never changes its meaning: %s", id,
+            IMPORT_FIRST)
+    end
+    local version = number and versions.find(subject, number) or not number and find_version(new, subject)
+    if version and version.id == id then
+        return read.show(request, version)
+    elseif version and number then
+        errors.raise(42205, "version %d of \"%s\" has the id %d here, not %d: %s", number, subject, version.id, id,
+            IMPORT_FIRST)
+    end
+    store.need("alter", store.DEFAULTS) -- all subjects share the ids
+    if settings.mode(subject) ~= "IMPORT" and not request.is_declared then
+        errors.raise(42205, "only the mode IMPORT lets a registration choose its id: leave \"id\" out, or use "
+            .. "`tidemark schema import`")
+    end
+    return store_version(request, new, { subject = subject, version = number or next_number(subject), id = id })
+end
+
+---Clients send 0 or -1 for a number that they leave to the registry.
+---@param body table
+---@param name "id"|"version"
+---@return integer?
+local function chosen(body, name)
+    if body[name] == nil or body[name] == 0 or body[name] == -1 then
+        return nil
+    end
+    return versions.number(body[name])
+        or errors.raise(42202, "\"%s\" must be a number from 1 to %d", name, store.NUMBER_END - 1)
+end
+
+---@param request registry.Request
+---@return table
+function register.add(request)
+    local subject, id, number = request.subject, chosen(request.body, "id"), chosen(request.body, "version")
+    if subject == store.DEFAULTS then
+        errors.raise(42208, "\"%s\" stands for the defaults: choose another subject", subject)
+    elseif id then
+        return import(request, id, number)
+    end
+    local new = candidate.read(request.body)
+    local version = find_version(new, subject)
+    if version then
+        return read.show(request, version)
+    end
+    settings.permit(request, "write")
+    if settings.mode(subject) == "IMPORT" then
+        errors.raise(42205, "subject \"%s\" has the mode IMPORT: give an \"id\", or set the mode READWRITE", subject)
+    elseif number and number ~= next_number(subject) then
+        errors.raise(42202, "the next version of \"%s\" is %d: leave \"version\" out", subject, next_number(subject))
+    end
+    local level = settings.level(subject)
+    local problems = candidate.problems(new, subject, level)
+    if problems[1] then
+        errors.raise(40901, "the schema is incompatible with subject \"%s\" at level %s:\n%s", subject, level,
+            table.concat(problems, "\n"))
+    end
+    id = store.ids(new.fingerprint)[1] or versions.number(store.last_id() + 1)
+        or errors.raise(42209, "an import has used the highest id, so new schemas need the mode IMPORT and a free id")
+    return store_version(request, new, { subject = subject, version = next_number(subject), id = id })
+end
+
+---Keeps the ids up to the given one for an import.
+---@param request registry.Request
+---@return table
+function register.reserve(request)
+    local id = versions.number(request.number) or errors.raise(42202, "\"%s\" is not an id", request.number)
+    store.need("alter", store.DEFAULTS)
+    if id > store.last_id() then
+        store.reserve(id)
+    end
+    return { id = math.max(id, store.last_id()) }
+end
+
+return register
