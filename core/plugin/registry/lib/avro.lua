@@ -1,0 +1,68 @@
+-- Avro as a format of the registry: joins a schema with its references.
+local errors = require("lib.errors")
+local json_text = require("lib.json_text")
+local parse = require("lib.avro_parse")
+
+---@class avro.Parsed: registry.Parsed
+---@field root avro.Type
+---@field named table<string, avro.Type> also those of its references
+
+local DEPTH_MAX = 100 -- FORMAT_DEPTH_MAX of plugin/format
+
+local avro = { problems = require("lib.avro_resolve") }
+
+---The JSON for plugin/format. It defines each name at its first use, and has only the attributes that decoding needs.
+---@param of avro.Type
+---@param space string the enclosing namespace, with a final dot
+---@param defined table<string, boolean>
+---@param depth integer
+---@return string|table
+local function form_of(of, space, defined, depth)
+    local json, name = of.json, of.name
+    if depth > DEPTH_MAX then
+        errors.invalid(nil, "the types nest more than %d levels deep: flatten the schema", DEPTH_MAX)
+    elseif name then
+        local own = name:sub(1, -#of.short - 1)
+        name, space = own == space and of.short or own == "" and "." .. name or name, own
+        if defined[of.name] then
+            return name
+        end
+        defined[of.name] = true
+    end
+    if not json then
+        return of.kind
+    end
+    local list = tm.json.array()
+    for i, member in ipairs(of.fields or of.branches or {}) do
+        local inner = form_of(member.type or member, space, defined, depth + 1)
+        list[i] = of.fields and { name = member.json.name, type = inner } or inner
+    end
+    return of.branches and list or {
+        type = of.kind, name = name, fields = of.fields and list,
+        symbols = of.kind == "enum" and json.symbols or nil, size = of.kind == "fixed" and json.size or nil,
+        [of.kind == "map" and "values" or "items"] = of.item and form_of(of.item, space, defined, depth + 1),
+        logicalType = (of.scale or json.logicalType == "uuid") and json.logicalType or nil,
+        scale = of.scale, precision = of.scale and json.precision,
+    }
+end
+
+---@param text string
+---@param imports registry.Import[]
+---@return avro.Parsed
+function avro.parse(text, imports)
+    local named = {}
+    for _, import in ipairs(imports) do
+        for name, new in next, (import.schema --[[@as avro.Parsed]]).named do
+            local old = named[name] or new
+            if old ~= new and json_text.canonical(old.json) ~= json_text.canonical(new.json) then
+                errors.invalid(nil, 'reference "%s" and an earlier one define "%s" differently: refer to versions '
+                    .. "that agree", import.name, name)
+            end
+            named[name] = old
+        end
+    end
+    local root, identity = parse(text, named)
+    return { root = root, named = named, identity = identity, form = json_text.canonical(form_of(root, "", {}, 1)) }
+end
+
+return avro

@@ -1,0 +1,228 @@
+-- Checks an Avro schema, and reads it into a graph of types. Source: Apache Avro 1.12, "Schema Declaration".
+-- It also rewrites the JSON with full names and plain primitive types, so that equal schemas have equal JSON.
+local errors = require("lib.errors")
+local json_text = require("lib.json_text")
+
+---@class avro.Type
+---@field kind string a primitive type, "record", "enum", "fixed", "array", "map" or "union"
+---@field json? table its definition
+---@field name? string with its namespace
+---@field short? string without it
+---@field fields? { json: table, type: avro.Type }[]
+---@field branches? avro.Type[]
+---@field by_name? table<string, any> its fields, symbols or branches
+---@field item? avro.Type of an array or a map
+---@field scale? integer of a decimal
+
+---@class avro.Parser
+---@field named table<string, avro.Type>
+---@field line_of registry.LineOf
+---@field defaults table[] the fields that have a default
+
+local kind_of = json_text.kind
+local NAME_BYTES_MAX, SCALE_MAX = 1000, 300
+local INNER = { array = "items", map = "values" }
+local NAMED = { record = "record", error = "record", enum = "enum", fixed = "fixed" }
+local NOT_FINITE = { NaN = true, Infinity = true, ["-Infinity"] = true }
+local PRIMITIVES = {}
+for kind in ("null boolean int long float double bytes string"):gmatch("%a+") do
+    PRIMITIVES[kind] = { kind = kind }
+end
+
+---Refuses the schema with the line of `holder[key]`, unless the condition holds.
+---@type fun(parser: avro.Parser, condition: any, holder: table, key: any, format: string, ...: any)
+local function check(parser, condition, holder, key, format, ...)
+    if not condition then
+        errors.invalid(parser.line_of(holder, key) or 1, format, ...)
+    end
+end
+
+---Returns `holder[key]`, which must be of this kind of JSON.
+---@type fun(parser: avro.Parser, holder: table, key: any, kind: string, what: string): any
+local function need(parser, holder, key, kind, what)
+    check(parser, kind_of(holder[key]) == kind, holder, key, "%s must be a JSON %s", what, kind)
+    return holder[key]
+end
+
+---@type fun(parser: avro.Parser, holder: table, key: any, name: string)
+local function check_name(parser, holder, key, name)
+    check(parser, name:find("^[%a_][%w_]*$"), holder, key,
+        '"%s" is not a valid name: use only A-Z, a-z, 0-9 and _, and do not begin with a digit', name)
+end
+
+---@type fun(name: string, space: string): string
+local function full_name(name, space)
+    return (space == "" or name:find(".", 1, true)) and name:match("^%.?(.*)") or space .. "." .. name
+end
+
+---@type fun(parser: avro.Parser, json: table, space: string)
+local function read_aliases(parser, json, space)
+    for i in ipairs(json.aliases == nil and {} or need(parser, json, "aliases", "array", '"aliases"')) do
+        json.aliases[i] = full_name(need(parser, json.aliases, i, "string", "an alias"), space)
+    end
+end
+
+---Names a type, and returns the namespace of the types within it.
+---@type fun(parser: avro.Parser, new: avro.Type, json: table, space: string): string
+local function define(parser, new, json, space)
+    if json.namespace ~= nil and json.namespace ~= tm.NULL then
+        space = need(parser, json, "namespace", "string", '"namespace"')
+    end
+    local name = full_name(need(parser, json, "name", "string", 'the "name" of the ' .. new.kind), space)
+    check(parser, #name <= NAME_BYTES_MAX, json, "name", "a full name may have at most %d bytes", NAME_BYTES_MAX)
+    for part, behind in name:gmatch("([^.]*)()") do
+        check_name(parser, json, behind <= #name - #json.name and "namespace" or "name", part)
+        new.short = part
+    end
+    check(parser, not PRIMITIVES[new.short], json, "name", '"%s" is a primitive type: use another name', new.short)
+    check(parser, not parser.named[name], json, "name", '"%s" is defined twice: write only its name here', name)
+    parser.named[name], new.name, json.name, json.namespace = new, name, name, nil
+    space = name:match("^(.*)%.") or ""
+    read_aliases(parser, json, space)
+    return space
+end
+
+---@type fun(parser: avro.Parser, holder: table, key: any, space: string): avro.Type
+local read_type
+
+---@type table<string, fun(parser: avro.Parser, new: avro.Type, json: table, space: string)>
+local readers = {}
+
+function readers.record(parser, new, json, space)
+    new.fields, new.by_name = {}, {}
+    for i in ipairs(need(parser, json, "fields", "array", 'the "fields" of a record')) do
+        local given = need(parser, json.fields, i, "object", "a field")
+        check_name(parser, given, "name", need(parser, given, "name", "string", 'the "name" of a field'))
+        check(parser, not new.by_name[given.name], given, "name", 'two fields are named "%s": rename one', given.name)
+        read_aliases(parser, given, "")
+        local field = { json = given, type = read_type(parser, given, "type", space) }
+        new.fields[i], new.by_name[given.name] = field, field
+        parser.defaults[#parser.defaults + 1] = given.default ~= nil and field or nil
+    end
+end
+
+function readers.enum(parser, new, json)
+    new.by_name = {}
+    for i, symbol in ipairs(need(parser, json, "symbols", "array", 'the "symbols" of an enum')) do
+        check_name(parser, json.symbols, i, need(parser, json.symbols, i, "string", "a symbol"))
+        check(parser, not new.by_name[symbol], json.symbols, i, 'the enum has "%s" twice: remove one', symbol)
+        new.by_name[symbol] = true
+    end
+    check(parser, json.default == nil or new.by_name[json.default], json, "default",
+        'the "default" of enum %s must be one of its symbols', new.name)
+end
+
+function readers.union(parser, new, json, space)
+    new.branches, new.by_name = {}, {}
+    for i in ipairs(json) do
+        local branch = read_type(parser, json, i, space)
+        local key = branch.name and "." .. branch.name or branch.kind
+        check(parser, not branch.branches, json, i, "a union cannot contain a union: write one list")
+        check(parser, not new.by_name[key], json, i, "the union has %s twice: remove one", branch.name or key)
+        new.branches[i], new.by_name[key] = branch, branch
+    end
+end
+
+---@type fun(value: any, least: integer, most?: integer): boolean
+local function is_within(value, least, most)
+    return type(value) == "number" and math.type(value) == "integer" and value >= least and value <= (most or value)
+end
+
+-- The specification demands that an invalid logical type is ignored.
+function readers.bytes(parser, new, json)
+    if json.logicalType == "decimal" and is_within(json.precision, 1)
+        and is_within(json.scale or 0, 0, json.precision) then
+        new.scale = json.scale or 0
+        check(parser, new.scale <= SCALE_MAX, json, "scale", "the scale of a decimal may be at most %d", SCALE_MAX)
+    end
+end
+
+function readers.fixed(parser, new, json, space)
+    check(parser, is_within(json.size, 0, 0x7fffffff), json, "size", 'the "size" of a fixed must be a number of bytes')
+    readers.bytes(parser, new, json, space)
+end
+
+function read_type(parser, holder, key, space)
+    local json, shape = holder[key], kind_of(holder[key])
+    if shape == "string" then
+        local found = PRIMITIVES[json] or parser.named[full_name(json, space)] or parser.named[json]
+        check(parser, found, holder, key, (NAMED[json] or INNER[json])
+            and 'this type needs an object of its own: write {"type": "%s", ...} in place of its name'
+            or 'unknown type "%s": use a primitive type such as "int" or "string", define the type before this use, '
+            .. 'or add it to "references"', json)
+        holder[key] = found.name or json
+        return found
+    end
+    check(parser, json ~= nil, holder, key, '"%s" is missing: give a type such as "string"', key)
+    check(parser, type(json) == "table", holder, key, 'a type must be a name in quotes, an object or a list')
+    local kind = shape == "array" and "union" or need(parser, json, "type", "string", 'the "type" of a definition')
+    local new = { kind = NAMED[kind] or kind, json = json }
+    if INNER[kind] then
+        new.item = read_type(parser, json, INNER[kind], space)
+    elseif NAMED[kind] or shape == "array" or kind == "bytes" then
+        readers[new.kind](parser, new, json, NAMED[kind] and define(parser, new, json, space) or space)
+    else
+        new = read_type(parser, json, "type", space)
+    end
+    if shape == "object" and next(json, (next(json))) == nil then
+        holder[key] = json.type
+    end
+    return new
+end
+
+---Whether a default is a value of the type. `known` keeps verdicts, or nested unions would take exponential time.
+---@type fun(of: avro.Type, value: any, known: table<avro.Type, table<any, boolean>>): boolean
+local function fits(of, value, known)
+    local kind, shape = of.kind, kind_of(value)
+    if kind == "union" then
+        known[of] = known[of] or {}
+        for _, branch in ipairs(known[of][value] == nil and of.branches or {}) do
+            known[of][value] = known[of][value] or fits(branch, value, known)
+        end
+        return known[of][value] or false
+    elseif kind == "record" and shape == "object" then
+        for _, field in ipairs(of.fields) do
+            local inner = value[field.json.name]
+            if inner == nil and field.json.default == nil or inner ~= nil and not fits(field.type, inner, known) then
+                return false
+            end
+        end
+        return true
+    elseif of.item and shape == (kind == "map" and "object" or "array") then
+        for _, inner in next, value do
+            if not fits(of.item, inner, known) then
+                return false
+            end
+        end
+        return true
+    elseif kind == "int" or kind == "long" then
+        local most = kind == "int" and 0x7fffffff or math.maxinteger
+        return is_within(value, -most - 1, most)
+    elseif kind == "float" or kind == "double" then
+        return shape == "number" or NOT_FINITE[value] == true
+    elseif kind == "bytes" or kind == "fixed" then -- each character up to U+00FF stands for a byte
+        return shape == "string" and not value:find("[\xc4-\xff]")
+            and (kind == "bytes" or utf8.len(value) == of.json.size)
+    end
+    return kind == shape or kind == "enum" and of.by_name[value] == true
+end
+
+---@param text string
+---@param named table<string, avro.Type> has the imported types, and gets those of the text
+---@return avro.Type root, string identity
+return function(text, named)
+    local json, line_of = json_text.parse(text)
+    local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }
+    if kind_of(json) == "object" and not NAMED[json.type] then
+        check(parser, not (json.type == "object" or json["$schema"] or json["$ref"] or json.properties), json, nil,
+            'this is not an Avro schema; for JSON Schema, set "schemaType" to "JSON"')
+    end
+    local root = read_type(parser, top, 1, "")
+    for _, field in ipairs(parser.defaults) do
+        local default = field.json.default
+        check(parser, fits(field.type, default, {}), field.json, "default",
+            'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
+            default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
+    end
+    return root, json_text.canonical(top[1])
+end

@@ -1,0 +1,214 @@
+-- Reads the JSON of a schema, and writes it in one canonical spelling.
+--
+-- The values are those of `tm.json.decode`, but 1.0 is the integer 1. That function cannot be used here: it knows no
+-- lines, and accepts repeated names.
+local errors = require("lib.errors")
+
+---Gives the line of `holder[key]`; without such a member, that of the holder. It reads the holder again, so call it
+---only for an error. Returns nil for a table of another text.
+---@alias registry.LineOf fun(holder: any, key?: string|integer): integer?
+
+local json_text = {}
+
+local DEPTH_MAX, NUMBER_BYTES_MAX = 128, 100
+local WORDS = { ["true"] = true, ["false"] = false, null = tm.NULL }
+local NEXT = "^[ \n\r\t]*()(.?)"
+local match = string.match
+
+---The numbers that have more digits than a float keeps, by holder and key.
+---@type table<table, table<string|integer, string>>
+local long_numbers = {}
+
+---Gives equal numbers the same text. Returns nil unless the word is a number of JSON.
+---@param word string
+---@return string?
+local function spell_number(word)
+    local sign, whole, fraction, rest = match(word, "^(-?)(%d+)(%.?%d*)(.*)")
+    local exponent = rest == "" and 0 or rest and tonumber(match(rest, "^[eE]([+-]?%d%d?%d?%d?)$") or "")
+    if not exponent or fraction == "." or match(whole, "^0.") then
+        return nil
+    end
+    local zeros, digits = match(whole .. fraction:sub(2), "^(0*)(.-)0*$")
+    local point = #whole - #zeros + exponent
+    if digits == "" then
+        return "0"
+    elseif point > 30 or point < -5 then
+        return ("%s%se%d"):format(sign, digits, point - #digits)
+    elseif point >= #digits then
+        return sign .. digits .. ("0"):rep(point - #digits)
+    end
+    return sign .. (point > 0 and digits:sub(1, point) .. "." .. digits:sub(point + 1)
+        or "0." .. ("0"):rep(-point) .. digits)
+end
+
+---@param text string
+---@param at integer
+---@return integer
+local function line_at(text, at)
+    local before = text:sub(1, at - 1)
+    return select(2, before:gsub(text:find("\n", 1, true) and "\n" or "\r", "")) + 1
+end
+
+---@param text string
+---@param at integer
+---@param wanted string
+local function refuse(text, at, wanted)
+    local found = match(text:sub(at, at + 20), "^[%w_.+-]+") or match(text, utf8.charpattern, at)
+    local hint = found == "/" and "; JSON has no comments" or ""
+    if match(text, "%f[%w]syntax%s*=") or match(text, "%f[%w]message%s+[%w_]+%s*{") then
+        hint = '; for Protobuf, set "schemaType" to "PROTOBUF"'
+    end
+    errors.invalid(line_at(text, at), "invalid JSON: expected %s, but %s%s", wanted,
+        found and "found " .. tm.json.encode(found) or "the text ends", hint)
+end
+
+---@param text string
+---@param at integer of the opening quote
+---@return string value, integer behind
+local function read_string(text, at)
+    local value, behind = match(text, '^"([^"\\\0-\31]*)"()', at)
+    if value then
+        return value, behind
+    end
+    local stop, found = at - 1, "\\"
+    while found == "\\" do
+        stop, found = match(text, '()(["\\\0-\31])', stop + 2)
+    end
+    return found == '"' and tm.json.decode(text:sub(at, stop)) or errors.invalid(line_at(text, at),
+        "invalid JSON: close the string on its line, and write a backslash in it as \\\\ and a tab as \\t"), stop + 1
+end
+
+---Reads a number, true, false or null into `holder[key]`, and returns the position behind it.
+---@param text string
+---@param at integer
+---@param holder table
+---@param key string|integer
+---@return integer
+local function read_word(text, at, holder, key)
+    local word = match(text, "^[%w.+-]*", at)
+    local value = WORDS[word]
+    if value == nil then
+        local exact = #word < 16 and (word == "0" and word or match(word, "^[1-9]%d*$"))
+            or #word <= NUMBER_BYTES_MAX and spell_number(word) or refuse(text, at, "a value")
+        value = tonumber(exact)
+        if math.type(value) == "float" and (#exact > 15 or match(exact, "e")) then
+            long_numbers[holder] = long_numbers[holder] or {}
+            long_numbers[holder][key] = exact
+        end
+    end
+    holder[key] = value
+    return at + #word
+end
+
+---Reads a value into `holder[key]`, and returns the position behind it.
+---@param text string
+---@param from integer
+---@param holder table
+---@param key string|integer
+---@param depth integer
+---@param starts table<any, integer> gets the position of each table, and of each key of the outermost table
+---@return integer
+local function read_value(text, from, holder, key, depth, starts)
+    local at, found = match(text, NEXT, from)
+    if found == '"' then
+        holder[key], at = read_string(text, at)
+        return at
+    elseif found ~= "{" and found ~= "[" then
+        return read_word(text, at, holder, key)
+    elseif depth > DEPTH_MAX then
+        errors.invalid(line_at(text, at), "the JSON nests more than %d levels deep: define inner types separately",
+            DEPTH_MAX)
+    end
+    local start, close = at, found == "{" and "}" or "]"
+    at, found = match(text, NEXT, at + 1)
+    local value = close == "]" and found == close and tm.json.array() or {}
+    holder[key], starts[value] = value, start
+    local has_more = found ~= close
+    while has_more do
+        local name, name_at = #value + 1, at ---@type string|integer, integer
+        if close == "}" then
+            name, at = read_string(text, found == '"' and at or refuse(text, at, "a name in double quotes"))
+            if value[name] ~= nil then
+                errors.invalid(line_at(text, name_at), 'the object has "%s" twice: remove one', name)
+            end
+            at = match(text, "^[ \n\r\t]*:()", at) or refuse(text, at, '":"')
+        end
+        if depth == 1 then
+            starts[name] = name_at
+        end
+        at, found = match(text, NEXT, read_value(text, at, value, name, depth + 1, starts))
+        has_more = found ~= close
+        if has_more then
+            at, found = match(text, NEXT, found == "," and at + 1 or refuse(text, at, '"," or "' .. close .. '"'))
+        end
+    end
+    return at + 1
+end
+
+---Refuses bad JSON, repeated names and deep nesting with `errors.invalid`.
+---@param text string
+---@return any value, registry.LineOf line_of
+function json_text.parse(text)
+    local top, starts = {}, {}
+    local at = match(text, NEXT, read_value(text, 1, top, 1, 1, starts))
+    if at <= #text then
+        refuse(text, at, "nothing after the schema")
+    end
+    return top[1], function(holder, key)
+        local start, members = type(holder) == "table" and starts[holder], {}
+        if start and key then
+            read_value(text, start, {}, 1, 1, members)
+        end
+        return start and line_at(text, members[key] or start) or nil
+    end
+end
+
+---@param value any
+---@return string kind "object", "array", "string", "number", "boolean", "null" or "nil"
+function json_text.kind(value)
+    if type(value) == "table" then
+        return (value[1] ~= nil or getmetatable(value) ~= nil) and "array" or "object"
+    end
+    return value == tm.NULL and "null" or type(value)
+end
+
+---@param holder table
+---@param key string|integer
+---@param out string[]
+local function write_value(holder, key, out)
+    local value = holder[key]
+    local kind = json_text.kind(value)
+    if kind == "array" then
+        for i = 1, #value do
+            out[#out + 1] = i == 1 and "[" or ","
+            write_value(value, i, out)
+        end
+        out[#out + 1] = #value == 0 and "[]" or "]"
+    elseif kind == "object" then
+        local names = {}
+        for name in next, value do
+            names[#names + 1] = name
+        end
+        table.sort(names)
+        for i, name in ipairs(names) do
+            out[#out + 1] = (i == 1 and "{" or ",") .. tm.json.encode(name) .. ":"
+            write_value(value, name, out)
+        end
+        out[#out + 1] = #names == 0 and "{}" or "}"
+    else
+        local exact = long_numbers[holder] and long_numbers[holder][key]
+        out[#out + 1] = exact and tonumber(exact) == value and exact or tm.json.encode(value)
+    end
+end
+
+---Writes a value without spaces, and with sorted names. A number keeps all its digits while it stays in its table.
+---@param value any
+---@param key? string|integer writes only `value[key]`
+---@return string
+function json_text.canonical(value, key)
+    local out = {}
+    write_value(key and value or { value }, key or 1, out)
+    return table.concat(out)
+end
+
+return json_text
