@@ -19,3 +19,40 @@ alter table quotas add column request_percentage real;
 
 -- The definition of a pipeline, as JSON. `topic` is then the pipeline's name.
 alter table plugin_lineups add column pipeline text;
+
+-- The schema registry. This table has one row from its first change on.
+create table schema_registry (
+    one      integer primary key check (one = 1),
+    revision integer not null,
+    last_id  integer not null
+);
+
+-- Every id that was ever given out. `refs` and `form` become null, and the row
+-- of `schemas` goes, when the schema is deleted permanently.
+create table schema_ids (
+    id          integer primary key,
+    type        text not null,
+    fingerprint text not null,
+    refs        text,
+    form        blob
+);
+
+create table schemas (
+    id   integer primary key,
+    type text not null,
+    text text not null
+);
+
+create table schema_versions (
+    subject   text not null,
+    version   integer not null,
+    schema_id integer not null,
+    deleted   integer not null,
+    primary key (subject, version)
+) without rowid;
+
+create table subjects (
+    subject       text not null primary key,
+    compatibility text,
+    mode          text
+) without rowid;

@@ -1031,6 +1031,42 @@ static const struct db_table db_tables[] = {
      .each = db_load_txn_offset,
      .since = STATE_SCHEMA_OF_FEATURES},
 
+    /* schema_registry */
+    {.writes = {{"insert or replace into schema_registry values (1, ?, ?)",
+                 ROW_REGISTRY_PUT}},
+     .read = "select revision, last_id from schema_registry",
+     .each = db_load_registry,
+     .since = REGISTRY_LEVEL},
+
+    /* schema_ids and schemas */
+    {.writes = {{"insert or replace into schema_ids values (?, ?, ?, ?, ?)",
+                 ROW_SCHEMA_ID_PUT},
+                {"insert or replace into schemas values (?, ?, ?)",
+                 ROW_SCHEMA_PUT},
+                {"delete from schemas where id = ?", ROW_SCHEMA_DELETE}},
+     .read = "select id, type, fingerprint, text, refs, form from schema_ids "
+             "left join schemas using (id, type)",
+     .each = db_load_schema,
+     .since = REGISTRY_LEVEL},
+
+    /* schema_versions */
+    {.writes = {{"insert or replace into schema_versions values (?, ?, ?, ?)",
+                 ROW_VERSION_PUT},
+                {"delete from schema_versions "
+                 "where subject = ? and version = ?",
+                 ROW_VERSION_DELETE}},
+     .read = "select * from schema_versions",
+     .each = db_load_schema_version,
+     .since = REGISTRY_LEVEL},
+
+    /* subjects */
+    {.writes = {{"insert or replace into subjects values (?, ?, ?)",
+                 ROW_SUBJECT_PUT},
+                {"delete from subjects where subject = ?", ROW_SUBJECT_DELETE}},
+     .read = "select * from subjects",
+     .each = db_load_subject,
+     .since = REGISTRY_LEVEL},
+
     /* digest: last, as it covers the tables above. */
     {.writes = {{"insert or replace into digest values (1, ?, ?)",
                  ROW_DIGEST_PUT}},

@@ -101,6 +101,12 @@ enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_partition(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_offset(struct db_loader *loader, sqlite3_stmt *row);
 
+/* db_load_registry.c */
+enum err db_load_registry(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_schema(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_schema_version(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_subject(struct db_loader *loader, sqlite3_stmt *row);
+
 /* db_load_security.c */
 enum err db_load_security(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_superuser(struct db_loader *loader, sqlite3_stmt *row);

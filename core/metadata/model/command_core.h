@@ -51,7 +51,8 @@
     COMMAND(31, CHANGE_GROUPS, change_groups, 8, 0, true)                      \
     COMMAND(32, RAISE_START, raise_start, 9, 0, true)                          \
     COMMAND(33, ALTER_DEFAULTS, alter_defaults, 9, 0, true)                    \
-    COMMAND(34, REPORT_DEFAULTS, report_defaults, 9, 0, true)
+    COMMAND(34, REPORT_DEFAULTS, report_defaults, 9, 0, true)                  \
+    COMMAND(35, CHANGE_REGISTRY, change_registry, 9, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

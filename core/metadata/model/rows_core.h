@@ -107,6 +107,14 @@
     KIND(TXN_OFFSET_PUT, "transaction_offsets put", 11)                        \
     KIND(TXN_OFFSETS_DELETE, "transaction_offsets delete", 1)                  \
     KIND(TXN_OFFSETS_SUPERSEDE, "transaction_offsets supersede", 1)            \
+    KIND(REGISTRY_PUT, "schema_registry put", 2)                               \
+    KIND(SCHEMA_ID_PUT, "schema_ids put", 5)                                   \
+    KIND(SCHEMA_PUT, "schemas put", 3)                                         \
+    KIND(SCHEMA_DELETE, "schemas delete", 1)                                   \
+    KIND(VERSION_PUT, "schema_versions put", 4)                                \
+    KIND(VERSION_DELETE, "schema_versions delete", 2)                          \
+    KIND(SUBJECT_PUT, "subjects put", 3)                                       \
+    KIND(SUBJECT_DELETE, "subjects delete", 1)                                 \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

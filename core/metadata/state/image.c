@@ -107,6 +107,7 @@ void image_unref(const struct image *image)
     brokers_unref((struct brokers *)(uintptr_t)own->brokers);
     plugin_sources_unref((struct plugin_sources *)(uintptr_t)own->plugins);
     auth_unref(own->auth);
+    registry_unref(own->registry);
     pipelines_unref(own->pipelines);
     cluster_configs_unref(own->configs);
     mem_free(own);
@@ -125,6 +126,7 @@ static void image_take_facts(struct image *image, const struct state *state)
     image->plugins =
         state->plugins == NULL ? NULL : plugin_sources_ref(state->plugins);
     image->auth = auth_ref(state->auth);
+    image->registry = registry_ref(state->registry);
     image->pipelines = pipelines_ref(state->topics.pipelines);
     image->configs = cluster_configs_ref(state->configs);
     image->topics_count = (int64_t)(topics_count(&state->topics) +
@@ -273,6 +275,7 @@ void images_apply(struct images *images, const struct state *state,
          !result->coordinators_changed && !result->plugins_changed &&
          !result->auth_changed && !result->pipelines_changed &&
          !result->defaults_changed && result->type != COMMAND_INIT_CLUSTER &&
+         result->type != COMMAND_CHANGE_REGISTRY &&
          result->type != COMMAND_MIGRATE)) {
         return;
     }
@@ -302,6 +305,7 @@ static struct image *image_copy(const struct image *before)
     struct image *image = image_next(before);
 
     image->auth = auth_ref(before->auth);
+    image->registry = registry_ref(before->registry);
     image->pipelines = pipelines_ref(before->pipelines);
     image->configs = cluster_configs_ref(before->configs);
     image->index = before->index;

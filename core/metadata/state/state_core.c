@@ -37,6 +37,7 @@ void state_fini(struct state *state)
     transactions_fini(&state->transactions);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
+    registry_unref(state->registry);
     arena_reset(&state->arena);
     *state = (struct state){0};
 }
@@ -94,7 +95,8 @@ int64_t state_digest(const struct state *state)
     const struct plugin_sources *plugins = state->plugins;
     uint64_t sum = state_cluster_fingerprint(state) + state->topics.digest +
                    state->offsets.digest + state->groups.digest +
-                   state->transactions.digest + auth_digest(state->auth);
+                   state->transactions.digest + auth_digest(state->auth) +
+                   registry_digest(state->registry);
 
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;

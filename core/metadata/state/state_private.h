@@ -160,6 +160,10 @@ void state_grow_views(struct state_step *step, const struct topic *source);
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why);
 
+/* state_registry_core.c */
+enum err state_change_registry(struct state_step *step,
+                               const struct command_change_registry *c);
+
 /* state_security_core.c */
 enum err state_change_security(struct state_step *step,
                                const struct command_change_security *c);
