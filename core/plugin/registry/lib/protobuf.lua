@@ -1,0 +1,177 @@
+-- The format PROTOBUF. A schema is the text of a .proto file, or its FileDescriptorProto in Base64.
+
+local check = require("lib.protobuf_check")
+local descriptor = require("lib.protobuf_descriptor")
+local errors = require("lib.errors")
+local link = require("lib.protobuf_link")
+local literals = require("lib.protobuf_literals")
+local model = require("lib.protobuf_model")
+local parse_text = require("lib.protobuf_parse")
+local print_text = require("lib.protobuf_print")
+local store = require("store")
+
+---@class protobuf.Schema: registry.Parsed
+---@field file protobuf.Node
+---@field bytes string its descriptor, without a name
+---@field types table<string, protobuf.Node> its own messages and enums, by full name
+---@field scopes protobuf.Node[] the file, and all its messages, enums and services
+---@field direct protobuf.Import[] its import statements
+---@field imports protobuf.Import[] the files whose types it sees
+
+---@class protobuf.Import
+---@field name string
+---@field schema protobuf.Schema
+---@field line? integer
+---@field is_public? boolean
+---@field is_used? boolean a field has one of its types
+
+local protobuf = { problems = require("lib.protobuf_problems") }
+
+local BASE64_CHUNK_BYTES = 3 << 16 -- tm.base64 returns at most 1 MiB
+local UNDEFINED = { scopes = {}, direct = {} } -- stands for an import that needs no definition
+
+---@type table<string, protobuf.Schema>
+local built_ins = {}
+
+---@param text string
+---@return boolean
+local function is_base64(text)
+    return text:find("^%w") ~= nil and not text:find("[^%w+/=\r\n]")
+end
+
+---@param text string
+---@return protobuf.Node
+local function read_file(text)
+    local bytes = is_base64(text) and tm.base64.decode((text:gsub("[\r\n]", "")))
+    local file = bytes and descriptor.read("file", bytes) or parse_text(text)
+    -- A set has the number of a file's name for its files, and each of those begins with this byte.
+    if file.name and file.name:find("^\n") then
+        errors.invalid(nil, "the schema is a FileDescriptorSet: send one of its files, or the text of the .proto file")
+    end
+    file.name, file.source_code_info = nil, nil
+    file.package = file.package ~= "" and file.package or nil
+    file.syntax = file.syntax ~= "" and file.syntax ~= "proto2" and file.syntax or nil
+    if file.syntax ~= "editions" then
+        file.edition = nil
+    end
+    if file.syntax and file.syntax ~= "proto3" and not file.edition then
+        errors.invalid(nil, 'the syntax must be "proto2", "proto3", or "editions" with an edition')
+    end
+    return file
+end
+
+---The package of an import that clients do not register, if its types need no definition.
+---@param path string
+---@param is_compiled boolean its compiler may have had newer files than the built-in ones
+---@return string?
+local function open_package(path, is_compiled)
+    local folder = path:match("^google/type/") or path:match("^confluent/")
+        or is_compiled and path:match("^google/protobuf/")
+    return folder and "." .. folder:gsub("/", ".") or nil
+end
+
+---@param path string
+---@return protobuf.Schema?
+local function built_in(path)
+    local text = not built_ins[path] and path:find("^google/protobuf/[%w_]+%.proto$") and store.file(path)
+    if text then
+        built_ins[path] = protobuf.parse(text, {})
+    end
+    return built_ins[path]
+end
+
+---@param file protobuf.Node
+---@param references registry.Import[]
+---@return protobuf.Import[]
+local function find_direct(file, references)
+    local direct, given, is_seen, manners = {}, {}, {}, model.import_manners(file)
+    for _, reference in ipairs(references) do
+        given[reference.name] = reference.schema
+    end
+    for i, path in model.each(file.dependency) do
+        local line = file.import_lines and file.import_lines[i]
+        local schema = given[path] or built_in(path) or open_package(path, not line) and UNDEFINED
+        if not schema then
+            errors.invalid(line, "the import %s is unknown: register that file, and add a reference with this name",
+                literals.quote(path))
+        elseif is_seen[path] then
+            errors.invalid(line, "%s is imported twice: remove one", literals.quote(path))
+        end
+        is_seen[path] = true
+        direct[i] = { name = path, schema = schema, line = line, is_public = manners[i] == "public" }
+    end
+    return direct
+end
+
+---Extends a list of imports by the imports of its files that have a flag. The nearest version of a path wins.
+---@param first protobuf.Import[]
+---@param member "direct"|"imports"
+---@param flag "is_public"|"is_used"
+---@return protobuf.Import[]
+local function reach(first, member, flag)
+    local list, is_listed = {}, {}
+    for i, import in ipairs(first) do
+        list[i], is_listed[import.name] = import, true
+    end
+    for _, import in ipairs(list) do
+        for _, inner in ipairs(import.schema[member]) do
+            if inner[flag] and not is_listed[inner.name] then
+                is_listed[inner.name] = true
+                list[#list + 1] = { name = inner.name, schema = inner.schema, line = import.line }
+            end
+        end
+    end
+    return list
+end
+
+---Leaves out the files that no field needs, such as those that define options.
+---@param schema protobuf.Schema
+---@return string
+local function write_form(schema)
+    local used, files = reach({ { name = "default", schema = schema } }, "imports", "is_used"), {}
+    for i = #used, 1, -1 do
+        files[#files + 1] = descriptor.write("file", { name = used[i].name }) .. used[i].schema.bytes
+    end
+    return descriptor.write("set", { file = files })
+end
+
+---@param text string
+---@param references registry.Import[]
+---@return protobuf.Schema
+function protobuf.parse(text, references)
+    local file, open = read_file(text), {}
+    local schema = { file = file, types = {}, scopes = {}, direct = find_direct(file, references) }
+    schema.imports = reach(schema.direct, "direct", "is_public")
+    for _, import in ipairs(schema.imports) do
+        local package = (import.schema == UNDEFINED or not import.line) and open_package(import.name, true)
+        if package then
+            open[package] = true
+        end
+    end
+    link(schema, open)
+    check(schema)
+    schema.identity, schema.bytes = descriptor.write("file", file, true), descriptor.write("file", file)
+    schema.form = write_form(schema)
+    return schema
+end
+
+---@param text string
+---@param form string
+---@param is_serialized boolean
+---@return string
+function protobuf.render(text, form, is_serialized)
+    if is_base64(text) == is_serialized then
+        return is_serialized and text:gsub("[\r\n]", "") or text
+    end
+    local bytes, chunks = table.remove(descriptor.read("set", form).file), {}
+    if not is_serialized then
+        local file = descriptor.read("file", bytes)
+        return file.edition and protobuf.render(text, form, true) or print_text(file)
+    end
+    for at = 1, #bytes, BASE64_CHUNK_BYTES do
+        chunks[#chunks + 1] = tm.base64.encode(bytes:sub(at, at + BASE64_CHUNK_BYTES - 1))
+    end
+    return table.concat(chunks)
+end
+
+return protobuf
