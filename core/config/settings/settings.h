@@ -46,7 +46,8 @@ struct settings_listener {
     bool is_http; /* for monitoring: not told to clients of Kafka, who would
                      call it by advertise_host */
     enum settings_console console; /* only with is_http */
-    bool loopback;                 /* bind_host is 127.0.0.0/8 or ::1 */
+    bool is_registry;    /* only with is_http, and without a console */
+    bool loopback;       /* bind_host is 127.0.0.0/8 or ::1 */
     bool optional;       /* the default [::1]: skipped where there is no IPv6 */
     bool allow_insecure; /* written in the listener, or for all */
     const struct tls_config *tls; /* NULL: connections are not encrypted */

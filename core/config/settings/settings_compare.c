@@ -46,16 +46,16 @@ static bool compare_listeners(const struct settings *a,
         const struct settings_listener *x = &a->listeners[i];
         const struct settings_listener *y = &b->listeners[i];
 
-        is_same = compare_texts(x->name, y->name) &&
-                  compare_texts(x->bind_host, y->bind_host) &&
-                  x->bind_port == y->bind_port && x->is_http == y->is_http &&
-                  x->console == y->console &&
-                  compare_texts(x->advertise_host, y->advertise_host) &&
-                  x->advertise_port == y->advertise_port &&
-                  x->advertises_https == y->advertises_https &&
-                  x->mechanisms == y->mechanisms &&
-                  compare_tls(x->tls, y->tls) &&
-                  x->tls_name_count == y->tls_name_count;
+        is_same =
+            compare_texts(x->name, y->name) &&
+            compare_texts(x->bind_host, y->bind_host) &&
+            x->bind_port == y->bind_port && x->is_http == y->is_http &&
+            x->console == y->console && x->is_registry == y->is_registry &&
+            compare_texts(x->advertise_host, y->advertise_host) &&
+            x->advertise_port == y->advertise_port &&
+            x->advertises_https == y->advertises_https &&
+            x->mechanisms == y->mechanisms && compare_tls(x->tls, y->tls) &&
+            x->tls_name_count == y->tls_name_count;
         for (size_t j = 0; is_same && j < x->tls_name_count; j++) {
             is_same = str_eq(x->tls_names[j], y->tls_names[j]);
         }

@@ -51,7 +51,7 @@ static void listener_check_safety(struct settings_work *work,
                       "or --set allow_insecure=true",
                       out->name, (int)(given - work->listeners) + 1);
     } else if (!settings_listener_has_login(out) &&
-               out->console == CONSOLE_OFF) {
+               out->console == CONSOLE_OFF && !out->is_registry) {
         complaint_add(
             &work->complaints, bind->value->place, bind->path,
             "listener %s has no authentication: anybody who can connect to it "
@@ -174,6 +174,20 @@ static void listener_check_console(struct settings_work *work,
     }
 }
 
+static void listener_check_registry(struct settings_work *work,
+                                    const struct listener_given *given,
+                                    struct settings_listener *out)
+{
+    const struct setting_given *field = &given->fields[LISTENER_REGISTRY];
+
+    out->is_registry = given->is_registry;
+    if (out->is_registry && (!out->is_http || out->console != CONSOLE_OFF)) {
+        complaint_add(&work->complaints, field->value->place, field->path,
+                      "the schema registry needs a listener of its own, with "
+                      "http = true and without console");
+    }
+}
+
 static void listener_check(struct settings_work *work, size_t index,
                            struct settings_listener *out)
 {
@@ -200,6 +214,7 @@ static void listener_check(struct settings_work *work, size_t index,
     }
     out->is_http = given->is_http;
     listener_check_console(work, given, out);
+    listener_check_registry(work, given, out);
     out->allow_insecure = given->allow_insecure || work->out->allow_insecure;
     settings_check_tls(work, given, out);
     if (given->fields[LISTENER_NAME].source != SETTING_NOT_GIVEN) {

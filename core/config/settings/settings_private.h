@@ -49,6 +49,7 @@ enum {
     LISTENER_ADVERTISE,
     LISTENER_ALLOW_INSECURE,
     LISTENER_HTTP,
+    LISTENER_REGISTRY,
     LISTENER_CONSOLE,
     LISTENER_SASL,
     LISTENER_TLS,
@@ -142,6 +143,7 @@ struct listener_given {
     bool allow_insecure;
     bool is_http;
     int32_t console;
+    bool is_registry;
     bool is_auto;
     int32_t principal;
 };

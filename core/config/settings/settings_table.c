@@ -397,6 +397,11 @@ const struct setting settings_of_listener[LISTENER_FIELDS] = {
         "Makes this a listener for monitoring: it answers GET /metrics and GET "
         "/health by HTTP, and no Kafka clients. With advertise, it answers to "
         "that name besides localhost and IP addresses."),
+    [LISTENER_REGISTRY] =
+        ENTRY("registry", FLAG, struct listener_given, is_registry, "false", 0,
+              1, NULL, "true",
+              "With http = true, serves the [schema registry](../schemas.md) "
+              "instead of /metrics and /health."),
     [LISTENER_CONSOLE] =
         WORD("console", struct listener_given, console, "false",
              settings_console_words, NULL, "true",

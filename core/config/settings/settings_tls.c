@@ -290,7 +290,11 @@ static void tls_check_sasl(struct settings_work *work,
         return;
     }
     out->mechanisms = tls_take_sasl(work, given, out->tls != NULL);
-    if (out->is_http && out->mechanisms != 0) {
+    if (out->is_registry && out->mechanisms != 0) {
+        complaint_add(&work->complaints, given->value->place, given->path,
+                      "remove it: the schema registry accepts passwords and "
+                      "tokens without SASL");
+    } else if (out->is_http && out->mechanisms != 0) {
         complaint_add(&work->complaints, given->value->place, given->path,
                       "HTTP has no SASL: for a login, write tls = { client_ca "
                       "= \"ca.crt\" }");

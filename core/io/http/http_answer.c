@@ -16,6 +16,32 @@
 
 static void http_conn_wrote(uv_write_t *write, int status);
 
+struct http_raw {
+    uv_write_t write;
+    char *bytes;
+};
+
+static void http_raw_wrote(uv_write_t *write, int status)
+{
+    struct http_raw *raw = container_of(write, struct http_raw, write);
+
+    (void)status; /* the next read or write fails too */
+    mem_free(raw->bytes);
+    mem_free(raw);
+}
+
+void http_conn_send_raw(struct http_conn *conn, char *bytes, size_t count)
+{
+    struct http_raw *raw = MEM_NEW(struct http_raw);
+    uv_buf_t buffer = uv_buf_init(bytes, (unsigned)count);
+
+    raw->bytes = bytes;
+    if (uv_write(&raw->write, (uv_stream_t *)&conn->tcp, &buffer, 1,
+                 http_raw_wrote) != 0) {
+        http_raw_wrote(&raw->write, 0);
+    }
+}
+
 /* An answer in the making: its bytes become conn->text. */
 struct http_text {
     FILE *out;
@@ -44,7 +70,15 @@ static void http_text_send(struct http_text *text, struct http_conn *conn)
         free(conn->text);
         conn->text = NULL;
         http_conn_close(conn);
+        return;
     }
+    conn->text_bytes = text->bytes;
+    conn->server->unsent_bytes += text->bytes;
+}
+
+size_t http_server_unsent_bytes(const struct http_server *server)
+{
+    return server->unsent_bytes;
 }
 
 /* The header, up to the fields that say how long the body is. */
@@ -123,6 +157,7 @@ void http_conn_answer(struct http_conn *conn, int status, const char *type,
 
 void http_conn_refuse(struct http_conn *conn, int status, const char *text)
 {
+    const struct http_server_options *options = &conn->server->options;
     char line[sizeof(struct why) + 1];
     int bytes = snprintf(line, sizeof(line), "%s\n", text);
     struct http_answer answer = {.status = status,
@@ -130,12 +165,18 @@ void http_conn_refuse(struct http_conn *conn, int status, const char *text)
                                  .body = str_sub(line, (size_t)bytes)};
 
     if (status == 405) {
-        answer.fields = conn->server->options.rules.takes_post
+        answer.fields = options->rules.takes_put_and_delete
+                            ? "Allow: GET, HEAD, POST, PUT, DELETE\r\n"
+                        : options->rules.takes_post
                             ? "Allow: GET, HEAD, POST\r\n"
                             : "Allow: GET, HEAD\r\n";
     }
     conn->keeps_alive = false;
-    http_conn_send(conn, &answer);
+    if (options->refuse != NULL) {
+        options->refuse(conn, status, answer.fields, text);
+    } else {
+        http_conn_send(conn, &answer);
+    }
 }
 
 void http_conn_stream(struct http_conn *conn, const char *type,
@@ -258,6 +299,7 @@ static void http_conn_wrote(uv_write_t *write, int status)
 {
     struct http_conn *conn = container_of(write, struct http_conn, write);
 
+    conn->server->unsent_bytes -= conn->text_bytes;
     free(conn->text);
     conn->text = NULL;
     mem_free(conn->records);

@@ -1,4 +1,4 @@
-/* http_content.c - the content of a POST.
+/* http_content.c - the content of a request.
  *
  * It is read only if the handler asks for it, so the handler can check a login
  * and the length first. */
@@ -6,6 +6,18 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+
+/* Without this, curl waits a second before it sends a large content. */
+static void http_content_invite(struct http_conn *conn)
+{
+    const char *text = "HTTP/1.1 100 Continue\r\n\r\n";
+
+    if (conn->tls != NULL) {
+        http_tls_send_text(conn, text);
+    } else {
+        http_conn_send_raw(conn, mem_printf("%s", text), strlen(text));
+    }
+}
 
 bool http_conn_read_content(struct http_conn *conn,
                             void (*done)(void *arg, struct str content),
@@ -15,9 +27,10 @@ bool http_conn_read_content(struct http_conn *conn,
     struct http_content *content = &conn->content;
 
     must(conn->is_asked && content->done == NULL);
-    if (content->left_bytes > HTTP_SERVER_SMALL_CONTENT_BYTES &&
-        server->contents_bytes + content->left_bytes >
-            HTTP_SERVER_CONTENTS_BYTES_MAX) {
+    if (conn->is_closing ||
+        (content->left_bytes > HTTP_SERVER_SMALL_CONTENT_BYTES &&
+         server->contents_bytes + content->left_bytes >
+             HTTP_SERVER_CONTENTS_BYTES_MAX)) {
         return false;
     }
     server->contents_bytes += content->left_bytes;
@@ -27,6 +40,12 @@ bool http_conn_read_content(struct http_conn *conn,
     /* A client that sends slowly may lose its place to a new one. */
     list_remove(&conn->node);
     list_push(&server->waiting, &conn->node);
+    if (content->expects_continue) {
+        http_content_invite(conn);
+    }
+    if (!conn->is_in_handle) {
+        http_conn_next(conn);
+    }
     return true;
 }
 

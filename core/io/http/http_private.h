@@ -20,7 +20,8 @@ struct http_server {
     struct env_timer turn; /* makes one */
     uint32_t open_count;   /* connections in waiting and answering */
     uint32_t conns_count;  /* with those that close */
-    size_t contents_bytes; /* of the POSTs that are being read */
+    size_t contents_bytes; /* of the contents that are being read */
+    size_t unsent_bytes;   /* the sum of text_bytes */
     struct tls_queue handshakes;
     struct trace_gate gate;
     bool is_closed; /* the listener is */
@@ -28,11 +29,12 @@ struct http_server {
     void *done_arg;
 };
 
-/* The content of a POST. */
+/* The content of a request. */
 struct http_content {
     uint64_t left_bytes; /* that the client has yet to send */
     char *bytes;         /* from mem_ */
     size_t count;
+    bool expects_continue;
     void (*done)(void *arg,
                  struct str content); /* NULL: it is not being read */
     void *arg;
@@ -51,12 +53,14 @@ struct http_conn {
     struct http_content content;
     uv_write_t write; /* one at a time */
     uv_shutdown_t shutdown;
-    char *text;             /* being written; open_memstream()'s */
+    char *text; /* being written; open_memstream()'s */
+    size_t text_bytes;
     char chunk[24];         /* the line before it, with its size */
     struct http_body *body; /* NULL: there is none, or it has ended */
     struct tls *tls;        /* NULL: plain, or no byte has come */
     char *records;          /* the text with TLS, being written; from mem_ */
     bool has_begun;         /* bytes of the next request have come */
+    bool is_in_handle;      /* bytes still begins with the header */
     bool is_asked;          /* the handler has not answered yet */
     bool is_head;           /* of the request, as the next two */
     bool is_1_0;
@@ -91,6 +95,8 @@ void http_content_end(struct http_conn *conn);
 void http_conn_take(struct http_conn *conn);
 /* Answers with a sentence; no other request is read. */
 void http_conn_refuse(struct http_conn *conn, int status, const char *text);
+/* Sends bytes that are not part of an answer. bytes: from mem_; taken. */
+void http_conn_send_raw(struct http_conn *conn, char *bytes, size_t count);
 /* Makes the next part of the body that has waited longest. */
 void http_server_turn(struct env_timer *timer);
 /* Nobody reads the body any more, or there is no more of it. */
@@ -105,6 +111,8 @@ void http_tls_step(struct list *node);
 MUST_USE bool http_tls_decrypt(struct http_conn *conn);
 /* Replaces the buffers by their records. False: TLS has failed. */
 MUST_USE bool http_tls_encrypt(struct http_conn *conn, uv_buf_t buffers[2]);
+/* Sends a short text that is not part of an answer. */
+void http_tls_send_text(struct http_conn *conn, const char *text);
 /* Tells the client that the answer is complete. */
 void http_tls_shutdown(struct http_conn *conn);
 

@@ -20,6 +20,7 @@ struct http_header {
     unsigned counts[HTTP_FIELDS];
     uint64_t content_bytes; /* UINT64_MAX: there is no Content-Length */
     bool has_transfer_encoding;
+    bool expects_continue;
     bool keeps_alive;
     bool is_whole;
 };
@@ -117,6 +118,10 @@ static int http_header_value(http_parser *parser, const char *at, size_t bytes)
             header->counts[i]++;
         }
     }
+    if (http_text_is(header->name, "Expect")) {
+        header->expects_continue =
+            http_text_is(http_trim(str_sub(at, bytes)), "100-continue");
+    }
     return 0;
 }
 
@@ -185,22 +190,30 @@ static bool http_host_is_own(struct str host, const char *own_host)
 /* The library has refused a second Content-Length already. It has no
  * maintainer, so its reader of chunks is never used. */
 static int http_check_method(const http_parser *parser,
-                             const struct http_header *header, bool takes_post,
-                             struct why *why)
+                             const struct http_header *header,
+                             const struct http_rules *rules, struct why *why)
 {
     bool has_length = header->content_bytes != UINT64_MAX;
+    const char *method = http_method_str((enum http_method)parser->method);
+    bool is_delete = parser->method == HTTP_DELETE;
 
-    if (parser->method == HTTP_POST && takes_post) {
-        return has_length && !header->has_transfer_encoding
+    if ((parser->method == HTTP_POST && rules->takes_post) ||
+        ((parser->method == HTTP_PUT || is_delete) &&
+         rules->takes_put_and_delete)) {
+        return (has_length || is_delete) && !header->has_transfer_encoding
                    ? 200
                    : http_refuse(why, 411,
-                                 "A POST needs Content-Length, and must not "
-                                 "have Transfer-Encoding.");
+                                 "A %s needs Content-Length, and must not "
+                                 "have Transfer-Encoding.",
+                                 method);
     }
     if (parser->method != HTTP_GET && parser->method != HTTP_HEAD) {
         return http_refuse(why, 405, "This server answers %s, not %s.",
-                           takes_post ? "GET, HEAD and POST" : "GET and HEAD",
-                           http_method_str((enum http_method)parser->method));
+                           rules->takes_put_and_delete
+                               ? "GET, HEAD, POST, PUT and DELETE"
+                           : rules->takes_post ? "GET, HEAD and POST"
+                                               : "GET and HEAD",
+                           method);
     }
     if (header->has_transfer_encoding ||
         (has_length && header->content_bytes > 0)) {
@@ -221,7 +234,7 @@ static int http_check(const http_parser *parser,
     if (!is_1_0 && (parser->http_major != 1 || parser->http_minor != 1)) {
         return http_refuse(why, 400, "This server speaks HTTP/1.1.");
     }
-    status = http_check_method(parser, header, rules->takes_post, why);
+    status = http_check_method(parser, header, rules, why);
     if (status != 200) {
         return status;
     }
@@ -280,12 +293,15 @@ int http_request_read(struct str header, const struct http_rules *rules,
     status = http_check(&parser, &found, rules, why);
     query = memchr(found.url.ptr, '?', found.url.len);
     *out = (struct http_request){
+        .method = http_method_str((enum http_method)parser.method),
+        .target = found.url,
         .path = query == NULL
                     ? found.url
                     : str_sub(found.url.ptr, (size_t)(query - found.url.ptr)),
         .content_bytes =
             found.content_bytes == UINT64_MAX ? 0 : found.content_bytes,
         .is_post = parser.method == HTTP_POST,
+        .expects_continue = found.expects_continue && parser.http_minor != 0,
         .is_head = parser.method == HTTP_HEAD,
         .keeps_alive = found.keeps_alive,
         .is_1_0 = parser.http_minor == 0};

@@ -1,5 +1,5 @@
-/* http_request.h - reads the header of an HTTP request: GET, HEAD, and POST
- * with one Content-Length.
+/* http_request.h - reads the header of an HTTP request: GET, HEAD, DELETE, and
+ * POST and PUT with one Content-Length.
  *
  * Pure; any thread. The bytes are read by the library http-parser. */
 #ifndef HTTP_HTTP_REQUEST_H
@@ -29,16 +29,20 @@ struct http_rules {
     const char *own_host;
     /* It also refuses a request that repeats an enum http_field. */
     bool takes_post;
+    bool takes_put_and_delete; /* only with takes_post */
 };
 
 struct http_request {
-    struct str path; /* "/metrics", without "?" and what follows it */
+    const char *method; /* "GET"; a constant */
+    struct str target;  /* the path and the query, as they were sent */
+    struct str path;    /* "/metrics", without "?" and what follows it */
     struct str fields[HTTP_FIELDS]; /* null: it was not sent */
-    uint64_t content_bytes;         /* that follow the header of a POST */
+    uint64_t content_bytes;         /* that follow the header */
     bool is_post;
-    bool is_head;     /* the client wants the header of the answer only */
-    bool keeps_alive; /* another request may follow */
-    bool is_1_0;      /* the client does not know chunks */
+    bool expects_continue; /* the client waits before it sends the content */
+    bool is_head;          /* the client wants the header of the answer only */
+    bool keeps_alive;      /* another request may follow */
+    bool is_1_0;           /* the client does not know chunks */
 };
 
 /* How many of the bytes are the header of a request, with the empty line at its

@@ -2,7 +2,7 @@
  *
  * 1. http_conn_read(): bytes are gathered until there is a whole header.
  * 2. http_conn_ask(): the handler gets the request. Nothing is read meanwhile,
- *    but for the content of a POST, if the handler asks for it.
+ *    but for the request's content, if the handler asks for it.
  * 3. http_answer.c sends the answer.
  * 4. http_conn_answered(): the next request, or the end: the client is told
  *    that nothing more comes, and what it still sends is thrown away. A socket
@@ -95,6 +95,11 @@ void http_conn_print_peer(const struct http_conn *conn,
     peers_print(&address, text);
 }
 
+struct tls *http_conn_tls(const struct http_conn *conn)
+{
+    return conn->tls;
+}
+
 /* The client speaks another protocol: says so to whoever runs the broker. */
 static void http_conn_close_stranger(struct http_conn *conn)
 {
@@ -127,9 +132,12 @@ static void http_conn_ask(struct http_conn *conn, size_t header_bytes)
     conn->is_1_0 = request.is_1_0;
     conn->keeps_alive = request.keeps_alive && status == 200;
     conn->content.left_bytes = request.content_bytes;
+    conn->content.expects_continue = request.expects_continue;
     http_conn_take(conn);
     if (status == 200) {
+        conn->is_in_handle = true;
         server->options.handle(server->options.arg, conn, &request);
+        conn->is_in_handle = false;
     } else {
         http_conn_refuse(conn, status, why.text);
     }
@@ -153,7 +161,7 @@ static void http_conn_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
                        (unsigned)(HTTP_SERVER_HEADER_BYTES_MAX - conn->count));
 }
 
-/* Gathers the content of a POST; reads on until it is whole. */
+/* Gathers the content of a request; reads on until it is whole. */
 static void http_conn_next_content(struct http_conn *conn)
 {
     bool has_ended = false;
@@ -308,7 +316,7 @@ static bool http_server_make_room(struct http_server *server)
 static void http_server_connected(uv_stream_t *stream, int status)
 {
     struct http_server *server = stream->data;
-    bool has_room = server->open_count < HTTP_SERVER_CONNECTIONS_MAX ||
+    bool has_room = server->open_count < server->options.connections_max ||
                     http_server_make_room(server);
     struct http_conn *conn;
 
@@ -347,6 +355,9 @@ enum err http_server_open(const struct http_server_options *options,
     }
     server = MEM_NEW(struct http_server);
     server->options = *options;
+    if (options->connections_max == 0) {
+        server->options.connections_max = HTTP_SERVER_CONNECTIONS_MAX;
+    }
     server->env = loop_env(options->loop);
     server->listener.data = server;
     list_init(&server->waiting);
@@ -362,7 +373,8 @@ enum err http_server_open(const struct http_server_options *options,
 
 void http_server_start(struct http_server *server)
 {
-    must(uv_listen((uv_stream_t *)&server->listener, BACKLOG,
+    must(uv_listen((uv_stream_t *)&server->listener,
+                   MAX((int)BACKLOG, (int)server->options.connections_max),
                    http_server_connected) == 0);
 }
 

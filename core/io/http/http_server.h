@@ -1,4 +1,5 @@
-/* http_server.h - a server of HTTP/1.1, for monitoring and the console.
+/* http_server.h - a server of HTTP/1.1, for monitoring, the console and the
+ * schema registry.
  *
  * All on one loop, the one that opened it. A request that its rules refuse
  * gets a status and a sentence. A client has one request at a time
@@ -20,7 +21,7 @@ enum {
     HTTP_SERVER_ANSWER_MS = 30000, /* until all of it is read */
     HTTP_SERVER_PART_MS = 60000, /* for each part of a body that is asked for */
     HTTP_SERVER_IDLE_MS = 300000, /* between two requests */
-    /* Of all POSTs that are being read. A small one is never refused. */
+    /* Of all contents that are being read. A small one is never refused. */
     HTTP_SERVER_CONTENTS_BYTES_MAX = 32 << 20,
     HTTP_SERVER_SMALL_CONTENT_BYTES = 64 << 10,
 };
@@ -37,7 +38,12 @@ struct http_server_options {
     struct http_rules rules; /* its text is borrowed */
     const char
         *fields; /* header lines of every answer, each with CRLF; or NULL */
-    struct tls_server *tls; /* borrowed; NULL: no TLS */
+    struct tls_server *tls;   /* borrowed; NULL: no TLS */
+    uint32_t connections_max; /* 0: HTTP_SERVER_CONNECTIONS_MAX */
+    /* Sends the server's own refusals. fields: as in struct http_answer.
+     * NULL: they are sent as plain text. */
+    void (*refuse)(struct http_conn *conn, int status, const char *fields,
+                   const char *sentence);
     /* Ends with http_conn_answer(), _send() or _stream(), now or later, also
      * when the client has gone. request: valid until it returns. */
     void (*handle)(void *arg, struct http_conn *conn,
@@ -59,12 +65,17 @@ void http_server_close(struct http_server *server, void (*done)(void *arg),
 /* The client's address and port. */
 void http_conn_print_peer(const struct http_conn *conn,
                           char text[PEERS_TEXT_BYTES]);
+/* NULL: the connection is not encrypted. */
+struct tls *http_conn_tls(const struct http_conn *conn);
+/* The size of all answers that wait for their clients to read them. */
+size_t http_server_unsent_bytes(const struct http_server *server);
 
-/* Reads the content of a POST, whose length the handler has accepted. Call it
- * within handle. Without it, the connection ends after the answer.
- * done: later, and then the answer is due. content: valid until done returns;
- * null if the client has gone. False: the server reads too much content
- * already, and done is not called. */
+/* Reads the content of a request, whose length the handler has accepted.
+ * Without this call, the connection ends after the answer.
+ * done: never within handle, else perhaps at once; then the answer is due.
+ * content: valid until done returns; null if the client has gone.
+ * False: the server reads too much content already, or the connection has
+ * ended; done is not called. */
 MUST_USE bool
 http_conn_read_content(struct http_conn *conn,
                        void (*done)(void *arg, struct str content), void *arg);

@@ -9,37 +9,20 @@
 #include "io/net/tls.h"
 #include "io/net/tls_server.h"
 
-/* Records of the handshake, or an alert. */
-struct http_tls_write {
-    uv_write_t write;
-    char *records;
-};
-
-static void http_tls_wrote(uv_write_t *write, int status)
-{
-    struct http_tls_write *sent =
-        container_of(write, struct http_tls_write, write);
-
-    (void)status; /* the next read or write fails too */
-    mem_free(sent->records);
-    mem_free(sent);
-}
-
 static void http_tls_send(struct http_conn *conn)
 {
     size_t count;
     char *records = tls_take_output(conn->tls, &count);
-    uv_buf_t buffer = uv_buf_init(records, (unsigned)count);
-    struct http_tls_write *sent;
 
-    if (records == NULL) {
-        return;
+    if (records != NULL) {
+        http_conn_send_raw(conn, records, count);
     }
-    sent = MEM_NEW(struct http_tls_write);
-    sent->records = records;
-    if (uv_write(&sent->write, (uv_stream_t *)&conn->tcp, &buffer, 1,
-                 http_tls_wrote) != 0) {
-        http_tls_wrote(&sent->write, 0);
+}
+
+void http_tls_send_text(struct http_conn *conn, const char *text)
+{
+    if (tls_write(conn->tls, text, strlen(text)) == TLS_DONE) {
+        http_tls_send(conn);
     }
 }
 

@@ -196,11 +196,13 @@ static void conn_in_tell_size(struct conn *conn, uint32_t bytes)
     const char *protocol = NULL;
 
     switch (bytes) {
+    case 0x44454c45: /* "DELE" */
     case 0x47455420: /* "GET " */
     case 0x48454144: /* "HEAD" */
     case 0x504f5354: /* "POST" */
     case 0x50555420: /* "PUT " */
-        protocol = "HTTP: pages need a listener with http = true";
+        protocol = "HTTP: pages need a listener with http = true, and the "
+                   "schema registry also needs registry = true";
         break;
     default:
         if (bytes >> 16 == 0x1603) { /* a handshake of TLS 1 */

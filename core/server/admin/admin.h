@@ -25,6 +25,7 @@ struct history;
 struct issuer;
 struct net;
 struct plugin_manager;
+struct registry_calls;
 struct repair;
 struct replica_manager;
 struct request_counts;
@@ -63,6 +64,7 @@ struct admin_options {
     struct coordinator *coordinator;
     struct txn *txn;
     struct console *console;
+    struct registry_calls *registry;
     struct history *history;
     struct admin_http *http;
     struct plugin_manager *plugins;

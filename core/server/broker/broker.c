@@ -145,6 +145,7 @@ static void broker_serve_clients(struct server *server)
     admin_http_serve(server->http, &server->admin_options);
     console_serve(server->console, server->admin, &server->admin_options,
                   &server->counts[0]);
+    registry_http_serve(server->registry_http, &server->admin_options);
     broker_count_topics(server);
     broker_tell_ready(server);
     if (!server->stopping) {
@@ -345,6 +346,7 @@ static void broker_open_admin(struct server *server)
         .repair = server->repair,
         .txn = server->txn,
         .console = server->console,
+        .registry = server->registry,
         .replica_manager = server->replica_manager,
         .coordinator = server->coordinator,
         .plugins = server->plugins,
@@ -468,6 +470,7 @@ static void broker_metadata_ready(void *arg,
         .bytes_per_second = settings->storage.scan_bytes_per_second,
         .pause_ms = settings->storage.scan_pause_ms});
     server->history = history_open(server->controller, server->replicas);
+    server->registry = registry_calls_open(server->controller);
     broker_show_settings(server);
     server->issuer = broker_open_issuer(settings);
     broker_open_workers(server);
@@ -712,6 +715,7 @@ int broker_serve(const struct settings *settings,
     folder_close(server.folder);
     settings_free(server.initial);
     arena_reset(&server.shown);
+    registry_calls_free(server.registry);
     console_free(server.console);
     broker_tls_close(&server);
     issuer_close(server.issuer);

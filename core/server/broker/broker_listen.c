@@ -58,7 +58,7 @@ static struct port_listen broker_port(const struct settings *settings,
     return port;
 }
 
-/* Binds the port of a listener for monitoring or for the console. */
+/* Binds the port of a listener for monitoring, the console or the registry. */
 static void broker_listen_http(struct server *server, size_t index)
 {
     const struct settings_listener *listener =
@@ -66,13 +66,19 @@ static void broker_listen_http(struct server *server, size_t index)
     struct port_listen port = broker_port(server->settings, index);
     struct why why = {""};
     struct tls_server *tls = broker_tls_open(server, index);
-    enum err err = listener->console != CONSOLE_OFF
-                       ? console_listen(server->console, listener, &port, tls,
-                                        &server->ports[index], &why)
-                       : admin_http_listen(server->http, &port, listener->name,
-                                           listener->advertise_host, tls,
-                                           &server->ports[index], &why);
+    uint16_t *bound = &server->ports[index];
+    enum err err;
 
+    if (listener->is_registry) {
+        err = registry_http_listen(server->registry_http, listener, &port, tls,
+                                   bound, &why);
+    } else if (listener->console != CONSOLE_OFF) {
+        err =
+            console_listen(server->console, listener, &port, tls, bound, &why);
+    } else {
+        err = admin_http_listen(server->http, &port, listener->name,
+                                listener->advertise_host, tls, bound, &why);
+    }
     if (err != ERR_NONE) {
         broker_failed(server, &why);
     }
@@ -124,6 +130,9 @@ static void broker_listen(struct server *server)
 
     server->http = admin_http_open(loops_at(server->loops, 0));
     broker_console_open(server);
+    /* Half of the descriptors that broker_limit_files() leaves over. */
+    server->registry_http = registry_http_open(loops_at(server->loops, 0),
+                                               server->descriptors / 16);
     server->api_listeners = mem_zalloc((settings->listener_count + 1) *
                                        sizeof(*server->api_listeners));
     server->api_listeners[settings->listener_count] =
@@ -227,7 +236,7 @@ struct str broker_listen_addresses(const struct server *server, bool is_http,
         const char *host = settings->listeners[i].bind_host;
         bool is_v6 = strchr(host, ':') != NULL;
 
-        if (server->ports[i] != 0 &&
+        if (server->ports[i] != 0 && !settings->listeners[i].is_registry &&
             settings->listeners[i].is_http == is_http) {
             text = arena_printf(arena, "%s%s%s%s%s:%u", text.ptr,
                                 text.len == 0 ? "" : " and ", is_v6 ? "[" : "",

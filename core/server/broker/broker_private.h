@@ -14,6 +14,8 @@
 #include "server/broker/signals.h"
 #include "cluster/controller/controller_task.h"
 #include "server/console/console.h"
+#include "server/registry/registry_http.h"
+#include "plugin/registry/registry_call.h"
 #include "server/workers/workers.h"
 #include "coordinator/group/coordinator.h"
 #include "io/net/net.h"
@@ -60,6 +62,8 @@ struct server {
     struct admin_options admin_options;
     struct admin_http *http;
     struct console *console;
+    struct registry_calls *registry; /* NULL: the metadata is not ready */
+    struct registry_http *registry_http;
     struct api *api;
     struct request_counts *counts; /* one for each loop */
     struct api_listener *api_listeners;

@@ -172,9 +172,20 @@ static void broker_http_closed(void *arg)
     admin_close(server->admin, broker_admin_closed, server);
 }
 
-static void broker_console_closed(void *arg)
+static void broker_registry_closed(void *arg)
 {
     admin_http_close(((struct server *)arg)->http, broker_http_closed, arg);
+}
+
+static void broker_console_closed(void *arg)
+{
+    registry_http_close(((struct server *)arg)->registry_http,
+                        broker_registry_closed, arg);
+}
+
+static void broker_registry_stopped(void *arg)
+{
+    console_close(((struct server *)arg)->console, broker_console_closed, arg);
 }
 
 static void broker_net_closed(void *arg)
@@ -182,7 +193,11 @@ static void broker_net_closed(void *arg)
     struct server *server = arg;
 
     server->admin_options.net = NULL;
-    console_close(server->console, broker_console_closed, server);
+    if (server->registry == NULL) {
+        broker_registry_stopped(server);
+    } else {
+        registry_calls_stop(server->registry, broker_registry_stopped, server);
+    }
 }
 
 void broker_stop_clients(struct server *server)

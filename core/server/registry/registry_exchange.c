@@ -1,0 +1,203 @@
+/* registry_exchange.c - one HTTP request of the schema registry:
+ *
+ *   guards -> login -> content -> registry_call_start() -> answer */
+#include "server/registry/registry_private.h"
+
+#include "base/mem.h"
+
+#define EXCHANGE_TYPE "application/vnd.schemaregistry.v1+json"
+#define EXCHANGE_BUSY "the schema registry is busy: try again later"
+
+enum {
+    /* For waiting requests, and again for unread answers. Large requests may
+     * fill only half of it, so that they cannot lock out small ones. */
+    HELD_BYTES_MAX = 64 << 20,
+    OVERHEAD_BYTES = 8 << 10, /* of a waiting request */
+};
+
+struct registry_exchange {
+    struct registry_call call;
+    struct registry_site *site;
+    struct http_conn *conn;
+    char peer[PEERS_TEXT_BYTES];
+    struct principal principal;
+    size_t held_bytes;
+    struct arena arena;
+};
+
+static void exchange_send_error(struct http_conn *conn, int code,
+                                const char *fields, const char *message)
+{
+    struct arena arena = {0};
+    struct registry_answer error = registry_script_error(&arena, code, message);
+
+    http_conn_send(conn, &(struct http_answer){.status = error.status,
+                                               .type = EXCHANGE_TYPE,
+                                               .fields = fields,
+                                               .body = error.body});
+    arena_reset(&arena);
+}
+
+void registry_exchange_refuse(struct http_conn *conn, int status,
+                              const char *fields, const char *sentence)
+{
+    exchange_send_error(conn, status * 100 + 1, fields, sentence);
+}
+
+/* Call it before the answer, which may free the site during a stop. Returns the
+ * connection. */
+static struct http_conn *exchange_free(struct registry_exchange *exchange)
+{
+    struct http_conn *conn = exchange->conn;
+
+    exchange->site->http->held_bytes -= exchange->held_bytes;
+    arena_reset(&exchange->arena);
+    mem_free(exchange);
+    return conn;
+}
+
+static void exchange_fail(struct registry_exchange *exchange, int status,
+                          const char *message)
+{
+    registry_exchange_refuse(exchange_free(exchange), status,
+                             status == 401
+                                 ? "WWW-Authenticate: Basic "
+                                   "realm=\"Tidemark\", charset=\"UTF-8\"\r\n"
+                                 : NULL,
+                             message);
+}
+
+static void exchange_done(struct registry_call *call,
+                          const struct registry_answer *answer)
+{
+    struct registry_exchange *exchange =
+        container_of(call, struct registry_exchange, call);
+
+    if (answer->body.len > HTTP_SERVER_SMALL_CONTENT_BYTES &&
+        http_server_unsent_bytes(exchange->site->server) > HELD_BYTES_MAX) {
+        exchange_fail(exchange, 503, EXCHANGE_BUSY);
+    } else {
+        http_conn_answer(exchange_free(exchange), answer->status, EXCHANGE_TYPE,
+                         answer->body);
+    }
+}
+
+static enum auth_mode exchange_mode(const struct registry_exchange *exchange)
+{
+    return authorizer_mode(
+        controller_state(exchange->site->http->parts->controller)->auth);
+}
+
+static bool exchange_allows(struct registry_call *call,
+                            enum registry_right right, struct str subject,
+                            struct why *why)
+{
+    const struct registry_exchange *exchange =
+        container_of(call, struct registry_exchange, call);
+    struct registry_caller caller = {
+        exchange->site->http->parts->controller, &exchange->principal,
+        str_of(exchange->peer), exchange_mode(exchange)};
+
+    return registry_rights_allow(&caller, right, subject, why);
+}
+
+static void exchange_call(void *arg, struct str content)
+{
+    struct registry_exchange *exchange = arg;
+    struct registry_http *http = exchange->site->http;
+    struct registry_call *call = &exchange->call;
+    bool is_large = content.len > HTTP_SERVER_SMALL_CONTENT_BYTES;
+
+    exchange->held_bytes =
+        OVERHEAD_BYTES + call->request.target.len + content.len;
+    http->held_bytes += exchange->held_bytes;
+    if (str_is_null(content) ||
+        http->held_bytes > (is_large ? HELD_BYTES_MAX / 2 : HELD_BYTES_MAX)) {
+        exchange_fail(exchange, 503, EXCHANGE_BUSY);
+        return;
+    }
+    if (content.len > 0) {
+        call->request.body = arena_str(&exchange->arena, content);
+    }
+    call->by = (struct author){.principal = exchange->principal.name,
+                               .client_id = STR_LIT("registry"),
+                               .address = str_of(exchange->peer)};
+    call->allows = exchange_allows;
+    call->done = exchange_done;
+    registry_call_start(http->parts->registry, call);
+}
+
+static void exchange_read(struct registry_exchange *exchange)
+{
+    if (!http_conn_read_content(exchange->conn, exchange_call, exchange)) {
+        exchange_fail(exchange, 503, EXCHANGE_BUSY);
+    }
+}
+
+static void exchange_log_in(struct registry_exchange *exchange)
+{
+    const struct settings_listener *listener = exchange->site->listener;
+
+    exchange->principal = principal_anonymous(str_of(exchange->peer));
+    if ((listener->loopback || listener->allow_insecure) &&
+        exchange_mode(exchange) != AUTH_MODE_ENFORCE) {
+        exchange_read(exchange);
+    } else {
+        exchange_fail(exchange, 401, "the schema registry needs a login");
+    }
+}
+
+static bool exchange_is_json(struct str field)
+{
+    struct str type = http_list_next(&field, ';');
+
+    return http_text_is(type, EXCHANGE_TYPE) ||
+           http_text_is(type, "application/vnd.schemaregistry+json") ||
+           http_text_is(type, "application/json");
+}
+
+/* Gives 0, or the error code of the refusal and its *message. */
+static int exchange_check(const struct registry_site *site,
+                          const struct http_request *request,
+                          const char **message)
+{
+    if (!str_is_null(request->fields[HTTP_FIELD_ORIGIN])) {
+        *message = "the request has an Origin field: the schema registry does "
+                   "not serve web pages";
+        return 40301;
+    }
+    if (request->content_bytes > REGISTRY_BODY_BYTES_MAX) {
+        *message = "the request exceeds 4 MiB; a schema with its references "
+                   "may have 1 MiB";
+        return 42209;
+    }
+    if (request->content_bytes > 0 &&
+        !exchange_is_json(request->fields[HTTP_FIELD_CONTENT_TYPE])) {
+        *message = "the request needs Content-Type: application/json "
+                   "or " EXCHANGE_TYPE;
+        return 41501;
+    }
+    *message = "the broker is starting";
+    return site->http->parts == NULL ? 50301 : 0;
+}
+
+void registry_exchange_start(void *site, struct http_conn *conn,
+                             const struct http_request *request)
+{
+    const char *message;
+    int code = exchange_check(site, request, &message);
+    struct registry_exchange *exchange;
+
+    if (code != 0) {
+        exchange_send_error(conn, code, NULL, message);
+        return;
+    }
+    exchange = MEM_NEW(struct registry_exchange);
+    exchange->site = site;
+    exchange->conn = conn;
+    exchange->call.request = (struct registry_request){
+        .method = str_of(request->is_head ? "GET" : request->method),
+        .target = arena_str(&exchange->arena, request->target)};
+    http_conn_print_peer(conn, exchange->peer);
+    exchange_log_in(exchange);
+}
