@@ -10,12 +10,10 @@
 --
 -- During an upgrade, older brokers run this source too. So it must work without
 -- the newer parts of `record` and `tm`.
-local choices = require "lib.schema_choices"
+local check = require "lib.schema_check"
 local number = require "lib.json_number"
 local read_document = require "lib.schema_reader"
 local rules = require "lib.schema_rules"
-require "lib.schema_containers"
-require "lib.schema_scalars"
 local pcall, type = pcall, type
 
 local PREFIX_BYTES = 5 -- of a schema registry: a zero, and the schema's id
@@ -24,7 +22,6 @@ local BIG_AS_TEXT = { big = "string" }
 
 local root_rule ---@type schema.Rule
 local read_json
-local is_checking = false -- stays true if a record runs out of time
 local has_digits = true -- false if the schema's huge integers are rounded
 
 ---Gives the integers beyond 64 bits of a schema their digits back.
@@ -45,20 +42,12 @@ local function json_text(record)
   return text:byte(1) == 0 and text:sub(PREFIX_BYTES + 1) or text
 end
 
----@param record tidemark.Record
----@param value any its decoded value
----@return any value with the digits of its integers beyond 64 bits
-local function restore_value(record, value)
-  local is_read, exact = pcall(tm.json.decode, json_text(record), BIG_AS_TEXT)
-  return number.restore(value, is_read and exact or value)
-end
-
 ---@type tidemark.Serializer
 return {
   api = 1,
   kind = "serializer",
   name = "json-schema",
-  version = "1.1.0",
+  version = "1.1.1",
   doc = "Refuses values that do not fit a JSON Schema",
   options = {
     schema = { type = "json", required = true,
@@ -78,7 +67,6 @@ return {
     root_rule = rules.of[schema]
   end,
   on_produce = function(record)
-    if is_checking or choices.has_results then choices.reset() end
     read_json = read_json or record.json
     -- Data must not cause failures: they would get the plugin disabled.
     local is_read, value = pcall(read_json, record)
@@ -91,19 +79,7 @@ return {
     then
       return tm.reject("the value is not JSON")
     end
-    local check = root_rule[type(value)]
-    if not check then return end
-    is_checking = true
-    local why, path = check(value)
-    if number.needs_digits then
-      if has_digits then
-        choices.reset()
-        number.forget()
-        why, path = check(restore_value(record, value))
-      end
-      number.forget()
-    end
-    is_checking = false
-    if why then return tm.reject(rules.explain(why, path or "the value")) end
+    local why = check(root_rule, value, has_digits and json_text, record)
+    if why then return tm.reject(why) end
   end,
 }

@@ -157,9 +157,10 @@ function number.restore(value, exact)
   return value
 end
 
----Keeps the placeholders of the first restore() for good.
+---Keeps the placeholders that exist now for good.
 function number.keep()
-  kept, kept_count = texts, count
+  for placeholder, text in next, texts do kept[placeholder] = text end
+  texts, kept_count = kept, count
 end
 
 ---Forgets the other placeholders, and that digits were needed.

@@ -279,11 +279,13 @@ local function find_cycles()
   end
 end
 
----Raises an error that lists all wrong and unsupported places. Call it once.
+---Raises an error that lists all wrong and unsupported places.
 ---@param root table
 ---@return schema.Document
 return function(root)
   if root[1] ~= nil then error("schema: expected object, got array", 0) end
+  schemas, targets, trimmed, resource_of = {}, {}, {}, {}
+  report.begin()
   enqueue(root, refs.open(root))
   for _, schema in ipairs(schemas) do -- also those that are added meanwhile
     resource = resource_of[schema]

@@ -10,10 +10,12 @@ local refs = {}
 ---@field root table
 ---@field uri string
 ---@field draft integer 4, 6, 7, 2019 or 2020
+---@field all schema.Resources
 
-local top ---@type schema.Resource
-local resources = {} ---@type table<table, schema.Resource> by their roots
-local index ---@type table<string, table>? schemas by URI
+---@class schema.Resources those of one document
+---@field top schema.Resource?
+---@field by_root table<table, schema.Resource>
+---@field index table<string, table>? schemas by URI
 
 local DRAFTS = { ["draft-03"] = 4, ["draft-04"] = 4, ["draft-05"] = 4,
   ["draft-06"] = 6, ["draft-07"] = 7, ["draft/2019-09"] = 2019,
@@ -72,6 +74,7 @@ local function join(base, relative)
   end
   return scheme .. authority .. remove_dots(path) .. query
 end
+refs.join = join
 
 ---@param schema table
 ---@param draft integer
@@ -88,12 +91,13 @@ end
 ---@return schema.Resource
 function refs.enter(schema, outer)
   if not (schema["$id"] or schema.id) then return outer end
+  local resources = outer.all.by_root
   if resources[schema] then return resources[schema] end
   local uri = id_of(schema, outer.draft)
   -- Up to draft 7, a $ref hides the keywords beside it.
   if uri == "" or schema["$ref"] and outer.draft <= 7 then return outer end
   resources[schema] = { root = schema, uri = join(outer.uri, uri),
-    draft = refs.draft_of(schema["$schema"]) or outer.draft }
+    draft = refs.draft_of(schema["$schema"]) or outer.draft, all = outer.all }
   return resources[schema]
 end
 
@@ -101,8 +105,9 @@ end
 ---@return schema.Resource
 function refs.open(root)
   local draft = refs.draft_of(root["$schema"]) or 2020
-  top = { root = root, uri = join("", (id_of(root, draft))), draft = draft }
-  resources[root] = top
+  local top = { root = root, uri = join("", (id_of(root, draft))),
+    draft = draft }
+  top.all = { top = top, by_root = { [root] = top } }
   return top
 end
 
@@ -144,14 +149,15 @@ local function add_to_index(found, schema, outer)
   end
 end
 
+---@param all schema.Resources
 ---@param uri string
 ---@return table?
-local function look_up(uri)
-  if not index then
-    index = {}
-    add_to_index(index, top.root, top)
+local function look_up(all, uri)
+  if not all.index then
+    all.index = {}
+    add_to_index(all.index, all.top.root, all.top)
   end
-  return index[uri]
+  return all.index[uri]
 end
 
 local UNESCAPED = { ["~0"] = "~", ["~1"] = "/" }
@@ -177,15 +183,17 @@ end
 ---@return schema.Resource? # of the target; nil if it is in another document
 function refs.resolve(ref, resource)
   local relative, fragment = ref:match "^([^#]*)#?(.*)"
-  local uri = join(resource.uri, relative)
-  local home = uri == resource.uri and resource or resources[look_up(uri)]
+  local uri, all = join(resource.uri, relative), resource.all
+  local home = uri == resource.uri and resource
+    or all.by_root[look_up(all, uri)]
   if not home then return nil, nil end
   if fragment:find "^[^/]" then
-    return look_up(uri .. "#" .. fragment:gsub("%%(%x%x)", tm.hex.decode)), home
+    local anchor = fragment:gsub("%%(%x%x)", tm.hex.decode)
+    return look_up(all, uri .. "#" .. anchor), home
   end
   local target, inner = follow(fragment, home)
   -- Some generators give each schema an $id, but still point from the root.
-  if target == nil and relative == "" then return follow(fragment, top) end
+  if target == nil and relative == "" then return follow(fragment, all.top) end
   return target, inner
 end
 

@@ -13,6 +13,11 @@ local errors, warnings = {}, {} ---@type schema.Finding[], schema.Finding[]
 local error_count = 0
 local is_seen = {} ---@type table<string, boolean> by key and text
 
+---Forgets the findings about the last document.
+function report.begin()
+  errors, warnings, error_count, is_seen = {}, {}, 0, {}
+end
+
 ---@param holder table
 ---@param key string|integer the wrong member of the holder
 ---@param text string

@@ -16,7 +16,7 @@ local getmetatable, next, rawget = getmetatable, next, rawget
 ---@alias schema.Compile fun(given: any, schema: table, of: json.Kind): schema.Check|false|nil
 
 ---@class schema.Rules
----@field document schema.Document
+---@field document schema.Document that of the value that is being checked
 ---@field checks_formats boolean
 local rules = {}
 
@@ -130,6 +130,12 @@ local rule_of = setmetatable({}, {
   end,
 })
 rules.of = rule_of
+
+---Frees the rules of all documents.
+function rules.clear()
+  for schema in next, rule_of do rule_of[schema] = nil end
+  refusals = {}
+end
 
 ---Like `rules.of[schema][of]`, for compilers: metamethods nest only 200 deep.
 ---@param schema table|boolean
