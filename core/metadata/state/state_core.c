@@ -157,6 +157,11 @@ static enum err state_migrate(struct state_step *step,
     if (c->schema_version == STATE_SCHEMA_OF_AGREEMENTS) {
         state_settle_all_topics(step);
     }
+    /* A recovery at a lower level could skip only the producer ids. */
+    if (c->schema_version == REGISTRY_LEVEL &&
+        step->state->producer_id_next >= STATE_PRODUCER_ID_GAP) {
+        return state_skip_schema_ids(step);
+    }
     return ERR_NONE;
 }
 

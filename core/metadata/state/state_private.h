@@ -8,6 +8,9 @@
 enum {
     STATE_DELETED_GROUPS_MAX = 10000, /* so does deleted_groups */
     STATE_PLUGIN_ERRORS_MAX = 100,    /* so does plugin_errors */
+    /* A recovery or restore skips so many ids, which clients may still hold. */
+    STATE_PRODUCER_ID_GAP = 1000000000,
+    STATE_SCHEMA_ID_GAP = 100000,
 };
 
 /* What the functions of one command pass around. */
@@ -163,6 +166,8 @@ enum err state_guard_pipelines(const struct state *state,
 /* state_registry_core.c */
 enum err state_change_registry(struct state_step *step,
                                const struct command_change_registry *c);
+/* Raises the last id by STATE_SCHEMA_ID_GAP. */
+enum err state_skip_schema_ids(struct state_step *step);
 
 /* state_security_core.c */
 enum err state_change_security(struct state_step *step,

@@ -70,3 +70,15 @@ enum err state_change_registry(struct state_step *step,
     }
     return ERR_NONE;
 }
+
+enum err state_skip_schema_ids(struct state_step *step)
+{
+    const struct registry *registry = step->state->registry;
+    int32_t last_id = registry == NULL ? 0 : registry->last_id;
+    const struct command_change_registry skip = {
+        .revision = registry_revision(registry),
+        .last_id = MIN(last_id, INT32_MAX - STATE_SCHEMA_ID_GAP) +
+                   STATE_SCHEMA_ID_GAP};
+
+    return state_change_registry(step, &skip);
+}

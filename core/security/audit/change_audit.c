@@ -279,6 +279,39 @@ static void change_note_throttles(struct change_note *note,
     }
 }
 
+static struct str change_or_default(struct str value)
+{
+    return str_is_null(value) ? STR_LIT("default") : value;
+}
+
+/* A request changes one subject, and treats all its versions alike. */
+static struct str change_registry_text(struct arena *arena,
+                                       const struct command_change_registry *c)
+{
+    const struct command_change_registry_version *v = c->versions;
+    const struct command_change_registry_subject *s = c->subjects;
+
+    if (c->versions_count > 0) {
+        const char *verb = v->is_removed   ? "permanently delete"
+                           : v->is_deleted ? "delete"
+                                           : "register";
+
+        return c->versions_count > 1
+                   ? arena_printf(arena, "%s %d versions of subject \"%.*s\"",
+                                  verb, c->versions_count, STR_ARG(v->subject))
+                   : arena_printf(
+                         arena, "%s version %d (id %d) of subject \"%.*s\"",
+                         verb, v->number, v->schema_id, STR_ARG(v->subject));
+    }
+    if (c->subjects_count > 0) {
+        return arena_printf(
+            arena, "set subject \"%.*s\" to compatibility %.*s and mode %.*s",
+            STR_ARG(s->name), STR_ARG(change_or_default(s->compatibility)),
+            STR_ARG(change_or_default(s->mode)));
+    }
+    return arena_printf(arena, "reserve the schema ids up to %d", c->last_id);
+}
+
 static void change_note_cluster(struct change_note *note,
                                 const struct command *c)
 {
@@ -309,6 +342,10 @@ static void change_note_cluster(struct change_note *note,
             change_note(note, ACL_ALTER, ACL_TOPIC, c->set_lineup.topic,
                         STR_LIT("change the serializers"));
         }
+        break;
+    case COMMAND_CHANGE_REGISTRY:
+        change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
+                    change_registry_text(&note->arena, &c->change_registry));
         break;
     case COMMAND_REASSIGN:
         change_note_moves(note, &c->reassign);

@@ -3,7 +3,7 @@
  * 1. Lock the backup, and check that it is of this cluster.
  * 2. List the partitions, each with the files that earlier runs have copied.
  * 3. Check these files.
- * 4. Copy the new batches (backup_copy.c).
+ * 4. Copy the new batches (backup_copy.c) and schemas (backup_registry.c).
  * 5. Commit; or, after a failure, store the progress for the next run.
  *
  * meta.db is copied before step 2, so its offsets are older than the ends of
@@ -199,6 +199,7 @@ static enum err backup_list(struct backup *b, struct why *why)
     }
     err = backup_copy_key(b, state.auth->seal_id, why);
     b->run.meta_index = (int64_t)state.index;
+    b->registry_revision = registry_revision(state.registry);
     b->jobs = mem_zalloc((size_t)topics_partitions_count(&state.topics) *
                          sizeof(*b->jobs));
     topics = (struct topic **)mem_alloc((topics_count(&state.topics) + 1) *
@@ -300,6 +301,11 @@ static enum err backup_report_failed(struct backup *b, struct why *why)
                                                      : job->origin.problem);
         }
     }
+    if (count == 0) {
+        return why_set(why, ERR_TIMEOUT,
+                       "could not ask for the newest schemas: see `tidemark "
+                       "cluster status`");
+    }
     return why_set(why, ERR_TIMEOUT, "could not copy %zu partition%s%s", count,
                    count == 1 ? "" : "s",
                    b->options->is_partial
@@ -313,8 +319,9 @@ static enum err backup_finish(struct backup *b, enum err err,
     struct why cause;
 
     if (!err || (err == ERR_TIMEOUT && b->options->is_partial)) {
-        enum err failed = backup_commit(b, summary, why);
+        enum err failed = backup_update_registry(b, why);
 
+        failed = failed ? failed : backup_commit(b, summary, why);
         return failed || !err ? failed : backup_report_failed(b, why);
     }
     if (err == ERR_TIMEOUT) {

@@ -334,10 +334,14 @@ enum err backup_copy(struct backup *b, struct why *why)
     b->checkpoint_ms = b->advanced_ms + COPY_CHECKPOINT_MS;
     for (;;) {
         int64_t began_ms = client_now_ms();
+        bool was_done = copy_is_done(b);
         enum err err = copy_round(b, why);
 
-        if (err || copy_is_done(b)) {
+        if (err || (was_done && b->origin.has_state)) {
             return err;
+        }
+        if (!was_done && copy_is_done(b)) {
+            continue; /* the last round only reads the metadata */
         }
         if (client_stop) {
             return ERR_CANCELLED;

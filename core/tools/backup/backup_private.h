@@ -1,4 +1,4 @@
-/* backup_private.h - a run, shared by backup.c and backup_copy.c. */
+/* backup_private.h - a run, shared by the files backup*.c. */
 #ifndef BACKUP_BACKUP_PRIVATE_H
 #define BACKUP_BACKUP_PRIVATE_H
 
@@ -25,7 +25,8 @@ struct backup {
     struct origin origin;
     struct store store;
     struct manifest run;
-    struct backup_job *jobs; /* one for each partition of run */
+    struct backup_job *jobs;   /* one for each partition of run */
+    int64_t registry_revision; /* in the copy of meta.db */
     int64_t copied_bytes;
     int64_t expected_bytes;
     /* Monotonic times: */
@@ -36,8 +37,15 @@ struct backup {
 };
 
 /* Copies the partitions, round after round, until none is pending.
+ * Afterwards, the origin's state is younger than all copied records; after an
+ * error it may be missing.
  * Errors: ERR_TIMEOUT (some are still pending), ERR_CANCELLED, ERR_UNSUPPORTED,
  *         ERR_EXISTS (another cluster answers), ERR_FULL, ERR_DISK. */
 MUST_USE enum err backup_copy(struct backup *backup, struct why *why);
+
+/* Writes the origin's schema registry into the run's meta.db, if it is newer.
+ * Errors: ERR_UNSUPPORTED, ERR_FULL, ERR_DISK. */
+MUST_USE enum err backup_update_registry(struct backup *backup,
+                                         struct why *why);
 
 #endif

@@ -11,7 +11,6 @@
 
 enum {
     RECOVER_EPOCH_GAP = 1000,
-    RECOVER_PRODUCER_ID_GAP = 1000000000,
     RECOVER_PARTITIONS_MAX = 1000000, /* of a topic that is rebuilt */
 };
 
@@ -124,7 +123,7 @@ static enum err rewrite_producer_ids(struct rewrite *r)
 {
     int64_t *next = &r->state->producer_id_next;
 
-    *next = MAX(*next + RECOVER_PRODUCER_ID_GAP,
+    *next = MAX(*next + STATE_PRODUCER_ID_GAP,
                 MIN(r->input->now_ms, LANE_ID_FIRST / 4 * 3));
     return rewrite_apply(
         r, &(struct command){
@@ -132,6 +131,19 @@ static enum err rewrite_producer_ids(struct rewrite *r)
                .allocate_producer_ids = {.broker_id = r->input->node_id,
                                          .count = 1,
                                          .at_ms = r->input->now_ms}});
+}
+
+/* Also for an empty registry, because all its schemas may have been lost. Below
+ * its feature level, the later `migrate` skips the ids. */
+static enum err rewrite_schema_ids(struct rewrite *r)
+{
+    struct state_result result = {0};
+    struct state_step step = {
+        .state = r->state, .rows = r->rows, .result = &result};
+
+    return r->state->schema_version < REGISTRY_LEVEL
+               ? ERR_NONE
+               : state_skip_schema_ids(&step);
 }
 
 /* --- topics from folders --- */
@@ -699,6 +711,7 @@ enum err recover_core_apply(struct state *state,
     err = err ? err : rewrite_transactions(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);
+    err = err ? err : rewrite_schema_ids(&r);
     state_store_digest(state, rows);
     return err;
 }

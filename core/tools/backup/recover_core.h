@@ -5,7 +5,8 @@
  * this broker that ends once one of its replicas leads again.
  *
  * The old cluster may have gone on without this broker, and clients remember
- * what it told them. So leader epochs and producer ids jump far ahead. Pure. */
+ * what it told them. So leader epochs, producer ids and schema ids jump far
+ * ahead. Pure. */
 #ifndef BACKUP_RECOVER_CORE_H
 #define BACKUP_RECOVER_CORE_H
 
