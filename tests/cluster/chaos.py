@@ -17,6 +17,7 @@ import pytest
 import chaos_check
 import chaos_ledger
 import chaos_report
+import chaos_schemas
 import chaos_security
 import chaos_sum
 import chaos_topics
@@ -65,6 +66,7 @@ class Run:
         self.began = time.monotonic()
         self.chance = random.Random(seed)
         self.producers, self.pipelines, self.group = [], [], None
+        self.registrars = []
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
@@ -73,7 +75,8 @@ class Run:
         self.hangs = collections.Counter()  # of workers, by function
 
     def close(self):
-        for worker in (*self.witness.fetchers, *self.producers):
+        for worker in (*self.witness.fetchers, *self.producers,
+                       *self.registrars):
             worker.ended.set()
         for producer in self.producers:
             producer.client.kill()
@@ -89,7 +92,8 @@ class Run:
         for node in self.faults.unharmed():
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
-        for worker in (*self.witness.fetchers, *self.producers):
+        for worker in (*self.witness.fetchers, *self.producers,
+                       *self.registrars):
             if worker.error:
                 raise worker.error
         for worker in self.faults.workers:
@@ -123,6 +127,7 @@ class Run:
         chaos_security.add_user(self.cluster)
         self.producers += start_producers(self.cluster, self.chance)
         self.pipelines += start_pipelines(self.cluster)
+        self.registrars += map(chaos_schemas.Registrar, self.cluster)
         self.group = ReadingGroup(self.cluster)
         self.faults.workers += [w for p in (*self.pipelines, self.group)
                                 for w in p.workers]
@@ -365,6 +370,7 @@ class Run:
         for producer in self.producers:
             producer.finish()
             producer.client.finish(PATIENCE_S)
+        schemas = chaos_schemas.check(self.cluster, self.registrars)
         self.say("clean after " + ", ".join(
             f"{count} x {name}" for name, count in
             sorted(self.faults.counts.items())))
@@ -376,6 +382,7 @@ class Run:
         self.say(self.group.summary())
         shown = sum(len(self.witness.seen[view]) for view in VIEW_PARTITIONS)
         self.say(f"the views showed {shown} records")
+        self.say(f"all brokers have the {schemas} registered schemas")
         self.say(f"{self.hangs.total()} watchdog exits" + "".join(
             f", {count} in {name}" for name, count in self.hangs.items()))
 

@@ -17,6 +17,7 @@ import test_recover
 import test_secret
 import test_wal
 from node import PROGRAM
+from registries import AdminRegistry, record
 from sifting import write_plugins
 from test_commands import rows, status
 from test_consumer_protocol import group_on, wait_committed, with_plugin
@@ -298,6 +299,21 @@ def test_a_view_waits_for_the_last_released_broker(new_cluster):
     assert values(cluster, "german") == [sent[1]]
     assert run(RELEASED, late, "consume", "german", "--to", "end") == (
         sent[1].decode() + "\n")
+
+
+@only_if(OLD < 9)
+def test_schemas_wait_for_the_last_released_broker(new_cluster):
+    cluster = new_cluster()
+    late = cluster[3]
+    late.program = RELEASED
+    registry = AdminRegistry(cluster.start()[1].data)
+    assert "feature level 9" in registry.register("s", record(), code=50001)
+    assert registry.get("/subjects") == []
+
+    Rolling(cluster).restart(late, PROGRAM)
+    until("the level rises", lambda: stored_levels(cluster) == {NEW})
+    assert registry.register("s", record()) == 1
+    assert AdminRegistry(late.data).get("/schemas/ids/1/schema") == record()
 
 
 @pytest.mark.parametrize(("sender", "receiver"), [

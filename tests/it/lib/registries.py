@@ -6,7 +6,7 @@ import re
 import struct
 from urllib.parse import quote
 
-from serving import serving
+import calls
 
 LISTENER = {"listeners.2.name": "REGISTRY", "listeners.2.bind": "127.0.0.1:0",
             "listeners.2.http": "true", "listeners.2.registry": "true"}
@@ -78,6 +78,24 @@ class Registry:
 @contextlib.contextmanager
 def serving_registry(path, plugins=None, **settings):
     """As serving(), with the member `registry`."""
+    from serving import serving  # tests/cluster lacks its conftest.py
+
     with serving(path, plugins or {}, **LISTENER, **settings) as one:
         one.registry = Registry(one.broker.log)
         yield one
+
+
+class AdminRegistry(Registry):
+    """The same through admin.sock, for a broker without that listener."""
+
+    def __init__(self, data):
+        super().__init__(None)
+        self.data = data
+
+    def request(self, method, target, content=None, headers=None):
+        rows = calls.ask(f"{self.data}/admin.sock", {
+            "verb": "registry.request", "method": method, "target": target,
+            **({} if content is None else {"body": json.dumps(content)})})
+        if not rows or "status" not in rows[0]:
+            raise ConnectionError(rows)  # the broker starts or stops
+        return rows[0]["status"], rows[0]["body"].encode()

@@ -1,4 +1,4 @@
-/* The commands of security, and their tables. */
+/* The commands of security and of the schema registry, and their tables. */
 #include "metadata/model/auth_change_core.h"
 #include "metadata/model/seal_key.h"
 #include "lib/fixture.h"
@@ -193,6 +193,45 @@ static void a_refused_batch_leaves_no_trace(void **state)
     assert_int_equal(auth_digest(w->state.auth), 0);
 }
 
+static void the_registry_is_loaded_unless_it_was_edited(void **state)
+{
+    static const char *const edits[] = {
+        "delete from schema_registry",
+        "delete from schema_ids where id = 2",
+        "update schema_ids set type = 'XML'",
+        "update schemas set text = 'other'",
+        "update schema_versions set deleted = 0",
+        "update subjects set mode = 'IMPORT'"};
+    struct command_change_registry_schema schemas[] = {
+        {.id = 1,
+         .type = REGISTRY_PROTOBUF,
+         .fingerprint = STR_LIT("a"),
+         .text = STR_LIT(""),
+         .references = STR_LIT("[]"),
+         .form = STR_LIT("\0\xff")},
+        {.id = 2, .fingerprint = STR_LIT("deleted")}};
+    struct command_change_registry_version version = {.subject = STR_LIT("007"),
+                                                      .number = 1,
+                                                      .schema_id = 1,
+                                                      .is_deleted = true};
+    struct command_change_registry_subject subject = {.name = STR_LIT("007")};
+    struct command command = {.type = COMMAND_CHANGE_REGISTRY,
+                              .change_registry = {.last_id = 9,
+                                                  .schemas = schemas,
+                                                  .schemas_count = 2,
+                                                  .versions = &version,
+                                                  .versions_count = 1,
+                                                  .subjects = &subject,
+                                                  .subjects_count = 1}};
+
+    assert_int_equal(apply(*state, command), ERR_NONE);
+    assert_int_equal(apply(*state, command), ERR_BUSY);
+    assert_int_equal(reload(*state, ""), ERR_NONE);
+    for (size_t i = 0; i < ARRAY_COUNT(edits); i++) {
+        assert_int_equal(reload(*state, edits[i]), ERR_DAMAGED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +241,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_refused_batch_leaves_no_trace, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            the_registry_is_loaded_unless_it_was_edited, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
