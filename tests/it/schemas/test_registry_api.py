@@ -75,7 +75,7 @@ def test_no_thread_runs_before_the_first_request(fresh):
     assert "registry" in threads()
 
 
-@pytest.mark.parametrize(("method", "target", "content", "code"), [
+@pytest.mark.parametrize("method,target,content,code", [
     ("GET", "/associations/resources/-/t", None, 404),
     ("PUT", "/subjects", {}, 405),
     ("GET", "/subjects/missing/versions", None, 40401),
@@ -116,7 +116,7 @@ def test_each_error_has_its_code(api, method, target, content, code):
     api.get("/subjects/x/versions", 40401)
 
 
-@pytest.mark.parametrize(("level", "accepted"), [
+@pytest.mark.parametrize("level,accepted", [
     ("NONE", "abcde"), ("BACKWARD", "acd"), ("FORWARD", "bcd"), ("FULL", "cd"),
     ("BACKWARD_TRANSITIVE", "ad"), ("FORWARD_TRANSITIVE", "bd"),
     ("FULL_TRANSITIVE", "d")])
