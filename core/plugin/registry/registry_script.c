@@ -67,7 +67,7 @@ static enum err script_load(struct registry_script *script, struct why *why)
     script->vm.host = &script->host;
     script->host.plugin = "registry";
     script->host.spellings.is_off = true;
-    script->host.out_bytes_max = SCRIPT_ANSWER_BYTES;
+    script->host.bytes_max = SCRIPT_ANSWER_BYTES;
     return err ? err : vm_run(&script->vm, script_make_globals, script, why);
 }
 

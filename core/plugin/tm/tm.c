@@ -12,6 +12,11 @@ struct tm_host *tm_host_of(lua_State *lua)
     return vm_of(lua)->host;
 }
 
+size_t tm_bytes_max(lua_State *lua)
+{
+    return MAX(tm_host_of(lua)->bytes_max, (size_t)TM_BYTES_MAX);
+}
+
 void tm_host_trim(struct tm_host *host)
 {
     spelling_end_call(&host->spellings);
@@ -48,7 +53,7 @@ void tm_out_begin(lua_State *lua)
 char *tm_out_room(lua_State *lua, size_t bytes)
 {
     struct tm_out *out = &tm_host_of(lua)->out;
-    size_t limit = MAX(tm_host_of(lua)->out_bytes_max, (size_t)TM_BYTES_MAX);
+    size_t limit = tm_bytes_max(lua);
 
     if (bytes > limit - out->bytes) {
         luaL_error(lua, "the result has more than %d bytes", (int)limit);

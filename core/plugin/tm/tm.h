@@ -91,7 +91,7 @@ struct tm_host {
     size_t warned_count;
     bool has_made_verdict; /* for the current record */
     struct tm_out out;     /* kept here, so that an error does not lose it */
-    size_t out_bytes_max;  /* 0: TM_BYTES_MAX */
+    size_t bytes_max;      /* raises TM_BYTES_MAX, for built-in scripts */
     struct arena scratch;
     struct spellings spellings;
     /* For the current record, the script has read JSON behind a registry's
@@ -101,6 +101,8 @@ struct tm_host {
 };
 
 struct tm_host *tm_host_of(lua_State *lua);
+/* The limit for JSON input, and for the output. */
+size_t tm_bytes_max(lua_State *lua);
 /* Gives memory back that a rare call needed. */
 void tm_host_trim(struct tm_host *host);
 void tm_host_fini(struct tm_host *host);

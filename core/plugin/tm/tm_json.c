@@ -17,7 +17,8 @@ struct str tm_json_check(lua_State *lua)
 {
     struct str text = tm_check_str(lua, 1);
 
-    luaL_argcheck(lua, text.len <= TM_BYTES_MAX, 1, "more than 1 MiB of JSON");
+    luaL_argcheck(lua, text.len <= tm_bytes_max(lua), 1,
+                  "more than 1 MiB of JSON");
     return text;
 }
 
