@@ -14,33 +14,33 @@ local avro = { problems = require("lib.avro_resolve") }
 ---The JSON for plugin/format. It defines each name at its first use, and has only the attributes that decoding needs.
 ---@param of avro.Type
 ---@param space string the enclosing namespace, with a final dot
----@param defined table<string, boolean>
+---@param run { defined: table<string, boolean>, line_of: registry.LineOf }
 ---@param depth integer
 ---@return string|table
-local function form_of(of, space, defined, depth)
+local function form_of(of, space, run, depth)
     local json, name = of.json, of.name
-    if depth > DEPTH_MAX then
-        errors.invalid(nil, "the types nest more than %d levels deep: flatten the schema", DEPTH_MAX)
-    elseif name then
+    if name then
         local own = name:sub(1, -#of.short - 1)
         name, space = own == space and of.short or own == "" and "." .. name or name, own
-        if defined[of.name] then
+        if run.defined[of.name] then
             return name
         end
-        defined[of.name] = true
+        run.defined[of.name] = true
     end
     if not json then
         return of.kind
+    elseif depth == DEPTH_MAX and (of.item or of.fields or of.branches) then
+        errors.invalid(run.line_of(json), "the types nest more than %d levels deep: flatten the schema", DEPTH_MAX)
     end
     local list = tm.json.array()
     for i, member in ipairs(of.fields or of.branches or {}) do
-        local inner = form_of(member.type or member, space, defined, depth + 1)
+        local inner = form_of(member.type or member, space, run, depth + 1)
         list[i] = of.fields and { name = member.json.name, type = inner } or inner
     end
     return of.branches and list or {
         type = of.kind, name = name, fields = of.fields and list,
         symbols = of.kind == "enum" and json.symbols or nil, size = of.kind == "fixed" and json.size or nil,
-        [of.kind == "map" and "values" or "items"] = of.item and form_of(of.item, space, defined, depth + 1),
+        [of.kind == "map" and "values" or "items"] = of.item and form_of(of.item, space, run, depth + 1),
         logicalType = (of.scale or json.logicalType == "uuid") and json.logicalType or nil,
         scale = of.scale, precision = of.scale and json.precision,
     }
@@ -61,8 +61,9 @@ function avro.parse(text, imports)
             named[name] = old
         end
     end
-    local root, identity = parse(text, named)
-    return { root = root, named = named, identity = identity, form = json_text.canonical(form_of(root, "", {}, 1)) }
+    local root, identity, line_of = parse(text, named)
+    local form = form_of(root, "", { defined = {}, line_of = line_of }, 1)
+    return { root = root, named = named, identity = identity, form = json_text.canonical(form) }
 end
 
 return avro

@@ -209,7 +209,7 @@ end
 
 ---@param text string
 ---@param named table<string, avro.Type> has the imported types, and gets those of the text
----@return avro.Type root, string identity
+---@return avro.Type root, string identity, registry.LineOf line_of
 return function(text, named)
     local json, line_of = json_text.parse(text)
     local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }
@@ -224,5 +224,5 @@ return function(text, named)
             'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
             default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
     end
-    return root, json_text.canonical(top[1])
+    return root, json_text.canonical(top[1]), line_of
 end
