@@ -219,8 +219,8 @@ def test_a_default_in_nested_unions_is_checked_once(registry):
 def test_a_schema_of_nearly_1_mib_is_compared(registry):
     def wide(last):
         fields = {f"field{i}": (["null", "string"], None) for i in range(100)}
-        for_all = {f"r{i}": record(f"R{i}", **fields) for i in range(30)}
-        return json.dumps(record(**for_all, last=last), indent=6)
+        records = {f"r{i}": record(f"R{i}", **fields) for i in range(30)}
+        return json.dumps(record(**records, last=last), indent=5)
 
     assert 2**19 < len(wide("int")) < 2**20
     subject = refer(registry, wide("long"))["subject"]
