@@ -30,6 +30,8 @@ node = {
 -- listeners = {
 --   { name = "LAN", bind = "0.0.0.0:9092", advertise = "broker1.example:9092",
 --     tls = "auto", sasl = true },
+--   -- The schema registry. See core/docs/schemas.md.
+--   { name = "REGISTRY", bind = "127.0.0.1:8081", http = true, registry = true },
 -- }
 
 -- Who may do what. `tidemark plan` and `tidemark apply` work as for topics, but

@@ -1,7 +1,7 @@
 /* http_request.c - fuzzes what a server of pages makes of bytes: where a header
  * ends, whatever pieces it comes in, and what it asks for.
  *
- * The first byte is the size of the pieces. */
+ * The first byte is the size of the pieces. An odd one allows all methods. */
 #include "io/http/http_request.h"
 
 #include "base/must.h"
@@ -15,6 +15,7 @@ static size_t read_one(struct str text, size_t piece)
 {
     struct http_request request = {.path = STR_NULL};
     struct why why = {""};
+    bool takes_all = piece % 2 == 0;
     size_t come = 0;
     size_t end = 0;
     int status;
@@ -32,13 +33,22 @@ static size_t read_one(struct str text, size_t piece)
     must(end <= come);
     status = http_request_read(
         str_sub(text.ptr, end),
-        &(struct http_rules){.own_host = "broker1.example"}, &request, &why);
+        &(struct http_rules){.own_host = "broker1.example",
+                             .takes_post = takes_all,
+                             .takes_put_and_delete = takes_all},
+        &request, &why);
     if (status == 200) {
         must(request.path.len > 0 && request.path.ptr[0] == '/');
         must(request.path.ptr > text.ptr &&
-             request.path.ptr + request.path.len < text.ptr + end);
+             request.target.ptr + request.target.len < text.ptr + end);
+        must(request.target.ptr == request.path.ptr &&
+             request.target.len >= request.path.len);
+        must(request.content_bytes == 0 ||
+             (takes_all && !request.is_head &&
+              strcmp(request.method, "GET") != 0));
     } else {
-        must(status == 400 || status == 403 || status == 405);
+        must(status == 400 || status == 403 || status == 405 ||
+             (takes_all && status == 411));
         must(why.text[0] != '\0');
     }
     return end;

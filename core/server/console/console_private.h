@@ -3,7 +3,7 @@
 #define CONSOLE_CONSOLE_PRIVATE_H
 
 #include "base/trace.h"
-#include "server/console/console.h"
+#include "server/console/password.h"
 #include "server/console/logins_core.h"
 #include "server/console/browser_core.h"
 #include "security/sasl/checks.h"
@@ -87,28 +87,7 @@ struct principal login_principal(const struct login *login, const char *peer);
 
 /* password.c */
 
-struct password_result {
-    int status;          /* 200, 401, 429 or 503 */
-    const char *refusal; /* for the client */
-    struct str name;     /* "User:alice" */
-    struct password_id password;
-};
-
-/* Checks a password as SASL PLAIN does, and delays a failure. The texts are
- * copied. done: perhaps at once; it answers conn. */
-void password_check(struct console *console, const struct http_conn *conn,
-                    struct str user, struct str password,
-                    void (*done)(void *arg,
-                                 const struct password_result *result),
-                    void *arg);
 /* Makes all checks end soon. */
 void password_hurry(struct console *console);
-
-/* login_audit.c */
-
-/* Tells the audit log, the metrics and the broker's log of a login.
- * reason: NULL for a success. */
-void login_audit(struct console *console, const char *peer, struct str name,
-                 bool is_link, const char *reason);
 
 #endif

@@ -1,6 +1,4 @@
-/* login_audit.c - the one place where a login at the console is counted and
- * logged.
- */
+/* login_audit.c - the one place where a login by HTTP is counted and logged. */
 #include "server/console/console_private.h"
 
 #include "security/audit/audit.h"
@@ -8,24 +6,23 @@
 
 enum { FAILURE_LINES_A_SECOND = 10, NAME_BYTES_SHOWN = 105 };
 
-void login_audit(struct console *console, const char *peer, struct str name,
-                 bool is_link, const char *reason)
+void login_audit(struct console *console, const char *service, const char *peer,
+                 struct str name, enum mechanism mechanism, const char *reason)
 {
-    const char *means =
-        is_link ? "link" : mechanism_login_name(MECHANISM_PLAIN);
+    bool is_link = mechanism == MECHANISM_COUNT;
+    const char *means = is_link ? "link" : mechanism_login_name(mechanism);
 
     if (reason != NULL) {
         name.len = MIN(name.len, (size_t)NAME_BYTES_SHOWN);
         trace_gated(&console->failures, env_now_ms(console->env),
                     FAILURE_LINES_A_SECOND,
-                    "login%s%.*s at the console from %s failed (%s): %s",
+                    "login%s%.*s at the %s from %s failed (%s): %s",
                     name.len > 0 ? " of " : "", (int)name.len,
-                    name.len > 0 ? name.ptr : "", peer, means, reason);
+                    name.len > 0 ? name.ptr : "", service, peer, means, reason);
     }
     if (!is_link) {
-        counter_add(reason == NULL
-                        ? &console->counts->logins[MECHANISM_PLAIN]
-                        : &console->counts->failed_logins[MECHANISM_PLAIN],
+        counter_add(reason == NULL ? &console->counts->logins[mechanism]
+                                   : &console->counts->failed_logins[mechanism],
                     1);
     }
     audit_record(controller_audit(console->verbs->controller),
@@ -33,7 +30,7 @@ void login_audit(struct console *console, const char *peer, struct str name,
                      .kind = reason == NULL ? AUDIT_LOGIN : AUDIT_LOGIN_FAILED,
                      .principal = name,
                      .address = str_of(peer),
-                     .client_id = STR_LIT("console"),
+                     .client_id = str_of(service),
                      .request = str_of(means),
                      .reason = str_of(reason)});
 }

@@ -112,7 +112,8 @@ static void login_grant(struct login_request *r, struct login model)
     model.site = r->site;
     model.ends_ms = env_now_ms(console->env) + LOGIN_MS;
     login = login_add(console, &console->logins, model);
-    login_audit(console, r->peer, login->name, login->is_link, NULL);
+    login_audit(console, "console", r->peer, login->name,
+                login->is_link ? MECHANISM_COUNT : MECHANISM_PLAIN, NULL);
     snprintf(cookie, sizeof(cookie), LOGIN_COOKIE, r->cookie_name,
              login->cookie, LOGIN_MS / 1000, r->is_https ? "; Secure" : "");
     login_send(r->site, login, r->conn, cookie);
@@ -133,7 +134,7 @@ static void login_by_token(struct login_request *r, struct str token)
         logins_find(&console->links, r->site, token, env_now_ms(console->env));
 
     if (link == NULL) {
-        login_audit(console, r->peer, STR_NULL, true,
+        login_audit(console, "console", r->peer, STR_NULL, MECHANISM_COUNT,
                     "the link is unknown, used or expired");
         login_refuse(r, 401,
                      "this link was used already or has expired: run `tidemark "
@@ -174,8 +175,8 @@ static void login_read(void *arg, struct str content)
     if (token.len > 0) {
         login_by_token(r, token);
     } else if (user.len > 0 && password.len > 0) {
-        password_check(r->site->console, r->conn, user, password, login_checked,
-                       r);
+        password_check(r->site->console, "console", r->conn, user, password,
+                       login_checked, r);
     } else {
         login_refuse(r, 400,
                      "a login needs a JSON object with \"token\", or with "

@@ -98,7 +98,8 @@ void monitoring_answer(struct site *site, struct http_conn *conn,
         r->console = console;
         r->conn = conn;
         http_conn_print_peer(conn, r->peer);
-        password_check(console, conn, user, password, monitoring_checked, r);
+        password_check(console, "console", conn, user, password,
+                       monitoring_checked, r);
     }
     arena_reset(&arena);
 }

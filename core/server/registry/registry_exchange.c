@@ -17,9 +17,7 @@ enum {
 
 struct registry_exchange {
     struct registry_call call;
-    struct registry_site *site;
-    struct http_conn *conn;
-    char peer[PEERS_TEXT_BYTES];
+    struct registry_login login;
     struct principal principal;
     size_t held_bytes;
     struct arena arena;
@@ -48,9 +46,9 @@ void registry_exchange_refuse(struct http_conn *conn, int status,
  * connection. */
 static struct http_conn *exchange_free(struct registry_exchange *exchange)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_conn *conn = exchange->login.conn;
 
-    exchange->site->http->held_bytes -= exchange->held_bytes;
+    exchange->login.site->http->held_bytes -= exchange->held_bytes;
     arena_reset(&exchange->arena);
     mem_free(exchange);
     return conn;
@@ -74,18 +72,13 @@ static void exchange_done(struct registry_call *call,
         container_of(call, struct registry_exchange, call);
 
     if (answer->body.len > HTTP_SERVER_SMALL_CONTENT_BYTES &&
-        http_server_unsent_bytes(exchange->site->server) > HELD_BYTES_MAX) {
+        http_server_unsent_bytes(exchange->login.site->server) >
+            HELD_BYTES_MAX) {
         exchange_fail(exchange, 503, EXCHANGE_BUSY);
     } else {
         http_conn_answer(exchange_free(exchange), answer->status, EXCHANGE_TYPE,
                          answer->body);
     }
-}
-
-static enum auth_mode exchange_mode(const struct registry_exchange *exchange)
-{
-    return authorizer_mode(
-        controller_state(exchange->site->http->parts->controller)->auth);
 }
 
 static bool exchange_allows(struct registry_call *call,
@@ -95,8 +88,9 @@ static bool exchange_allows(struct registry_call *call,
     const struct registry_exchange *exchange =
         container_of(call, struct registry_exchange, call);
     struct registry_caller caller = {
-        exchange->site->http->parts->controller, &exchange->principal,
-        str_of(exchange->peer), exchange_mode(exchange)};
+        exchange->login.site->http->parts->controller, &exchange->principal,
+        str_of(exchange->login.peer),
+        registry_login_mode(exchange->login.site)};
 
     return registry_rights_allow(&caller, right, subject, why);
 }
@@ -104,7 +98,7 @@ static bool exchange_allows(struct registry_call *call,
 static void exchange_call(void *arg, struct str content)
 {
     struct registry_exchange *exchange = arg;
-    struct registry_http *http = exchange->site->http;
+    struct registry_http *http = exchange->login.site->http;
     struct registry_call *call = &exchange->call;
     bool is_large = content.len > HTTP_SERVER_SMALL_CONTENT_BYTES;
 
@@ -121,29 +115,26 @@ static void exchange_call(void *arg, struct str content)
     }
     call->by = (struct author){.principal = exchange->principal.name,
                                .client_id = STR_LIT("registry"),
-                               .address = str_of(exchange->peer)};
+                               .address = str_of(exchange->login.peer)};
     call->allows = exchange_allows;
     call->done = exchange_done;
     registry_call_start(http->parts->registry, call);
 }
 
-static void exchange_read(struct registry_exchange *exchange)
+static void exchange_logged_in(struct registry_login *login,
+                               const struct principal *principal, int status,
+                               const char *refusal)
 {
-    if (!http_conn_read_content(exchange->conn, exchange_call, exchange)) {
-        exchange_fail(exchange, 503, EXCHANGE_BUSY);
+    struct registry_exchange *exchange =
+        container_of(login, struct registry_exchange, login);
+
+    if (status != 200) {
+        exchange_fail(exchange, status, refusal);
+        return;
     }
-}
-
-static void exchange_log_in(struct registry_exchange *exchange)
-{
-    const struct settings_listener *listener = exchange->site->listener;
-
-    exchange->principal = principal_anonymous(str_of(exchange->peer));
-    if ((listener->loopback || listener->allow_insecure) &&
-        exchange_mode(exchange) != AUTH_MODE_ENFORCE) {
-        exchange_read(exchange);
-    } else {
-        exchange_fail(exchange, 401, "the schema registry needs a login");
+    exchange->principal = principal_copy(principal, &exchange->arena);
+    if (!http_conn_read_content(login->conn, exchange_call, exchange)) {
+        exchange_fail(exchange, 503, EXCHANGE_BUSY);
     }
 }
 
@@ -193,11 +184,10 @@ void registry_exchange_start(void *site, struct http_conn *conn,
         return;
     }
     exchange = MEM_NEW(struct registry_exchange);
-    exchange->site = site;
-    exchange->conn = conn;
+    exchange->login = (struct registry_login){
+        .site = site, .conn = conn, .done = exchange_logged_in};
     exchange->call.request = (struct registry_request){
         .method = str_of(request->is_head ? "GET" : request->method),
         .target = arena_str(&exchange->arena, request->target)};
-    http_conn_print_peer(conn, exchange->peer);
-    exchange_log_in(exchange);
+    registry_login_start(&exchange->login, request);
 }

@@ -15,6 +15,7 @@ struct registry_http *registry_http_open(struct loop *loop,
     http->connections_max =
         (uint32_t)MIN(descriptors, (uint64_t)CONNECTIONS_MAX);
     list_init(&http->sites);
+    list_init(&http->logins_by_age);
     return http;
 }
 
@@ -45,6 +46,7 @@ enum err registry_http_listen(struct registry_http *http,
     }
     site->http = http;
     site->listener = listener;
+    site->tls = tls;
     site->port = *bound_port;
     list_push(&http->sites, &site->node);
     http_server_start(site->server);
@@ -79,6 +81,8 @@ static void registry_http_closed(void *arg)
     {
         mem_free(container_of(node, struct registry_site, node));
     }
+    registry_login_trim(http, 0);
+    map_fini(&http->logins);
     http->done(http->done_arg);
     mem_free(http);
 }

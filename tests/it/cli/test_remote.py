@@ -20,13 +20,15 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
-            "sql.require", "transaction.list", "transaction.abort"}
+            "registry.request", "sql.require", "transaction.list",
+            "transaction.abort"}
 SUPERUSER = {"log.files", "log.render", "log.aborted", "backup.partitions",
              "backup.read", "backup.key", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
          "transactional_id": "hidden", "serial": 1,
          "topics": ["hidden"], "delete": True,
+         "method": "PUT", "target": "/mode", "body": '{"mode":"READONLY"}',
          "query": "select * from records where topic = 'hidden'",
          "groups": [{"group": "hidden", "topics": [
              {"topic": "hidden", "offsets": [[0, 1, 0]]}]}]}
@@ -118,7 +120,7 @@ def assert_all_denied(secure):
                 assert lines[-1] == {"done": True}
                 assert "hidden" not in json.dumps(lines)
                 assert BOSS not in json.dumps(lines)
-            elif name == "sql":  # a job answers with its own rows
+            elif name in ("sql", "registry.request"):  # the denial is a row
                 assert "access denied" in json.dumps(lines), lines
             else:
                 assert is_denied(lines), (name, lines)

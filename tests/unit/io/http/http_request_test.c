@@ -118,6 +118,51 @@ static void bodies_and_other_methods_are_refused(void **state)
 #undef FIELDS
 }
 
+static int read_as_rest(const char *header, struct http_request *out)
+{
+    struct http_rules rules = {.takes_post = true,
+                               .takes_put_and_delete = true};
+    struct why why;
+
+    return http_request_read(str_of(header), &rules, out, &why);
+}
+
+#define REST(start, fields) start " HTTP/1.1\nHost: localhost\n" fields "\n"
+
+static void put_needs_a_length_and_delete_does_not(void **state)
+{
+    struct http_request request;
+    struct why why;
+
+    assert_int_equal(read_as_rest(REST("PUT /", ""), &request), 411);
+    assert_int_equal(read_as_rest(REST("PATCH /", ""), &request), 405);
+    assert_int_equal(
+        read_as_rest(REST("DELETE /", "Transfer-Encoding: chunked\n"),
+                     &request),
+        411);
+    assert_int_equal(read_as_rest(REST("DELETE /a%2Fb?c=d", ""), &request),
+                     200);
+    assert_string_equal(request.method, "DELETE");
+    assert_true(str_eq(request.target, STR_LIT("/a%2Fb?c=d")));
+    assert_int_equal(http_request_read(STR_LIT(REST("DELETE /", "")),
+                                       &(struct http_rules){.takes_post = true},
+                                       &request, &why),
+                     405);
+}
+
+static void only_http_1_1_can_expect_continue(void **state)
+{
+#define FIELDS "Content-Length: 7\nexpect: 100-Continue \n"
+    struct http_request request;
+
+    assert_int_equal(read_as_rest(REST("PUT /", FIELDS), &request), 200);
+    assert_true(request.expects_continue && request.content_bytes == 7);
+    assert_int_equal(read_as_rest("PUT / HTTP/1.0\n" FIELDS "\n", &request),
+                     200);
+    assert_false(request.expects_continue);
+#undef FIELDS
+}
+
 static void what_is_not_http_is_refused(void **state)
 {
     READ(NULL, {"\r\n\r\n", 400, "broken"},
@@ -154,6 +199,8 @@ int main(void)
         cmocka_unit_test(the_connection_stays_unless_the_client_ends_it),
         cmocka_unit_test(names_of_strangers_are_refused),
         cmocka_unit_test(bodies_and_other_methods_are_refused),
+        cmocka_unit_test(put_needs_a_length_and_delete_does_not),
+        cmocka_unit_test(only_http_1_1_can_expect_continue),
         cmocka_unit_test(what_is_not_http_is_refused),
         cmocka_unit_test(the_header_ends_with_an_empty_line),
     };
