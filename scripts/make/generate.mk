@@ -27,8 +27,17 @@ build/gen/plugin/host/shipped.c: scripts/gen/embed.lua \
     $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
 	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/host/plugin_shipped.h $@ $(filter-out $<,$^)
 
+# The files that a Protobuf schema can import without a reference, less their comments.
+PROTO_INCLUDE ?= /usr/include
+PROTOS := $(patsubst %,google/protobuf/%.proto,any api descriptor duration empty field_mask \
+    source_context struct timestamp type wrappers)
+$(PROTOS:%=build/gen/%): build/gen/%: $(wildcard $(PROTOS:%=$(PROTO_INCLUDE)/%))
+	@test -f $(PROTO_INCLUDE)/$* || { echo "$(PROTO_INCLUDE)/$* is missing:" \
+	    "run make deps, which installs libprotobuf-dev, or set PROTO_INCLUDE" >&2; exit 1; }
+	@mkdir -p $(@D) && sed -E 's/^ +//; /^(\/\/|$$)/d' $(PROTO_INCLUDE)/$* > $@
+
 GEN_plugin/registry := build/gen/plugin/registry/texts.c
-build/gen/plugin/registry/texts.c: scripts/gen/embed.lua $(wildcard /usr/include/google/protobuf/*.proto) \
+build/gen/plugin/registry/texts.c: scripts/gen/embed.lua $(PROTOS:%=build/gen/%) \
     $(filter-out %.d.lua,$(wildcard core/plugin/registry/lib/*.lua))
 	@mkdir -p $(@D) && $(LUA) $< --paths registry_store_texts plugin/registry/registry_store.h $@ $(filter-out $<,$^)
 

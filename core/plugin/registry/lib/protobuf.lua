@@ -132,7 +132,7 @@ local function write_form(schema)
     for i = #used, 1, -1 do
         files[#files + 1] = descriptor.write("file", { name = used[i].name }) .. used[i].schema.bytes
     end
-    return descriptor.write("set", { file = files })
+    return (descriptor.write("set", { file = files }))
 end
 
 ---@param text string
@@ -150,7 +150,7 @@ function protobuf.parse(text, references)
     end
     link(schema, open)
     check(schema)
-    schema.identity, schema.bytes = descriptor.write("file", file, true), descriptor.write("file", file)
+    schema.bytes, schema.identity = descriptor.write("file", file)
     schema.form = write_form(schema)
     return schema
 end

@@ -135,6 +135,7 @@ end
 ---@param syntax string?
 local function check_field(scope, field, syntax)
     local target = field.target
+    local is_entry = option(target, "map_entry")
     local is_own = target and target.full_name == scope.full_name .. "." .. target.name
     local of_proto2 = field.label == "required" and "`required`" or field.default_value and "a default"
         or field.type == "group" and "a group" or target and target.is_proto2 and "an enum of proto2"
@@ -142,7 +143,7 @@ local function check_field(scope, field, syntax)
         refuse(scope, field, "uses %s, which proto3 forbids: remove that, or use proto2", of_proto2)
     elseif field.type == "group" and not syntax and not (target and is_own and target.name:lower() == field.name) then
         refuse(scope, field, "is a group, but its type is not its own: use a message")
-    elseif option(target, "map_entry") and not (is_own and field.label == "repeated" and field.type == "message") then
+    elseif is_entry and not (is_own and field.label == "repeated" and field.type == "message") then
         refuse(scope, field, "uses the entry of a map as its type: write map<KEY, VALUE>")
     elseif option(field, "packed") and (field.label ~= "repeated" or field.type and not model.is_numeric(field)) then
         refuse(scope, field, "is not a list of numbers: remove `packed`")

@@ -10,6 +10,7 @@ local byte, char = string.byte, string.char
 
 local VARINT, FIXED64, LENGTH, FIXED32 = 0, 1, 2, 5
 local IS_VARINT = { int = true, bool = true, enum = true }
+local BITS = { [false] = 0, [true] = 1 }
 
 ---@param at integer
 local function damaged(at)
@@ -114,62 +115,56 @@ local function varint(value)
     return SMALL_VARINTS[value] or char(value & 127 | 128) .. varint(value >> 7)
 end
 
----@param messages protobuf.Node[]
----@return protobuf.Node[]
-local function with_entries_last(messages)
-    local sorted, entries = {}, {}
-    for _, message in ipairs(messages) do
-        table.insert(model.option(message, "map_entry") and entries or sorted, message)
-    end
-    table.sort(entries, function(a, b) return a.name < b.name end)
-    for _, entry in ipairs(entries) do
-        sorted[#sorted + 1] = entry
-    end
-    return sorted
-end
-
+---Returns a member's entry in the descriptor, and in the identity.
 ---@param member protobuf.Member
 ---@param value any
----@param is_identity boolean?
----@return string
-local function write_entry(member, value, is_identity)
-    local of = member.type
-    if of == "enum" then
-        -- Text cannot tell which of the two an undefined type is.
-        if is_identity and (value == "message" or value == "enum") then
-            return ""
-        end
-        value = member.values[value]
-    elseif of == "bool" then
-        value = value and 1 or 0
-    elseif of ~= "int" then
-        local bytes = of == "string" and value or descriptor.write(of, value, is_identity)
-        return (of == "string" or bytes ~= "") and varint(member.number << 3 | LENGTH) .. varint(#bytes) .. bytes or ""
+---@return string, string
+local function write_entry(member, value)
+    local of, key = member.type, member.number << 3
+    if IS_VARINT[of] then
+        local entry = varint(key) .. varint(of == "enum" and member.values[value] or BITS[value] or value)
+        -- Text cannot tell whether an undefined type is a message or an enum.
+        return entry, (value == "message" or value == "enum") and "" or entry
     end
-    return varint(member.number << 3) .. varint(value)
+    local tag, bytes, identity = varint(key | LENGTH), value, value
+    if of ~= "string" then
+        bytes, identity = descriptor.write(of, value)
+    end
+    local entry = (of == "string" or bytes ~= "") and tag .. varint(#bytes) .. bytes or ""
+    return entry, identity == bytes and entry or tag .. varint(#identity) .. identity
 end
 
----Writes a descriptor without custom options, or else the node's identity, which has them and is not a descriptor.
+---As write_entry. The identity has the entries of maps at the end, in sorted order.
+---@param member protobuf.Member
+---@param list any[]
+---@return string, string
+local function write_list(member, list)
+    local entries, identities, of_maps = {}, {}, {}
+    for i, item in ipairs(list) do
+        local into = member.type == "message" and model.option(item, "map_entry") and of_maps or identities
+        entries[i], into[#into + 1] = write_entry(member, item)
+    end
+    table.sort(of_maps)
+    return table.concat(entries), table.concat(identities) .. table.concat(of_maps)
+end
+
 ---@param kind string
 ---@param node protobuf.Node
----@param is_identity boolean?
----@return string
-function descriptor.write(kind, node, is_identity)
-    local bytes, list = "", members[kind].list
+---@return string bytes a descriptor without custom options
+---@return string identity has the custom options, and is not a descriptor
+function descriptor.write(kind, node)
+    local bytes, identity, list = "", "", members[kind].list
     for i = 1, #list do
         local member = list[i]
         local value = node[member.name]
-        if value and member.is_list then
-            local entries = {}
-            for j, item in ipairs(is_identity and member.type == "message" and with_entries_last(value) or value) do
-                entries[j] = write_entry(member, item, is_identity)
-            end
-            bytes = bytes .. table.concat(entries)
-        elseif value ~= nil then
-            bytes = bytes .. write_entry(member, value, is_identity)
+        if value ~= nil then
+            local entry, part = (member.is_list and write_list or write_entry)(member, value)
+            local is_same = identity == bytes and part == entry
+            bytes = bytes .. entry
+            identity = is_same and bytes or identity .. part
         end
     end
-    return is_identity and node.custom and bytes .. "\0" .. table.concat(node.custom, "\0") or bytes
+    return bytes, node.custom and identity .. "\0" .. table.concat(node.custom, "\0") or identity
 end
 
 return descriptor

@@ -40,7 +40,7 @@ local function read_any(input)
             tokens.refuse(input, 'a "}" for this option', line)
         end
         depth = depth + (NESTING[input.token] or 0)
-        parts[#parts + 1] = tokens.is_string(input) and literals.quote(tokens.string(input)) or take(input)
+        parts[#parts + 1] = input.kind == "string" and literals.quote(tokens.string(input)) or take(input)
     until depth == 0
     return sign .. table.concat(parts, " ")
 end

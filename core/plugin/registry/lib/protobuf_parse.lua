@@ -51,10 +51,9 @@ end
 ---@param name string?
 ---@return protobuf.Node field
 local function read_type(input, label, number, name)
-    local field = { line = input.line, label = label or "optional", number = number, name = name }
-    local path = tokens.path(input)
-    field[(model.SCALARS[path] or path == "group") and "type" or "type_name"] = path
-    return field
+    local line, path = input.line, tokens.path(input)
+    local member = (model.SCALARS[path] or path == "group") and "type" or "type_name"
+    return { line = line, label = label or "optional", number = number, name = name, [member] = path }
 end
 
 ---Reads `KEY, VALUE> NAME`, and returns the implied entry.
@@ -111,7 +110,7 @@ end
 ---@param is_enum boolean?
 local function read_ranges(input, node, member, is_enum)
     local max = is_enum and model.INT32_MAX or model.NUMBER_MAX
-    local has_names = member == "reserved_range" and tokens.is_string(input)
+    local has_names = member == "reserved_range" and input.kind == "string"
     repeat
         if has_names then
             add(node, "reserved_name", tokens.string(input))

@@ -7,14 +7,23 @@ local literals = require("lib.protobuf_literals")
 ---@field text string
 ---@field at integer the position after the token
 ---@field token string the next one to take; a string has its quotes. It is empty at the end
----@field is_word boolean
+---@field kind? "word"|"number"|"string"
 ---@field line integer of the token
 ---@field last_line integer of the token before it
 ---@field is_proto3? boolean
 
 local tokens = {}
 
-local match = string.match
+local byte, match = string.byte, string.match
+
+local NEWLINE, SLASH = byte("\n/", 1, 2)
+local CHARACTERS, STARTS = {}, {} -- by byte: its text, and the kind of token that it starts
+for code = 0, 255 do
+    CHARACTERS[code] = string.char(code)
+    for kind, pattern in pairs({ word = "[%a_]", number = "[%d.]", string = "[\"']", space = "%s" }) do
+        STARTS[code] = match(CHARACTERS[code], pattern) and kind or STARTS[code]
+    end
+end
 
 ---@param input protobuf.Input
 ---@param start integer of the opening quote
@@ -47,43 +56,38 @@ local function skip_comment(input, start)
     return last + 1
 end
 
-local STARTS = {}
-for code = 0, 255 do
-    local c = string.char(code)
-    STARTS[c] = match(c, "[%a_]") and "word" or match(c, "[%d.]") and "number" or match(c, "[\"']") and "string" or nil
-end
-
 ---Returns the token, and moves on to the next.
 ---@param input protobuf.Input
 ---@return string
 function tokens.take(input)
     local text, taken, at = input.text, input.token, input.at
-    local token, skipped
+    local code, skipped
     input.last_line = input.line
     repeat
-        token, at = match(text, "^[ \t\r\f\v]*(.?)()", skipped or at)
-        if token == "\n" then
+        at = skipped or at
+        code = byte(text, at)
+        if code == NEWLINE then
             input.line = input.line + 1
         end
-        skipped = token == "\n" and at or token == "/" and skip_comment(input, at - 1)
+        skipped = STARTS[code] == "space" and at + 1 or code == SLASH and skip_comment(input, at)
     until not skipped
-    local kind, start = STARTS[token], at - 1
+    local kind, token = STARTS[code], CHARACTERS[code] or ""
     if kind == "word" then
-        token = match(text, "^[%w_]+", start)
+        token = match(text, "^[%w_]+", at)
     elseif kind == "number" then
-        token = match(text, "^%.?%d[%w.]*", start) or token
-        token = not tonumber(token) and match(text, "^[%d.]+[eE][+-]%d+", start) or token
+        token = match(text, "^%.?%d[%w.]*", at) or token
+        token = not tonumber(token) and match(text, "^[%d.]+[eE][+-]%d+", at) or token
     elseif kind == "string" then
-        token = text:sub(start, skip_string(input, start) - 1)
+        token = text:sub(at, skip_string(input, at) - 1)
     end
-    input.token, input.at, input.is_word = token, kind and start + #token or at, kind == "word"
+    input.token, input.at, input.kind = token, at + #token, kind
     return taken
 end
 
 ---@param text string
 ---@return protobuf.Input
 function tokens.open(text)
-    local input = { text = text, at = 1, token = "", is_word = false, line = 1, last_line = 1 }
+    local input = { text = text, at = 1, token = "", line = 1, last_line = 1 }
     tokens.take(input)
     return input
 end
@@ -120,7 +124,7 @@ end
 ---@param input protobuf.Input
 ---@return string
 function tokens.word(input)
-    if not input.is_word then
+    if input.kind ~= "word" then
         tokens.refuse(input, "a name")
     end
     return tokens.take(input)
@@ -130,11 +134,15 @@ end
 ---@param input protobuf.Input
 ---@return string
 function tokens.path(input)
-    local parts = { input.token == "." and "" or tokens.word(input) }
+    local first = input.token == "." and "" or tokens.word(input)
+    if input.token ~= "." then
+        return first
+    end
+    local parts = { first }
     while tokens.accept(input, ".") do
         parts[#parts + 1] = tokens.word(input)
     end
-    return parts[2] and table.concat(parts, ".") or parts[1]
+    return table.concat(parts, ".")
 end
 
 ---@param input protobuf.Input
@@ -149,18 +157,12 @@ function tokens.integer(input)
     return sign * value
 end
 
----@param input protobuf.Input
----@return boolean
-function tokens.is_string(input)
-    return STARTS[input.token:sub(1, 1)] == "string"
-end
-
 ---Takes adjacent strings, and returns their bytes.
 ---@param input protobuf.Input
 ---@return string
 function tokens.string(input)
     local parts = {}
-    while tokens.is_string(input) do
+    while input.kind == "string" do
         parts[#parts + 1] = literals.unescape(tokens.take(input):sub(2, -2))
             or errors.invalid(input.last_line, "a string has an invalid escape: write a backslash as \\\\")
     end
