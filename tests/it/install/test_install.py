@@ -258,7 +258,8 @@ def test_the_package_names_its_libraries_and_keeps_the_links(tmp_path):
     fields = dict(re.findall(r"^(\S+): (.*)", subprocess.check_output(
         ["dpkg-deb", "-f", deb], text=True), re.M))
     assert re.fullmatch(r"codemirror-js \(= 5\S+\), lua5.4 \(= 5\S+\), "
-                        r"node-chart.js \(= 3\S+\), \S*raft \(= 0.22\S+\)",
+                        r"node-chart.js \(= 3\S+\), protobuf \(= \S+\), "
+                        r"\S*raft \(= 0.22\S+\)",
                         fields["Static-Built-Using"])
     needed = subprocess.check_output(
         ["ldd", f"{clients.PROGRAM}-without-stubs"], text=True)
