@@ -6,6 +6,7 @@
 #ifndef BASE_REGISTRY_H
 #define BASE_REGISTRY_H
 
+#include "base/bytes.h"
 #include "base/str.h"
 
 enum { REGISTRY_PREFIX_BYTES = 5 };
@@ -13,6 +14,12 @@ enum { REGISTRY_PREFIX_BYTES = 5 };
 static inline bool registry_has_prefix(struct str bytes)
 {
     return bytes.len >= REGISTRY_PREFIX_BYTES && bytes.ptr[0] == '\0';
+}
+
+/* bytes: they have a prefix. */
+static inline int32_t registry_id(struct str bytes)
+{
+    return bytes_get_i32((const uint8_t *)bytes.ptr + 1);
 }
 
 /* Returns the bytes behind the prefix, or all bytes if there is no prefix. */

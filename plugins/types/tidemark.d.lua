@@ -34,7 +34,7 @@
 ---@field value_size integer
 ---Whether there is a value, and it is UTF-8. A registry's prefix before JSON is ignored.
 ---@field value_is_utf8 boolean
----The value at a path such as "address.country" or "items.0"; without one all of it. nil and a reason where the value is not JSON.
+---The value at a path such as "address.country" or "items.0"; without one all of it. nil and a reason unless the value is JSON, or has a registered schema.
 ---@field json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
 ---The same for the key.
 ---@field key_json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
@@ -275,6 +275,19 @@
 ---Called at a rebalance: gives the partitions of each member.
 ---@field assign tidemark.Assign
 
+---From tm.schema.of; do not change it.
+---@class tidemark.RegisteredSchema
+---Its id in the registry.
+---@field id integer
+---AVRO, PROTOBUF or JSON.
+---@field type string
+---Where it is a live version.
+---@field subjects string[]
+---As it was registered.
+---@field text string
+---A JSON Schema with all its references.
+---@field form string?
+
 ---A new record; missing parts are the input's.
 ---@class tidemark.Emit
 ---A target; needed if the pipeline has several.
@@ -389,6 +402,11 @@
 ---@field get fun(schema: tidemark.AvroSchema, bytes: string?, path?: string): any, string?
 ---Whether the field can be a string, number or boolean.
 ---@field is_scalar fun(schema: tidemark.AvroSchema, path: string): boolean
+
+---Asks the cluster's schema registry.
+---@class tidemark.tm.schema
+---The registered schema of a key or value; nil and a reason if its id is unknown or its bytes do not fit.
+---@field of fun(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?
 
 ---Base64 encoding.
 ---@class tidemark.tm.base64
@@ -517,6 +535,8 @@
 ---@field protobuf tidemark.tm.protobuf
 ---Reads Avro values.
 ---@field avro tidemark.tm.avro
+---Asks the cluster's schema registry.
+---@field schema tidemark.tm.schema
 ---Base64 encoding.
 ---@field base64 tidemark.tm.base64
 ---Bytes as hexadecimal digits.

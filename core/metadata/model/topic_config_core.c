@@ -189,6 +189,9 @@ static const struct topic_config configs[] = {
          boolean_words,
          "whether all consumers get only committed records, whatever their "
          "isolation.level"),
+    WORD("tidemark.decode", NULL, BOOLEAN, decode, true, boolean_words,
+         "whether plugins, views and tools read values as JSON by their schema "
+         "id"),
     WORD("tidemark.flush", NULL, STRING, flush, TOPIC_FLUSH_COMMIT, flush_words,
          "when the broker acknowledges records: commit when they are on disk, "
          "async before that"),
@@ -582,6 +585,11 @@ enum err topic_config_admit(const struct topic_config_change *change,
         return why_set(why, ERR_INVALID_CONFIG,
                        "an empty %s needs feature level 8: upgrade all "
                        "brokers, or set retention.ms=-1",
+                       config->name);
+    }
+    if (config->field == FIELD(decode) && change->is_below_level_9) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "%s needs feature level 9: upgrade all brokers",
                        config->name);
     }
     if (config->field == FIELD(committed_only) && change->is_below_level_9) {

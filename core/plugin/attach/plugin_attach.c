@@ -48,7 +48,7 @@ static bool plugin_attach_keeps(const struct plugin_attach *attach,
                      NULL;
 }
 
-/* Refuses a plugin that a broker at feature level 7 could not run. That broker
+/* Refuses a plugin that an older broker could not run. That broker
  * would apply on_error to every record, and so place records differently. */
 static enum err plugin_attach_check_level(const struct attachment_spec *spec,
                                           const struct state *state,
@@ -56,6 +56,15 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
 {
     const char *reason = NULL;
 
+    for (int32_t i = 0;
+         state->schema_version < REGISTRY_LEVEL && i < spec->files_count; i++) {
+        if (plugin_files_names_schemas(spec->files[i].text)) {
+            return why_set(why, ERR_INVALID_CONFIG,
+                           "%.*s needs feature level %d for tm.schema: finish "
+                           "the upgrade of all brokers first",
+                           STR_ARG(spec->plugin), REGISTRY_LEVEL);
+        }
+    }
     if (state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
         return ERR_NONE;
     }

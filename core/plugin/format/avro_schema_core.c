@@ -4,7 +4,9 @@
  * are ignored. So is an invalid logical type, as the specification demands. */
 #include "plugin/format/avro_schema_core.h"
 
-enum { AVRO_UUID_BYTES = 16 };
+#include "base/map.h"
+
+enum { AVRO_UUID_BYTES = 16, AVRO_NAME_LISTS = 1024 };
 
 static const char *const avro_kind_names[] = {
     [AVRO_NULL] = "null",     [AVRO_BOOLEAN] = "boolean",
@@ -18,7 +20,8 @@ static const char *const avro_kind_names[] = {
 
 struct parser {
     const struct format_memory *memory;
-    struct avro_type *named; /* the latest first */
+    struct avro_type *named[AVRO_NAME_LISTS]; /* by the hash of the name */
+    bool is_registered;
     int depth;
     bool has_place; /* why names a field */
     struct why *why;
@@ -78,7 +81,8 @@ static struct str parse_full_name(const struct parser *parser, struct str name,
 static const struct avro_type *parse_find(const struct parser *parser,
                                           struct str name)
 {
-    const struct avro_type *type = parser->named;
+    const struct avro_type *type =
+        parser->named[map_hash(name) % AVRO_NAME_LISTS];
 
     while (type != NULL && !str_eq(type->name, name)) {
         type = type->next;
@@ -112,6 +116,7 @@ static bool parse_name(struct parser *parser, const struct jsontree *json,
 {
     struct str name = parse_text(json, "name");
     struct str own = parse_text(json, "namespace");
+    struct avro_type **list;
     const char *dot;
 
     if (name.len == 0) {
@@ -125,8 +130,9 @@ static bool parse_name(struct parser *parser, const struct jsontree *json,
             STR_ARG(type->name));
         return false;
     }
-    type->next = parser->named;
-    parser->named = type;
+    list = &parser->named[map_hash(type->name) % AVRO_NAME_LISTS];
+    type->next = *list;
+    *list = type;
     dot = memrchr(type->name.ptr, '.', type->name.len);
     *space = str_sub(type->name.ptr,
                      dot == NULL ? 0 : (size_t)(dot - type->name.ptr));
@@ -209,7 +215,7 @@ static bool parse_members(struct parser *parser, const struct jsontree *list,
         parser->memory->arg, type->count * sizeof(type->members[0]));
     for (const struct jsontree *it = list->first; it != NULL; it = it->next) {
         if (!parse_member(parser, it, type->kind, &type->members[i], space) ||
-            !parse_is_unique(parser, type, i)) {
+            (!parser->is_registered && !parse_is_unique(parser, type, i))) {
             return false;
         }
         i++;
@@ -317,6 +323,18 @@ enum err avro_schema_load(const struct jsontree *json,
                           const struct avro_type **out, struct why *why)
 {
     struct parser parser = {.memory = memory, .why = why};
+
+    *out = parse_type(&parser, json, STR_NULL);
+    return *out != NULL ? ERR_NONE : ERR_INVALID;
+}
+
+enum err avro_schema_load_registered(const struct jsontree *json,
+                                     const struct format_memory *memory,
+                                     const struct avro_type **out,
+                                     struct why *why)
+{
+    struct parser parser = {
+        .memory = memory, .is_registered = true, .why = why};
 
     *out = parse_type(&parser, json, STR_NULL);
     return *out != NULL ? ERR_NONE : ERR_INVALID;

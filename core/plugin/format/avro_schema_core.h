@@ -51,5 +51,11 @@ MUST_USE enum err avro_schema_load(const struct jsontree *json,
                                    const struct format_memory *memory,
                                    const struct avro_type **out,
                                    struct why *why);
+/* The same for a schema of the registry. It leaves out the search for fields
+ * with equal names, which takes quadratic time. */
+MUST_USE enum err
+avro_schema_load_registered(const struct jsontree *json,
+                            const struct format_memory *memory,
+                            const struct avro_type **out, struct why *why);
 
 #endif

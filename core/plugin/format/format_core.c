@@ -106,6 +106,7 @@ struct format_scalar format_float(uint64_t bits, size_t count)
     if (count == sizeof(small)) {
         memcpy(&small, &low, sizeof(small));
         out.number = small;
+        out.is_single = true;
     } else {
         memcpy(&out.number, &bits, sizeof(bits));
     }

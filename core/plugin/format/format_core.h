@@ -27,7 +27,8 @@ enum format_kind {
 /* A value without parts. */
 struct format_scalar {
     enum format_kind kind;
-    uint64_t bits; /* of a bool or an integer */
+    bool is_single; /* a float of 32 bits */
+    uint64_t bits;  /* of a bool or an integer */
     double number;
     struct str bytes; /* borrowed from the input or the schema */
 };

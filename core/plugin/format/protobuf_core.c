@@ -2,12 +2,14 @@
 #include "plugin/format/protobuf_core.h"
 
 #include "base/registry.h"
+#include "base/text.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* --- values --- */
 
-static enum protobuf_wire protobuf_wire_of(enum protobuf_kind kind)
+enum protobuf_wire protobuf_wire_of(enum protobuf_kind kind)
 {
     switch (kind) {
     case PROTOBUF_DOUBLE:
@@ -82,6 +84,49 @@ struct format_scalar protobuf_zero(const struct protobuf_field *field)
                            &(struct protobuf_entry){.bytes = STR_LIT("")});
 }
 
+/* protoc writes the default of a bytes field with C's escapes. */
+static struct str protobuf_unescape(struct str text, char *room)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < text.len;) {
+        int c = (unsigned char)text.ptr[i++];
+        size_t end = MIN(i + 3, text.len);
+
+        if (c == '\\' && i < end && (text.ptr[i] & ~7) == '0') {
+            for (c = 0; i < end && (text.ptr[i] & ~7) == '0'; i++) {
+                c = c * 8 + text.ptr[i] - '0';
+            }
+        } else if (c == '\\' && i < end) {
+            c = (unsigned char)text.ptr[i++];
+            c = c == 'n' ? '\n' : c == 'r' ? '\r' : c == 't' ? '\t' : c;
+        }
+        room[count++] = (char)c;
+    }
+    return str_sub(room, count);
+}
+
+struct format_scalar protobuf_declared(const struct protobuf_field *field,
+                                       char *room)
+{
+    struct format_scalar scalar = protobuf_text(field->initial);
+    char text[64];
+
+    if (field->kind == PROTOBUF_BYTES) {
+        return protobuf_text(protobuf_unescape(field->initial, room));
+    }
+    if (field->kind != PROTOBUF_ENUM) {
+        scalar.kind = protobuf_zero(field).kind;
+    }
+    str_copy(field->initial, text, sizeof(text));
+    scalar.bits = scalar.kind == FORMAT_BOOL
+                      ? (uint64_t)(strcmp(text, "true") == 0)
+                      : strtoull(text, NULL, 10);
+    scalar.is_single = field->kind == PROTOBUF_FLOAT;
+    scalar.number = scalar.is_single ? strtof(text, NULL) : strtod(text, NULL);
+    return scalar;
+}
+
 /* --- walking --- */
 
 enum err protobuf_lacks_type(const struct protobuf_field *field,
@@ -133,8 +178,9 @@ static bool protobuf_walk_accept(struct protobuf_walk *walk, const char *at)
     struct protobuf_entry *entry = &walk->entry;
     char fault[128];
 
-    if (entry->wire == wire || (entry->wire == PROTOBUF_WIRE_GROUP &&
-                                field->kind == PROTOBUF_MESSAGE)) {
+    if (entry->wire == wire || field->kind == PROTOBUF_UNDEFINED ||
+        (entry->wire == PROTOBUF_WIRE_GROUP &&
+         field->kind == PROTOBUF_MESSAGE)) {
         return true;
     }
     if (entry->wire == PROTOBUF_WIRE_LEN && field->is_repeated) {
@@ -489,4 +535,78 @@ enum err protobuf_find(const struct protobuf_reader *reader,
         err = protobuf_step(reader, &path, out);
     }
     return err;
+}
+
+/* --- whole values --- */
+
+/* Takes message indexes off the input. Returns their message, or NULL. */
+static const struct protobuf_type *
+protobuf_take_message(struct str *in, const struct protobuf_scope *scope)
+{
+    const struct protobuf_type *type = NULL;
+    uint64_t index = 0;
+    uint64_t count;
+
+    if (!format_varint(in, &count)) {
+        return NULL;
+    }
+    for (int64_t left = count == 0 ? 1 : format_zigzag(count); left > 0;
+         left--) {
+        if ((count > 0 && !format_varint(in, &index)) ||
+            (uint64_t)format_zigzag(index) >= scope->count) {
+            return NULL;
+        }
+        type = scope->messages[format_zigzag(index)];
+        scope = &type->nested;
+    }
+    return type;
+}
+
+static enum err protobuf_check(const struct protobuf_reader *reader,
+                               const struct protobuf_type *type,
+                               struct str message, int depth)
+{
+    struct protobuf_walk walk = {
+        .reader = reader, .type = type, .scan.rest = message};
+
+    if (depth > FORMAT_DEPTH_MAX) {
+        protobuf_walk_fail(&walk, "messages are nested too deeply",
+                           message.ptr);
+    }
+    while (protobuf_walk_next(&walk)) {
+        struct str bytes = walk.entry.bytes;
+
+        if (walk.field->kind == PROTOBUF_MESSAGE) {
+            walk.err =
+                protobuf_check(reader, walk.field->type, bytes, depth + 1);
+        } else if (walk.field->kind == PROTOBUF_STRING &&
+                   !text_is_utf8(bytes)) {
+            protobuf_walk_fail(&walk, "a string is not UTF-8", bytes.ptr);
+        }
+    }
+    return walk.err;
+}
+
+enum err protobuf_open(const struct protobuf_reader *reader,
+                       const struct protobuf_scope *file,
+                       struct protobuf_found *out)
+{
+    enum { TAG_MIN = 8 };
+    struct str payload = registry_payload(reader->value);
+
+    *out = (struct protobuf_found){.shape = PROTOBUF_FOUND_MESSAGE,
+                                   .entry.bytes = payload};
+    out->type = protobuf_take_message(&out->entry.bytes, file);
+    /* kafkajs writes no indexes, and means the first message. */
+    if (out->type == NULL && file->count > 0 &&
+        (payload.len == 0 || (uint8_t)payload.ptr[0] >= TAG_MIN)) {
+        out->type = file->messages[0];
+        out->entry.bytes = payload;
+    }
+    if (out->type == NULL || out->type->is_map_entry) {
+        return why_set(reader->why, ERR_INVALID,
+                       "the indexes at byte 6 name no message of the Protobuf "
+                       "schema; check that the producer uses this schema");
+    }
+    return protobuf_check(reader, out->type, out->entry.bytes, 0);
 }

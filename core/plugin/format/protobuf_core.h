@@ -51,6 +51,12 @@ MUST_USE enum err protobuf_find(const struct protobuf_reader *reader,
                                 const struct protobuf_type *type,
                                 struct str path, struct protobuf_found *out);
 
+/* Checks all of the reader's value, whose registry's prefix names a message of
+ * the file. Gives that message. Errors: ERR_INVALID. */
+MUST_USE enum err protobuf_open(const struct protobuf_reader *reader,
+                                const struct protobuf_scope *file,
+                                struct protobuf_found *out);
+
 /* Finds a field of the message that is not repeated. Errors: ERR_INVALID. */
 MUST_USE enum err protobuf_find_field(const struct protobuf_reader *reader,
                                       const struct protobuf_type *type,
@@ -80,6 +86,10 @@ struct format_scalar protobuf_scalar(const struct protobuf_field *field,
                                      const struct protobuf_entry *entry);
 /* The value of such a field if it is not set, and declares no default. */
 struct format_scalar protobuf_zero(const struct protobuf_field *field);
+/* The default that such a field declares. room: field->initial.len bytes. */
+struct format_scalar protobuf_declared(const struct protobuf_field *field,
+                                       char *room);
+enum protobuf_wire protobuf_wire_of(enum protobuf_kind kind);
 
 enum { PROTOBUF_KEY_BYTES = sizeof("-9223372036854775808") };
 

@@ -45,6 +45,8 @@ struct loader {
     uint32_t file;     /* counts the files so far */
     bool has_presence; /* the default of the current file */
     bool is_damaged;
+    bool is_registered;
+    struct protobuf_scope top; /* of the current file */
 };
 
 /* Reads the next text or message with this number. */
@@ -128,7 +130,8 @@ static void load_field(struct loader *loader, struct str source,
 {
     uint32_t kind = load_number(source, FIELD_TYPE, 0);
 
-    if (kind < PROTOBUF_DOUBLE || kind > PROTOBUF_SINT64) {
+    if ((kind == PROTOBUF_UNDEFINED && !loader->is_registered) ||
+        kind > PROTOBUF_SINT64) {
         loader->is_damaged = true;
         return;
     }
@@ -139,7 +142,8 @@ static void load_field(struct loader *loader, struct str source,
         out->kind == PROTOBUF_MESSAGE ||
         load_presence(loader, load_bytes(loader, source, FIELD_OPTIONS),
                       FIELD_OPTIONS_FEATURES, loader->has_presence);
-    if (out->kind == PROTOBUF_MESSAGE || out->kind == PROTOBUF_ENUM) {
+    if (out->kind == PROTOBUF_MESSAGE || out->kind == PROTOBUF_ENUM ||
+        out->kind == PROTOBUF_UNDEFINED) {
         struct str name = load_bytes(loader, source, FIELD_TYPE_NAME);
         size_t dot = name.len > 0 && name.ptr[0] == '.';
 
@@ -161,6 +165,8 @@ static void load_oneofs(struct loader *loader, struct str source,
     if (count == 0) {
         return;
     }
+    loader->is_damaged |= count > UINT16_MAX;
+    type->oneofs_count = (uint32_t)count;
     names = load_array(loader, count, sizeof(names[0]));
     for (size_t i = 0; load_next(loader, &scan, MESSAGE_ONEOF, &bytes); i++) {
         names[i] = load_name(loader, bytes);
@@ -171,6 +177,7 @@ static void load_oneofs(struct loader *loader, struct str source,
 
         if (index < count && !type->fields[i].is_repeated) {
             type->fields[i].oneof = names[index];
+            type->fields[i].oneof_index = (uint16_t)index;
             type->fields[i].has_presence = true;
             type->fields[i].initial = STR_NULL;
         }
@@ -270,11 +277,13 @@ static void load_map_entry(struct loader *loader, struct str source,
 
 /* Adds the types within a file, or within the message `parent`. */
 static void load_scope(struct loader *loader, struct str source,
-                       const struct protobuf_type *parent, int depth)
+                       struct protobuf_type *parent, int depth)
 {
     bool is_file = parent == NULL;
     struct str scope =
         is_file ? load_bytes(loader, source, FILE_PACKAGE) : parent->name;
+    struct protobuf_scope *nested = is_file ? &loader->top : &parent->nested;
+    uint32_t number = is_file ? FILE_MESSAGE : MESSAGE_NESTED;
     struct protobuf_scan enums = {.rest = source};
     struct protobuf_scan messages = {.rest = source};
     struct str bytes;
@@ -282,15 +291,22 @@ static void load_scope(struct loader *loader, struct str source,
     uint32_t maps = 0;
 
     loader->is_damaged |= depth > FORMAT_DEPTH_MAX;
+    if (loader->is_registered) {
+        nested->count = load_count(loader, source, number);
+        nested->messages = (const struct protobuf_type **)load_array(
+            loader, nested->count, sizeof(struct protobuf_type *));
+    }
     while (
         load_next(loader, &enums, is_file ? FILE_ENUM : MESSAGE_ENUM, &bytes)) {
         load_type(loader, bytes, scope, true);
     }
     while (!loader->is_damaged &&
-           load_next(loader, &messages, is_file ? FILE_MESSAGE : MESSAGE_NESTED,
-                     &bytes)) {
+           load_next(loader, &messages, number, &bytes)) {
         struct protobuf_type *type = load_type(loader, bytes, scope, false);
 
+        if (loader->is_registered) {
+            nested->messages[index] = type;
+        }
         type->parent = parent;
         type->index = index++;
         type->normalized_index = type->index - maps;
@@ -304,6 +320,25 @@ static int load_compare_types(const void *a, const void *b)
 {
     return str_cmp((*(const struct protobuf_type *const *)a)->name,
                    (*(const struct protobuf_type *const *)b)->name);
+}
+
+/* type: NULL if the set lacks it, or the field needs none. */
+static void load_link_field(struct loader *loader, struct protobuf_field *field,
+                            const struct protobuf_type *type)
+{
+    field->type = type;
+    if (field->kind == PROTOBUF_UNDEFINED) {
+        field->has_presence |= type == NULL || !type->is_enum;
+        if (type != NULL) {
+            field->kind = type->is_enum ? PROTOBUF_ENUM : PROTOBUF_MESSAGE;
+        }
+    } else if (type != NULL) {
+        loader->is_damaged |= type->is_enum != (field->kind == PROTOBUF_ENUM);
+    } else if (loader->is_registered && !str_is_null(field->type_name)) {
+        field->kind =
+            field->kind == PROTOBUF_ENUM ? PROTOBUF_INT32 : PROTOBUF_UNDEFINED;
+        field->initial = STR_NULL;
+    }
 }
 
 /* Links each field to its message or enum. */
@@ -330,11 +365,7 @@ static void load_link(struct loader *loader)
                           (const void *)&key, (const void *)sorted, count, size,
                           load_compare_types);
 
-            if (found != NULL) {
-                field->type = *found;
-                loader->is_damaged |=
-                    field->type->is_enum != (field->kind == PROTOBUF_ENUM);
-            }
+            load_link_field(loader, field, found == NULL ? NULL : *found);
         }
     }
 }
@@ -405,25 +436,46 @@ static enum err load_choose(const struct loader *loader, struct str name,
     return load_suggest(loader, why);
 }
 
+/* False: it is not a descriptor set. */
+static bool load_set(struct loader *loader, struct str set)
+{
+    struct protobuf_scan scan = {.rest = set};
+    struct str file;
+
+    while (load_next(loader, &scan, SET_FILE, &file)) {
+        struct str syntax = load_bytes(loader, file, FILE_SYNTAX);
+
+        loader->file++;
+        loader->has_presence = load_presence(
+            loader, load_bytes(loader, file, FILE_OPTIONS),
+            FILE_OPTIONS_FEATURES, !str_eq(syntax, STR_LIT("proto3")));
+        load_scope(loader, file, NULL, 0);
+    }
+    load_link(loader);
+    return !loader->is_damaged && loader->file > 0;
+}
+
+enum err protobuf_schema_load_registered(struct str set,
+                                         const struct format_memory *memory,
+                                         struct protobuf_scope *out,
+                                         struct why *why)
+{
+    struct loader loader = {.memory = memory, .is_registered = true};
+
+    if (!load_set(&loader, set)) {
+        return why_set(why, ERR_INVALID, "its descriptors are invalid");
+    }
+    *out = loader.top;
+    return ERR_NONE;
+}
+
 enum err protobuf_schema_load(struct str set, struct str name,
                               const struct format_memory *memory,
                               const struct protobuf_type **out, struct why *why)
 {
     struct loader loader = {.memory = memory};
-    struct protobuf_scan scan = {.rest = set};
-    struct str file;
 
-    while (load_next(&loader, &scan, SET_FILE, &file)) {
-        struct str syntax = load_bytes(&loader, file, FILE_SYNTAX);
-
-        loader.file++;
-        loader.has_presence = load_presence(
-            &loader, load_bytes(&loader, file, FILE_OPTIONS),
-            FILE_OPTIONS_FEATURES, !str_eq(syntax, STR_LIT("proto3")));
-        load_scope(&loader, file, NULL, 0);
-    }
-    load_link(&loader);
-    if (loader.is_damaged || loader.file == 0) {
+    if (!load_set(&loader, set)) {
         return why_set(why, ERR_INVALID,
                        "not a descriptor set: make one with `protoc "
                        "--include_imports --descriptor_set_out=x.desc "

@@ -7,7 +7,8 @@
 
 /* The numbers are those of FieldDescriptorProto.Type. */
 enum protobuf_kind {
-    PROTOBUF_DOUBLE = 1,
+    PROTOBUF_UNDEFINED, /* a message or an enum that the set does not have */
+    PROTOBUF_DOUBLE,
     PROTOBUF_FLOAT,
     PROTOBUF_INT64,
     PROTOBUF_UINT64,
@@ -36,10 +37,17 @@ struct protobuf_field {
     enum protobuf_kind kind;
     bool is_repeated;
     bool has_presence;    /* if it is not set, it is missing rather than zero */
+    uint16_t oneof_index; /* in its message */
     struct str oneof;     /* the name of its oneof, or null */
     struct str initial;   /* its declared default as text, or null */
     struct str type_name; /* of a message or enum */
     const struct protobuf_type *type; /* NULL: the set does not have it */
+};
+
+/* The messages at the top of a file or of a message, by their indexes. */
+struct protobuf_scope {
+    const struct protobuf_type **messages;
+    size_t count;
 };
 
 /* A message or an enum. */
@@ -54,7 +62,9 @@ struct protobuf_type {
     uint32_t index;
     uint32_t normalized_index; /* does not count the entries of maps */
     uint32_t file;
-    struct protobuf_type *next; /* private */
+    uint32_t oneofs_count;
+    struct protobuf_scope nested; /* only in a schema of the registry */
+    struct protobuf_type *next;   /* private */
 };
 
 /* Loads the set and finds a message in it. The result borrows the set's bytes.
@@ -66,6 +76,13 @@ MUST_USE enum err protobuf_schema_load(struct str set, struct str name,
                                        const struct format_memory *memory,
                                        const struct protobuf_type **out,
                                        struct why *why);
+
+/* The same for a schema of the registry; gives the messages of its last file.
+ * A field whose type the set lacks becomes a number or bytes. */
+MUST_USE enum err
+protobuf_schema_load_registered(struct str set,
+                                const struct format_memory *memory,
+                                struct protobuf_scope *out, struct why *why);
 
 /* Returns the first field or enum value with this number, or NULL. */
 const struct protobuf_field *

@@ -110,6 +110,10 @@ enum err plugin_open(struct plugin_program *program, struct plugin **out,
     }
     if (!err) { /* the names in load die with the arena */
         (*out)->host.plugin = program->manifest.name.ptr;
+        /* Clusters store sources of json-schema that rely on record:json() to
+         * refuse Avro and Protobuf. */
+        (*out)->host.schemas.has_own |=
+            str_eq(program->manifest.name, STR_LIT("json-schema"));
     }
     arena_reset(&arena);
     return err;
@@ -436,6 +440,7 @@ bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
 
     plugin->host.random = plugin_seed(loop->header);
     for (int i = 0; i < ATTEMPTS; i++) {
+        plugin->host.schemas.decoder = loop->context->decoder;
         if (!plugin_call(plugin, plugin_resume, loop, loop->allowance,
                          &loop->why)) {
             return true;

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/str.h"
+#include "plugin/format/decoder.h"
 #include "plugin/host/message.h"
 #include "plugin/host/plugin_kind.h"
 #include "wire/batch.h"
@@ -141,6 +142,7 @@ struct plugin_context {
     struct str host;
     struct str listener;
     bool is_idempotent;
+    struct decoder decoder;
 };
 
 /* Every correct plugin can handle a record of this size within its limits. */

@@ -332,15 +332,30 @@ static bool files_is_format(struct lexer at)
            str_eq(name, STR_LIT("extension"));
 }
 
-bool plugin_files_names_formats(struct str source)
+static bool files_is_schema(struct lexer at)
+{
+    return str_eq(files_next_member(&at), STR_LIT("schema"));
+}
+
+static bool files_names(struct str source, bool (*is_wanted)(struct lexer at))
 {
     struct lexer lexer;
 
     lexer_init(&lexer, source);
     for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
-        if (lexer_is_word(&lexer, "tm") && files_is_format(lexer)) {
+        if (lexer_is_word(&lexer, "tm") && is_wanted(lexer)) {
             return true;
         }
     }
     return false;
+}
+
+bool plugin_files_names_formats(struct str source)
+{
+    return files_names(source, files_is_format);
+}
+
+bool plugin_files_names_schemas(struct str source)
+{
+    return files_names(source, files_is_schema);
 }

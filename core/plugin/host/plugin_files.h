@@ -61,5 +61,7 @@ plugin_files_of_text(struct disk *disk, const struct plugin_folder *folder,
  * strings do not count. A use through another name, as after `local t = tm`, is
  * not found. */
 bool plugin_files_names_formats(struct str source);
+/* The same for tm.schema, which needs feature level 9. */
+bool plugin_files_names_schemas(struct str source);
 
 #endif

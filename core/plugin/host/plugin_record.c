@@ -294,14 +294,16 @@ static struct str plugin_record_plain_value(lua_State *lua)
 
 static int plugin_record_json(lua_State *lua)
 {
-    return plugin_record_json_of(
-        lua, tm_json_payload(lua, plugin_record_plain_value(lua)));
+    struct str value = tm_schema_read(lua, plugin_record_plain_value(lua));
+
+    return plugin_record_json_of(lua, tm_json_payload(lua, value));
 }
 
 static int plugin_record_key_json(lua_State *lua)
 {
-    return plugin_record_json_of(
-        lua, registry_payload(plugin_record_check(lua)->record.key));
+    struct str key = tm_schema_read(lua, plugin_record_check(lua)->record.key);
+
+    return plugin_record_json_of(lua, registry_payload(key));
 }
 
 static int plugin_record_protobuf(lua_State *lua)
@@ -402,7 +404,8 @@ static int plugin_record_f64(lua_State *lua)
 const struct tm_function plugin_record_methods[] = {
     {"json", plugin_record_json, JSON_SIGNATURE,
      "The value at a path such as \"address.country\" or \"items.0\"; without "
-     "one all of it. nil and a reason where the value is not JSON."},
+     "one all of it. nil and a reason unless the value is JSON, or has a "
+     "registered schema."},
     {"key_json", plugin_record_key_json, JSON_SIGNATURE,
      "The same for the key."},
     {"protobuf", plugin_record_protobuf,

@@ -184,6 +184,7 @@ static enum processor_outcome processor_attempt(struct processor *processor)
     processor_reset_call(processor);
     store_begin(state);
     plugin->host.call = call;
+    plugin->host.schemas.decoder = call->options.context->decoder;
     err = plugin_call(plugin, processor_call_hook, processor,
                       plugin_allowance(plugin, 1, 0), &processor->why);
     plugin->host.call = NULL;

@@ -79,6 +79,15 @@ static const struct plugin_record_field types_emit[] = {
     {NULL, NULL, NULL},
 };
 
+static const struct plugin_record_field types_schema[] = {
+    {"id", "integer", "Its id in the registry."},
+    {"type", "string", "AVRO, PROTOBUF or JSON."},
+    {"subjects", "string[]", "Where it is a live version."},
+    {"text", "string", "As it was registered."},
+    {"form", "string?", "A JSON Schema with all its references."},
+    {NULL, NULL, NULL},
+};
+
 static const struct plugin_record_field types_group[] = {
     {"id", "string", "The name of the group."},
     {"protocol", "\"classic\"|\"consumer\"", "The group protocol."},
@@ -194,6 +203,9 @@ static void types_serializer(struct writer *out)
 
 static void types_processor(struct writer *out)
 {
+    types_class(out, "RegisteredSchema",
+                "From tm.schema.of; do not change it.");
+    types_fields(out, types_schema);
     types_class(out, "Emit", "A new record; missing parts are the input's.");
     types_fields(out, types_emit);
     types_add(

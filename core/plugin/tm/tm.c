@@ -20,6 +20,11 @@ size_t tm_bytes_max(lua_State *lua)
 void tm_host_trim(struct tm_host *host)
 {
     spelling_end_call(&host->spellings);
+    host->schemas.decoder = (struct decoder){0};
+    if (!str_is_null(host->schemas.bytes)) {
+        host->schemas.bytes = STR_NULL;
+        arena_reset(&host->schemas.arena);
+    }
     if (host->out.capacity > TM_KEPT_BYTES) {
         mem_free(host->out.ptr);
         host->out = (struct tm_out){0};
@@ -33,6 +38,7 @@ void tm_host_fini(struct tm_host *host)
 {
     mem_free(host->out.ptr);
     arena_reset(&host->scratch);
+    arena_reset(&host->schemas.arena);
     spelling_fini(&host->spellings);
     *host = (struct tm_host){0};
 }

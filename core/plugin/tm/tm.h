@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/trace.h"
+#include "plugin/format/decoder.h"
 #include "plugin/tm/spelling.h"
 #include <lua.h>
 
@@ -53,6 +54,7 @@ extern const struct tm_module tm_pipeline;
 extern const struct tm_module tm_protobuf;
 extern const struct tm_module tm_random;
 extern const struct tm_module tm_re;
+extern const struct tm_module tm_schema;
 extern const struct tm_module tm_setup;
 extern const struct tm_module tm_state;
 extern const struct tm_module tm_time;
@@ -77,6 +79,20 @@ struct tm_out {
     size_t capacity;
 };
 
+/* The state of tm_schema.c. */
+struct tm_schemas {
+    struct decoder decoder; /* of the running hook */
+    bool has_own; /* so record:json() must not use the registry's schemas */
+    /* The last bytes that were decoded. Scripts read them field by field. */
+    uint32_t input;
+    struct str bytes;
+    struct str json;
+    struct arena arena;
+    /* The kept results of tm.schema.of(). */
+    int64_t revision;
+    size_t kept_bytes;
+};
+
 /* What the functions of tm find of their plugin: vm_of(lua)->host. */
 struct tm_host {
     unsigned needs;     /* of enum tm_need; nothing while the file runs */
@@ -94,6 +110,7 @@ struct tm_host {
     size_t bytes_max;      /* raises TM_BYTES_MAX, for built-in scripts */
     struct arena scratch;
     struct spellings spellings;
+    struct tm_schemas schemas;
     /* For the current record, the script has read JSON behind a registry's
      * prefix, and has called tm.json.encode(). */
     bool has_read_prefixed;

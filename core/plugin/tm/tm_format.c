@@ -34,6 +34,7 @@ void *tm_format_new(lua_State *lua, size_t bytes, const char *type,
 {
     void *schema = memset(lua_newuserdatauv(lua, bytes, 1), 0, bytes);
 
+    tm_host_of(lua)->schemas.has_own = true;
     lua_newtable(lua);
     lua_setiuservalue(lua, -2, 1);
     if (luaL_newmetatable(lua, type)) {

@@ -10,6 +10,7 @@
 #include "plugin/lua/vm.h"
 #include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_format.h"
 #include <lauxlib.h>
 
 struct rewrite {
@@ -153,7 +154,9 @@ int tm_json_rewrite(lua_State *lua)
     struct jsonscan_value value;
 
     luaL_checktype(lua, 2, LUA_TTABLE);
-    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
+    /* In Avro, a string of 16 digits is a blank and a number. */
+    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan) ||
+        (json.len < text.len && tm_schema_is_binary(lua, text))) {
         return rewrite_fail(lua, "not JSON");
     }
     lua_pushliteral(lua, "");

@@ -6,10 +6,10 @@
 #include <lauxlib.h>
 
 const struct tm_module *const tm_modules[] = {
-    &tm_own,      &tm_verdict, &tm_hash,   &tm_json, &tm_msgpack, &tm_protobuf,
-    &tm_avro,     &tm_base64,  &tm_hex,    &tm_gzip, &tm_re,      &tm_log,
-    &tm_metric,   &tm_time,    &tm_random, &tm_kv,   &tm_assign,  &tm_setup,
-    &tm_pipeline, &tm_state,   NULL};
+    &tm_own,   &tm_verdict,  &tm_hash,   &tm_json,   &tm_msgpack, &tm_protobuf,
+    &tm_avro,  &tm_schema,   &tm_base64, &tm_hex,    &tm_gzip,    &tm_re,
+    &tm_log,   &tm_metric,   &tm_time,   &tm_random, &tm_kv,      &tm_assign,
+    &tm_setup, &tm_pipeline, &tm_state,  NULL};
 
 /* A function of a module that the plugin must ask for: upvalue 1 is the
  * function, 2 the need, 3 its name. */

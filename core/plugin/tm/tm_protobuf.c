@@ -7,7 +7,6 @@
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm_format.h"
 #include <lauxlib.h>
-#include <stdlib.h>
 
 static const char protobuf_schema_name[] = "Protobuf schema";
 
@@ -28,51 +27,14 @@ static void build_push_name(lua_State *lua, const struct protobuf_field *field)
     lua_pushlstring(lua, field->name.ptr, field->name.len);
 }
 
-/* Pushes the default of a bytes field, which protoc writes with C's escapes. */
-static void build_push_unescaped(lua_State *lua, struct str text)
-{
-    luaL_Buffer out;
-
-    luaL_buffinit(lua, &out);
-    for (size_t i = 0; i < text.len;) {
-        int c = (unsigned char)text.ptr[i++];
-        size_t end = MIN(i + 3, text.len);
-
-        if (c == '\\' && i < end && (text.ptr[i] & ~7) == '0') {
-            for (c = 0; i < end && (text.ptr[i] & ~7) == '0'; i++) {
-                c = c * 8 + text.ptr[i] - '0';
-            }
-        } else if (c == '\\' && i < end) {
-            c = (unsigned char)text.ptr[i++];
-            c = c == 'n' ? '\n' : c == 'r' ? '\r' : c == 't' ? '\t' : c;
-        }
-        luaL_addchar(&out, (char)c);
-    }
-    luaL_pushresult(&out);
-}
-
 /* Pushes the default that the field declares. */
 static void build_push_declared(lua_State *lua,
                                 const struct protobuf_field *field)
 {
-    struct format_scalar scalar = {.kind = FORMAT_BYTES,
-                                   .bytes = field->initial};
-    char text[64];
+    char *room = lua_newuserdatauv(lua, field->initial.len, 0);
 
-    if (field->kind == PROTOBUF_BYTES) {
-        build_push_unescaped(lua, field->initial);
-        return;
-    }
-    if (field->kind != PROTOBUF_ENUM) {
-        scalar.kind = protobuf_zero(field).kind;
-    }
-    str_copy(field->initial, text, sizeof(text));
-    scalar.bits = scalar.kind == FORMAT_BOOL
-                      ? (uint64_t)(strcmp(text, "true") == 0)
-                      : strtoull(text, NULL, 10);
-    scalar.number =
-        field->kind == PROTOBUF_FLOAT ? strtof(text, NULL) : strtod(text, NULL);
-    tm_format_push(lua, scalar);
+    tm_format_push(lua, protobuf_declared(field, room));
+    lua_remove(lua, -2);
 }
 
 static enum err build_check_type(const struct builder *builder,

@@ -8,6 +8,7 @@
 #include "plugin/attach/plugin_manager.h"
 #include "storage/log/log_txn.h"
 #include "plugin/render/render.h"
+#include "server/api/api.h"
 
 enum {
     LOG_RENDER_BYTES_MAX = 1 << 20,     /* that a request may ask for */
@@ -89,6 +90,8 @@ static struct plugin_context log_render_context(struct admin_call *call,
                                      .host = STR_LIT(""),
                                      .listener = STR_LIT("")};
 
+    context.decoder = api_decoder(controller_image(call->options->controller),
+                                  topic, &call->arena);
     if (!principal->is_admin_socket) {
         context.principal = principal->name;
         context.roles_count =

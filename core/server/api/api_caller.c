@@ -11,6 +11,37 @@ struct author api_author(const struct api_request *r)
                            .address = str_of(conn_peer(r->request->conn))};
 }
 
+/* A request's reference to the registry. */
+struct api_schemas {
+    struct arena_cleanup cleanup;
+    const struct registry *registry;
+};
+
+static void api_release_schemas(struct arena_cleanup *cleanup)
+{
+    registry_unref(
+        container_of(cleanup, struct api_schemas, cleanup)->registry);
+}
+
+struct decoder api_decoder(const struct image *image, struct str name,
+                           struct arena *arena)
+{
+    const struct topic *topic;
+    struct api_schemas *held;
+
+    if (image->registry == NULL) {
+        return (struct decoder){0};
+    }
+    held = ARENA_NEW(arena, struct api_schemas);
+    held->cleanup.run = api_release_schemas;
+    held->registry = registry_ref(image->registry);
+    arena_on_reset(arena, &held->cleanup);
+    topic = image_find_topic(image, name);
+    topic = topic == NULL ? NULL : image_resolve(image, topic);
+    return (struct decoder){.registry = held->registry,
+                            .is_off = topic != NULL && !topic->settings.decode};
+}
+
 struct plugin_context api_plugin_context(const struct api_request *r,
                                          struct str topic)
 {
@@ -25,6 +56,8 @@ struct plugin_context api_plugin_context(const struct api_request *r,
     }
     return (struct plugin_context){
         .topic = topic,
+        .decoder = api_decoder(controller_image(r->api->options.controller),
+                               topic, r->arena),
         .client_id = author.client_id,
         .principal = author.principal,
         .roles = roles,

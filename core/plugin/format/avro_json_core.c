@@ -1,0 +1,51 @@
+/* avro_json_core.c - see avro_json_core.h. */
+#include "plugin/format/avro_json_core.h"
+
+#include "plugin/format/avro_logical_core.h"
+
+static void avro_json_scalar(struct json_out *out, struct avro_cursor *cursor,
+                             const struct avro_type *type)
+{
+    struct format_scalar scalar = avro_scalar(cursor, type);
+    char text[AVRO_LOGICAL_TEXT_BYTES];
+
+    if (type->logical != AVRO_PLAIN) {
+        scalar.bytes = avro_logical_text(type, scalar.bytes, text);
+    } else if (type->kind == AVRO_BYTES || type->kind == AVRO_FIXED) {
+        json_out_base64(out, scalar.bytes);
+        return;
+    }
+    json_out_scalar(out, &scalar);
+}
+
+void avro_json_write(struct json_out *out, struct avro_cursor *cursor,
+                     const struct avro_type *type)
+{
+    struct json_out_map map = {0};
+    struct avro_list list = {0};
+
+    type = avro_branch(cursor, type);
+    if (type->kind == AVRO_RECORD) {
+        writer_u8(&out->writer, '{');
+        for (size_t i = 0; i < type->count && !json_out_is_full(out); i++) {
+            json_out_name(out, type->members[i].name);
+            avro_json_write(out, cursor, type->members[i].type);
+        }
+        json_out_close(out, '}');
+    } else if (type->kind == AVRO_ARRAY) {
+        writer_u8(&out->writer, '[');
+        while (!json_out_is_full(out) && avro_next(cursor, type, &list)) {
+            avro_json_write(out, cursor, type->item);
+        }
+        json_out_close(out, ']');
+    } else if (type->kind == AVRO_MAP) {
+        writer_u8(&out->writer, '{');
+        while (!json_out_is_full(out) && avro_next(cursor, type, &list)) {
+            json_out_key(out, &map, list.key);
+            avro_json_write(out, cursor, type->item);
+        }
+        json_out_close_map(out, &map);
+    } else {
+        avro_json_scalar(out, cursor, type);
+    }
+}

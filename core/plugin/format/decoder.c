@@ -1,0 +1,121 @@
+/* decoder.c - see decoder.h. */
+#include "plugin/format/decoder.h"
+
+#include "base/jsonscan.h"
+#include "base/registry.h"
+#include "base/text.h"
+#include "plugin/format/avro_json_core.h"
+#include "plugin/format/protobuf_json_core.h"
+#include "plugin/format/schema_cache.h"
+
+/* Names and defaults take no bytes, so a tiny value could have a huge JSON. */
+enum {
+    DECODER_BASE_BYTES = 64 << 10,
+    DECODER_GROWTH_MAX = 256,
+    DECODER_BYTES_MAX = 16 << 20,
+    DECODER_FIRST_BYTES = 512,
+};
+
+struct decoder decoder_resolve(const struct decoder *decoder, struct str bytes)
+{
+    if (!registry_has_prefix(bytes)) {
+        return (struct decoder){0};
+    }
+    return decoder->look_up == NULL
+               ? *decoder
+               : decoder->look_up(decoder->arg, registry_id(bytes));
+}
+
+const struct registry_schema *decoder_find(const struct decoder *decoder,
+                                           struct str bytes)
+{
+    struct decoder known = decoder_resolve(decoder, bytes);
+
+    return known.registry == NULL || known.is_off
+               ? NULL
+               : registry_find_schema(known.registry, registry_id(bytes));
+}
+
+/* For Avro and Protobuf. out: NULL only checks the bytes. */
+static enum err decoder_run(const struct registry_schema *schema,
+                            struct str bytes, struct json_out *out,
+                            struct why *why)
+{
+    const struct loaded_schema *loaded = schema_cache_load(schema);
+    const struct protobuf_reader reader = {.value = bytes, .why = why};
+    struct protobuf_found message;
+    struct avro_cursor cursor;
+    enum err err;
+
+    if (loaded->fault != NULL) {
+        return why_set(why, ERR_INVALID, "the schema cannot be loaded: %s",
+                       loaded->fault);
+    }
+    if (schema->type == REGISTRY_AVRO) {
+        err = avro_open(loaded->avro, bytes, AVRO_PREFIX_ALWAYS, &cursor, why);
+        if (!err && out != NULL) {
+            avro_json_write(out, &cursor, loaded->avro);
+        }
+        return err;
+    }
+    err = protobuf_open(&reader, &loaded->protobuf, &message);
+    if (!err && out != NULL) {
+        protobuf_json_write(out, &message);
+    }
+    return err;
+}
+
+enum err decoder_check(const struct registry_schema *schema, struct str bytes,
+                       struct why *why)
+{
+    struct str text = registry_payload(bytes);
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_value value;
+
+    if (schema->type != REGISTRY_JSON) {
+        return decoder_run(schema, bytes, NULL, why);
+    }
+    return jsonscan_read(&scan, &value) && jsonscan_ends(&scan) &&
+                   text_is_utf8(text)
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID, "not JSON in UTF-8");
+}
+
+enum err decoder_json(const struct registry_schema *schema, struct str bytes,
+                      struct arena *arena, struct str *out, struct why *why)
+{
+    struct json_out json = {
+        .bytes_max = MIN(DECODER_BASE_BYTES + DECODER_GROWTH_MAX * bytes.len,
+                         (size_t)DECODER_BYTES_MAX)};
+    enum err err;
+
+    if (schema->type == REGISTRY_JSON) {
+        err = decoder_check(schema, bytes, why);
+        *out = err ? *out : registry_payload(bytes);
+        return err;
+    }
+    writer_init(&json.writer, arena, DECODER_FIRST_BYTES);
+    err = decoder_run(schema, bytes, &json, why);
+    if (err) {
+        return err;
+    }
+    if (json_out_is_full(&json)) {
+        return why_set(why, ERR_TOO_LARGE, "its JSON would be too large");
+    }
+    *out = writer_output(&json.writer);
+    out->len--; /* the comma */
+    return ERR_NONE;
+}
+
+struct str decoder_read(const struct decoder *decoder, struct str bytes,
+                        struct arena *arena)
+{
+    const struct registry_schema *schema = decoder_find(decoder, bytes);
+    struct str json = STR_NULL;
+    struct why why;
+
+    return schema == NULL || schema->type == REGISTRY_JSON ||
+                   decoder_json(schema, bytes, arena, &json, &why)
+               ? bytes
+               : json;
+}

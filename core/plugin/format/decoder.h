@@ -1,0 +1,44 @@
+/* decoder.h - checks a key or value, and turns it into JSON, by the schema id
+ * in its prefix. Any thread. */
+#ifndef FORMAT_DECODER_H
+#define FORMAT_DECODER_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+struct registry;
+struct registry_schema;
+
+/* The schemas for the records of one topic. Zero knows none. */
+struct decoder {
+    const struct registry *registry; /* borrowed */
+    bool is_off;                     /* the topic has tidemark.decode=false */
+    /* Outside the broker: gives the two members above for one id. They are
+     * valid until the next call. */
+    struct decoder (*look_up)(void *arg, int32_t id);
+    void *arg;
+};
+
+/* Returns a decoder without look_up, which serves for these bytes. */
+struct decoder decoder_resolve(const struct decoder *decoder, struct str bytes);
+/* The schema by which readers decode the bytes. NULL: they have no known id, or
+ * decoding is off. */
+const struct registry_schema *decoder_find(const struct decoder *decoder,
+                                           struct str bytes);
+
+/* Checks that the bytes fit the schema of their id. For a JSON Schema, any JSON
+ * fits. Errors: ERR_INVALID. */
+MUST_USE enum err decoder_check(const struct registry_schema *schema,
+                                struct str bytes, struct why *why);
+/* The same, and gives their JSON, in the arena or in the bytes.
+ * Errors: ERR_INVALID, ERR_TOO_LARGE; out is then unchanged. */
+MUST_USE enum err decoder_json(const struct registry_schema *schema,
+                               struct str bytes, struct arena *arena,
+                               struct str *out, struct why *why);
+
+/* Returns the JSON of an Avro or Protobuf value with a known id, in the arena.
+ * Returns all other bytes as they are. */
+struct str decoder_read(const struct decoder *decoder, struct str bytes,
+                        struct arena *arena);
+
+#endif

@@ -1,0 +1,192 @@
+/* tm_schema.c - tm.schema, and the decoding behind record:json(). */
+#include "base/registry.h"
+#include "plugin/format/schema_cache.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/tm_format.h"
+#include <lauxlib.h>
+
+/* Results are kept in up to this share of the plugin's memory. */
+enum { SCHEMA_KEPT_SHARE = 8, SCHEMA_TABLE_BYTES = 512 };
+
+static const char schema_kept_key; /* of their table, in Lua's registry */
+
+static int schema_load_now(lua_State *lua)
+{
+    schema_cache_load(lua_touserdata(lua, 1));
+    return 0;
+}
+
+/* A large schema takes longer to load than a record may. MAY_LJMP. */
+static void schema_load(lua_State *lua, const struct registry_schema *schema)
+{
+    if (schema->type != REGISTRY_JSON && schema_cache_find(schema) == NULL) {
+        vm_mark_input_large(vm_of(lua));
+        lua_pushcfunction(lua, schema_load_now);
+        lua_pushlightuserdata(lua, (void *)(uintptr_t)schema);
+        vm_call_setup(lua, 1);
+    }
+}
+
+/* The loaded Avro or Protobuf schema of the bytes, or NULL. MAY_LJMP. */
+static const struct registry_schema *schema_find_binary(lua_State *lua,
+                                                        struct str bytes)
+{
+    const struct registry_schema *schema =
+        decoder_find(&tm_host_of(lua)->schemas.decoder, bytes);
+
+    if (schema == NULL || schema->type == REGISTRY_JSON) {
+        return NULL;
+    }
+    schema_load(lua, schema);
+    return schema;
+}
+
+bool tm_schema_is_binary(lua_State *lua, struct str bytes)
+{
+    const struct registry_schema *schema = schema_find_binary(lua, bytes);
+    struct why why;
+
+    return schema != NULL && !decoder_check(schema, bytes, &why);
+}
+
+struct str tm_schema_read(lua_State *lua, struct str bytes)
+{
+    struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    const struct registry_schema *schema;
+    struct vm *vm = vm_of(lua);
+    struct why why;
+    enum err err;
+
+    if (!registry_has_prefix(bytes) || own->has_own) {
+        return bytes;
+    }
+    if (own->bytes.ptr == bytes.ptr && own->input == vm->time.inputs) {
+        return own->json;
+    }
+    schema = schema_find_binary(lua, bytes);
+    if (schema == NULL) {
+        return bytes;
+    }
+    arena_reset(&own->arena);
+    own->input = vm->time.inputs;
+    own->bytes = own->json = bytes;
+    err = decoder_json(schema, bytes, &own->arena, &own->json, &why);
+    vm_grow_input(vm, err ? arena_used_bytes(&own->arena) : own->json.len);
+    return own->json;
+}
+
+static void schema_push_text(lua_State *lua, struct str text)
+{
+    tm_host_of(lua)->schemas.kept_bytes += text.len;
+    vm_grow_input(vm_of(lua), text.len);
+    lua_pushlstring(lua, text.ptr, text.len);
+}
+
+static void schema_push_subjects(lua_State *lua,
+                                 const struct registry *registry, int32_t id)
+{
+    const struct registry_version first = {.schema_id = id};
+    int32_t place = registry_seek(registry, REGISTRY_USES, &first);
+    const struct registry_version *use;
+    struct str last = STR_NULL;
+    lua_Integer count = 0;
+
+    lua_newtable(lua);
+    while ((use = registry_at(registry, REGISTRY_USES, place++)) != NULL &&
+           use->schema_id == id) {
+        if (!use->is_deleted && !str_eq(use->subject, last)) {
+            last = use->subject;
+            schema_push_text(lua, last);
+            lua_rawseti(lua, -2, ++count);
+        }
+    }
+}
+
+static void schema_push_new(lua_State *lua, const struct registry *registry,
+                            const struct registry_schema *schema)
+{
+    lua_createtable(lua, 0, 5);
+    lua_pushinteger(lua, schema->id);
+    lua_setfield(lua, -2, "id");
+    lua_pushstring(lua, registry_type_name(schema->type));
+    lua_setfield(lua, -2, "type");
+    schema_push_subjects(lua, registry, schema->id);
+    lua_setfield(lua, -2, "subjects");
+    schema_push_text(lua, schema->text);
+    lua_setfield(lua, -2, "text");
+    if (schema->type == REGISTRY_JSON) {
+        schema_push_text(lua, schema->form);
+        lua_setfield(lua, -2, "form");
+    }
+}
+
+/* Pushes the result of tm.schema.of(), above other values. */
+static void schema_push(lua_State *lua, const struct registry *registry,
+                        const struct registry_schema *schema)
+{
+    struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    bool is_current =
+        lua_rawgetp(lua, LUA_REGISTRYINDEX, &schema_kept_key) == LUA_TTABLE &&
+        own->revision == registry->revision;
+    int kept = lua_gettop(lua);
+
+    if (is_current && lua_rawgeti(lua, kept, schema->id) == LUA_TTABLE) {
+        return;
+    }
+    if (!is_current ||
+        own->kept_bytes > vm_of(lua)->limit_bytes / SCHEMA_KEPT_SHARE) {
+        lua_newtable(lua);
+        lua_copy(lua, -1, kept);
+        lua_rawsetp(lua, LUA_REGISTRYINDEX, &schema_kept_key);
+        own->revision = registry->revision;
+        own->kept_bytes = 0;
+    }
+    own->kept_bytes += SCHEMA_TABLE_BYTES;
+    schema_push_new(lua, registry, schema);
+    lua_pushvalue(lua, -1);
+    lua_rawseti(lua, kept, schema->id);
+}
+
+static int tm_schema_of(lua_State *lua)
+{
+    struct str bytes = tm_format_optional(lua, 1);
+    const struct registry *registry =
+        decoder_resolve(&tm_host_of(lua)->schemas.decoder, bytes).registry;
+    const struct registry_schema *schema;
+    struct why why;
+
+    if (!registry_has_prefix(bytes)) {
+        why_set(&why, ERR_INVALID, "it has no schema id");
+        return tm_format_fail(lua, &why);
+    }
+    schema = registry_find_schema(registry, registry_id(bytes));
+    if (schema == NULL) {
+        why_set(&why, ERR_INVALID, "schema id %d is unknown",
+                registry_id(bytes));
+        return tm_format_fail(lua, &why);
+    }
+    if (!lua_toboolean(lua, 2)) {
+        schema_load(lua, schema);
+        if (decoder_check(schema, bytes, &why)) {
+            why_wrap(&why, ERR_INVALID, "it does not fit schema id %d",
+                     schema->id);
+            return tm_format_fail(lua, &why);
+        }
+    }
+    schema_push(lua, registry, schema);
+    return 1;
+}
+
+static const struct tm_function functions[] = {
+    {"of", tm_schema_of,
+     "(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?",
+     "The registered schema of a key or value; nil and a reason if its id is "
+     "unknown or its bytes do not fit."},
+};
+
+const struct tm_module tm_schema = {
+    .name = "schema",
+    .sentence = "Asks the cluster's schema registry.",
+    .functions = functions,
+    .count = ARRAY_COUNT(functions),
+};
