@@ -12,6 +12,8 @@ from test_recover import kill_all, recover
 from cluster import Cluster, until
 
 SKIPPED = 100_000
+# Listener 1 must be set first. Each broker fills in its address.
+LISTENERS = {"listeners.1.bind": None, **LISTENER}
 
 
 def at(node):
@@ -39,13 +41,13 @@ def wait_stored(node, count):
 
 @pytest.fixture
 def cluster(new_cluster):
-    return new_cluster(**LISTENER).start()
+    return new_cluster(**LISTENERS).start()
 
 
 @pytest.fixture(scope="module")
 def shared():
     with Cluster(config='topics = { t = { partitions = 3, serializers = '
-                        '{ "schema" } } }', **LISTENER) as one:
+                        '{ "schema" } } }', **LISTENERS) as one:
         yield one.start()
 
 
@@ -162,7 +164,7 @@ def test_a_broker_stops_while_requests_wait(cluster, pool):
 
 
 def test_a_snapshot_brings_the_schemas(new_cluster):
-    cluster = new_cluster(**LISTENER)
+    cluster = new_cluster(**LISTENERS)
     for node in cluster:  # a small volume keeps few old entries
         node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
     cluster.wait_brokers()
@@ -182,7 +184,7 @@ def test_a_snapshot_brings_the_schemas(new_cluster):
 
 
 def test_a_full_disk_refuses_only_new_schemas(new_cluster):
-    cluster = new_cluster(1, **LISTENER)
+    cluster = new_cluster(1, **LISTENERS)
     cluster.configure(peers=[])
     node = cluster[1].start(FULL_FOLDER=cluster[1].disk, FULL_BYTES=32 << 20)
     at(node).register("s", version(0))
@@ -210,7 +212,7 @@ def test_a_recovery_gives_no_lost_id_another_meaning(cluster):
 
 
 def test_a_recovery_without_metadata_skips_ids_too(new_cluster):
-    cluster = new_cluster(1, **LISTENER)
+    cluster = new_cluster(1, **LISTENERS)
     cluster.configure(peers=[])
     node = cluster.start()[1]
     schema_id = at(node).register("t-value", version(1))
@@ -223,7 +225,7 @@ def test_a_recovery_without_metadata_skips_ids_too(new_cluster):
 
 
 def test_schemas_need_level_9(new_cluster):
-    cluster = new_cluster(**LISTENER)
+    cluster = new_cluster(**LISTENERS)
     node, _, late = cluster
     late.settings[LIMIT] = 8
     cluster.start()

@@ -95,6 +95,7 @@ class AdminRegistry(Registry):
     def request(self, method, target, content=None, headers=None):
         rows = calls.ask(f"{self.data}/admin.sock", {
             "verb": "registry.request", "method": method, "target": target,
+            "user": "tester",
             **({} if content is None else {"body": json.dumps(content)})})
         if not rows or "status" not in rows[0]:
             raise ConnectionError(rows)  # the broker starts or stops

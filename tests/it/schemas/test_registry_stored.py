@@ -67,7 +67,7 @@ def test_any_user_reads_the_tables_and_the_audit_has_the_changes():
         rows = [json.loads(line) for line in secure.run(
             "sql", "--json", "select principal, reason from audit "
             "where request = 'change_registry'").splitlines()]
-    assert len(rows) == 9 and all(row["principal"] for row in rows)
+    assert [row["principal"] for row in rows] == ["User:tester"] * 9
     assert {row["reason"] for row in rows} >= {
         'register version 2 (id 3) of subject "gone"',
         'delete version 1 (id 1) of subject "s"',
