@@ -373,14 +373,17 @@ static const struct args_command cli_table[] = {
     {.name = "export",
      .operands = "[TOPIC...]",
      .operands_max = ARGS_ANY,
-     .about = "Prints the cluster as a config whose plan is empty. It has the "
-              "topics with\ntheir configs and plugins, the assignors, and the "
-              "source of your own plugins.\n"
-              "With names or patterns such as 'orders.*', it prints only those "
-              "topics.\n\n"
-              "From Apache Kafka, or from a broker on another machine, it "
-              "reads only topics\nand configs. Configs that Tidemark does not "
-              "support become comments.",
+     .about =
+         "Prints the cluster as a config whose plan is empty. It has the "
+         "topics with\ntheir configs and plugins, the assignors, and the "
+         "source of your own plugins.\n"
+         "With names or patterns such as 'orders.*', it prints only those "
+         "topics.\n\n"
+         "It has the latest version of each schema. A new cluster would give "
+         "them other\nids, so run `tidemark schema import` there first.\n\n"
+         "From Apache Kafka, or from a broker on another machine, it "
+         "reads only topics\nand configs. Configs that Tidemark does not "
+         "support become comments.",
      .example = "tidemark export --server kafka1:9092 > topics.lua",
      OPTIONS(cli_export_options),
      .run = export_verb},

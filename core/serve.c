@@ -9,6 +9,7 @@
 #include "tools/cli/cli_options.h"
 #include "metadata/db/db.h"
 #include "io/loop/installed.h"
+#include "config/plan/subjects_write.h"
 #include "config/settings/settings.h"
 #include "config/settings/settings_warnings.h"
 #include "server/broker/temporary.h"
@@ -195,6 +196,40 @@ static int serve_run(const struct args *args)
     return code;
 }
 
+/* Tries the schemas on an empty registry. False: it has printed errors. */
+static bool serve_check_schemas(const struct settings *settings,
+                                struct arena *arena)
+{
+    struct subjects_plan plan =
+        subjects_compare(&(struct subjects_input){.settings = settings}, arena);
+    size_t errors = plan.counts[SUBJECT_ERROR];
+
+    for (size_t i = 0; i < plan.count; i++) {
+        const struct subject_item *item = &plan.items[i];
+
+        if (item->action >= SUBJECT_ERROR) {
+            fprintf(stderr, "%s%s\n",
+                    item->action == SUBJECT_NOTE ? "note: " : "",
+                    subjects_line(item, item->text, arena));
+        }
+    }
+    if (errors > 0) {
+        fprintf(stderr, "%zu error%s, a broker would skip these schemas\n",
+                errors, errors == 1 ? "" : "s");
+    }
+    return errors == 0;
+}
+
+/* ", 2 views"; empty for none. */
+static const char *serve_count(struct arena *arena, size_t count,
+                               const char *noun)
+{
+    return count == 0 ? ""
+                      : arena_printf(arena, ", %zu %s%s", count, noun,
+                                     count == 1 ? "" : "s")
+                            .ptr;
+}
+
 static int serve_check(const struct args *args)
 {
     struct settings_input input = serve_read_options(args);
@@ -204,24 +239,20 @@ static int serve_check(const struct args *args)
         return ARGS_FAILED;
     }
     settings_warn(settings, NULL, stderr);
+    if (!serve_check_schemas(settings, args->arena)) {
+        settings_free(settings);
+        return ARGS_FAILED;
+    }
     printf(
-        "%s: %zu listener%s, %zu topic%s%s%s, data in %s\n",
+        "%s: %zu listener%s, %zu topic%s%s%s%s, data in %s\n",
         settings->config_path == NULL
             ? "good, without a config.lua"
             : arena_printf(args->arena, "%s: good", settings->config_path).ptr,
         settings->listener_count, settings->listener_count == 1 ? "" : "s",
         settings->topic_count, settings->topic_count == 1 ? "" : "s",
-        settings->view_count == 0
-            ? ""
-            : arena_printf(args->arena, ", %zu view%s", settings->view_count,
-                           settings->view_count == 1 ? "" : "s")
-                  .ptr,
-        settings->pipeline_count == 0
-            ? ""
-            : arena_printf(args->arena, ", %zu pipeline%s",
-                           settings->pipeline_count,
-                           settings->pipeline_count == 1 ? "" : "s")
-                  .ptr,
+        serve_count(args->arena, settings->view_count, "view"),
+        serve_count(args->arena, settings->pipeline_count, "pipeline"),
+        serve_count(args->arena, settings->subject_count, "subject"),
         settings->node.data_dir);
     settings_free(settings);
     return ARGS_DONE;

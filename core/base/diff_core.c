@@ -5,6 +5,7 @@
  * notes, for each diagonal x - y, how far a path with d edits gets. */
 #include "base/diff_core.h"
 
+#include "base/array.h"
 enum { DIFF_EDITS_MAX = 1000 };
 
 void diff_add(struct diff *diff, struct diff_change change)
@@ -13,12 +14,8 @@ void diff_add(struct diff *diff, struct diff_change change)
         diff->omitted++;
         return;
     }
-    if (diff->changes == NULL) {
-        diff->changes =
-            arena_array(diff->arena, diff->count_max, sizeof(change));
-    }
     change.path = arena_str(diff->arena, change.path);
-    diff->changes[diff->count++] = change;
+    *ARRAY_PUSH_LEAN(diff->arena, diff->changes, diff->count) = change;
 }
 
 struct diff_search {

@@ -13,10 +13,11 @@ struct diff_change {
     struct str to;   /* null: it is removed */
 };
 
-/* Set the first two fields, and leave the others zero. */
+/* Set the first three fields, and leave the others zero. */
 struct diff {
     struct arena *arena;
     size_t count_max;
+    bool pairs_by_name; /* diff_json(): items of arrays, if all have a "name" */
     struct diff_change *changes;
     size_t count;
     size_t omitted; /* changes beyond count_max */

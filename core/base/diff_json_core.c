@@ -162,6 +162,34 @@ static void diff_arrays(struct diff_level *level)
     }
 }
 
+/* The text of the value's member "name"; null: it has none. */
+static struct str diff_item_name(const struct jsonscan_value *of)
+{
+    struct jsonscan scan = {.at = of->text.ptr,
+                            .end = of->text.ptr + of->text.len};
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    while (of->kind == JSONSCAN_OBJECT && jsonscan_next(&scan, &key, &value)) {
+        if (str_eq(key.text, STR_LIT("name")) && value.kind == JSONSCAN_TEXT) {
+            return value.text;
+        }
+    }
+    return STR_NULL;
+}
+
+/* Gives the items their names. Returns whether all have one. */
+static bool diff_name_items(struct diff_members members)
+{
+    bool has_all = true;
+
+    for (size_t i = 0; i < members.count; i++) {
+        members.items[i].name = diff_item_name(&members.items[i].value);
+        has_all &= !str_is_null(members.items[i].name);
+    }
+    return has_all;
+}
+
 static void diff_containers(struct diff *diff, struct str path,
                             const struct jsonscan_value *from,
                             const struct jsonscan_value *to, int depth)
@@ -170,7 +198,9 @@ static void diff_containers(struct diff *diff, struct str path,
 
     level.from = diff_list_members(from, &level.scratch);
     level.to = diff_list_members(to, &level.scratch);
-    if (from->kind == JSONSCAN_OBJECT) {
+    if (from->kind == JSONSCAN_OBJECT ||
+        (diff->pairs_by_name && diff_name_items(level.from) &&
+         diff_name_items(level.to))) {
         diff_objects(&level);
     } else {
         diff_arrays(&level);

@@ -3,6 +3,7 @@
  *   reconcile_round: compares, and picks the items of the earliest phase
  *   reconcile_try, on a plugin thread: do the plugins fit their topics?
  *   steps_preflight, in a reload: can every broker load them?
+ *   reconcile_subjects, once: the schemas
  *   reconcile_policy_start_early, once: the revocations that must come first
  *   steps_queue_start -> reconcile_ran: counts, logs, starts the next round
  *
@@ -484,11 +485,11 @@ static void reconcile_ran(struct steps_queue *queue)
             reconcile_finish(reconcile, &reconcile->changes[i]);
         }
     }
-    result->is_refused = reconcile->phase == RECONCILE_FIRST &&
-                         result->errors > 0 &&
-                         result->partitioners + result->lineups +
-                                 result->views + result->rights ==
-                             0;
+    result->is_refused =
+        reconcile->phase == RECONCILE_FIRST && result->errors > 0 &&
+        result->partitioners + result->lineups + result->views +
+                result->rights + result->schemas ==
+            0;
     if (result->is_refused) {
         reconcile_end(reconcile);
     } else if (has_conflict) {
@@ -537,6 +538,21 @@ static void reconcile_revoked(void *arg, const struct reconcile_result *early)
     }
 }
 
+static void reconcile_run_steps(struct reconcile *reconcile)
+{
+    if (reconcile->result.is_refused) {
+        reconcile_end(reconcile);
+    } else if (map_count(&reconcile->changed) > 0) {
+        struct reconcile_options options = reconcile->options;
+
+        options.done = reconcile_revoked;
+        options.arg = reconcile;
+        reconcile_policy_start_early(&options, &reconcile->changed);
+    } else {
+        steps_queue_start(&reconcile->queue);
+    }
+}
+
 /* A plugin that cannot be loaded refuses a whole reload. */
 static void reconcile_run(struct steps_queue *queue)
 {
@@ -549,17 +565,7 @@ static void reconcile_run(struct steps_queue *queue)
             reconcile->result.is_refused = true;
         }
     }
-    if (reconcile->result.is_refused) {
-        reconcile_end(reconcile);
-    } else if (map_count(&reconcile->changed) > 0) {
-        struct reconcile_options options = reconcile->options;
-
-        options.done = reconcile_revoked;
-        options.arg = reconcile;
-        reconcile_policy_start_early(&options, &reconcile->changed);
-    } else {
-        steps_queue_start(&reconcile->queue);
-    }
+    reconcile_subjects(reconcile, reconcile_run_steps);
 }
 
 /* A start or a client does not wait for other brokers. It must attach a topic's
@@ -623,7 +629,7 @@ static void reconcile_round(struct reconcile *reconcile)
     reconcile_pick(reconcile, plan);
     plan_free(plan);
     if (reconcile->queue.count == 0) {
-        reconcile_end(reconcile);
+        reconcile_subjects(reconcile, reconcile_end);
     } else if (reconcile->phase == RECONCILE_TOPICS) {
         reconcile_preflight(reconcile);
     } else {
@@ -649,6 +655,14 @@ void reconcile_start(const struct reconcile_options *options)
                         settings_create_defaults(options->settings)},
         .arena = &reconcile->round,
         .done = reconcile_ran};
+    reconcile->has_subjects = options->occasion != RECONCILE_AUTO_CREATE &&
+                              options->settings->subject_count > 0;
+    if (reconcile->has_subjects && level < REGISTRY_LEVEL) {
+        reconcile_log_level(options->settings, "schemas", REGISTRY_LEVEL,
+                            level);
+        reconcile->result.awaited_level = REGISTRY_LEVEL;
+        reconcile->has_subjects = false;
+    }
     if (options->occasion != RECONCILE_AUTO_CREATE &&
         options->settings->pipeline_count > 0 &&
         level < STATE_SCHEMA_OF_PIPELINES) {

@@ -16,10 +16,11 @@ struct reconcile_result {
     size_t lineups;      /* likewise, without the serializers of new topics */
     size_t views;        /* that were created or have changed */
     size_t pipelines;    /* likewise */
+    size_t schemas;      /* versions, levels and modes that were stored */
     size_t rights;       /* items of security that have changed */
     /* The next feature level that some declarations wait for; 0: none. */
     int32_t awaited_level;
-    size_t errors;        /* about plugins */
+    size_t errors;        /* about plugins and schemas */
     bool is_refused;      /* a reload has changed nothing because of them */
     int64_t auth_version; /* private: that of the options, or of a conflict */
 };
@@ -27,13 +28,14 @@ struct reconcile_result {
 /* All pointers are borrowed until done. */
 struct reconcile_options {
     enum reconcile_occasion occasion;
-    bool only_views; /* and pipelines and security: the level has risen */
+    bool only_views; /* and all else that waited for a feature level */
     const struct settings *settings;
     const struct declared *declared;
     int64_t auth_version; /* of the state, just before `declared` was noted */
     const char *data_folder;
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct registry_calls *registry;
     /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */
     const struct map *created;
     const bool *is_stopping; /* ends a start's wait for a controller */

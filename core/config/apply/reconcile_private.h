@@ -54,7 +54,8 @@ struct reconcile {
     void (*found_missing)(struct reconcile *reconcile);
     uint64_t start_index; /* of the state */
     bool has_warned;
-    int conflicts; /* rounds in which another change came first */
+    bool has_subjects; /* that are not compared yet */
+    int conflicts;     /* rounds in which another change came first */
 
     struct arena round; /* holds the steps and changes of this round */
     enum reconcile_phase phase;
@@ -66,6 +67,11 @@ struct reconcile {
 /* reconcile_missing.c: fills reconcile->topics. done: perhaps at once. */
 void reconcile_find_missing(struct reconcile *reconcile,
                             void (*done)(struct reconcile *reconcile));
+
+/* reconcile_subjects.c: stores the schemas at its first call. An edited schema
+ * with an error refuses a reload. done: perhaps at once. */
+void reconcile_subjects(struct reconcile *reconcile,
+                        void (*done)(struct reconcile *reconcile));
 
 /* reconcile_policy.c: the last part, the security. so_far: is added to.
  * differing_views: get no new readers; it takes the map over.
@@ -87,7 +93,7 @@ void reconcile_log_error(const struct reconcile_change *change);
 void reconcile_log_difference(const struct plan_item *item, size_t *lines);
 /* Logs the warnings of an item that is about to run. */
 void reconcile_log_warnings(const struct plan_item *item);
-/* Warns that the "views" or "pipelines" wait for a higher feature level. */
+/* Warns that a table such as "views" waits for a higher feature level. */
 void reconcile_log_level(const struct settings *settings, const char *subject,
                          int needed, int level);
 /* Ends these warnings with the remedy. */

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/fingerprint.h"
 #include "config/plan/policy_core.h"
+#include "config/settings/settings_schemas.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -130,7 +131,8 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     } else if (old == NULL ? builder->before->is_known
                            : old->fingerprint != DECLARED_AWAY &&
                                  (old->fingerprint != 0 || is_source)) {
-        entry.since = builder->index;
+        entry.since = part >= DECLARED_SUBJECT_SCHEMA ? builder->next.revision
+                                                      : builder->index;
     } else if (old != NULL) {
         entry.since = old->since;
     }
@@ -244,6 +246,27 @@ static void declared_add_view(struct declared_builder *builder,
                          view->definition);
 }
 
+static void declared_add_subject(struct declared_builder *builder,
+                                 const struct settings_subject *subject)
+{
+    uint64_t schema = 0;
+    uint64_t level = 0;
+    uint64_t mode = 0;
+
+    fingerprint_int(&schema, subject->type);
+    fingerprint_text(&schema, subject->schema);
+    for (size_t i = 0; i < subject->references_count; i++) {
+        fingerprint_text(&schema, subject->references[i].name);
+        fingerprint_text(&schema, subject->references[i].subject);
+        fingerprint_int(&schema, subject->references[i].version);
+    }
+    fingerprint_text(&level, subject->compatibility);
+    fingerprint_text(&mode, subject->mode);
+    declared_add(builder, subject->name, DECLARED_SUBJECT_SCHEMA, schema);
+    declared_add(builder, subject->name, DECLARED_SUBJECT_LEVEL, level);
+    declared_add(builder, subject->name, DECLARED_SUBJECT_MODE, mode);
+}
+
 static void declared_add_policy(struct declared_builder *builder,
                                 const struct wanted_item *item)
 {
@@ -339,14 +362,16 @@ static void declared_keep_missing(struct declared_builder *builder,
 
 struct declared declared_next(const struct declared *before,
                               const struct settings *settings,
-                              const struct auth *auth, uint64_t index)
+                              const struct auth *auth, uint64_t index,
+                              uint64_t revision)
 {
     const struct auth_wanted *wanted = settings->security.wanted;
-    struct declared_builder builder = {
-        .before = before,
-        .auth = auth,
-        .index = index,
-        .next = {.is_known = true, .is_first = !before->is_known}};
+    struct declared_builder builder = {.before = before,
+                                       .auth = auth,
+                                       .index = index,
+                                       .next = {.is_known = true,
+                                                .is_first = !before->is_known,
+                                                .revision = revision}};
 
     for (const struct settings_skipped *at = settings->skipped; at != NULL;
          at = at->next) {
@@ -360,6 +385,9 @@ struct declared declared_next(const struct declared *before,
     }
     for (size_t i = 0; i < settings->pipeline_count; i++) {
         declared_add_view(&builder, &settings->pipelines[i]);
+    }
+    for (size_t i = 0; i < settings->subject_count; i++) {
+        declared_add_subject(&builder, &settings->subjects[i]);
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
                          settings->assignors, STR_NULL);

@@ -27,6 +27,10 @@ enum declared_part {
     /* Of security, with wanted_key() in place of the topic's name. */
     DECLARED_POLICY = 1 << 17, /* whether the file has the item */
     DECLARED_POLICY_VALUE,     /* the mode, a password, or rates */
+    /* Of a subject, with the registry's revision in place of the index. */
+    DECLARED_SUBJECT_SCHEMA = 1 << 18,
+    DECLARED_SUBJECT_LEVEL,
+    DECLARED_SUBJECT_MODE,
 };
 
 /* The source of DECLARED_PARTITIONER, DECLARED_LINEUP or DECLARED_SHADOW. */
@@ -52,7 +56,8 @@ struct declared {
     struct declared_entry *entries; /* sorted by key */
     size_t count;
     bool is_known;
-    bool is_first; /* no earlier config is known; not stored */
+    bool is_first;     /* no earlier config is known; not stored */
+    uint64_t revision; /* of the registry at the last read; not stored */
 };
 
 /* The declarations of settings that were read at this index of the metadata.
@@ -61,7 +66,8 @@ struct declared {
  * Free with declared_fini(). */
 struct declared declared_next(const struct declared *before,
                               const struct settings *settings,
-                              const struct auth *auth, uint64_t index);
+                              const struct auth *auth, uint64_t index,
+                              uint64_t revision);
 void declared_fini(struct declared *declared);
 bool declared_eq(const struct declared *a, const struct declared *b);
 /* The index at which the declaration was first read; 0: unknown. */

@@ -133,7 +133,9 @@ void declared_file_note(struct declared_file *file,
     }
     declared_fini(&file->before);
     declared_file_replace(
-        file, declared_next(&file->now, settings, state->auth, state->index),
+        file,
+        declared_next(&file->now, settings, state->auth, state->index,
+                      (uint64_t)registry_revision(state->registry)),
         done, arg);
 }
 

@@ -10,6 +10,7 @@
 
 #include "metadata/state/state_core.h"
 #include "config/plan/policy_core.h"
+#include "config/plan/subjects.h"
 #include "config/settings/settings.h"
 
 struct plan_failures;
@@ -264,9 +265,11 @@ struct plan {
     size_t blocked_losses; /* of these, those that delete records or replicas */
     size_t blocked_deletions; /* and those that delete a topic, if strict */
     size_t blocked_users;     /* the same for a user */
+    size_t blocked_subjects;  /* and for a subject */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
-    struct policy_plan policy; /* set by plan_look_at_policy() */
+    struct policy_plan policy;     /* set by plan_look_at_policy() */
+    struct subjects_plan subjects; /* set by plan_add_subjects() */
     size_t
         strays; /* unmanaged items that strict = true counts as differences */
     struct arena arena; /* private */
@@ -276,11 +279,14 @@ struct plan {
 static inline bool plan_has_changes(const struct plan *plan)
 {
     return plan->count > plan->kinds[PLAN_UNMANAGED] ||
+           plan->subjects.count > plan->subjects.counts[SUBJECT_NOTE] ||
            policy_count_changes(&plan->policy) > 0 || plan->blocked > 0;
 }
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */
 struct plan *plan_new(const struct plan_input *input);
+/* Adds the differences in `schemas`: see subjects_compare(). */
+void plan_add_subjects(struct plan *plan, const struct plan_input *input);
 /* plan: NULL is accepted. */
 void plan_free(struct plan *plan);
 

@@ -230,6 +230,25 @@ static struct str details_line(const char *plugin, const struct diff_change *c,
                         details_show(c->to, c->from, arena));
 }
 
+void plan_diff_print(const struct diff *diff, const char *prefix,
+                     struct arena *arena, struct writer *w)
+{
+    size_t shown = MIN(diff->count, (size_t)DETAILS_TEXT_MAX);
+    size_t omitted = diff->omitted + diff->count - shown;
+    struct str line;
+
+    for (size_t i = 0; i < shown; i++) {
+        line = details_line(prefix, &diff->changes[i], arena);
+        writer_raw(w, line.ptr, line.len);
+    }
+    if (omitted > 0) {
+        line = arena_printf(arena,
+                            "      and %zu more: --json prints the first %d\n",
+                            omitted, DETAILS_JSON_MAX);
+        writer_raw(w, line.ptr, line.len);
+    }
+}
+
 struct str plan_details_text(const struct plan_item *item, struct arena *arena)
 {
     struct writer w;
@@ -244,18 +263,8 @@ struct str plan_details_text(const struct plan_item *item, struct arena *arena)
                 : arena_printf(arena, "%s: ",
                                value_escape(arena, pair->source->name).ptr)
                       .ptr;
-        struct str line;
 
-        for (size_t j = 0; j < diff.count; j++) {
-            line = details_line(plugin, &diff.changes[j], arena);
-            writer_raw(&w, line.ptr, line.len);
-        }
-        if (diff.omitted > 0) {
-            line = arena_printf(
-                arena, "      and %zu more: --json prints the first %d\n",
-                diff.omitted, DETAILS_JSON_MAX);
-            writer_raw(&w, line.ptr, line.len);
-        }
+        plan_diff_print(&diff, plugin, arena, &w);
     }
     return writer_output(&w);
 }
@@ -266,12 +275,26 @@ static void details_write_change(struct str plugin, const struct diff_change *c,
     JSON_ADD(
         changes,
         JSON_OBJECT(
-            NULL, JSON_TEXT("plugin", plugin), JSON_TEXT("path", c->path),
+            NULL, JSON_OPTIONAL(JSON_TEXT("plugin", plugin)),
+            JSON_TEXT("path", c->path),
             JSON_IF(c->line > 0, JSON_NUMBER("line", c->line)),
             JSON_IF(!str_is_null(c->from),
                     JSON_TEXT("from", details_shorten(c->from, c->to, arena))),
             JSON_IF(!str_is_null(c->to),
                     JSON_TEXT("to", details_shorten(c->to, c->from, arena)))));
+}
+
+void plan_diff_write(const struct diff *diff, struct json *object)
+{
+    struct json changes = jsonwrite_array(object, "changes");
+
+    for (size_t i = 0; i < diff->count; i++) {
+        details_write_change(STR_NULL, &diff->changes[i], diff->arena,
+                             &changes);
+    }
+    jsonwrite_end(&changes);
+    JSON_ADD(object, JSON_IF(diff->omitted > 0,
+                             JSON_NUMBER("changes_omitted", diff->omitted)));
 }
 
 void plan_details_write(const struct plan_item *item, struct json *object)

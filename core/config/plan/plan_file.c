@@ -5,7 +5,8 @@
  *    "blocked_deletions":0,"force":false,"blocked_users":0,
  *    "seen":{"TOPIC":"SHA256"},
  *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
- *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}]}
+ *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}],
+ *    "blocked_subjects":0,"subjects":[{...}]}
  *
  * The checksum finds damage. It does not stop somebody who may write the file.
  */
@@ -21,6 +22,8 @@
 #include "config/plan/plan_steps.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_json.h"
+#include "config/plan/subjects_write.h"
+#include "config/settings/settings_schemas.h"
 #include "config/settings/settings_stored.h"
 
 #include <inttypes.h>
@@ -28,6 +31,8 @@
 
 #define FILE_MARK   "tidemark plan "
 #define FILE_FORMAT FILE_MARK "2 "
+/* Begins the name of a subject in "seen". No topic's name has a blank. */
+#define FILE_SUBJECT "subject "
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
@@ -72,6 +77,30 @@ static void file_hash_topic(const struct state *state, struct str name,
             fprintf(out, "\n%.*s=%.*s", STR_ARG(topic->overrides[i].name),
                     STR_ARG(topic->overrides[i].value));
         }
+    }
+    file_hash(memtext_get(&text), hash);
+    memtext_free(&text);
+}
+
+/* Hashes the level, the mode and the versions of a subject. */
+static void file_hash_subject(const struct registry *registry, struct str name,
+                              char hash[FILE_HASH_BYTES])
+{
+    const struct registry_subject *subject = registry_find(
+        registry, REGISTRY_SUBJECTS, &(struct registry_subject){.name = name});
+    int32_t place = registry_seek(registry, REGISTRY_VERSIONS,
+                                  &(struct registry_version){.subject = name});
+    const struct registry_version *at;
+    struct memtext text;
+
+    JSON_WRITE(memtext_open(&text),
+               JSON_IF(subject != NULL,
+                       JSON_TEXT("level", subject->compatibility),
+                       JSON_TEXT("mode", subject->mode)));
+    while ((at = registry_at(registry, REGISTRY_VERSIONS, place++)) != NULL &&
+           str_eq(at->subject, name)) {
+        fprintf(text.out, "%d %d %d\n", at->version, at->schema_id,
+                at->is_deleted);
     }
     file_hash(memtext_get(&text), hash);
     memtext_free(&text);
@@ -137,6 +166,7 @@ static void file_write_printed(struct json *body, const struct plan *plan,
     fprintf(text.out, "%s\n", plan_summary(plan, &arena).ptr);
     file_write_member(body, "text", &text);
     (void)memtext_open(&text);
+    subjects_write_json(&plan->subjects, text.out);
     for (size_t i = 0; i < plan->count; i++) {
         plan_json_write(&plan->items[i], text.out);
         fputc('\n', text.out);
@@ -176,6 +206,15 @@ static void file_write_seen(struct json *body, const struct plan_input *input)
         file_hash_topic(input->state, name, hash);
         jsonwrite_new_line(&seen);
         JSON_ADD(&seen, JSON_WORD(name, hash));
+    }
+    for (size_t i = 0; i < settings->subject_count; i++) {
+        struct str name = settings->subjects[i].name;
+        char *key = mem_printf(FILE_SUBJECT "%s", name.ptr);
+
+        file_hash_subject(input->state->registry, name, hash);
+        jsonwrite_new_line(&seen);
+        JSON_ADD(&seen, JSON_WORD(key, hash));
+        mem_free(key);
     }
     jsonwrite_end(&seen);
 }
@@ -290,12 +329,14 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
         JSON_NUMBER("blocked_deletions", plan->blocked_deletions),
         JSON_BOOL("force", input->force),
         JSON_NUMBER("blocked_users", plan->blocked_users),
+        JSON_NUMBER("blocked_subjects", plan->blocked_subjects),
         JSON_NUMBER("early_policy", plan->policy.early_count));
 
     file_write_printed(&body, plan, title);
     file_write_seen(&body, input);
     file_write_steps(&body, plan);
     file_write_policy(&body, &plan->policy, input);
+    subjects_write_steps(&plan->subjects, &body);
     jsonwrite_end(&body);
     return file_finish(&text);
 }
@@ -415,6 +456,7 @@ static bool file_read_body(struct str body, struct plan_file *out)
     size_t count = 0;
 
     if (jsontree_parse(body, arena, &root, &why) != ERR_NONE ||
+        !subjects_read_steps(root, arena, &out->plan.subjects) ||
         policy_json_read_steps(jsontree_member(root, "policy"), arena,
                                &out->plan.policy, &why) != ERR_NONE) {
         return false;
@@ -433,6 +475,8 @@ static bool file_read_body(struct str body, struct plan_file *out)
         (size_t)MAX(jsontree_number(root, "blocked_deletions"), 0);
     out->plan.blocked_users =
         (size_t)MAX(jsontree_number(root, "blocked_users"), 0);
+    out->plan.blocked_subjects =
+        (size_t)MAX(jsontree_number(root, "blocked_subjects"), 0);
     out->is_forced = jsontree_member(root, "force")->whole != 0;
     out->seen = jsontree_member(root, "seen");
     steps = jsontree_member(root, "steps");
@@ -522,18 +566,26 @@ enum err plan_file_check(const struct plan_file *file,
                        "again");
     }
     for (const struct jsontree *at = file->seen->first; at; at = at->next) {
-        file_hash_topic(state, at->name, hash);
-        if (!str_eq(at->text, str_of(hash))) {
-            return why_set(why, ERR_INVALID,
-                           at->name.len == 0
-                               ? "the saved plan is stale: %.*sthe assignors "
-                                 "have changed since; run `tidemark plan "
-                                 "--out` again"
-                               : "the saved plan is stale: topic \"%.*s\" has "
-                                 "changed since; run `tidemark plan --out` "
-                                 "again",
-                           STR_ARG(at->name));
+        bool is_subject = file_starts(at->name, STR_LIT(FILE_SUBJECT));
+        size_t start = is_subject ? strlen(FILE_SUBJECT) : 0;
+        struct str name = str_sub(at->name.ptr + start, at->name.len - start);
+
+        if (is_subject) {
+            file_hash_subject(state->registry, name, hash);
+        } else {
+            file_hash_topic(state, name, hash);
         }
+        if (str_eq(at->text, str_of(hash))) {
+            continue;
+        }
+        return name.len == 0
+                   ? why_set(why, ERR_INVALID,
+                             "the saved plan is stale: the assignors have "
+                             "changed since; run `tidemark plan --out` again")
+                   : why_set(why, ERR_INVALID,
+                             "the saved plan is stale: %s \"%.*s\" has changed "
+                             "since; run `tidemark plan --out` again",
+                             is_subject ? "subject" : "topic", STR_ARG(name));
     }
     return ERR_NONE;
 }

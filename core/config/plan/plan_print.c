@@ -193,6 +193,39 @@ static void print_take_warning(struct printer *p, struct print_group *group,
                                          warning->text.ptr)));
 }
 
+/* The further lines of an error are its details. */
+static void print_take_subject(struct printer *p, struct print_group *group,
+                               const struct subject_item *item)
+{
+    static const char marks[SUBJECT_ACTIONS + 1] = "+~--!?";
+    struct arena *arena = &p->arena;
+    struct str text = item->action != SUBJECT_ERROR
+                          ? item->text
+                          : arena_printf(arena, "%s:%d: %s", item->file,
+                                         item->line, item->text.ptr);
+    const char *at = strchrnul(text.ptr, '\n');
+    struct writer details;
+
+    print_append(
+        p, group, marks[item->action],
+        value_escape(arena,
+                     arena_printf(arena, "subject %s", item->subject.ptr)),
+        value_escape(arena, str_sub(text.ptr, (size_t)(at - text.ptr))));
+    writer_init(&details, arena, 64);
+    for (; *at++ != '\0'; at += strcspn(at, "\n")) {
+        text = value_escape(arena, str_sub(at, strcspn(at, "\n")));
+        text = arena_printf(arena, "      %.*s\n", STR_ARG(text));
+        writer_raw(&details, text.ptr, text.len);
+    }
+    if (item->diff != NULL) {
+        plan_diff_print(item->diff, "", arena, &details);
+    }
+    group->last->details = writer_output(&details);
+    if (item->action == SUBJECT_BLOCKED) {
+        group->last->line.note = STR_LIT("[needs --allow-delete]");
+    }
+}
+
 /* Security is the last group. */
 static void print_take_policy(struct printer *p,
                               const struct policy_plan *policy)
@@ -225,9 +258,12 @@ static void print_take_policy(struct printer *p,
 
 void plan_print(const struct plan *plan, bool has_colours, FILE *out)
 {
-    struct printer p = {0};
+    struct print_group subjects = {0};
+    struct printer p = {.first = &subjects, .end = &subjects.next};
 
-    p.end = &p.first;
+    for (size_t i = 0; i < plan->subjects.count; i++) {
+        print_take_subject(&p, &subjects, &plan->subjects.items[i]);
+    }
     for (size_t i = 0; i < plan->count; i++) {
         p.item = &plan->items[i];
         plan_tell(p.item, &p.arena, print_take, &p);

@@ -108,6 +108,10 @@ struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);
  * lines in the arena, or as further members of a JSON object. */
 struct str plan_details_text(const struct plan_item *item, struct arena *arena);
 void plan_details_write(const struct plan_item *item, struct json *object);
+/* The same two for any list of changes. prefix: of each path. */
+void plan_diff_print(const struct diff *diff, const char *prefix,
+                     struct arena *arena, struct writer *w);
+void plan_diff_write(const struct diff *diff, struct json *object);
 /* Whether the option must not be shown. The pair has both plugins. */
 bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
 

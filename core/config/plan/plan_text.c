@@ -559,13 +559,19 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
     size_t new_views = plan_count_new_views(plan);
     const size_t *kinds = plan->kinds;
     const size_t *policy = plan->policy.counts;
+    const size_t *subjects = plan->subjects.counts;
     const struct {
         size_t count;
         const char *text;
     } parts[] = {
-        {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD], "to create"},
-        {plan_count_changed(plan) + policy[POLICY_CHANGE], "to change"},
-        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
+        {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD] +
+             subjects[SUBJECT_CREATE],
+         "to create"},
+        {plan_count_changed(plan) + policy[POLICY_CHANGE] +
+             subjects[SUBJECT_CHANGE],
+         "to change"},
+        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE] + subjects[SUBJECT_DELETE],
+         "to delete"},
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},
         {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED], "unmanaged"},

@@ -59,6 +59,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
         if (!str_eq(key, STR_LIT("topics")) && !str_eq(key, STR_LIT("views")) &&
             !str_eq(key, STR_LIT("groups")) &&
             !str_eq(key, STR_LIT("pipelines")) &&
+            !str_eq(key, STR_LIT("schemas")) &&
             !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
             root->table.keys[count] = key;
@@ -92,6 +93,7 @@ static bool settings_read_file(struct settings_work *work)
         .names = settings_roots,
         .name_count = settings_root_count,
         .joined = "topics",
+        .traced = "schemas",
         .is_final = settings_is_final,
         .doubts = &work->doubts,
         .is_incomplete = &work->is_incomplete,
@@ -230,6 +232,7 @@ static void settings_check(struct settings_work *work)
     settings_check_topics(work);
     settings_check_views(work);
     settings_check_pipelines(work);
+    settings_check_schemas(work);
     settings_check_groups(work);
 }
 

@@ -307,6 +307,8 @@ struct settings {
     size_t view_count;
     struct settings_topic *pipelines; /* likewise */
     size_t pipeline_count;
+    struct settings_subject *subjects; /* see settings_schemas.h */
+    size_t subject_count;
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;

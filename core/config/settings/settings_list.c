@@ -241,7 +241,8 @@ static void list_add_setting(struct list *list, const struct setting *setting,
     bool is_lua =
         setting->type == SETTING_PEERS || setting->type == SETTING_SECRET ||
         setting->type == SETTING_TEXTS || setting->type == SETTING_PLUGINS ||
-        setting->type == SETTING_TABLE;
+        setting->type == SETTING_TABLE ||
+        setting == &settings_of_subject[SUBJECT_SCHEMA];
     const char *value =
         is_lua ? setting->example : list_value(list, setting->example);
 
@@ -489,6 +490,10 @@ void settings_list(FILE *out, bool is_markdown, int columns)
     list_fields(
         list, &settings_processor_on_error, 1, "Processors",
         "In the table of a `processor`, beside the options of the plugin.");
+    list_fields(list, settings_of_subject, SUBJECT_FIELDS, "Schemas",
+                "In the table of each subject of `schemas`. The entry "
+                "`[\"*\"]` sets the default `compatibility` and `mode`.\n[The "
+                "config file](config-file.md#schemas) has the rules.");
     list_security(list);
     list_topic_configs(list);
     arena_reset(&list->arena);

@@ -100,6 +100,24 @@ struct pipeline_given {
     int32_t state; /* 0 present, 1 absent */
 };
 
+enum {
+    SUBJECT_SCHEMA,
+    SUBJECT_REFERENCES,
+    SUBJECT_TYPE, /* from here on they are in struct subject_given */
+    SUBJECT_LEVEL,
+    SUBJECT_MODE,
+    SUBJECT_STATE,
+    SUBJECT_FIELDS,
+};
+
+/* Places in the lists of words. */
+struct subject_given {
+    int32_t type;
+    int32_t compatibility;
+    int32_t mode;
+    int32_t state;
+};
+
 /* The places of the fields in the tables of `security`. */
 enum { USER_PASSWORD, USER_ROLES, USER_STATE, USER_FIELDS };
 enum {
@@ -188,6 +206,7 @@ struct settings_work {
     const struct value *views;       /* NULL: not given */
     struct map widened_views;        /* the names of those with a nil */
     const struct value *pipelines;   /* NULL: not given */
+    const struct value *schemas;     /* NULL: not given */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -197,6 +216,7 @@ extern const struct setting settings_of_listener[LISTENER_FIELDS];
 extern const struct setting settings_of_topic[TOPIC_FIELDS];
 extern const struct setting settings_of_view[VIEW_FIELDS];
 extern const struct setting settings_of_pipeline[PIPELINE_FIELDS];
+extern const struct setting settings_of_subject[SUBJECT_FIELDS];
 extern const struct setting settings_processor_on_error;
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
 extern const struct setting settings_of_serializer[SERIALIZER_FIELDS];
@@ -410,6 +430,9 @@ void settings_check_views(struct settings_work *work);
 
 /* settings_pipelines.c; after the views. */
 void settings_check_pipelines(struct settings_work *work);
+
+/* settings_schemas.c */
+void settings_check_schemas(struct settings_work *work);
 
 /* settings_defaults.c: after settings_keep_origins(). */
 void settings_gather_defaults(struct settings_work *work);

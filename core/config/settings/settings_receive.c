@@ -3,10 +3,11 @@
 #include "config/settings/settings_sent.h"
 
 #include "base/mem.h"
+#include "metadata/model/registry_core.h"
 #include "plugin/lua/evaluate.h"
 
 enum {
-    SENT_FILES_MAX = EVALUATE_FILES_MAX + 1,
+    SENT_FILES_MAX = EVALUATE_FILES_MAX + 1 + REGISTRY_VERSIONS_MAX,
     SENT_DEPTH_MAX = EVALUATE_DEPTH_MAX + 2,
 };
 

@@ -32,6 +32,7 @@ bool settings_is_final(const char *path, size_t depth)
            strcmp(path, "security.superusers") == 0 ||
            (depth == 2 && security_starts(path, "views.")) ||
            (depth == 2 && security_starts(path, "pipelines.")) ||
+           (depth == 2 && security_starts(path, "schemas.")) ||
            (depth == 3 && security_starts(path, "security.users."));
 }
 

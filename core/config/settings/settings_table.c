@@ -628,6 +628,44 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
         .about = ABOUT                                                         \
     }
 
+/* In the order of enum registry_type. */
+static const char *const settings_type_words[] = {"avro", "protobuf", "json",
+                                                  NULL};
+static const char *const settings_level_words[] = {
+    "backward", "backward_transitive", "forward", "forward_transitive",
+    "full",     "full_transitive",     "none",    NULL};
+static const char *const settings_access_words[] = {"readwrite", "readonly",
+                                                    NULL};
+
+const struct setting settings_of_subject[SUBJECT_FIELDS] = {
+    [SUBJECT_SCHEMA] =
+        {.path = "schema",
+         .type = SETTING_TEXT,
+         .example = "include \"user.avsc\"",
+         .about =
+             "The schema's text. It is added unless it is a live version."},
+    [SUBJECT_REFERENCES] = {.path = "references",
+                            .type = SETTING_TABLE,
+                            .example = "{ [\"money.proto\"] = \"money\" }",
+                            .about =
+                                "The subject of each imported file or type."},
+    [SUBJECT_TYPE] =
+        WORD("type", struct subject_given, type, "avro", settings_type_words,
+             NULL, "protobuf",
+             "The format. An included file needs it, unless it ends in .avsc."),
+    [SUBJECT_LEVEL] =
+        WORD("compatibility", struct subject_given, compatibility, NULL,
+             settings_level_words, NULL, "full",
+             "The rule for new versions. Without it, the stored level stays."),
+    [SUBJECT_MODE] = WORD("mode", struct subject_given, mode, NULL,
+                          settings_access_words, NULL, "readonly",
+                          "With \"readonly\", only a config file changes the "
+                          "subject. Without this key, the stored mode stays."),
+    [SUBJECT_STATE] = WORD("state", struct subject_given, state, "present",
+                           settings_state_words, NULL, "absent",
+                           "As for a topic. The schemas stay readable by id."),
+};
+
 const struct setting settings_of_pipeline[PIPELINE_FIELDS] = {
     [PIPELINE_FIELD_FROM] = {.path = "from",
                              .type = SETTING_TEXT,
@@ -732,10 +770,10 @@ const struct setting settings_of_quota[QUOTA_FIELDS] = {
 };
 
 const char *const settings_roots[] = {
-    "node",           "listeners",   "storage", "defaults",
-    "limits",         "coordinator", "topics",  "auto_create",
-    "allow_insecure", "plugins",     "cluster", "groups",
-    "strict",         "security",    "views",   "pipelines",
+    "node",        "listeners", "storage",     "defaults",       "limits",
+    "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
+    "cluster",     "groups",    "strict",      "security",       "views",
+    "pipelines",   "schemas",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -265,6 +265,8 @@ void settings_take_file(struct settings_work *work, const struct value *root)
             work->views = taken.value;
         } else if (strcmp(path, "pipelines") == 0) {
             work->pipelines = taken.value;
+        } else if (strcmp(path, "schemas") == 0) {
+            work->schemas = taken.value;
         } else if (strcmp(path, "groups") == 0) {
             work->groups = taken.value;
         } else if (!take_is_later(work, &taken, path)) {

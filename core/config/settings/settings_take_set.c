@@ -133,6 +133,10 @@ void settings_take_set(struct settings_work *work, const char *set)
         complaint_add(&work->complaints, place, path.ptr,
                       "cannot be given with --set: write pipelines = { NAME = "
                       "{ from = ..., to = ... } } in config.lua");
+    } else if (strncmp(path.ptr, "schemas.", strlen("schemas.")) == 0) {
+        complaint_add(&work->complaints, place, path.ptr,
+                      "cannot be given with --set: write schemas = { NAME = "
+                      "{ schema = ... } } in config.lua");
     } else if (take_set_listener(work, path, &taken) ||
                take_set_topic(work, path, &taken)) {
         return;

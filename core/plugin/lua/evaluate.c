@@ -141,6 +141,17 @@ bool evaluate_is_lua(lua_State *lua, const char *path)
     return file_kind_is_lua(&file);
 }
 
+/* path: in the arena. */
+static void evaluate_push_included(lua_State *lua, const char *path,
+                                   struct str text)
+{
+    uint64_t hash = evaluate_hash(text);
+
+    (void)map_put(&evaluate_of(lua)->included, str_sub(&hash, sizeof(hash)),
+                  (void *)(uintptr_t)path);
+    lua_pushlstring(lua, text.ptr, text.len);
+}
+
 void evaluate_data(lua_State *lua, const char *path)
 {
     struct data_file file = evaluate_read_data(lua, path);
@@ -151,7 +162,7 @@ void evaluate_data(lua_State *lua, const char *path)
         data_file_find_repeats(file.text, path,
                                evaluate_of(lua)->input->doubts);
     }
-    lua_pushlstring(lua, file.text.ptr, file.text.len);
+    evaluate_push_included(lua, path, file.text);
     if (file.is_binary) {
         lua_setfield(lua, -2, DATA_FILE_BYTES);
     }
@@ -175,7 +186,7 @@ void evaluate_json(lua_State *lua, const char *path)
                    path, text_line_at(text, (size_t)(scan.at - text.ptr)));
     }
     data_file_find_repeats(text, path, evaluate_of(lua)->input->doubts);
-    lua_pushlstring(lua, text.ptr, text.len);
+    evaluate_push_included(lua, path, text);
 }
 
 void evaluate_chunk(lua_State *lua, const char *path)
@@ -260,6 +271,7 @@ enum err evaluate_file(const struct evaluate_input *input,
     vm_close(&e->vm);
     lines_fini(&e->lines);
     map_fini(&e->entries);
+    map_fini(&e->included);
     map_fini(&e->accesses);
     mem_free(e);
     return err;

@@ -57,6 +57,9 @@ struct evaluate_input {
     /* The global whose entries are each given once, in any of the files; NULL:
      * none. */
     const char *joined;
+    /* Below this global, the place of an included text is its own file, with
+     * line 0. May be NULL. */
+    const char *traced;
     /* Whether no later table may replace the table at this path, which has
      * depth names with dots between them; may be NULL. */
     bool (*is_final)(const char *path, size_t depth);

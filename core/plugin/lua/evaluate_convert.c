@@ -257,6 +257,17 @@ static void evaluate_opaque(lua_State *lua, const struct evaluate_at *at,
     }
 }
 
+/* Gives an included text the place of its file. */
+static void evaluate_trace(const struct evaluate *e, struct value *value)
+{
+    uint64_t hash = evaluate_hash(value->text);
+    const char *path = map_find(&e->included, str_sub(&hash, sizeof(hash)));
+
+    if (path != NULL) {
+        value->place = (struct value_place){path, 0};
+    }
+}
+
 /* The value on top of the stack, which stays. */
 static void evaluate_value(lua_State *lua, struct evaluate_at *at,
                            struct value *out)
@@ -278,6 +289,9 @@ static void evaluate_value(lua_State *lua, struct evaluate_at *at,
     case LUA_TSTRING:
         out->kind = VALUE_TEXT;
         out->text = evaluate_text(lua, -1);
+        if (str_eq(at->names[0], str_of(e->input->traced))) {
+            evaluate_trace(e, out);
+        }
         break;
     case LUA_TTABLE:
         evaluate_table(lua, at, out);

@@ -2,6 +2,7 @@
 #ifndef SCRIPT_EVALUATE_PRIVATE_H
 #define SCRIPT_EVALUATE_PRIVATE_H
 
+#include "base/fingerprint.h"
 #include "plugin/lua/evaluate.h"
 #include "plugin/lua/lines.h"
 #include "plugin/lua/vm.h"
@@ -28,6 +29,8 @@ struct evaluate {
     int file_count;
     bool lacks_variable; /* env() has complained of one */
     struct map entries;  /* of input->joined: where each was last given */
+    struct map
+        included; /* paths of data files, by evaluate_hash() of the text */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */
@@ -98,6 +101,14 @@ void evaluate_nils_report_rest(struct evaluate *e);
 
 /* Where the calling Lua function is; level as in lua_getstack(). */
 struct value_place evaluate_place(lua_State *lua, int level);
+
+static inline uint64_t evaluate_hash(struct str text)
+{
+    uint64_t hash = 0;
+
+    fingerprint_text(&hash, text);
+    return hash;
+}
 
 /* Whose state it is. */
 static inline struct evaluate *evaluate_of(lua_State *lua)

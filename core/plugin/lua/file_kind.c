@@ -49,7 +49,9 @@ static bool kind_is_setting(const struct file_kind_input *file,
 {
     for (size_t i = 0; i < file->settings_count; i++) {
         if (lexer_is_word(lexer, file->settings[i])) {
-            return true;
+            /* Existing configs may include data that has these words. */
+            return !lexer_is_word(lexer, "schemas") &&
+                   !lexer_is_word(lexer, "pipelines");
         }
     }
     return lexer_is_word(lexer, "include");

@@ -203,6 +203,7 @@ static void broker_apply_config(struct server *server)
                                  .input = server->input,
                                  .controller = server->controller,
                                  .plugins = server->plugins,
+                                 .registry = server->registry,
                                  .notify = server->notify,
                                  .is_stopping = &server->stopping,
                                  .failed = broker_not_declared,

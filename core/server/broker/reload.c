@@ -114,6 +114,7 @@ reload_options(struct reload *reload, enum reconcile_occasion occasion,
         .data_folder = options->settings->node.data_dir,
         .controller = options->controller,
         .plugins = options->plugins,
+        .registry = options->registry,
         .created = &reload->created,
         .is_stopping = options->is_stopping,
         .failed = options->failed,
@@ -225,7 +226,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
 {
     struct reload *reload = arg;
     char waiting[64];
-    char more[240] = "";
+    char more[300] = "";
 
     if (result->is_refused) {
         reload->errors = result->errors;
@@ -246,6 +247,11 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
         snprintf(more + strlen(more), sizeof(more) - strlen(more),
                  ", %zu pipeline%s created or changed", result->pipelines,
                  result->pipelines == 1 ? "" : "s");
+    }
+    if (result->schemas > 0) {
+        snprintf(more + strlen(more), sizeof(more) - strlen(more),
+                 ", %zu change%s of schemas", result->schemas,
+                 result->schemas == 1 ? "" : "s");
     }
     if (result->rights > 0) {
         snprintf(more + strlen(more), sizeof(more) - strlen(more),

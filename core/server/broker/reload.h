@@ -19,6 +19,7 @@ struct reload_options {
     const struct settings_input *input; /* ... and what they were read from */
     struct controller *controller;
     struct plugin_manager *plugins;
+    struct registry_calls *registry;
     struct notify *notify; /* hears of each time they are read again */
     struct env *env;
     const bool *is_stopping; /* ends the start's wait for a controller */

@@ -19,6 +19,11 @@ struct apply_send {
  * Errors: those of ask(). Of the steps that were not told some may be done. */
 MUST_USE enum err apply_send(const struct apply_send *send, struct why *why);
 
+/* Sends one step of a subject. Returns its error, or null. */
+struct str apply_send_subject(const char *folder,
+                              const struct registry_request *request,
+                              struct arena *arena);
+
 /* Prints {"kind":"result","topic":"orders","part":"config","error":null}. */
 void apply_print_result(const struct plan_item *item, struct str error);
 

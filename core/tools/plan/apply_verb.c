@@ -11,6 +11,8 @@
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
 #include "config/plan/policy_order_core.h"
+#include "config/plan/subjects_write.h"
+#include "tools/client/ask.h"
 #include <stdio.h>
 #include <unistd.h>
 
@@ -144,6 +146,43 @@ static void apply_policy(const char *folder, const struct policy_plan *policy,
     }
 }
 
+/* Sends either the deletions or the other steps. Returns false at the first
+ * failure, because later steps may refer to that version. */
+static bool apply_subjects(const char *folder, const struct subjects_plan *plan,
+                           bool deletes, struct apply *apply,
+                           struct arena *arena)
+{
+    if (!deletes && subjects_count_steps(plan) > 0) {
+        /* Else an unread edit of a broker's config would look newer. */
+        (void)!ask(folder, STR_LIT("{\"verb\":\"config.note\"}"), NULL, NULL,
+                   NULL);
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct subject_item *item = &plan->items[i];
+        struct str error;
+
+        if (item->action > SUBJECT_DELETE ||
+            (item->action == SUBJECT_DELETE) != deletes) {
+            continue;
+        }
+        error = apply_send_subject(folder, &item->request, arena);
+        if (apply->is_json) {
+            JSON_ROW(stdout, JSON_WORD("kind", "result"),
+                     JSON_TEXT("subject", item->subject),
+                     JSON_WORD("part", item->part), JSON_TEXT("error", error));
+        }
+        if (!str_is_null(error)) {
+            apply_clear_progress(apply);
+            fprintf(stderr, "tidemark: %s\n",
+                    subjects_line(item, error, arena));
+            return false;
+        }
+        apply->done++;
+        apply_show_progress(apply);
+    }
+    return true;
+}
+
 /* A view whose step has failed may show more than the file declares, so it gets
  * no new readers. */
 static struct policy_plan apply_withhold(const struct apply *apply,
@@ -215,10 +254,15 @@ static int apply_run(const char *folder, const struct plan *plan,
     err = policy_ask_prepare(&plan->policy, arena, &why);
     if (!err) {
         apply_policy(folder, &early, apply);
-        if (apply->done < early.count) {
+        if (apply->done < early.count ||
+            !apply_subjects(folder, &plan->subjects, false, apply, arena)) {
             return apply_end(apply, arena);
         }
         err = apply_send(&send, &why);
+    }
+    /* A topic that has kept its serializers may still need its subject. */
+    if (!err && apply->failed == 0) {
+        (void)apply_subjects(folder, &plan->subjects, true, apply, arena);
     }
     apply_clear_progress(apply);
     if (err != ERR_NONE) {
@@ -235,7 +279,8 @@ static int apply_run(const char *folder, const struct plan *plan,
 /* Without the items that need another flag. */
 static size_t apply_count(const struct plan *plan)
 {
-    size_t count = policy_count_changes(&plan->policy);
+    size_t count = policy_count_changes(&plan->policy) +
+                   subjects_count_steps(&plan->subjects);
 
     for (int kind = 0; kind < PLAN_ERROR; kind++) {
         count += plan->kinds[kind];
@@ -286,7 +331,9 @@ static void apply_check_blocked(struct cli *cli, const struct plan *plan,
     }
     apply_tell_skipped(plan->blocked_deletions, "topic");
     apply_tell_skipped(plan->blocked_users, "user");
-    if (plan->blocked_losses + plan->blocked_deletions + plan->blocked_users >
+    apply_tell_skipped(plan->blocked_subjects, "subject");
+    if (plan->blocked_losses + plan->blocked_deletions + plan->blocked_users +
+            plan->blocked_subjects >
         0) {
         cli_take_code(cli, ARGS_FAILED);
     }

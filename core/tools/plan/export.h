@@ -102,6 +102,8 @@ MUST_USE enum err export_read_server_security(struct export *export,
                                               struct why *why);
 void export_write_security_lua(const struct export *export, FILE *out);
 void export_write_security_json(const struct export *export, FILE *out);
+void export_write_subjects(const struct export *export, bool is_json,
+                           FILE *out);
 
 /* For the readers: the config in its usual spelling, or why it cannot be set.
  */

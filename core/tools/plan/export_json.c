@@ -123,5 +123,6 @@ void export_write_json(const struct export *export, FILE *out)
         JSON_ROW(out, JSON_TEXT("default", export->defaults.items[i].name),
                  JSON_TEXT("value", export->defaults.items[i].value));
     }
+    export_write_subjects(export, true, out);
     export_write_security_json(export, out);
 }

@@ -1,8 +1,8 @@
 /* export_lua.c - writes a cluster as a config file.
  *
  * The file has a comment, large options, `topics`, `views`, `pipelines`,
- * `groups`, `security`, and the sources of plugins. The topics decide what the
- * other parts hold, so each part is first written to memory. */
+ * `schemas`, `groups`, `security`, and the sources of plugins. The topics
+ * decide what the other parts hold, so each part is first written to memory. */
 #include "tools/plan/export.h"
 
 #include "base/escape.h"
@@ -350,6 +350,7 @@ void export_write_lua(const struct export *export, FILE *out)
     fputs("}\n", w.out);
     file_write_views(&w, export, false);
     file_write_views(&w, export, true);
+    export_write_subjects(export, false, w.out);
     file_write_groups(&w, export_assignors(export));
     export_write_security_lua(export, w.out);
     file_write_part(&options,

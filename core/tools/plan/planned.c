@@ -14,6 +14,7 @@
 #include "config/plan/plan_strict.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_json.h"
+#include "config/plan/subjects_write.h"
 #include "config/settings/settings_warnings.h"
 #include "tools/sql/remote_disk.h"
 #include "plugin/view/topic_view_core.h"
@@ -179,6 +180,7 @@ enum err planned_compare(struct planned *out, struct why *why)
     out->plan = plan_new(&input);
     plan_look_at_settings(&out->look, out->plan);
     plan_look_at_policy(&out->look, input.allow_delete, out->plan);
+    plan_add_subjects(out->plan, &input);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
     out->loss_question = planned_loss_question(out->plan, &out->arena);
     out->code = planned_code(out->plan, out->settings->strict);
@@ -397,6 +399,9 @@ static void planned_print_lines(const struct plan *plan, bool is_json,
 {
     struct arena arena = {0};
 
+    if (is_json) {
+        subjects_write_json(&plan->subjects, stdout);
+    }
     for (size_t i = 0; is_json && i < plan->count; i++) {
         plan_json_write(&plan->items[i], stdout);
         fputc('\n', stdout);

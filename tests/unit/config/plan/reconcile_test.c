@@ -73,7 +73,7 @@ static void read_at(struct declared *declared, uint64_t index, const char *mode,
     struct settings settings = {.topics = &topic,
                                 .topic_count = 1,
                                 .skipped = source == NULL ? &skipped : NULL};
-    struct declared next = declared_next(declared, &settings, NULL, index);
+    struct declared next = declared_next(declared, &settings, NULL, index, 0);
 
     declared_fini(declared);
     *declared = next;
