@@ -8,6 +8,7 @@ import sqlite3
 import pytest
 
 from node import FILES, Node
+from test_full import MadeUp, fill
 from two_configs import apply, write_plugins
 
 CONFIG = "topics = { a = { partitioner = %s } }"
@@ -55,3 +56,16 @@ def test_an_edit_that_was_not_noted_is_not_repeated(edited, tmp_path, how):
     edited.kill()
     assert partitioner_after_a_start(edited) is None
     assert ".declared" in edited.told()
+
+
+def test_a_start_on_a_full_disk_leaves_schemas_for_the_next(node):
+    volume = MadeUp(node.disk)
+    node.start(**volume.start).stop()
+    (node.folder / "config.lua").write_text(
+        """schemas = { a = { schema = '"int"' } }""")
+    fill(volume)
+    node.start(**volume.start).stop()
+    assert "the remaining schemas were left out" in node.told()
+    (node.disk / "filler").unlink()
+    node.start().stop()
+    assert "schemas.a: new version 1" in node.told()

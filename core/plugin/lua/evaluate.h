@@ -36,6 +36,13 @@ enum {
     EVALUATE_DEPTH_MAX = 24,
 };
 
+/* Whether working configs may use this setting's name for their own data. */
+static inline bool evaluate_is_shared_name(struct str name)
+{
+    return str_eq(name, STR_LIT("schemas")) ||
+           str_eq(name, STR_LIT("pipelines"));
+}
+
 /* An entry that a table lacks, because an expression gave nil for it. */
 struct evaluate_nil {
     /* From the global to the entry, whose name is "" in a list. Only that name

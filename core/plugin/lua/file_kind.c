@@ -1,6 +1,7 @@
 /* file_kind.c - see file_kind.h. */
 #include "plugin/lua/file_kind.h"
 
+#include "plugin/lua/evaluate.h"
 #include "plugin/lua/lexer.h"
 
 #include <strings.h>
@@ -49,9 +50,7 @@ static bool kind_is_setting(const struct file_kind_input *file,
 {
     for (size_t i = 0; i < file->settings_count; i++) {
         if (lexer_is_word(lexer, file->settings[i])) {
-            /* Existing configs may include data that has these words. */
-            return !lexer_is_word(lexer, "schemas") &&
-                   !lexer_is_word(lexer, "pipelines");
+            return !evaluate_is_shared_name(lexer->text);
         }
     }
     return lexer_is_word(lexer, "include");

@@ -46,6 +46,8 @@ struct scanner {
     struct lines_path path;
     int blocks;      /* functions, loops and conditions around the lexer */
     size_t accesses; /* found in this file */
+    /* A shared name may be a local variable or returned data by now. */
+    bool may_be_data;
 };
 
 void lines_init(struct lines *lines, struct complaints *complaints,
@@ -232,6 +234,9 @@ static void lines_twice(struct scanner *s, const struct lines_value *before,
                         const struct lines_value *now)
 {
     struct str path = str_sub(s->path.text, s->path.bytes);
+    const char *end = memchr(path.ptr, LINES_JOIN, path.len);
+    struct str global =
+        end == NULL ? path : str_sub(path.ptr, (size_t)(end - path.ptr));
     bool is_final;
     bool always;
 
@@ -240,7 +245,8 @@ static void lines_twice(struct scanner *s, const struct lines_value *before,
         memchr(path.ptr, LINES_ANY.ptr[0], path.len)) {
         return;
     }
-    always = before->is_top && now->is_top;
+    always = before->is_top && now->is_top &&
+             !(s->may_be_data && evaluate_is_shared_name(global));
     is_final = always && lines_drops_final(s, before->source, now->source);
     if (!is_final && !(now->table != NULL && now->table == before->table) &&
         !(always && lines_is_joined(s)) &&
@@ -541,8 +547,10 @@ static void lines_check_local(struct scanner *s)
             return;
         }
     }
-    complaint_add(s->lines->complaints, (struct value_place){s->file, line},
-                  NULL, "\"local\" hides %.*s from the broker: remove it",
+    complaint_add(evaluate_is_shared_name(name) ? s->lines->input->warnings
+                                                : s->lines->complaints,
+                  (struct value_place){s->file, line}, NULL,
+                  "\"local\" hides %.*s from the broker: remove it",
                   STR_ARG(name));
 }
 
@@ -557,6 +565,8 @@ static void lines_skip_local(struct scanner *s)
         if (lexer_is_word(&s->lexer, "function")) {
             return;
         }
+        s->may_be_data |= s->lexer.kind == LEXER_NAME &&
+                          evaluate_is_shared_name(s->lexer.text);
         lexer_next(&s->lexer);
         if (lexer_is_sign(&s->lexer, '<')) {
             lexer_next(&s->lexer);
@@ -595,6 +605,7 @@ size_t lines_scan(struct lines *lines, struct str source, const char *file)
         if (lexer_is_word(&s.lexer, "return") && s.blocks == 0) {
             /* A table that is returned holds settings. */
             s.path = (struct lines_path){.bytes = 0};
+            s.may_be_data = true;
             plain = true;
             lexer_next(&s.lexer);
         } else if (lexer_is_word(&s.lexer, "local") ||

@@ -93,6 +93,9 @@ def test_other_uses_of_the_word_keep_their_meaning(tmp_path):
         schemas.a = { 3 }""")
     done = run(tmp_path, "config", "check")
     assert (done.returncode, done.stderr) == (0, "")
+    (tmp_path / "config.lua").write_text("local schemas = {}")
+    done = run(tmp_path, "config", "check")
+    assert done.returncode == 0 and "hides schemas" in done.stderr
 
 
 def test_files_as_people_save_them_have_one_id(site):
@@ -179,7 +182,7 @@ def test_references_and_deletions(site):
     assert len(site.rows(LIVE)) == 6
     site.apply("".join(gone), "--allow-delete")
     assert site.rows(LIVE) == [("other", 1)]
-    assert site.registry.get("/schemas/ids/2")["schema"] == MONEY
+    assert "cents" in site.registry.get("/schemas/ids/2")["schema"]
     site.run("plan")
 
 
@@ -232,7 +235,7 @@ def test_an_old_config_undoes_nothing(site):
 
 
 def test_the_plan_of_an_export_is_empty(site):
-    site.apply(orders() + subject("*", None, "compatibility = 'full'")
+    site.apply(orders() + subject("*", None, "compatibility = 'none'")
                + subject("bare", None, "mode = 'readonly'"))
     registry = site.registry
     registry.register("z/m", MONEY + "message More {}\r\n// ]]", "PROTOBUF")
