@@ -44,12 +44,13 @@ static void registry_verb_done(struct registry_call *call,
     JSON_ROW(memtext_open(&row), JSON_NUMBER("status", answer->status),
              JSON_TEXT("body", answer->body));
     if (memtext_get(&row).len > ROW_BYTES_MAX) {
-        admin_fail(admin, "the answer exceeds %d MiB: ask for fewer schemas",
-                   LINE_SERVER_OUTPUT_BYTES_MAX >> 20);
+        JSON_ROW(admin->out, JSON_NUMBER("status", 422),
+                 JSON_WORD("body", "{\"error_code\":42209,\"message\":\"the "
+                                   "answer is too large: ask for less\"}"));
     } else {
         fwrite(row.text, 1, row.bytes, admin->out);
-        admin_done(admin);
     }
+    admin_done(admin);
     memtext_free(&row);
 }
 
