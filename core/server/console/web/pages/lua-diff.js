@@ -1,4 +1,4 @@
-// Finds the words that differ between two texts.
+// Finds the words or lines that differ between two texts.
 
 /** @typedef {{text: string, differs: boolean}} Piece */
 
@@ -41,11 +41,10 @@ function joinNeighbours(pieces) {
 }
 
 /**
- * Returns the pieces of both texts.
- * @param {string} before @param {string} after
+ * Returns a piece for each word or line of both lists.
+ * @param {string[]} a @param {string[]} b @param {number} [pairsMax]
  */
-export function difference(before, after) {
-  const [a, b] = [wordsOf(before), wordsOf(after)];
+export function compare(a, b, pairsMax = PAIRS_MAX) {
   const shorter = Math.min(a.length, b.length);
   let start = 0;
   let end = 0;
@@ -55,6 +54,12 @@ export function difference(before, after) {
   const middle = (list) => list.slice(start, list.length - end);
   const [left, right] = [a, b].map((words) =>
     words.map((text, index) => ({ text, differs: index >= start && index < words.length - end })));
-  if (middle(a).length * middle(b).length <= PAIRS_MAX) markCommon(middle(a), middle(b), middle(left), middle(right));
-  return [joinNeighbours(left), joinNeighbours(right)];
+  if (middle(a).length * middle(b).length <= pairsMax) markCommon(middle(a), middle(b), middle(left), middle(right));
+  return [left, right];
 }
+
+/**
+ * Returns the pieces of both texts.
+ * @param {string} before @param {string} after
+ */
+export const difference = (before, after) => compare(wordsOf(before), wordsOf(after)).map(joinNeighbours);

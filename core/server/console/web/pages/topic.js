@@ -74,11 +74,12 @@ function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }
     tile({ label: "Fetched", value: format.rate(latest.records_out_per_second), hint: format.byteRate(latest.bytes_out_per_second) }));
 }
 
-/** @param {Row} topic @param {Row} sums */
-const detailsCard = (topic, { min_insync, last_read_at }) => card({ title: "Details" }, facts([
+/** @param {Row} topic @param {Row} sums @param {Row[]} subjects */
+const detailsCard = (topic, { min_insync, last_read_at }, subjects) => card({ title: "Details" }, facts([
   ["Created", format.time(topic.created_at)],
   ["Created by", authorOf(topic)],
   ["Topic id", code(topic.topic_id)],
+  subjects.length > 0 && ["Schemas", subjects.map(({ subject }) => h("div", link(subject, href(["schemas", subject]))))],
   topic.view_of == null && ["Last read", last_read_at == null ? "Not since the broker was started" : moment(last_read_at)],
   topic.view_of == null && ["A write needs", `${format.plural(min_insync, "copy", "copies")} in sync`],
 ]));
@@ -97,8 +98,8 @@ const viewsCard = (views) => card({ title: "Views", hint: "Read-only topics that
   { key: "shows", label: "Shows", format: (text) => h("span.clip.mono.muted", { title: text }, text) },
 ], views, { rowKey: (row) => row.name }));
 
-/** @param {View} view @param {boolean} isView */
-function overviewTab(view, isView) {
+/** @param {View} view @param {boolean} isView @param {boolean} hasRegistry false below feature level 9 */
+function overviewTab(view, isView, hasRegistry) {
   const { topic: name } = view.params;
   const numbers = h("div");
   /** @type {{sums?: Row, latest: import("./history.js").Latest}} */
@@ -109,15 +110,16 @@ function overviewTab(view, isView) {
     shown.latest = latest;
     drawTiles();
   };
-  const list = [TOPICS, SUMS];
+  const list = [TOPICS, SUMS, !hasRegistry ? sql`select 1 where false`
+    : sql`select distinct subject from schema_versions where subject in ${[`${name}-key`, `${name}-value`]} and not deleted order by 1`];
   if (isView) list.push(sql`select key, iif(type in ('true', 'false'), type, j.value) as value
     from topics, json_each(nullif(view_definition, '')) j where name = ${name}`);
-  const details = live(view, (signal) => queries(list, { signal, onlyTopic: name }), ([topics, [sums], keys]) => {
+  const details = live(view, (signal) => queries(list, { signal, onlyTopic: name }), ([topics, [sums], subjects, keys]) => {
     const topic = topics.find((row) => row.name === name);
     const views = topics.filter((row) => row.view_of === name);
     shown.sums = sums;
     drawTiles();
-    return topic && columns(isView && definitionCard(topic, keys), detailsCard(topic, sums), views.length > 0 && viewsCard(views));
+    return topic && columns(isView && definitionCard(topic, keys), detailsCard(topic, sums, subjects), views.length > 0 && viewsCard(views));
   }, DETAILS_EVERY_MS);
   const charts = historyCharts(view, { topic: name, charts: isView ? ["lag", "behind"] : ["records", "bytes", "lag"], onLatest });
   return isView ? [details, charts, readersCard(view)] : [numbers, charts, readersCard(view), details];
@@ -170,7 +172,8 @@ export default async function (view) {
   if (tab === "plugins") return topicPage(view, tab, pluginsTab(view));
   if (tab === "changes") return topicPage(view, tab, changesTab(view));
   // If this fails, the parts of the page show the error, and try again.
-  const [row] = await query(sql`select * from topics where name = ${topic}`, { signal: view.signal, onlyTopic: topic }).catch(() => []);
+  const [row] = await query(sql`select *, (select max(version) from migrations) as level
+    from topics where name = ${topic}`, { signal: view.signal, onlyTopic: topic }).catch(() => []);
   const source = row?.view_of ?? null;
-  return tab === "partitions" ? topicPage(view, tab, partitionsTab(view, source)) : topicPage(view, "", overviewTab(view, source !== null));
+  return tab === "partitions" ? topicPage(view, tab, partitionsTab(view, source)) : topicPage(view, "", overviewTab(view, source !== null, row?.level >= 9));
 }
