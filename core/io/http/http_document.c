@@ -84,6 +84,7 @@ static enum err document_refuse_status(const struct document *document,
                                        struct why *why)
 {
     unsigned status = document->parser.status_code;
+    enum err err = status == HTTP_STATUS_NOT_FOUND ? ERR_NOT_FOUND : ERR_CLOSED;
 
     if (status / 100 == 3 && document->location[0] != '\0') {
         return why_set(why, ERR_CLOSED,
@@ -91,7 +92,10 @@ static enum err document_refuse_status(const struct document *document,
                        "redirects are not followed",
                        status, document->location);
     }
-    return why_set(why, ERR_CLOSED, "it answers with status %u (%s)", status,
+    if (status == HTTP_STATUS_UNAUTHORIZED || status == HTTP_STATUS_FORBIDDEN) {
+        err = ERR_DENIED;
+    }
+    return why_set(why, err, "it answers with status %u (%s)", status,
                    http_status_str((enum http_status)status));
 }
 

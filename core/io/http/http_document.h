@@ -6,7 +6,8 @@
 #include "io/net/http_fetch.h"
 
 /* Blocks, and follows no redirect. *body: from mem_.
- * Errors: those of http_fetch(). */
+ * Errors: ERR_NOT_FOUND (status 404), ERR_DENIED (401 or 403), and those of
+ *         http_fetch(). */
 MUST_USE enum err http_document_get(const struct http_fetch *fetch,
                                     size_t bytes_max, char **body,
                                     size_t *bytes, struct why *why);

@@ -160,11 +160,13 @@ static bool fetch_wait(const struct fetch_work *work)
 static enum err fetch_send(const struct fetch_work *work, struct why *why)
 {
     bool is_default = strcmp(work->port, work->client ? "443" : "80") == 0;
-    char *request =
-        mem_printf("GET %s HTTP/1.1\r\nHost: %s%s%s\r\n"
-                   "User-Agent: tidemark\r\nConnection: close\r\n\r\n",
-                   work->path, work->host, is_default ? "" : ":",
-                   is_default ? "" : work->port);
+    const char *basic = work->fetch->basic;
+    char *request = mem_printf(
+        "GET %s HTTP/1.1\r\nHost: %s%s%s%s%s\r\n"
+        "User-Agent: tidemark\r\nConnection: close\r\n\r\n",
+        work->path, work->host, is_default ? "" : ":",
+        is_default ? "" : work->port, basic ? "\r\nAuthorization: Basic " : "",
+        basic ? basic : "");
     enum err err = ERR_NONE;
 
     for (const char *at = request; err == ERR_NONE && *at != '\0';) {

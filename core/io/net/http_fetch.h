@@ -10,8 +10,9 @@
 #include "base/str.h"
 
 struct http_fetch {
-    const char *url; /* "https://..."; "http://..." is fetched without TLS */
-    const char *ca;  /* a PEM file; NULL: the CAs of the system */
+    const char *url;   /* "https://..."; "http://..." is fetched without TLS */
+    const char *ca;    /* a PEM file; NULL: the CAs of the system */
+    const char *basic; /* a login: USER:PASSWORD in Base64; NULL: none */
     int timeout_s;
 };
 

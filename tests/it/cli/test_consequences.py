@@ -54,6 +54,7 @@ PREVIEWED = {
     "it only appends, and leaves the dead letters": "dlq replay",
 }
 HARMLESS = {
+    "it changes no record, and the meaning of no id": "schema import",
     "they only add": "topic create, produce, cluster join",
     "they change a login or a rate, and no right":
         "user passwd, user forget-passwords, cluster renew-ca, quota set, "
@@ -69,7 +70,8 @@ HARMLESS = {
         "plugin replay, plugin types, plugin list, plugin stats, "
         "plugin metrics, plugin errors, plugin history, plugin show, dlq list, "
         "dlq reasons, dlq show, user list, acl list, acl check, acl why, "
-        "acl suggest, quota list, profile list",
+        "acl suggest, quota list, profile list, schema list, schema show, "
+        "schema check",
 }
 
 

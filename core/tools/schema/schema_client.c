@@ -1,0 +1,123 @@
+/* schema_client.c - see schema_client.h. */
+#include "tools/schema/schema_client.h"
+
+#include "tools/client/ask.h"
+#include <ctype.h>
+
+struct reply {
+    struct arena *arena;
+    int64_t status;
+    struct str body;
+};
+
+static void client_take_reply(void *arg, const struct jsontree *row,
+                              struct str text)
+{
+    struct reply *reply = arg;
+
+    (void)text;
+    reply->status = jsontree_number(row, "status");
+    reply->body = jsontree_bytes(row, "body", reply->arena);
+}
+
+struct schema_answer schema_client_send(struct cli *cli, const char *method,
+                                        struct str target, struct str body)
+{
+    static const struct jsontree empty;
+    struct schema_answer answer = {-1, STR_LIT(""), &empty};
+    struct reply reply = {.arena = cli->args->arena};
+    struct json_member request = JSON_GROUP(
+        JSON_WORD("verb", "registry.request"), JSON_WORD("method", method),
+        JSON_TEXT("target", target), JSON_OPTIONAL(JSON_TEXT("body", body)),
+        JSON_BOOL("declared", true));
+    struct jsontree *tree;
+
+    if (!cli_find_place(cli) ||
+        !cli_check(cli, ask_change(cli->place, request, client_take_reply,
+                                   &reply, &cli->why)) ||
+        !cli_check(cli,
+                   jsontree_parse(reply.body, reply.arena, &tree, &cli->why))) {
+        return answer;
+    }
+    if (reply.status == 200) {
+        return (struct schema_answer){0, STR_LIT(""), tree};
+    }
+    answer.error = jsontree_number(tree, "error_code");
+    answer.message = jsontree_bytes(tree, "message", reply.arena);
+    if (reply.status == 403 || reply.status == 503) {
+        schema_client_need(cli, answer);
+    }
+    return answer;
+}
+
+const struct jsontree *schema_client_need(struct cli *cli,
+                                          struct schema_answer answer)
+{
+    if (answer.error != 0) {
+        cli_fail(cli, "%s", answer.message.ptr);
+    }
+    return answer.body;
+}
+
+/* Prefers the subject of a topic's values. Null: no subject is similar. */
+static struct str client_guess(struct cli *cli, struct str typed)
+{
+    struct str usual =
+        arena_printf(cli->args->arena, "%.*s-value", STR_ARG(typed));
+    struct schema_answer all =
+        schema_client_send(cli, "GET", STR_LIT("/subjects"), STR_NULL);
+    struct args_guess guess = {.typed = typed};
+
+    for (const struct jsontree *at = all.body->first; at; at = at->next) {
+        if (str_eq(at->text, usual)) {
+            return usual;
+        }
+        args_guess(&guess, at->text, at->text);
+    }
+    return guess.nearest;
+}
+
+const struct jsontree *schema_client_latest(struct cli *cli, struct str subject)
+{
+    struct str target = schema_client_target(cli->args->arena, "/subjects/",
+                                             subject, "/versions/latest");
+    struct schema_answer answer;
+
+    if (subject.len == 0) {
+        cli_misuse(cli, "the subject is empty");
+    }
+    answer = schema_client_send(cli, "GET", target, STR_NULL);
+    if (answer.error == SCHEMA_NO_SUBJECT) {
+        struct str meant = client_guess(cli, subject);
+
+        if (str_is_null(meant)) {
+            cli_fail(cli, "%s: see `tidemark schema list`", answer.message.ptr);
+        } else {
+            cli_fail(cli, "%s; did you mean \"%.*s\"?", answer.message.ptr,
+                     STR_ARG(meant));
+        }
+    }
+    return schema_client_need(cli, answer);
+}
+
+struct str schema_client_target(struct arena *arena, const char *before,
+                                struct str name, const char *after)
+{
+    char *encoded = arena_alloc(arena, name.len * 3 + 1);
+    char *end = encoded;
+
+    for (size_t i = 0; i < name.len; i++) {
+        unsigned char c = (unsigned char)name.ptr[i];
+        bool is_plain = isalnum(c) || c == '-' || c == '_' || c == '.';
+
+        end += snprintf(end, 4, is_plain ? "%c" : "%%%02X", c);
+    }
+    return arena_printf(arena, "%s%s%s", before, encoded, after);
+}
+
+struct str schema_client_type(const struct jsontree *version)
+{
+    struct str type = jsontree_member(version, "schemaType")->text;
+
+    return type.len > 0 ? type : STR_LIT("AVRO");
+}
