@@ -5,7 +5,7 @@
 ---@field name string
 ---@field type string "string", "int", "bool", "enum", or a kind
 ---@field is_list boolean
----@field values? table<integer|string, integer|string> of an enum: names by number, and numbers by name
+---@field values? table<integer|string, any> of an enum: names by number, and numbers by name
 
 ---@class protobuf.Kind
 ---@field list protobuf.Member[]
@@ -46,6 +46,7 @@ local KINDS = {
     features = "1:field_presence:enum 5:message_encoding:enum",
 }
 
+---@type table<string, table<integer|string, any>>
 local ENUMS = {
     label = { "optional", "required", "repeated" },
     type = { "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", "group", "message",
