@@ -3,7 +3,8 @@
 #ifndef IO_LOOP_REGISTRY_WORK_H
 #define IO_LOOP_REGISTRY_WORK_H
 
-#include "io/loop/loop.h"
+struct loop;
+struct work;
 
 /* As env_compute(), with keys of its own. */
 void registry_work_submit(struct loop *loop, struct work *work);
