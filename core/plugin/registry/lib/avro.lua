@@ -8,6 +8,10 @@ local parse = require("lib.avro_parse")
 ---@field named table<string, avro.Type> also those of its references
 
 local DEPTH_MAX = 100 -- FORMAT_DEPTH_MAX of plugin/format
+local SHAPES = {
+    union = "[%s]", record = '{"type":"record","fields":[%s],"name":"%s"}',
+    array = '{"type":"array","items":%s}', map = '{"type":"map","values":%s}',
+}
 
 local avro = { problems = require("lib.avro_resolve") }
 
@@ -16,34 +20,35 @@ local avro = { problems = require("lib.avro_resolve") }
 ---@param space string the enclosing namespace, with a final dot
 ---@param run { defined: table<string, boolean>, line_of: registry.LineOf }
 ---@param depth integer
----@return string|table
+---@return string
 local function form_of(of, space, run, depth)
     local json, name = of.json, of.name
     if name then
         local own = name:sub(1, -#of.short - 1)
         name, space = own == space and of.short or own == "" and "." .. name or name, own
         if run.defined[of.name] then
-            return name
+            return '"' .. name .. '"'
         end
         run.defined[of.name] = true
     end
     if not json then
-        return of.kind
-    elseif depth == DEPTH_MAX and (of.item or of.fields or of.branches) then
+        return '"' .. of.kind .. '"'
+    elseif depth == DEPTH_MAX and SHAPES[of.kind] then
         errors.invalid(run.line_of(json), "the types nest more than %d levels deep: flatten the schema", DEPTH_MAX)
     end
-    local list = tm.json.array()
-    for i, member in ipairs(of.fields or of.branches or {}) do
+    local list = {}
+    for i, member in ipairs(of.fields or of.branches or { of.item }) do
         local inner = form_of(member.type or member, space, run, depth + 1)
-        list[i] = of.fields and { name = member.json.name, type = inner } or inner
+        list[i] = of.fields and '{"name":"' .. member.json.name .. '","type":' .. inner .. "}" or inner
     end
-    return of.branches and list or {
-        type = of.kind, name = name, fields = of.fields and list,
+    if SHAPES[of.kind] then
+        return SHAPES[of.kind]:format(table.concat(list, ","), name)
+    end
+    return json_text.canonical({
+        type = of.kind, name = name, scale = of.scale, precision = of.scale and json.precision,
         symbols = of.kind == "enum" and json.symbols or nil, size = of.kind == "fixed" and json.size or nil,
-        [of.kind == "map" and "values" or "items"] = of.item and form_of(of.item, space, run, depth + 1),
         logicalType = (of.scale or json.logicalType == "uuid") and json.logicalType or nil,
-        scale = of.scale, precision = of.scale and json.precision,
-    }
+    })
 end
 
 ---@param text string
@@ -61,9 +66,12 @@ function avro.parse(text, imports)
             named[name] = old
         end
     end
-    local root, identity, line_of = parse(text, named)
-    local form = form_of(root, "", { defined = {}, line_of = line_of }, 1)
-    return { root = root, named = named, identity = identity, form = json_text.canonical(form) }
+    local root, json, line_of = parse(text, named)
+    -- References and older versions need neither text, and writing them takes as long as parsing.
+    return setmetatable({ root = root, named = named }, { __index = function(_, key)
+        return key == "identity" and json_text.canonical(json)
+            or key == "form" and form_of(root, "", { defined = {}, line_of = line_of }, 1) or nil
+    end })
 end
 
 return avro

@@ -40,8 +40,8 @@ end
 ---Returns `holder[key]`, which must be of this kind of JSON.
 ---@type fun(parser: avro.Parser, holder: table, key: any, kind: string, what: string): any
 local function need(parser, holder, key, kind, what)
-    check(parser, kind_of(holder[key]) == kind, holder, key, "%s must be a JSON %s", what, kind)
-    return holder[key]
+    return kind_of(holder[key]) == kind and holder[key]
+        or errors.invalid(parser.line_of(holder, key), "%s must be a JSON %s", what, kind)
 end
 
 ---@type fun(parser: avro.Parser, holder: table, key: any, name: string)
@@ -57,7 +57,7 @@ end
 
 ---@type fun(parser: avro.Parser, json: table, space: string)
 local function read_aliases(parser, json, space)
-    for i in ipairs(json.aliases == nil and {} or need(parser, json, "aliases", "array", '"aliases"')) do
+    for i = 1, json.aliases == nil and 0 or #need(parser, json, "aliases", "array", '"aliases"') do
         json.aliases[i] = full_name(need(parser, json.aliases, i, "string", "an alias"), space)
     end
 end
@@ -143,14 +143,17 @@ function readers.fixed(parser, new, json, space)
 end
 
 function read_type(parser, holder, key, space)
+    if PRIMITIVES[holder[key]] then
+        return PRIMITIVES[holder[key]]
+    end
     local json, shape = holder[key], kind_of(holder[key])
     if shape == "string" then
-        local found = PRIMITIVES[json] or parser.named[full_name(json, space)] or parser.named[json]
+        local found = parser.named[full_name(json, space)] or parser.named[json]
         check(parser, found, holder, key, (NAMED[json] or INNER[json])
             and 'this type needs an object of its own: write {"type": "%s", ...} in place of its name'
             or 'unknown type "%s": use a primitive type such as "int" or "string", define the type before this use, '
             .. 'or add it to "references"', json)
-        holder[key] = found.name or json
+        holder[key] = found.name
         return found
     end
     check(parser, json ~= nil, holder, key, '"%s" is missing: give a type such as "string"', key)
@@ -174,7 +177,9 @@ end
 ---@type fun(of: avro.Type, value: any, known: table<avro.Type, table<any, boolean>>): boolean
 local function fits(of, value, known)
     local kind, shape = of.kind, kind_of(value)
-    if kind == "union" then
+    if kind == "union" and value == tm.NULL then
+        return of.by_name.null ~= nil
+    elseif kind == "union" then
         known[of] = known[of] or {}
         for _, branch in ipairs(known[of][value] == nil and of.branches or {}) do
             known[of][value] = known[of][value] or fits(branch, value, known)
@@ -209,7 +214,7 @@ end
 
 ---@param text string
 ---@param named table<string, avro.Type> has the imported types, and gets those of the text
----@return avro.Type root, string identity, registry.LineOf line_of
+---@return avro.Type root, any json, registry.LineOf line_of
 return function(text, named)
     local json, line_of = json_text.parse(text)
     local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }
@@ -224,5 +229,5 @@ return function(text, named)
             'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
             default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
     end
-    return root, json_text.canonical(top[1]), line_of
+    return root, top[1], line_of
 end

@@ -43,6 +43,9 @@ end
 ---Finds the reader's branch for a type: by full name, alias, short name or promotion.
 ---@type fun(run: avro.Comparison, reader: avro.Type, writer: avro.Type): avro.Type?
 local function find_branch(run, reader, writer)
+    if reader.branches and reader.by_name[writer.kind] then -- saves an index for each optional field
+        return reader.by_name[writer.kind]
+    end
     local index = run.indexes[reader] or index_of(reader)
     local found = index[describe(writer)] or writer.short and index[writer.kind .. ":" .. writer.short]
     run.indexes[reader] = index
@@ -132,6 +135,9 @@ local function compare_contents(run, reader, writer, path)
 end
 
 function compare(run, reader, writer, path)
+    if reader == writer then -- primitive, or of the same reference
+        return
+    end
     local lacking = {}
     for _, branch in ipairs(writer.branches or { writer }) do
         local found = find_branch(run, reader, branch)

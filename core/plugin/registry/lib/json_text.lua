@@ -12,10 +12,15 @@ local json_text = {}
 
 local DEPTH_MAX, NUMBER_BYTES_MAX = 128, 100
 local WORDS = { ["true"] = true, ["false"] = false, null = tm.NULL }
-local NEXT = "^[ \n\r\t]*()(.?)"
-local match = string.match
+local SPACE, PLAIN = "[ \n\r\t]*", '"([^"\\\0-\31]*)"'
+-- Each pattern ends with the position and the first byte of the next token.
+local NEXT = "^" .. SPACE .. "()(.?)"
+local PLAIN_STRING = "^" .. PLAIN .. SPACE .. "()(.?)"
+local PLAIN_NAME = "^" .. SPACE .. "()" .. PLAIN .. ":" .. SPACE .. "()(.?)"
+local match, type = string.match, type
 
----The numbers that have more digits than a float keeps, by holder and key.
+---The numbers that have more digits than a float keeps, by holder and key. The sandbox has no weak tables:
+---registry_script.c drops the Lua state when it has grown.
 ---@type table<table, table<string|integer, string>>
 local long_numbers = {}
 
@@ -64,18 +69,33 @@ end
 
 ---@param text string
 ---@param at integer of the opening quote
----@return string value, integer behind
+---@return string value, integer next_at, string next_byte
 local function read_string(text, at)
-    local value, behind = match(text, '^"([^"\\\0-\31]*)"()', at)
+    local value, next_at, next_byte = match(text, PLAIN_STRING, at)
     if value then
-        return value, behind
+        return value, next_at, next_byte
     end
     local stop, found = at - 1, "\\"
     while found == "\\" do
         stop, found = match(text, '()(["\\\0-\31])', stop + 2)
     end
-    return found == '"' and tm.json.decode(text:sub(at, stop)) or errors.invalid(line_at(text, at),
-        "invalid JSON: close the string on its line, and write a backslash in it as \\\\ and a tab as \\t"), stop + 1
+    value = found == '"' and tm.json.decode(text:sub(at, stop)) or errors.invalid(line_at(text, at),
+        "invalid JSON: close the string on its line, and write a backslash in it as \\\\ and a tab as \\t")
+    return value, match(text, NEXT, stop + 1)
+end
+
+---Reads a member's name and its colon.
+---@param text string
+---@param from integer
+---@return integer name_at, string name, integer next_at, string next_byte
+local function read_name(text, from)
+    local name_at, name, at, found = match(text, PLAIN_NAME, from)
+    if name then
+        return name_at, name, at, found
+    end
+    name_at, found = match(text, NEXT, from)
+    name, at, found = read_string(text, found == '"' and name_at or refuse(text, name_at, "a name in double quotes"))
+    return name_at, name, match(text, NEXT, found == ":" and at + 1 or refuse(text, at, '":"'))
 end
 
 ---Reads a number, true, false or null into `holder[key]`, and returns the position behind it.
@@ -100,49 +120,48 @@ local function read_word(text, at, holder, key)
     return at + #word
 end
 
----Reads a value into `holder[key]`, and returns the position behind it.
+---Reads a value into `holder[key]`.
 ---@param text string
----@param from integer
 ---@param holder table
 ---@param key string|integer
 ---@param depth integer
 ---@param starts table<any, integer> gets the position of each table, and of each key of the outermost table
----@return integer
-local function read_value(text, from, holder, key, depth, starts)
-    local at, found = match(text, NEXT, from)
+---@param at integer
+---@param found string the byte there
+---@return integer next_at, string next_byte
+local function read_value(text, holder, key, depth, starts, at, found)
     if found == '"' then
-        holder[key], at = read_string(text, at)
-        return at
+        holder[key], at, found = read_string(text, at)
+        return at, found
     elseif found ~= "{" and found ~= "[" then
-        return read_word(text, at, holder, key)
+        return match(text, NEXT, read_word(text, at, holder, key))
     elseif depth > DEPTH_MAX then
         errors.invalid(line_at(text, at), "the JSON nests more than %d levels deep: define inner types separately",
             DEPTH_MAX)
     end
-    local start, close = at, found == "{" and "}" or "]"
-    at, found = match(text, NEXT, at + 1)
-    local value = close == "]" and found == close and tm.json.array() or {}
-    holder[key], starts[value] = value, start
-    local has_more = found ~= close
-    while has_more do
-        local name, name_at = #value + 1, at ---@type string|integer, integer
+    local close = found == "{" and "}" or "]"
+    local first_at, first = match(text, NEXT, at + 1)
+    local value = first == "]" and tm.json.array() or {}
+    holder[key], starts[value] = value, at
+    if first == close then
+        return match(text, NEXT, first_at + 1)
+    end
+    repeat
+        local name_at, name
         if close == "}" then
-            name, at = read_string(text, found == '"' and at or refuse(text, at, "a name in double quotes"))
-            if value[name] ~= nil then
-                errors.invalid(line_at(text, name_at), 'the object has "%s" twice: remove one', name)
-            end
-            at = match(text, "^[ \n\r\t]*:()", at) or refuse(text, at, '":"')
+            name_at, name, at, found = read_name(text, at + 1)
+        else
+            at, found = match(text, NEXT, at + 1)
+            name_at, name = at, #value + 1
         end
-        if depth == 1 then
+        if value[name] ~= nil then
+            errors.invalid(line_at(text, name_at), 'the object has "%s" twice: remove one', name)
+        elseif depth == 1 then
             starts[name] = name_at
         end
-        at, found = match(text, NEXT, read_value(text, at, value, name, depth + 1, starts))
-        has_more = found ~= close
-        if has_more then
-            at, found = match(text, NEXT, found == "," and at + 1 or refuse(text, at, '"," or "' .. close .. '"'))
-        end
-    end
-    return at + 1
+        at, found = read_value(text, value, name, depth + 1, starts, at, found)
+    until found ~= ","
+    return match(text, NEXT, found == close and at + 1 or refuse(text, at, '"," or "' .. close .. '"'))
 end
 
 ---Refuses bad JSON, repeated names and deep nesting with `errors.invalid`.
@@ -150,14 +169,14 @@ end
 ---@return any value, registry.LineOf line_of
 function json_text.parse(text)
     local top, starts = {}, {}
-    local at = match(text, NEXT, read_value(text, 1, top, 1, 1, starts))
+    local at = read_value(text, top, 1, 1, starts, match(text, NEXT))
     if at <= #text then
         refuse(text, at, "nothing after the schema")
     end
     return top[1], function(holder, key)
         local start, members = type(holder) == "table" and starts[holder], {}
         if start and key then
-            read_value(text, start, {}, 1, 1, members)
+            read_value(text, {}, 1, 1, members, match(text, NEXT, start))
         end
         return start and line_at(text, members[key] or start) or nil
     end
@@ -174,31 +193,27 @@ end
 
 ---@param holder table
 ---@param key string|integer
----@param out string[]
-local function write_value(holder, key, out)
+---@param quoted table<string, string> the names that were written so far
+---@return string
+local function write_value(holder, key, quoted)
     local value = holder[key]
-    local kind = json_text.kind(value)
-    if kind == "array" then
-        for i = 1, #value do
-            out[#out + 1] = i == 1 and "[" or ","
-            write_value(value, i, out)
-        end
-        out[#out + 1] = #value == 0 and "[]" or "]"
-    elseif kind == "object" then
-        local names = {}
-        for name in next, value do
-            names[#names + 1] = name
-        end
-        table.sort(names)
-        for i, name in ipairs(names) do
-            out[#out + 1] = (i == 1 and "{" or ",") .. tm.json.encode(name) .. ":"
-            write_value(value, name, out)
-        end
-        out[#out + 1] = #names == 0 and "{}" or "}"
-    else
+    if type(value) ~= "table" then
         local exact = long_numbers[holder] and long_numbers[holder][key]
-        out[#out + 1] = exact and tonumber(exact) == value and exact or tm.json.encode(value)
+        return exact and tonumber(exact) == value and exact or tm.json.encode(value)
     end
+    local parts = {}
+    if json_text.kind(value) == "array" then
+        for i = 1, #value do
+            parts[i] = write_value(value, i, quoted)
+        end
+        return "[" .. table.concat(parts, ",") .. "]"
+    end
+    for name in next, value do
+        quoted[name] = quoted[name] or tm.json.encode(name) .. ":"
+        parts[#parts + 1] = quoted[name] .. write_value(value, name, quoted)
+    end
+    table.sort(parts)
+    return "{" .. table.concat(parts, ",") .. "}"
 end
 
 ---Writes a value without spaces, and with sorted names. A number keeps all its digits while it stays in its table.
@@ -206,9 +221,7 @@ end
 ---@param key? string|integer writes only `value[key]`
 ---@return string
 function json_text.canonical(value, key)
-    local out = {}
-    write_value(key and value or { value }, key or 1, out)
-    return table.concat(out)
+    return write_value(key and value or { value }, key or 1, {})
 end
 
 return json_text
