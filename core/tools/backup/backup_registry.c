@@ -3,9 +3,9 @@
 #include "tools/backup/backup_private.h"
 
 #include "base/array.h"
+#include "base/must.h"
 #include "metadata/db/db.h"
 #include "metadata/db/db_copy.h"
-#include "metadata/state/state_private.h"
 #include "tools/backup/reread.h"
 #include "tools/backup/tree.h"
 
@@ -36,22 +36,17 @@ static void backup_list_subjects(const struct registry *from, bool is_removed,
     }
 }
 
-/* path: the file of the state. Its index stays as it is. */
-static enum err backup_write_registry(const char *path, struct state *state,
-                                      const struct registry *later,
-                                      struct why *why)
+/* The command that turns one registry into a later one. */
+static struct command backup_replacement(const struct registry *earlier,
+                                         const struct registry *later,
+                                         struct arena *arena)
 {
-    const struct registry *earlier = registry_ref(state->registry);
     struct command_change_registry c = {.revision = registry_revision(earlier),
                                         .last_id = later->last_id};
     const struct registry_schema *s;
-    struct state_result result = {0};
-    struct rows rows = {0};
-    struct state_step step = {.state = state, .rows = &rows, .result = &result};
-    enum err err;
 
     for (int32_t i = 0; (s = registry_at(later, REGISTRY_SCHEMAS, i)); i++) {
-        *ARRAY_PUSH_LEAN(&result.arena, c.schemas, c.schemas_count) =
+        *ARRAY_PUSH_LEAN(arena, c.schemas, c.schemas_count) =
             (struct command_change_registry_schema){.id = s->id,
                                                     .type = (int8_t)s->type,
                                                     .fingerprint =
@@ -60,15 +55,36 @@ static enum err backup_write_registry(const char *path, struct state *state,
                                                     .references = s->references,
                                                     .form = s->form};
     }
-    backup_list_subjects(earlier, true, &result.arena, &c);
-    backup_list_subjects(later, false, &result.arena, &c);
-    err = state_change_registry(&step, &c);
-    *why = result.why;
+    backup_list_subjects(earlier, true, arena, &c);
+    backup_list_subjects(later, false, arena, &c);
+    return (struct command){.type = COMMAND_CHANGE_REGISTRY,
+                            .change_registry = c};
+}
+
+/* path: the file of the state. */
+static enum err backup_write_registry(const char *path, struct state *state,
+                                      const struct registry *later,
+                                      struct why *why)
+{
+    struct arena arena = {0};
+    struct command command = backup_replacement(state->registry, later, &arena);
+    struct state_entry entry = {.index = state->index + 1, .term = state->term};
+    struct state_result result = {0};
+    struct rows rows = {0};
+    enum err err =
+        command_encode(&command, state->schema_version, &arena, &entry.command);
+
+    must(err == ERR_NONE); /* each text has been in a command before */
+    err = state_apply(state, &entry, &rows, &result, why);
+    if (!err && result.err) {
+        err = result.err;
+        *why = result.why;
+    }
     state_store_digest(state, &rows);
     err = err ? err : db_write_file(path, &rows, state, why);
     rows_fini(&rows);
     state_result_fini(&result);
-    registry_unref(earlier);
+    arena_reset(&arena);
     return err;
 }
 
