@@ -25,6 +25,7 @@ import pipelines
 import plugins
 import records
 import results
+import schemas
 import scrub
 import security
 import splitting
@@ -59,6 +60,7 @@ CASES = {
     "view_source": views.run_source,
     "view_beside": views.run_beside,
     "pipelines": pipelines.run,
+    "schemas": schemas.run,
     "assignors": assignors.run,
     "group_join": group_join.run,
     "records": records.run,
