@@ -89,7 +89,7 @@ def test_identity_ignores_only_the_spelling(registry):
 WIDER = [
     (closed(), closed(a=STRING), '"a" is no longer allowed'),
     (opened(a=STRING), opened(), '"a" was added to an open object'),
-    (closed(), opened(), "the value was open"),
+    (closed(), opened(), "the top level was open"),
     (opened("a"), opened(), '"a" is now required'),
     (opened(a={"items": opened(b=INTEGER)}),
      opened(a={"items": opened(b=NUMBER)}), '"a[].b" no longer allows fract'),
@@ -105,6 +105,8 @@ WIDER = [
      {"oneOf": [tagged(3), tagged(2, a=NULL), tagged(1)]}, '"a" is no longer'),
     ({"oneOf": [opened("a"), opened("b")]},
      {"anyOf": [opened("a"), opened("b")]}, "several choices"),
+    ({"oneOf": [opened("a"), opened("b")], "maxProperties": 1},
+     {"oneOf": [opened("b"), opened("a")]}, '"maxProperties": 1'),
     (closed(a={"anyOf": [NULL, {"$ref": "#"}]}),
      ref("n") | {"$defs": {"n": closed(a={"anyOf": [ref("n"), NULL]}, b=NULL)}},
      '"b" is no longer allowed'),

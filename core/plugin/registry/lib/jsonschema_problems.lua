@@ -13,7 +13,8 @@ local SENTENCES = {
     required = { 'is now required: remove it from "required", or give it a "default"',
         'is no longer required: keep it in "required"' },
     open = { "was added to an open object, so old records may have any value under this name: remove it, or " .. CLOSE,
-        'was removed from an open object, so it may now have any value: keep it, or add "additionalProperties": false' },
+        'was removed from an open object, so it may now have any value: keep it, or add '
+            .. '"additionalProperties": false' },
     closed = { "is no longer allowed, but old records may have it: keep it as an optional property",
         "was added, but the old object is closed to it: remove it, or use the level BACKWARD" },
     closing = { "was open, so old records may have other properties: leave it open, or " .. CLOSE,
@@ -25,10 +26,10 @@ local SENTENCES = {
 }
 
 ---@param text string
----@return string # at most its first 100 characters
+---@return string # without the middle of a long text
 local function shorten(text)
-    local cut = utf8.offset(text, 101)
-    return cut and cut <= #text and text:sub(1, cut - 1) .. "..." or text
+    return #text <= 200 and text
+        or text:sub(1, utf8.offset(text, 0, 80) - 1) .. "..." .. text:sub(utf8.offset(text, 0, #text - 80))
 end
 
 ---@param reader jsonschema.Parsed
@@ -36,22 +37,20 @@ end
 ---@param is_reader_new boolean
 ---@return string[]
 return function(reader, writer, is_reader_new)
-    local problems, seen = {}, {}
-    local function add(gap, path)
-        if seen[gap] then
-            return
-        end
-        seen[gap], path = true, shorten(path .. (gap.step or ""))
-        local both = SENTENCES[gap.cause]
-        local problem = both and (path == "" and "the value " or ('property "%s" '):format(path:match("^%.?(.*)")))
+    local problems, seen, queue = {}, {}, { find_gap(reader.root, writer.root) }
+    local outer_paths = {} ---@type table<jsonschema.Gap, string>
+    for _, gap in ipairs(queue) do -- breadth first, which gives short paths
+        local path, both = shorten((outer_paths[gap] or "") .. (gap.step or "")), SENTENCES[gap.cause]
+        local problem = both and (path == "" and "the top level " or ('property "%s" '):format(path:match("^%.?(.*)")))
             .. both[is_reader_new and 1 or #both]:format(shorten(gap.detail or ""))
         if problem and not seen[problem] then
             problems[#problems + 1], seen[problem] = problem, true
         end
         for _, inner in ipairs(gap) do
-            add(inner, path)
+            if not outer_paths[inner] then
+                queue[#queue + 1], outer_paths[inner] = inner, path
+            end
         end
     end
-    add(find_gap(reader.root, writer.root) or {}, "")
     return problems
 end

@@ -233,9 +233,21 @@ searches["if"] = function(reader, writer, kind)
     end)
 end
 
+---@param a jsonschema.Node[]
+---@param b jsonschema.Node[]
+---@return boolean # whether they have the same schemas, in any order
+local function is_same_list(a, b)
+    local is_used = {}
+    return #a == #b and not any(a, function(one)
+        local at = any(b, function(other, i) return not is_used[i] and not differs(one, other, 0) and i end)
+        is_used[at or 0] = true
+        return not at
+    end)
+end
+
 for _, keyword in ipairs({ "anyOf", "oneOf" }) do
     searches[keyword] = function(reader, writer, kind)
-        if not keyword_differs(reader, writer, keyword) then
+        if writer[keyword] and is_same_list(reader[keyword], writer[keyword]) then
             return nil
         end
         local near = {}
@@ -244,7 +256,9 @@ for _, keyword in ipairs({ "anyOf", "oneOf" }) do
         end
         if #near == 1 then
             return kind_gap(near[1], writer, kind)
-        elseif near[1] and keyword == "oneOf" then
+        elseif not near[1] then
+            return { cause = "type", detail = writer.text or ('a choice of "%s"'):format(keyword) }
+        elseif keyword == "oneOf" then
             return { cause = "overlap" }
         end
         return not any(near, function(choice) return not kind_gap(choice, writer, kind) end)
@@ -268,7 +282,7 @@ local function own_gap(rule, writer, kind)
     elseif keyword == "enum" and writer.text then
         return { cause = "type", detail = "the value " .. writer.text }
     end
-    return { cause = "keyword", detail = ('"%s"%s'):format(keyword, text and ": " .. text:sub(1, 400) or "") }
+    return { cause = "keyword", detail = ('"%s"%s'):format(keyword, text and #text < 100 and ": " .. text or "") }
 end
 
 -- A rule also holds if all choices of one of the writer's unions guarantee it.
