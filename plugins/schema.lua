@@ -11,7 +11,7 @@ local read_document = require "lib.schema_reader"
 local rules = require "lib.schema_rules"
 local schema_of = tm.schema.of
 
--- A compiled schema takes about 20 times the bytes of its form.
+-- Counts the bytes of forms. A full cache is emptied as a whole.
 local CACHE_BYTES, ENTRY_BYTES = 1 << 20, 200
 
 ---@alias schema.Loaded { rule: schema.Rule, document: schema.Document }
@@ -46,7 +46,7 @@ local function check_json(schema, bytes, is_read, value)
   local id = schema.id
   if not loaded[id] then
     local _, result = tm.setup(pcall, load_form, schema.form)
-    loaded[id] = result[1] or result -- the first error of a list
+    loaded[id] = type(result) == "table" and result[1] or result -- one error
   end
   local one = loaded[id]
   if type(one) == "string" then
