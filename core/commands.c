@@ -119,6 +119,8 @@ static const struct args_option cli_consume_options[] = {
      "without committed offsets"},
     {"uncommitted", NULL,
      "also print the records of open and aborted\ntransactions"},
+    {"decode", NULL,
+     "print data with a schema id as JSON, also\ninto a pipe or a file"},
     {"keys", NULL, "print the key and a tab before the value"},
     {"headers", NULL, "print the headers before that"},
     {"offsets", NULL, "print partition and offset before that"},

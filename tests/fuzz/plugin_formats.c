@@ -1,8 +1,11 @@
 /* plugin_formats.c - fuzzes tm.protobuf, tm.avro and tm.msgpack.
  *
  * The input is a schema, a path and a value, with "|||" between them. A path
- * must give the same result as a search in the whole decoded value. */
+ * must give the same result as a search in the whole decoded value. The
+ * decoder must turn each value that it accepts into JSON. */
 #include "base/must.h"
+#include "base/jsonscan.h"
+#include "metadata/model/registry_core.h"
 #include "plugin/host/plugin_globals.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm.h"
@@ -49,6 +52,40 @@ static int run(lua_State *lua)
     return 0;
 }
 
+static void decode(struct str input, struct arena *arena)
+{
+    const char *end = input.ptr + input.len;
+    const char *a = memmem(input.ptr, input.len, "|||", 3);
+    const char *b =
+        a == NULL ? NULL : memmem(a + 3, (size_t)(end - a - 3), "|||", 3);
+    struct registry_schema schema = {.id = 1};
+    struct jsonscan_value whole;
+    struct jsonscan scan;
+    struct str value;
+    struct str json;
+    struct why why;
+    enum err err;
+
+    if (b == NULL) {
+        return;
+    }
+    schema.type = strchr("{[\"", input.ptr[0]) != NULL ? REGISTRY_AVRO
+                                                       : REGISTRY_PROTOBUF;
+    schema.form = schema.fingerprint =
+        str_sub(input.ptr, (size_t)(a - input.ptr));
+    /* The five bytes before the value become its prefix. */
+    value = arena_str(arena, str_sub(b - 2, (size_t)(end - b + 2)));
+    *(char *)(uintptr_t)value.ptr = '\0';
+    err = decoder_json(&schema, value, arena, &json, &why);
+    must((err == ERR_INVALID) ==
+         (decoder_check(&schema, value, &why) != ERR_NONE));
+    /* Each level of a value may take two of JSON. */
+    if (!err && value.len < JSONSCAN_DEPTH_MAX) {
+        scan = (struct jsonscan){.at = json.ptr, .end = json.ptr + json.len};
+        must(jsonscan_read(&scan, &whole) && jsonscan_ends(&scan));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct str input = str_sub(data, bytes);
@@ -62,6 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         must(strcmp(why.text, "BUG") != 0);
     }
     vm_close(&vm);
+    decode(input, &host.scratch);
     tm_host_fini(&host);
     return 0;
 }

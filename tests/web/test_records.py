@@ -12,6 +12,7 @@ import txn
 from brokers import BIG, BINARY, HTML, QUOTES, unique
 from browser import NARROW, go, route, row
 from records import batch
+from registries import body, framed, record
 from secure import wait_for
 
 SET_HIDDEN = """hidden => {
@@ -69,6 +70,31 @@ def test_records_are_followed_filtered_shown_and_produced(broker, raw, console):
     go(page, route("topics", topic, "records", partition=0, offset=0))
     expect(dialog).to_contain_text("00000010  10 11 12")
     assert downloaded(page, "Download the value") == BINARY
+
+
+def test_avro_is_shown_and_filtered_as_json(broker, raw, console):
+    topic = unique("avro")
+    answer = calls.ask(broker.data() / "admin.sock", {
+        "verb": "registry.request", "method": "POST",
+        "target": f"/subjects/{topic}/versions",
+        "body": json.dumps(body(record(who="string")))})
+    known = json.loads(answer[0]["body"])["id"]
+    calls.create(raw, topic)
+    calls.append(raw, topic, batch([
+        framed(known, b"\6Ada"), framed(known, b"\6Bob"), framed(999, b"\0")]))
+    page = console(broker, route("topics", topic, "records"))
+    rows, dialog = page.locator("tr.record"), page.get_by_role("dialog")
+    rows.first.click()
+    expect(dialog).to_contain_text("perhaps schema id 999, not decoded")
+    press(dialog, "Close")
+
+    page.get_by_label("Filter", exact=True).fill("value.who=Ada")
+    page.keyboard.press("Enter")
+    expect(rows).to_have_text([re.compile('{"who":"Ada"}')])
+    rows.first.click()
+    expect(dialog).to_contain_text(f"· schema id {known}")
+    expect(dialog).to_contain_text('"who": "Ada"')
+    assert downloaded(page, "Download the value") == framed(known, b"\6Ada")
 
 
 @pytest.mark.slow

@@ -116,7 +116,7 @@ struct look_paths {
 struct look_paths plan_paths_of(const struct plan_item *item,
                                 struct arena *arena);
 /* Removes the fields that a record of the batch has. */
-void plan_paths_find(struct look_paths *paths,
+void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload);
 void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena);

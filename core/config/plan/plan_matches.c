@@ -123,11 +123,13 @@ static void matches_find_paths(struct matches_job *job,
     input.members_count = source->members_count;
     if (job->paths.count > 0 &&
         chain_fetch(&input, &arena, &result, NULL) == ERR_NONE) {
-        plan_paths_find(&job->paths, &result.header, result.payload);
+        plan_paths_find(&job->paths, &input.context->decoder, &result.header,
+                        result.payload);
     }
     if (!str_is_null(shown) &&
         batch_header_parse(shown.ptr, shown.len, &shown_header) == ERR_NONE) {
-        plan_paths_find(&job->paths, &shown_header, plan_sample_payload(shown));
+        plan_paths_find(&job->paths, &input.context->decoder, &shown_header,
+                        plan_sample_payload(shown));
     }
     arena_reset(&arena);
 }
@@ -138,6 +140,7 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
 {
     struct matches_job *job = arg;
     struct render_filter filter = {.view = &job->view,
+                                   .decoder = job->sample.context.decoder,
                                    .source = matches_input(job, &job->source),
                                    .own = matches_input(job, &job->own),
                                    .last_try_offset = -1};

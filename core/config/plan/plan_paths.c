@@ -101,7 +101,7 @@ struct look_paths plan_paths_of(const struct plan_item *item,
     return paths;
 }
 
-void plan_paths_find(struct look_paths *paths,
+void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload)
 {
     const struct condition_reader nobody = {0};
@@ -110,13 +110,16 @@ void plan_paths_find(struct look_paths *paths,
 
     record_iter_init(&iter, header, payload);
     while (paths->count > 0 && record_iter_next(&iter, &record)) {
+        struct arena arena = {0};
         size_t kept = 0;
 
+        record.value = decoder_read(decoder, record.value, &arena);
         for (size_t i = 0; i < paths->count; i++) {
             paths->items[kept] = paths->items[i];
             kept += !where_matches(&paths->items[kept].test, &record, &nobody);
         }
         paths->count = kept;
+        arena_reset(&arena);
     }
 }
 

@@ -38,7 +38,9 @@ struct look_sample plan_sample_begin(const struct plan_look *look,
                     .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
                     .host = STR_LIT("127.0.0.1"),
                     .listener = STR_LIT("PLAINTEXT"),
-                    .is_idempotent = true}};
+                    .is_idempotent = true,
+                    .decoder = {.registry = look->state.registry,
+                                .is_off = !used->topic->settings.decode}}};
 
     for (int32_t i = 0; i < used->topic->partitions_count; i++) {
         sample.records += used->partitions[i].end - used->partitions[i].start;

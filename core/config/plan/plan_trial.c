@@ -103,7 +103,8 @@ static bool trial_take_batch(void *arg, const struct batch_header *stored,
         if (plan_sample_add_codec(&job->sample, stored, &input) &&
             chain_fetch(&input, &arena, &plain, NULL) == ERR_NONE) {
             job->records += header.record_count;
-            plan_paths_find(&job->paths, &plain.header, plain.payload);
+            plan_paths_find(&job->paths, &job->sample.context.decoder,
+                            &plain.header, plain.payload);
             trial_pass(job, &plain, false, &arena);
             trial_pass(job, &plain, true, &arena);
         }

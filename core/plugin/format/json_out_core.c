@@ -17,12 +17,19 @@ struct json_out_key {
 
 static void out_raw(struct json_out *out, struct str text)
 {
-    writer_raw(&out->writer, text.ptr, text.len);
+    memcpy(writer_take(&out->writer, text.len), text.ptr, text.len);
 }
 
-static bool out_is_plain(char c)
+/* The number of leading bytes that need no escape. */
+static size_t out_count_plain(struct str text)
 {
-    return (uint8_t)c >= ' ' && c != '"' && c != '\\';
+    size_t i = 0;
+
+    while (i < text.len && (uint8_t)text.ptr[i] >= ' ' && text.ptr[i] != '"' &&
+           text.ptr[i] != '\\') {
+        i++;
+    }
+    return i;
 }
 
 static void out_escape(struct json_out *out, char c)
@@ -40,23 +47,21 @@ static void out_escape(struct json_out *out, char c)
 
 static void out_text(struct json_out *out, struct str text, char behind)
 {
-    size_t written = 0;
+    size_t plain;
+    uint8_t *room;
 
-    if (text.len > out->bytes_max) {
-        out->unwritten_bytes += text.len;
-        return;
-    }
+    text.len = MIN(text.len, out->bytes_max); /* enough to fill the output */
     writer_u8(&out->writer, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        if (!out_is_plain(text.ptr[i]) && !json_out_is_full(out)) {
-            out_raw(out, str_sub(text.ptr + written, i - written));
-            out_escape(out, text.ptr[i]);
-            written = i + 1;
-        }
+    while ((plain = out_count_plain(text)) < text.len &&
+           !json_out_is_full(out)) {
+        out_raw(out, str_sub(text.ptr, plain));
+        out_escape(out, text.ptr[plain]);
+        text = str_sub(text.ptr + plain + 1, text.len - plain - 1);
     }
-    out_raw(out, str_sub(text.ptr + written, text.len - written));
-    writer_u8(&out->writer, '"');
-    writer_u8(&out->writer, (uint8_t)behind);
+    room = writer_take(&out->writer, plain + 2);
+    memcpy(room, text.ptr, plain);
+    room[plain] = '"';
+    room[plain + 1] = (uint8_t)behind;
 }
 
 /* scale: the number of digits behind the point. */

@@ -5,6 +5,10 @@
 #include "plugin/render/render_filter.h"
 
 #include "plugin/render/render_batch.h"
+#include "plugin/view/view_decoded.h"
+
+/* Decoding may add so many bytes to a batch. */
+enum { FILTER_GROWTH_BYTES_MAX = 64 << 20 };
 
 struct filter_run {
     const struct render_filter *filter;
@@ -16,6 +20,7 @@ struct filter_run {
     bool is_changed;
     int32_t early_count; /* records below the first offset */
     int32_t match_count; /* records that pass `where` */
+    size_t selected_bytes;
     struct render_filtered *out;
 };
 
@@ -75,8 +80,8 @@ static enum err filter_match(struct filter_run *run)
         }
         last = record.offset_delta;
         if (i < run->state.end && !is_hidden[i]) {
-            is_hidden[i] =
-                !topic_view_shows(filter->view, &record, &filter->reader);
+            is_hidden[i] = !view_decoded_shows(filter->view, &filter->decoder,
+                                               &record, &filter->reader);
             run->match_count += !is_hidden[i];
         }
     }
@@ -92,8 +97,14 @@ static bool filter_select(struct filter_run *run, int32_t index,
     struct render_filtered *out = run->out;
     struct why why;
 
-    if (!select_apply(&view->select, record->value, run->arena, &record->value,
-                      &why)) {
+    if (run->selected_bytes > 3 * run->payload.len + FILTER_GROWTH_BYTES_MAX) {
+        why_set(
+            &why, ERR_TOO_LARGE,
+            "the JSON of the batch has more than %d MiB: select fewer fields",
+            FILTER_GROWTH_BYTES_MAX >> 20);
+    } else if (!view_decoded_select(view, &run->filter->decoder, &record->value,
+                                    run->arena, &why)) {
+        run->selected_bytes += record->value.len;
         return true;
     }
     if (out->failures++ == 0) {

@@ -11,6 +11,7 @@
 struct render_filter {
     const struct topic_view *view;
     struct condition_reader reader;
+    struct decoder decoder;
     /* Only members, context and partition are set. No member is absent. */
     struct chain_input source;
     struct chain_input own;

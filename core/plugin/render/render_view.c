@@ -70,6 +70,7 @@ static void view_begin(struct view_run *run)
     run->filter = (struct render_filter){
         .view = is_view ? view_read_topic(render->view) : &all,
         .keeps_failures = !is_view,
+        .decoder = reader->decoder,
         .reader = condition_reader_of(reader->principal, reader->roles,
                                       reader->roles_count),
         .source = view_chain_input(&run->source),

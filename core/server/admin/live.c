@@ -229,5 +229,9 @@ const struct admin_verb admin_live_verbs[] = {
      "Reads \"bytes\" from \"offset\" of a \"partition\" of a \"topic\", as "
      "its serializers give them to consumers.",
      log_render, ADMIN_HERE, ADMIN_SUPERUSER | ADMIN_OR_JOB},
+    {"registry.decoder",
+     "Gives the schema of an \"id\", and whether readers of a \"topic\" decode "
+     "with it.",
+     registry_decoder, ADMIN_HERE, ADMIN_PER_ITEM},
     {0},
 };

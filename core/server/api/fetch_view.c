@@ -320,7 +320,10 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
     struct fetch_views *views = f->views;
     const struct fetch_scan *scan = item->scan;
 
-    if (views->reader_version != scan->auth_version) {
+    /* The image is read after the log, so it has the schema of every record. */
+    if (views->reader_version != scan->auth_version ||
+        views->reader.decoder.registry !=
+            controller_image(f->r->api->options.controller)->registry) {
         views->reader_version = scan->auth_version;
         views->reader = api_plugin_context(f->r, STR_NULL);
     }
@@ -360,6 +363,7 @@ static bool fetch_view_start(struct fetch_item *item)
         return false;
     }
     *render = fetch_view_describe(item);
+    render->reader.decoder.is_off = !source->settings.decode;
     if (!render_has_memory(views->pieces.budget) ||
         (view != source &&
          (view_read_topic(view) == NULL ||

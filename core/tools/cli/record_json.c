@@ -188,6 +188,10 @@ static enum err record_json_take(const struct jsontree *in,
     case RECORD_JSON_MEMBERS:
         break;
     }
+    if (str_eq(in->name, STR_LIT("decoded")) ||
+        str_eq(in->name, STR_LIT("decoded_key"))) {
+        return ERR_NONE;
+    }
     return why_set(why, ERR_INVALID,
                    "\"%.*s\" is not part of a record: it has key, value, "
                    "headers, timestamp and partition",
@@ -237,7 +241,7 @@ enum err record_json_read(struct str line, struct arena *arena,
 static void record_json_write_cut(struct json *object, const char *name,
                                   struct str bytes, size_t bytes_max)
 {
-    char long_name[sizeof("value_base64")];
+    char long_name[sizeof("decoded_key_base64")];
     struct str start;
 
     if (bytes.len <= bytes_max) {
@@ -284,8 +288,20 @@ void record_json_write_fields(struct json *row, const struct record *record,
     }
 }
 
+void record_json_write_decoded(struct json *row, const struct record *record,
+                               const struct record *decoded, size_t bytes_max)
+{
+    if (decoded->key.ptr != record->key.ptr) {
+        record_json_write_cut(row, "decoded_key", decoded->key, bytes_max);
+    }
+    if (decoded->value.ptr != record->value.ptr) {
+        record_json_write_cut(row, "decoded", decoded->value, bytes_max);
+    }
+}
+
 void record_json_write(FILE *out, struct str topic,
-                       const struct receiver_record *record, size_t bytes_max)
+                       const struct receiver_record *record,
+                       const struct record *decoded, size_t bytes_max)
 {
     struct json row =
         JSON_BEGIN(out, JSON_TEXT("topic", topic),
@@ -294,5 +310,6 @@ void record_json_write(FILE *out, struct str topic,
                    JSON_NUMBER("timestamp", record->timestamp_ms));
 
     record_json_write_fields(&row, record->record, bytes_max);
+    record_json_write_decoded(&row, record->record, decoded, bytes_max);
     jsonwrite_end_row(&row);
 }

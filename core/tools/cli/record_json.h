@@ -28,7 +28,12 @@ MUST_USE enum err record_json_read(struct str line, struct arena *arena,
 
 /* Writes the record as a line. bytes_max: see record_json_write_fields(). */
 void record_json_write(FILE *out, struct str topic,
-                       const struct receiver_record *record, size_t bytes_max);
+                       const struct receiver_record *record,
+                       const struct record *decoded, size_t bytes_max);
+/* Adds "decoded_key" and "decoded", where schema_lookup_decode() has replaced
+ * the key and the value. */
+void record_json_write_decoded(struct json *row, const struct record *record,
+                               const struct record *decoded, size_t bytes_max);
 /* Adds the members "key", "value" and "headers".
  *
  * A key or value beyond bytes_max is cut, and so is a header's name or value

@@ -85,14 +85,15 @@ void dlq_fix_close(struct dlq_fix *fix)
 }
 
 /* Runs the plugin over a batch of this one record. */
-static enum err dlq_fix_run(struct chain_member *member, struct str topic,
+static enum err dlq_fix_run(struct chain_member *member, struct dlq_fix *fix,
                             const struct receiver_record *in,
                             struct arena *arena, struct chain_result *out,
                             struct why *why)
 {
     const struct record *record = in->record;
     struct plugin_context context = {
-        .topic = topic,
+        .topic = fix->topic,
+        .decoder = schema_lookup_decoder(&fix->schemas),
         .client_id = dlq_letter_note(record, "client_id"),
         .principal = dlq_letter_note(record, "principal")};
     struct chain_input input = {.members = member,
@@ -118,7 +119,7 @@ static enum err dlq_fix_run(struct chain_member *member, struct str topic,
 }
 
 /* plugin: NULL changes no record. */
-static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
+static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct dlq_fix *fix,
                                      const struct receiver_record *in,
                                      struct arena *arena)
 {
@@ -136,7 +137,9 @@ static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
         out.record = dlq_letter_strip(&record, timestamp, arena);
         return out;
     }
-    if (dlq_fix_run(&member, topic, in, arena, &result, &why)) {
+    /* A login at the broker must not take the plugin's time. */
+    (void)schema_lookup_decode(&fix->schemas, &record);
+    if (dlq_fix_run(&member, fix, in, arena, &result, &why)) {
         out.fate = DLQ_FAIL;
         out.reason = arena_str(arena, str_of(why.text));
     } else if (result.verdicts[0].fate > CHAIN_MARKED) {
@@ -153,11 +156,11 @@ static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
     return out;
 }
 
-struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
+struct dlq_fixed dlq_fix_apply(struct dlq_fix *fix,
                                const struct receiver_record *in,
                                struct arena *arena)
 {
-    return dlq_fix_with(fix->kit.plugin, fix->topic, in, arena);
+    return dlq_fix_with(fix->kit.plugin, fix, in, arena);
 }
 
 struct str dlq_fix_predict_key(struct dlq_fix *fix,
@@ -170,5 +173,5 @@ struct str dlq_fix_predict_key(struct dlq_fix *fix,
         plugin_open(fix->kit.program, &fix->predictor, &why)) {
         return in->record->key;
     }
-    return dlq_fix_with(fix->predictor, fix->topic, in, arena).record.key;
+    return dlq_fix_with(fix->predictor, fix, in, arena).record.key;
 }

@@ -7,12 +7,14 @@
 #include "tools/cli/cli.h"
 #include "tools/plugin/kit.h"
 #include "tools/client/receiver.h"
+#include "tools/cli/cli_schemas.h"
 
 /* Zero changes no record. */
 struct dlq_fix {
     struct kit kit;
     struct plugin *predictor; /* a second instance, for dlq_fix_predict_key() */
     struct str topic;
+    struct schema_lookup schemas; /* the verb begins and ends it */
 };
 
 enum dlq_fate {
@@ -55,7 +57,7 @@ MUST_USE bool dlq_fix_open_sent(struct dlq_fix *fix, struct cli *cli,
                                 struct str topic, int32_t partitions);
 void dlq_fix_close(struct dlq_fix *fix);
 /* The plugin's on_produce() sees the notes too. The result is in the arena. */
-struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
+struct dlq_fixed dlq_fix_apply(struct dlq_fix *fix,
                                const struct receiver_record *in,
                                struct arena *arena);
 /* The key that dlq_fix_apply() will probably give the record. It leaves the

@@ -342,7 +342,10 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
                    .headers_count = in->record->headers_count},
         .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
     item->is_finished = item->fixed.fate == DLQ_DROP;
-    if (!item->is_finished && dlq_letter_is_withheld(in->record)) {
+    if (run->replay->fix.schemas.err) {
+        run->count--;
+        run->err = schema_lookup_check(&run->replay->fix.schemas, run->why);
+    } else if (!item->is_finished && dlq_letter_is_withheld(in->record)) {
         run->err = dlq_replay_refuse_withheld(run);
     } else if (run->count == DLQ_ROUND_RECORDS ||
                arena_used_bytes(arena) >= DLQ_ROUND_BYTES) {

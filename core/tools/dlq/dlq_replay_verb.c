@@ -85,6 +85,7 @@ static bool dlq_job_preview(struct dlq_replay *replay,
         struct json row = JSON_BEGIN(stdout, JSON_NONE);
 
         dlq_verb_write_json(&row, item->partition, item->offset, &fixed->record,
+                            &replay->fix.schemas,
                             job->request == NULL ? RECORD_JSON_WHOLE
                                                  : SHOWN_FOR_PAGES_BYTES);
         JSON_ADD(&row, JSON_WORD("action", dlq_fate_name(fixed->fate)),
@@ -93,7 +94,7 @@ static bool dlq_job_preview(struct dlq_replay *replay,
     } else {
         printf("partition %" PRId32 ", offset %" PRId64 ": would %s\n",
                item->partition, item->offset, dlq_fate_name(fixed->fate));
-        dlq_verb_print(fixed->reason, &fixed->record);
+        dlq_verb_print(fixed->reason, &fixed->record, &replay->fix.schemas);
     }
     return !ferror(stdout);
 }
@@ -275,7 +276,9 @@ int dlq_verb_replay_sent(const struct args *args,
              ? dlq_fix_open_sent(fix, cli, request, queue->topic,
                                  queue->partitions)
              : dlq_fix_open(fix, cli, queue->topic, queue->partitions))) {
+        fix->schemas = cli_schemas_begin(cli, queue->topic);
         dlq_job_run(&job);
+        cli_schemas_end(cli, &fix->schemas);
     }
     dlq_fix_close(fix);
     dlq_queue_close(queue);

@@ -35,7 +35,7 @@ static void dlq_show_write_fixed(struct json *row, struct dlq_show *show,
 
     show->tryout.overruns += fixed.is_overrun;
     dlq_verb_write_json(&object, in->partition, in->offset, &fixed.record,
-                        SHOWN_FOR_PAGES_BYTES);
+                        &show->fix.schemas, SHOWN_FOR_PAGES_BYTES);
     JSON_ADD(&object, JSON_WORD("action", dlq_fate_name(fixed.fate)),
              JSON_TEXT("reason", fixed.reason));
     tryout_write_log(&object, &show->tryout);
@@ -60,7 +60,7 @@ static void dlq_show_print(struct dlq_show *show,
         struct json row = JSON_BEGIN(stdout, JSON_NONE);
 
         dlq_verb_write_json(&row, in->partition, in->offset, &record,
-                            bytes_max);
+                            &show->fix.schemas, bytes_max);
         for (size_t i = 0; i < ARRAY_COUNT(notes); i++) {
             struct str note = dlq_letter_note(in->record, notes[i]);
 
@@ -77,7 +77,8 @@ static void dlq_show_print(struct dlq_show *show,
                in->offset, print_time(at_ms, time));
         dlq_verb_print_line("client", dlq_letter_note(in->record, "client_id"));
         dlq_verb_print_line("held", dlq_letter_note(in->record, "held"));
-        dlq_verb_print(dlq_letter_note(in->record, "reason"), &record);
+        dlq_verb_print(dlq_letter_note(in->record, "reason"), &record,
+                       &show->fix.schemas);
     }
     arena_reset(&arena);
 }
@@ -153,7 +154,9 @@ int dlq_verb_show_sent(const struct args *args, const struct jsontree *request)
     if (dlq_queue_connect(cli, &queue) &&
         cli_check(cli, dlq_queue_open(&queue, str_of(args->operands[0]),
                                       &cli->why))) {
+        show.fix.schemas = cli_schemas_begin(cli, queue.topic);
         (request == NULL ? dlq_show_walk : dlq_show_try_fix)(&show, &queue);
+        cli_schemas_end(cli, &show.fix.schemas);
     }
     dlq_queue_close(&queue);
     return cli_end(cli);

@@ -92,12 +92,17 @@ int dlq_verb_list(const struct args *args)
 }
 
 void dlq_verb_write_json(struct json *row, int32_t partition, int64_t offset,
-                         const struct batch_record *record, size_t bytes_max)
+                         const struct batch_record *record,
+                         struct schema_lookup *schemas, size_t bytes_max)
 {
+    const struct record stored = {.key = record->key, .value = record->value};
+    struct record decoded = schema_lookup_decode(schemas, &stored);
+
     JSON_ADD(row, JSON_NUMBER("partition", partition),
              JSON_NUMBER("offset", offset),
              JSON_NUMBER("timestamp", record->timestamp));
     shown_record(row, record, bytes_max);
+    record_json_write_decoded(row, &stored, &decoded, bytes_max);
 }
 
 void dlq_verb_print_line(const char *title, struct str text)
@@ -109,10 +114,14 @@ void dlq_verb_print_line(const char *title, struct str text)
     }
 }
 
-void dlq_verb_print(struct str reason, const struct batch_record *record)
+void dlq_verb_print(struct str reason, const struct batch_record *record,
+                    struct schema_lookup *schemas)
 {
+    const struct record stored = {.key = record->key, .value = record->value};
+    struct record decoded = schema_lookup_decode(schemas, &stored);
+
     dlq_verb_print_line("reason", reason);
-    dlq_verb_print_line("key", record->key);
+    dlq_verb_print_line("key", decoded.key);
     for (int32_t i = 0; i < record->headers_count; i++) {
         fputs("  header  ", stdout);
         print_field(stdout, record->headers[i].key);
@@ -121,6 +130,6 @@ void dlq_verb_print(struct str reason, const struct batch_record *record)
         fputc('\n', stdout);
     }
     dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")
-                                                            : record->value);
+                                                            : decoded.value);
     fputc('\n', stdout);
 }

@@ -5,6 +5,7 @@
 #include "base/args.h"
 #include "base/jsonwrite.h"
 #include "tools/client/receiver.h"
+#include "tools/client/schema_lookup.h"
 
 extern const struct args_group dlq_commands;
 
@@ -23,10 +24,12 @@ int dlq_verb_replay_sent(const struct args *args,
 /* Adds the place of a dead letter, and this record.
  * bytes_max: as for shown_record(). */
 void dlq_verb_write_json(struct json *row, int32_t partition, int64_t offset,
-                         const struct batch_record *record, size_t bytes_max);
+                         const struct batch_record *record,
+                         struct schema_lookup *schemas, size_t bytes_max);
 /* Prints an indented line, unless the text is null. */
 void dlq_verb_print_line(const char *title, struct str text);
 /* Prints the reason, if any, and the record as indented lines. */
-void dlq_verb_print(struct str reason, const struct batch_record *record);
+void dlq_verb_print(struct str reason, const struct batch_record *record,
+                    struct schema_lookup *schemas);
 
 #endif

@@ -33,6 +33,8 @@ struct browse {
     struct browse_logs logs;
     struct browse_cursor positions; /* of a tail; from mem_ */
     struct where_miss filter;
+    struct schema_lookup schemas;
+    int64_t rounds; /* of a tail */
     struct pace pace;
     int32_t unavailable_count; /* as it was printed last */
 };
@@ -214,6 +216,7 @@ static struct page browse_new_page(struct browse *browse, int64_t deadline_ms)
         .client = browse->client,
         .topic = logs->topic,
         .filter = &browse->filter,
+        .schemas = &browse->schemas,
         .field_bytes_max = browse->request->field_bytes_max,
         .is_backward = true,
         .wanted = browse->request->count,
@@ -443,17 +446,22 @@ static enum err browse_tail(struct browse *browse,
                                     : browse->logs.ranges[i].to;
     }
     while (!err) {
+        browse->rounds++;
         err = browse_round(browse, why);
     }
     mem_free(positions->offsets);
     return err;
 }
 
-enum err browse_run(struct client *client, const struct browse_request *request,
-                    struct why *why)
+enum err browse_run(struct client *client, const char *place,
+                    const struct browse_request *request, struct why *why)
 {
-    struct browse browse = {
-        .client = client, .request = request, .filter.where = &request->where};
+    struct browse browse = {.client = client,
+                            .request = request,
+                            .filter.where = &request->where,
+                            .schemas = {.place = place,
+                                        .topic = request->topic,
+                                        .fetches = &browse.rounds}};
     int64_t deadline_ms = client_now_ms() + BROWSE_SEARCH_MS;
     struct browse_cursor from = {0};
     enum err err = browse_find_ranges(&browse, deadline_ms, why);
@@ -468,6 +476,7 @@ enum err browse_run(struct client *client, const struct browse_request *request,
     if (!err && request->follows) {
         err = browse_tail(&browse, &from, why);
     }
+    schema_lookup_fini(&browse.schemas);
     where_miss_fini(&browse.filter);
     arena_reset(&browse.logs.arena);
     return err == ERR_TOPIC_AUTHORIZATION_FAILED

@@ -5,7 +5,7 @@
 #include "tools/job/request.h"
 
 /* Prints the rows that README.md lists. A tail returns only with an error. */
-MUST_USE enum err browse_run(struct client *client,
+MUST_USE enum err browse_run(struct client *client, const char *place,
                              const struct browse_request *request,
                              struct why *why);
 

@@ -12,6 +12,7 @@
 #include "tools/plugin/shown.h"
 #include "tools/plugin/tryout.h"
 #include "tools/client/client_topic.h"
+#include "tools/cli/cli_schemas.h"
 
 enum { TRY_RECORDS = 50, TRY_WAIT_MS = 100 };
 
@@ -19,6 +20,7 @@ struct try_job {
     struct receiver receiver;
     struct kit kit;
     struct decide decide;
+    struct schema_lookup schemas;
     struct tryout tryout;
     const struct batch_record *before; /* the current record */
     int64_t offset;                    /* of that record */
@@ -120,6 +122,7 @@ static enum err try_start(struct try_job *job, const struct jsontree *request,
     kit->attachment.flags = ATTACHMENT_ALLOWS_KEY_CHANGE;
     kit_hand_over(kit, decide);
     decide->context = kit_context(kit->topic);
+    decide->context.decoder = schema_lookup_decoder(&job->schemas);
     row = JSON_BEGIN(stdout, JSON_NUMBER("partitions", decide->partitions));
     tryout_write_log(&row, &job->tryout);
     jsonwrite_end_row(&row);
@@ -165,9 +168,11 @@ static int try_command(const struct args *args, const struct jsontree *request)
         job.receiver.client = cli.client;
         job.receiver.arg = &job;
         job.decide.arg = &job;
+        job.schemas = cli_schemas_begin(&cli, topic);
         tryout_begin(&job.tryout);
         cli_check(&cli, try_run(&job, request, last, &cli.why));
         tryout_end(&job.tryout);
+        cli_schemas_end(&cli, &job.schemas);
         decide_free(&job.decide);
         kit_free(&job.kit);
     }

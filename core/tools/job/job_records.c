@@ -14,6 +14,8 @@ int job_records(struct job *job)
                                        &job->arena, &request, &cli.why);
 
     err = err ? err : folder_connect(job->folder, &cli.client, &cli.why);
-    cli_check(&cli, err ? err : browse_run(cli.client, &request, &cli.why));
+    cli_check(&cli,
+              err ? err
+                  : browse_run(cli.client, job->folder, &request, &cli.why));
     return cli_end(&cli);
 }

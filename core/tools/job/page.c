@@ -26,6 +26,8 @@ static bool page_take(void *arg, const struct receiver_record *in)
     struct page_search *search = arg;
     struct page *page = search->page;
     struct merge_row *row;
+    struct record tested = *in->record;
+    struct record decoded;
     struct str line;
 
     if (!merge_see(&search->merge, in->partition, in->offset,
@@ -33,11 +35,13 @@ static bool page_take(void *arg, const struct receiver_record *in)
         return true;
     }
     page->searched_count++;
-    if (!where_miss_test(page->filter, in->record)) {
+    decoded = schema_lookup_decode(page->schemas, in->record);
+    tested.value = decoded.value;
+    if (!where_miss_test(page->filter, &tested)) {
         return true;
     }
     must(fseeko(search->line.out, 0, SEEK_SET) == 0);
-    record_json_write(search->line.out, page->topic->name, in,
+    record_json_write(search->line.out, page->topic->name, in, &decoded,
                       page->field_bytes_max);
     line = memtext_get(&search->line);
     row = mem_alloc(sizeof(*row) + line.len);
@@ -97,7 +101,7 @@ static enum err page_read_chunks(struct page_search *search, struct why *why)
                         part->position >= part->end);
     }
     page->fetched_bytes += receiver.fetched_bytes;
-    return err;
+    return err ? err : schema_lookup_check(page->schemas, why);
 }
 
 static void page_take_rows(struct page_search *search)

@@ -5,12 +5,14 @@
 #include "tools/job/merge_core.h"
 #include "tools/client/client.h"
 #include "plugin/view/where_miss.h"
+#include "tools/client/schema_lookup.h"
 
 /* Borrows everything. */
 struct page {
     struct client *client;
     const struct metadata_response_topic *topic; /* with all its partitions */
     struct where_miss *filter;
+    struct schema_lookup *schemas;
     size_t field_bytes_max; /* see record_json_write_fields() */
     bool is_backward;
     int32_t wanted;

@@ -13,6 +13,7 @@
 #include "tools/client/sender.h"
 #include "tools/client/transactor.h"
 #include "tools/pipeline/clock_core.h"
+#include "tools/client/schema_lookup.h"
 
 #include <signal.h>
 
@@ -59,6 +60,7 @@ struct worker {
 
     struct plugin_program *program; /* NULL: records are copied */
     struct processor *processor;
+    struct schema_lookup schemas;
     enum attachment_on_error on_error;
     struct worker_table state;
     struct worker_table lookups[PIPELINE_LOOKUPS_MAX];

@@ -160,8 +160,11 @@ static enum err worker_apply(struct worker *worker,
                              const struct processor_result *result)
 {
     int64_t *counters = worker->report.counters;
-    enum err err = ERR_NONE;
+    enum err err = schema_lookup_check(&worker->schemas, &worker->why);
 
+    if (err) { /* the script may have taken a known id for an unknown one */
+        return err;
+    }
     counters[WORKER_TIMEOUTS] += result->timeouts;
     worker->report.has_called_script = worker->program != NULL;
     if (result->outcome == PROCESSOR_DONE) {

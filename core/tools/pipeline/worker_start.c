@@ -75,7 +75,13 @@ static void worker_read_input(struct worker *worker)
     worker->context = (struct plugin_context){
         .topic = jsontree_member(input, "from")->text,
         .client_id = id,
+        .decoder = schema_lookup_decoder(&worker->schemas),
         .principal = arena_printf(arena, "User:%s", id.ptr)};
+    worker->schemas = (struct schema_lookup){.place = "",
+                                             .topic = worker->context.topic,
+                                             .fetches = &worker->source.answers,
+                                             .is_required = true,
+                                             .syncs = true};
     worker->memory_bytes = (size_t)jsontree_number(input, "memory_bytes");
     worker->suspect = (struct worker_place){
         (int32_t)jsontree_number(input, "failed_partition"),
@@ -138,6 +144,7 @@ void worker_close(struct worker *worker)
         store_free(worker->lookups[i].store);
     }
     store_free(worker->state.store);
+    schema_lookup_fini(&worker->schemas);
     receiver_fini(&worker->source);
     client_close(worker->client);
     arena_reset(&worker->arena);

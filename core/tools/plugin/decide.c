@@ -5,6 +5,7 @@
 #include "tools/plugin/decide.h"
 #include "tools/plugin/decide_processor.h"
 #include "plugin/host/trial.h"
+#include "plugin/view/view_decoded.h"
 #include <time.h>
 
 enum { DECIDE_BYTES_MAX = 16 << 20 }; /* of the records that are queued */
@@ -67,6 +68,9 @@ enum err decide_add(struct decide *decide, const struct batch_record *record,
                        (int)partition, (int)decide->partitions,
                        (int)decide->partitions - 1);
     }
+    /* A question to the broker must not take the plugin's time. */
+    (void)decoder_resolve(&decide->context.decoder, record->key);
+    (void)decoder_resolve(&decide->context.decoder, record->value);
     if (decide->items == NULL) {
         decide->items =
             mem_zalloc((size_t)decide->records_max * sizeof(*decide->items));
@@ -246,7 +250,8 @@ static struct chain_view *decide_match(const struct decide *decide,
     record_iter_init(&iter, batch->header, batch->payload);
     for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
         item = item->next;
-        if (!topic_view_shows(decide->view, &record, &reader)) {
+        if (!view_decoded_shows(decide->view, &context->decoder, &record,
+                                &reader)) {
             view->is_hidden[i] = true;
             item->decision.fate = CHAIN_DROP;
             item->decision.reason = "it does not match the view's `where`";
@@ -261,8 +266,8 @@ static void decide_select(struct decide *decide, struct decision *decision)
     struct str *value = &decision->result.value;
     struct why why;
 
-    if (select_apply(&decide->view->select, *value, &decide->arena, value,
-                     &why)) {
+    if (view_decoded_select(decide->view, &decide->context.decoder, value,
+                            &decide->arena, &why)) {
         decision->fate = CHAIN_DROP;
         decision->why = decision->reason =
             arena_printf(&decide->arena, "select: %s", why.text).ptr;

@@ -71,9 +71,17 @@ static const struct args_option plugin_test_options[] = {
 };
 
 static const struct args_option plugin_run_options[] = {
-    PLUGIN_TOPIC,  PLUGIN_CONFIG, PLUGIN_PARTITIONS,
-    PLUGIN_OPTION, PLUGIN_INPUT,  PLUGIN_CLIENT,
-    PLUGIN_GROUP,  PLUGIN_JSON,   CLI_IGNORED_PROFILE,
+    {"data", "DIR",
+     "use the registered schemas of the broker\nwith this data folder"},
+    PLUGIN_TOPIC,
+    PLUGIN_CONFIG,
+    PLUGIN_PARTITIONS,
+    PLUGIN_OPTION,
+    PLUGIN_INPUT,
+    PLUGIN_CLIENT,
+    PLUGIN_GROUP,
+    PLUGIN_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_bench_options[] = {

@@ -16,6 +16,7 @@
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/receiver.h"
+#include "tools/cli/cli_schemas.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,7 @@ struct replay_job {
     struct receiver receiver;
     struct kit_chain chain;
     struct decide decide;
+    struct schema_lookup schemas;
     struct emits emits;
     struct verdicts verdicts;
     struct map moves; /* by the bytes of from and to */
@@ -236,6 +238,8 @@ static void replay_topic(struct replay_job *job, int64_t last)
     err = err ? err
               : latest_place(&job->receiver, topic, last, false, &job->arena,
                              &cli->why);
+    job->schemas = cli_schemas_begin(cli, job->receiver.topic);
+    job->decide.context.decoder = schema_lookup_decoder(&job->schemas);
     err = err ? err : replay_read(job, &cli->why);
     emits_flush(&job->emits);
     if (!client_stop && !cli_check(cli, err)) {
@@ -297,6 +301,7 @@ int plugin_verb_replay(const struct args *args)
             replay_topic(&job, last);
         }
     }
+    cli_schemas_end(&job.cli, &job.schemas);
     decide_free(&job.decide);
     kit_chain_free(&job.chain);
     map_fini(&job.moves);

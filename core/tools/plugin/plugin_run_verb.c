@@ -15,6 +15,7 @@
 #include "tools/plugin/shown.h"
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
+#include "tools/cli/cli_schemas.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -271,6 +272,8 @@ int plugin_verb_run(const struct args *args)
     struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
                               .logs_all = true,
                               .wants_checks = true};
+    struct schema_lookup schemas = {.place = args_value(args, "data"),
+                                    .is_required = true};
 
     job.decide.arg = &job;
     job.input.arg = &job;
@@ -279,6 +282,8 @@ int plugin_verb_run(const struct args *args)
     }
     trace_level_set(TRACE_DEBUG);
     if (cli_take_code(&job.cli, kit_chain_open(&chain, args, &job.decide))) {
+        schemas.topic = job.decide.context.topic;
+        job.decide.context.decoder = schema_lookup_decoder(&schemas);
         if (kit_is_assignor(chain.kits)) {
             kit_assignor_run(&job.cli, chain.kits);
         } else if (job.decide.processor != NULL) {
@@ -287,6 +292,7 @@ int plugin_verb_run(const struct args *args)
             run_records(&job);
         }
     }
+    cli_schemas_end(&job.cli, &schemas);
     decide_free(&job.decide);
     input_free(&job.input);
     kit_chain_free(&chain);

@@ -190,7 +190,7 @@ static enum err decoded_search(struct records_decoded *decoded, int64_t offset,
     return ERR_NONE;
 }
 
-/* Avro and Protobuf keep their prefix: it names the schema of their bytes. */
+/* Undecoded Avro and Protobuf keep their prefix: it names their schema. */
 static struct str decoded_without_prefix(struct str value)
 {
     struct str payload = registry_payload(value);
@@ -216,6 +216,8 @@ enum err records_decoded_find(struct records_decoded *decoded,
         records_decoded_fini(decoded);
         *decoded =
             (struct records_decoded){.topic = str_dup(str_of(place->topic))};
+        decoded->schemas.place = place->source->data_folder;
+        decoded->schemas.topic = str_of(decoded->topic);
         err = decoded_ask(decoded, place, JSON_NONE, why);
     }
     if (!err && !decoded->is_as_stored &&
@@ -225,6 +227,12 @@ enum err records_decoded_find(struct records_decoded *decoded,
     }
     if (!err && !decoded->is_as_stored) {
         err = decoded_search(decoded, place->offset, value, why);
+    }
+    if (!err) {
+        *value = schema_lookup_decode(&decoded->schemas,
+                                      &(struct record){.value = *value})
+                     .value;
+        err = schema_lookup_check(&decoded->schemas, why);
     }
     if (err) {
         return why_wrap(why, err,
@@ -237,6 +245,7 @@ enum err records_decoded_find(struct records_decoded *decoded,
 
 void records_decoded_fini(struct records_decoded *decoded)
 {
+    schema_lookup_fini(&decoded->schemas);
     mem_free(decoded->topic);
     mem_free(decoded->batches);
     arena_reset(&decoded->arena);

@@ -7,6 +7,7 @@
 #define SQL_RECORDS_DECODED_H
 
 #include "tools/sql/source.h"
+#include "tools/client/schema_lookup.h"
 
 /* Of one cursor. Zero is valid. */
 struct records_decoded {
@@ -23,6 +24,7 @@ struct records_decoded {
     struct arena arena;                   /* of that batch */
     struct records_decoded_value *values; /* its records, by offset */
     size_t values_count;
+    struct schema_lookup schemas;
 };
 
 /* A stored record. */
@@ -35,7 +37,8 @@ struct records_decoded_place {
 };
 
 /* value: the stored value; it becomes the consumers' value, which is valid
- * until the next call. JSON loses the prefix of a schema registry.
+ * until the next call. A value with a known schema id becomes JSON, and JSON
+ * loses its prefix.
  * Errors: ERR_NOT_FOUND (the record was deleted meanwhile), ERR_CORRUPT, and
  *         those of the source. */
 MUST_USE enum err

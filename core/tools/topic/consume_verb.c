@@ -26,6 +26,7 @@
 #include "tools/client/receiver.h"
 #include "plugin/view/where_miss.h"
 #include "plugin/view/where_text.h"
+#include "tools/cli/cli_schemas.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -51,6 +52,8 @@ struct consume_job {
     int64_t left;       /* records still wanted; -1: no limit */
     int64_t partition;  /* -1: all */
     struct where_miss miss;
+    struct schema_lookup schemas;
+    bool prints_decoded;
     bool json;
     bool keys;
     bool headers;
@@ -91,7 +94,8 @@ static void consume_check_reader(struct consume_job *job)
 
 /* A record as a line: the chosen fields, then the value, tabs between. */
 static void consume_line(const struct consume_job *job,
-                         const struct receiver_record *in)
+                         const struct receiver_record *in,
+                         const struct record *shown)
 {
     struct record_header header;
     struct reader headers;
@@ -113,10 +117,10 @@ static void consume_line(const struct consume_job *job,
         fputc('\t', stdout);
     }
     if (job->keys) {
-        print_text(stdout, in->record->key);
+        print_text(stdout, shown->key);
         fputc('\t', stdout);
     }
-    print_text(stdout, in->record->value);
+    print_text(stdout, shown->value);
     fputc('\n', stdout);
 }
 
@@ -124,15 +128,22 @@ static void consume_line(const struct consume_job *job,
 static bool consume_take(void *arg, const struct receiver_record *in)
 {
     struct consume_job *job = arg;
+    struct record decoded = schema_lookup_decode(&job->schemas, in->record);
+    struct record tested = *in->record;
 
+    if (job->schemas.err) {
+        job->failed = true;
+        return false;
+    }
     job->uncommitted = true;
-    if (!where_miss_test(&job->miss, in->record)) {
+    tested.value = decoded.value;
+    if (!where_miss_test(&job->miss, &tested)) {
         return !client_stop;
     }
     if (job->json) {
-        record_json_write(stdout, job->topic, in, RECORD_JSON_WHOLE);
+        record_json_write(stdout, job->topic, in, &decoded, RECORD_JSON_WHOLE);
     } else {
-        consume_line(job, in);
+        consume_line(job, in, job->prints_decoded ? &decoded : in->record);
     }
     if (ferror(stdout)) {
         consume_output_failed(job);
@@ -525,6 +536,7 @@ static void consume_options(struct consume_job *job)
 
     job->topic = str_of(args->operands[0]);
     job->json = args_has(args, "json");
+    job->prints_decoded = args_has(args, "decode") || isatty(STDOUT_FILENO);
     job->keys = args_has(args, "keys");
     job->headers = args_has(args, "headers");
     job->offsets = args_has(args, "offsets");
@@ -563,6 +575,11 @@ int consume_verb(const struct args *args)
     }
     cli_catch_signals();
     streams_allow_exact();
+    if (job.prints_decoded || job.json || job.where.count > 0) {
+        job.schemas = cli_schemas_begin(&job.cli, job.topic);
+        job.schemas.is_required = args_has(args, "decode");
+        job.schemas.fetches = &job.receiver.answers;
+    }
     job.miss.where = &job.where;
     job.receiver.client = job.cli.client;
     job.receiver.topic = job.topic;
@@ -575,9 +592,16 @@ int consume_verb(const struct args *args)
     if (!err) {
         consume_tell_miss(&job.miss);
     }
+    if (!err && job.schemas.has_given_up && job.miss.count > 0 &&
+        !job.miss.has_match) {
+        fprintf(stderr,
+                "tidemark: values with a schema id were not decoded: %s\n",
+                job.schemas.why.text);
+    }
     where_miss_fini(&job.miss);
     member_close(job.member);
     arena_reset(&job.arena);
     cli_check(&job.cli, err);
+    cli_schemas_end(&job.cli, &job.schemas);
     return cli_end(&job.cli);
 }

@@ -21,7 +21,8 @@ pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.request", "sql.require", "transaction.list",
-            "transaction.abort"}
+            "transaction.abort",
+            "registry.decoder"}
 SUPERUSER = {"log.files", "log.render", "log.aborted", "backup.partitions",
              "backup.read", "backup.key", "connect"}
 # Names everything that a verb could ask about.

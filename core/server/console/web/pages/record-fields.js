@@ -26,6 +26,19 @@ export function fieldOf(row, name) {
   return { bytes, text, size: size ?? bytes.length, isCut: size !== undefined };
 }
 
+/**
+ * The JSON of a key or value with a registered schema, or null.
+ * @param {Row} row @param {string} name
+ */
+export const decodedOf = (row, name) => fieldOf(row, name === "key" ? "decoded_key" : "decoded");
+
+/**
+ * The id in a registry's prefix. Returns 0 if there is none, or if it is so high that the bytes are likely other data.
+ * @param {Field} field
+ */
+export const schemaIdOf = ({ bytes }) =>
+  (bytes.length >= 5 && bytes[0] === 0 && bytes[1] === 0 ? (bytes[2] << 16) | (bytes[3] << 8) | bytes[4] : 0);
+
 /** @param {Row} row @returns {boolean} */
 export const isCut = (row) =>
   Object.keys(row).some((name) => name.endsWith("_bytes") || name === "headers_count") || Boolean(row.headers?.some(isCut));
@@ -90,7 +103,7 @@ const binaryStart = ({ bytes, size }, count) => `binary, ${format.bytes(size)}: 
  * @param {Row} row @param {string} name
  */
 export function fieldText(row, name) {
-  const field = fieldOf(row, name);
+  const field = decodedOf(row, name) ?? fieldOf(row, name);
   if (!field) return "null";
   if (field.text === null) return binaryStart(field, TEXT_HEX_BYTES);
   return visible(field.text) + (field.isCut ? `… (${format.bytes(field.size)})` : "");
@@ -101,7 +114,7 @@ export function fieldText(row, name) {
  * @param {Row} row @param {string} name
  */
 export function preview(row, name) {
-  const field = fieldOf(row, name);
+  const field = decodedOf(row, name) ?? fieldOf(row, name);
   if (!field || field.size === 0) return h("span.faint", field ? "empty" : "null");
   if (field.text === null) return h("span.muted", binaryStart(field, PREVIEW_HEX_BYTES));
   const start = visible(field.text.slice(0, PREVIEW_CHARS)) + (field.text.length > PREVIEW_CHARS ? "…" : "");

@@ -1,7 +1,7 @@
 // One record in full: as JSON, text or hex, with its headers.
 import { ApiError, button, call, codeBlock, copy, dialog, download, facts, failure, format, h, href, loadStyle, loading, patch,
   plainTable, query, segmented, sql, stack, toolbar } from "../ui.js";
-import { colorJson, fieldOf, hexDump, indentJson, isCut, isJson, visible } from "./record-fields.js";
+import { colorJson, decodedOf, fieldOf, hexDump, indentJson, isCut, isJson, schemaIdOf, visible } from "./record-fields.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("./record-fields.js").Field} Field */
@@ -53,24 +53,31 @@ function contentOf(field, form, limit) {
 function fieldViewer(record, name, title) {
   const field = fieldOf(record, name);
   if (!field) return toolbar(h("h3", title), h("span.faint", name === "key" ? "null" : "null (a tombstone)"));
-  const forms = [...(isJson(field.text) ? [["json", "JSON"]] : []), ["text", "Text"], ["hex", "Hex"]];
+  const decoded = decodedOf(record, name);
+  const { text } = decoded ?? field;
+  const id = schemaIdOf(field);
+  const forms = [...(decoded || isJson(text) ? [["json", "JSON"]] : []), ["text", "Text"], ["hex", "Hex"]];
   const body = h("div.record-field");
-  let form = field.text === null ? "hex" : forms[0][0];
+  let form = text === null ? "hex" : forms[0][0];
   let limit = SHOWN_BYTES;
   /** @returns {void} */
-  const draw = () => patch(body,
-    h("div", { class: `record-${form}` }, codeBlock(contentOf(field, form, limit))),
-    Math.min(limit, field.bytes.length) < field.size && toolbar(
-      h("span.hint", `The first ${format.bytes(Math.min(limit, field.bytes.length))} of ${format.bytes(field.size)}`),
-      limit < field.bytes.length && button("Show more", { small: true, onclick: () => ((limit *= SHOWN_GROWTH), draw()) })));
+  const draw = () => {
+    const shown = (form === "json" && decoded) || field;
+    patch(body,
+      h("div", { class: `record-${form}` }, codeBlock(contentOf(shown, form, limit))),
+      Math.min(limit, shown.bytes.length) < shown.size && toolbar(
+        h("span.hint", `The first ${format.bytes(Math.min(limit, shown.bytes.length))} of ${format.bytes(shown.size)}`),
+        limit < shown.bytes.length && button("Show more", { small: true, onclick: () => ((limit *= SHOWN_GROWTH), draw()) })));
+  };
   const file = [record.topic, record.partition, record.offset, name].filter((part) => part != null).join("-");
   draw();
   return h("section.record-field", { "aria-label": title },
-    toolbar(h("h3", title), h("span.hint.grow", format.bytes(field.size)),
+    toolbar(h("h3", title), h("span.hint.grow", format.bytes(field.size),
+      id > 0 && (decoded ? ` · schema id ${id}` : ` · perhaps schema id ${id}, not decoded`)),
       segmented(forms, form, (chosen) => ((form = chosen), draw())),
       !field.isCut && [
-        field.text !== null &&
-          button("", { icon: "copy", label: `Copy the ${name}`, kind: "quiet", small: true, onclick: () => copy(field.text ?? "") }),
+        text !== null && !decoded?.isCut &&
+          button("", { icon: "copy", label: `Copy the ${name}`, kind: "quiet", small: true, onclick: () => copy(text) }),
         button("", { icon: "download", label: `Download the ${name}`, kind: "quiet", small: true,
           onclick: () => download(`${file}.bin`, field.bytes) })]),
     body);
