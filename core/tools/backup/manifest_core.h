@@ -53,7 +53,7 @@ struct manifest {
     char cluster_id[MANIFEST_CLUSTER_ID_BYTES];
     int64_t run; /* counts finished runs, from 1 */
     int64_t began_ms;
-    int64_t meta_index; /* of the last command in meta.db */
+    int64_t meta_index; /* of the last command before meta.db was copied */
     int64_t meta_bytes;
     uint32_t meta_crc;
     enum manifest_place meta_place;
