@@ -22,7 +22,10 @@ static void schemas_take_slots(struct settings_work *work,
         struct setting_given *slot =
             take_field(settings_of_subject, SUBJECT_FIELDS, slots, key);
 
-        if (slot != NULL) {
+        if (slot == &slots[SUBJECT_SCHEMA]) {
+            /* take_give() would trim the text, and so shift its lines. */
+            slot->value = taken.value;
+        } else if (slot != NULL) {
             take_give(work, slot, &taken);
         } else {
             take_unknown_field(work, &taken, path, key, settings_of_subject,

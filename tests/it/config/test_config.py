@@ -197,6 +197,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     retention, = examples.pop("Dead letters")
     *pipeline, deleted = examples.pop("Pipelines")
     on_error, = examples.pop("Processors")
+    *subject, gone = examples.pop("Schemas")
+    (tmp_path / "user.avsc").write_text("message User {}")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join
     who, *resources, allow, deny, host = examples["ACLs"]
@@ -239,6 +241,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  'redact', mask = {{ 'a' }}, {join(examples['Serializers'])} }} }} }},",
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",
         "topics.orders = {}",
+        "schemas = { money = { type = 'protobuf', schema = 'message M {}' } }",
+        f"schemas = {{ s = {{ {join(subject)} }}, t = {{ {gone} }} }}",
         f"views = {{ v = {{ {join(view)} }}, w = {{ {absent} }} }}",
         "topics.items, topics.large = {}, {}",
         "topics.customers = { config = { ['cleanup.policy'] = 'compact' } }",
@@ -248,7 +252,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"groups = {{ a = {{ {assignor} }},",
         f"  b = {{ assignor = {{ 'lag-aware', {unassigned} }} }} }}"]))
     done = run(tmp_path, "config", "check")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, done.stderr) == (0, ""), done.stderr
 
 
 def test_a_check_opens_no_port_and_no_folder(tmp_path):

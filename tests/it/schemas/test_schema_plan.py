@@ -66,7 +66,7 @@ def test_a_check_names_each_mistake(tmp_path):
 
 
 def test_a_check_parses_the_schemas(tmp_path):
-    (tmp_path / "m.proto").write_text(MONEY.replace("int64", "Nope"))
+    (tmp_path / "m.proto").write_text("\n" + MONEY.replace("int64", "Nope"))
     (tmp_path / "u.avsc").write_text(json.dumps(record(a="nope"), indent=1))
     avro, proto, cycle = refused(tmp_path, """
         local user = include "u.avsc"
@@ -74,7 +74,7 @@ def test_a_check_parses_the_schemas(tmp_path):
           b = { type = "protobuf", schema = include "m.proto" },
           c = { schema = '"int"', references = { c = "c" } } }""")
     assert avro.startswith("u.avsc:7: schemas.a: ")
-    assert proto.startswith("m.proto:3: schemas.b: ")
+    assert proto.startswith("m.proto:4: schemas.b: ")
     assert cycle.startswith("config.lua:5: ") and "cycle" in cycle
 
     (tmp_path / "config.lua").write_text(
@@ -182,7 +182,7 @@ def test_references_and_deletions(site):
     assert len(site.rows(LIVE)) == 6
     site.apply("".join(gone), "--allow-delete")
     assert site.rows(LIVE) == [("other", 1)]
-    assert "cents" in site.registry.get("/schemas/ids/2")["schema"]
+    assert site.registry.get("/schemas/ids/2")["schema"] == MONEY
     site.run("plan")
 
 
