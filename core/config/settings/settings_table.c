@@ -641,7 +641,7 @@ const struct setting settings_of_subject[SUBJECT_FIELDS] = {
     [SUBJECT_SCHEMA] =
         {.path = "schema",
          .type = SETTING_TEXT,
-         .example = "include \"user.avsc\"",
+         .example = "include \"order.proto\"",
          .about =
              "The schema's text. It is added unless it is a live version."},
     [SUBJECT_REFERENCES] = {.path = "references",

@@ -198,7 +198,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     *pipeline, deleted = examples.pop("Pipelines")
     on_error, = examples.pop("Processors")
     *subject, gone = examples.pop("Schemas")
-    (tmp_path / "user.avsc").write_text("message User {}")
+    (tmp_path / "order.proto").write_text("message Order {}")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join
     who, *resources, allow, deny, host = examples["ACLs"]
