@@ -206,7 +206,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     acls.append(f"{{ {who}, {resources[0]}, {allow} }}")
     password, roles, state = examples["Users"]
     (tmp_path / "shop.pw").write_text("a password\n")
-    (*plain, sasl, auto, cert, key, client_ca, principal,
+    (*plain, registry, console, sasl, auto, cert, key, client_ca, principal,
      names) = examples["Listeners"]
     own = [line.removeprefix("tls = {").removesuffix("}")
            for line in (cert, key, client_ca, principal)]
@@ -230,7 +230,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"security.users.b = {{ {state} }}",
         *(f"table.insert(security.acls, {acl})" for acl in acls),
         f"table.insert(security.quotas, {{ {join(examples['Quotas'])} }})",
-        f"listeners = {{ {{ {join(plain)} }},",
+        f"listeners = {{ {{ {join(plain)}, {console} }},",
+        f"  {{ bind = '127.0.0.1:4', http = true, {registry} }},",
         f"  {{ bind = '127.0.0.1:1', {sasl}, {auto} }},",
         f"  {{ bind = '127.0.0.1:3', {names} }},",
         f"  {{ bind = '127.0.0.1:2', tls = {{ {join(own)} }} }} }}",
