@@ -12,7 +12,8 @@ import avro.schema
 import pytest
 from avro.compatibility import ReaderWriterCompatibilityChecker
 
-from registries import body, record, serving_registry
+from registries import body, framed, record, serving_registry
+from test_registry_clients import decoded, through_topic
 
 pytestmark = pytest.mark.ours
 PAIRS = int(os.environ.get("AVRO_PAIRS", "300"))
@@ -20,9 +21,14 @@ INVALID = 42201
 
 
 @pytest.fixture(scope="module")
-def registry(tmp_path_factory):
+def served(tmp_path_factory):
     with serving_registry(tmp_path_factory.mktemp("avro")) as one:
-        yield one.registry
+        yield one
+
+
+@pytest.fixture
+def registry(served):
+    return served.registry
 
 
 def add(registry, schema, **more):
@@ -60,7 +66,7 @@ def decimal(scale):
             "scale": scale}
 
 
-@pytest.mark.parametrize("text, line, words", [
+@pytest.mark.parametrize("text,line,words", [
     ("", 1, "expected a value, but the text ends"),
     ('["int",\n]', 2, 'expected a value, but found "]"'),
     ('{"type":"int",\r\n\r\n}', 3, "a name in double quotes"),
@@ -87,7 +93,7 @@ def test_a_broken_text_is_refused_with_its_line(registry, text, line, words):
     assert f"line {line}: " in message and words in message
 
 
-@pytest.mark.parametrize("schema, place, words", [
+@pytest.mark.parametrize("schema,place,words", [
     (record("a-b"), "a-b", "not a valid name"),
     (record("a..b"), "a..b", "not a valid name"),
     (record("a" * 1001), "aaa", "at most 1000 bytes"),
@@ -118,7 +124,7 @@ def test_an_invalid_schema_is_refused_with_its_line(registry, schema, place,
     assert f"line {line}: " in message and words in message
 
 
-@pytest.mark.parametrize("kind, good, bad", [
+@pytest.mark.parametrize("kind,good,bad", [
     ("boolean", False, 0), ("int", -2**31, 2**31), ("int", 1, 1.5),
     ("long", -2**63, 2**63), ("double", 10**40, "1"), ("float", "NaN", False),
     ("bytes", "\0\xff", "\u0100"), (fixed(2), "\xff\xff", "a"),
@@ -166,7 +172,22 @@ def test_references_may_share_a_type_if_they_agree(registry):
         registry, left["subject"], record("a.L", e="E"), references=[other])[0]
 
 
-@pytest.mark.parametrize("level, old, new, words", [
+def test_the_decoder_gets_each_type_in_its_namespace(served, registry):
+    plain = refer(registry, record("Plain", e=enum("NONE")))
+    schema = record("a.Top", own=enum("OWN"), plain="Plain", short="E",
+                    dotted=".E", price=decimal(2), raw=fixed(1),
+                    empty=record("b.Empty"), n=("double", 10**25))
+    deepest = '{"type":"array","items":' * 99 + '"int"' + "}" * 99
+    through_topic(served, "names", [
+        framed(add(registry, schema, references=[plain]),
+               bytes([0, 0, 0, 0, 2, 125, 255, *[0] * 8])),
+        framed(add(registry, deepest), b"\0")])
+    assert decoded(served, "names") == [
+        {"own": "OWN", "plain": {"e": "NONE"}, "short": "OWN", "dotted": "NONE",
+         "price": "1.25", "raw": "/w==", "empty": {}, "n": 0}, []]
+
+
+@pytest.mark.parametrize("level,old,new,words", [
     ("BACKWARD", array(record("In")), array(record("In", b="int")),
      'field "f[].b" is new and has no default: give it a "default"'),
     ("BACKWARD", record("In", a="int"), record("In", b="int"),
@@ -192,7 +213,7 @@ def test_a_problem_names_field_and_remedy(registry, level, old, new, words):
     assert words in problem
 
 
-@pytest.mark.parametrize("old, alias", [("x.A", "A"), ("A", ".A")])
+@pytest.mark.parametrize("old,alias", [("x.A", "A"), ("A", ".A")])
 def test_an_alias_is_relative_to_its_type(registry, old, alias):
     subject = refer(registry, record(old))["subject"]
     assert not problems(registry, subject, record("x.B") | {"aliases": [alias]})
