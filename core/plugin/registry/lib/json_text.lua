@@ -106,7 +106,7 @@ end
 ---@return integer
 local function read_word(text, at, holder, key)
     local word = match(text, "^[%w.+-]*", at)
-    local value = WORDS[word]
+    local value = WORDS[word] ---@type any
     if value == nil then
         local exact = #word < 16 and (word == "0" and word or match(word, "^[1-9]%d*$"))
             or #word <= NUMBER_BYTES_MAX and spell_number(word) or refuse(text, at, "a value")
