@@ -10,7 +10,7 @@
 enum {
     CALL_HOLD_MS = 10000,
     CALL_RETRY_MS = 50,
-    CALL_QUEUE_MS = 30000, /* the longest wait for a thread */
+    CALL_QUEUE_MS = 20000, /* for a thread; HTTP gives up after 30 s */
     /* A request beyond either limit runs on the thread for slow requests. */
     CALL_QUICK_MS = 30,
     CALL_QUICK_BYTES = 64 << 10,

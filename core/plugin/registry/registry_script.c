@@ -169,7 +169,7 @@ struct registry_answer registry_script_error(struct arena *arena, int code,
                                              const char *message)
 {
     return (struct registry_answer){
-        .status = code < 1000 ? code : code / 100,
+        .status = code / 100,
         .body = JSON_PRINT(arena, JSON_NUMBER("error_code", code),
                            JSON_WORD("message", message))};
 }

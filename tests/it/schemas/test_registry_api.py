@@ -77,7 +77,7 @@ def test_no_thread_runs_before_the_first_request(fresh):
 
 @pytest.mark.parametrize("method,target,content,code", [
     ("GET", "/associations/resources/-/t", None, 404),
-    ("PUT", "/subjects", {}, 405),
+    ("PUT", "/subjects", {}, 40501),
     ("GET", "/subjects/missing/versions", None, 40401),
     ("POST", "/subjects/missing", body('"int"'), 40401),
     ("DELETE", "/subjects/missing", None, 40401),
@@ -89,8 +89,8 @@ def test_no_thread_runs_before_the_first_request(fresh):
     ("GET", "/mode/known", None, 40409),
     ("POST", "/subjects/known/versions", body('"string"'), 40901),
     ("POST", "/subjects/known/versions", body({}, "JSON"), 40901),
-    ("POST", "/subjects/x/versions", b"{", 400),
-    ("POST", "/subjects/x/versions", b'{"schema":"\xff"}', 400),
+    ("POST", "/subjects/x/versions", b"{", 40001),
+    ("POST", "/subjects/x/versions", b'{"schema":"\xff"}', 40001),
     ("POST", "/subjects/x/versions", {"schema": {"type": "int"}}, 42201),
     ("POST", "/subjects/x/versions", body('"int"', "XML"), 42201),
     ("POST", "/subjects/x/versions", body('"int"', references=[1]), 42201),

@@ -92,11 +92,11 @@ end
 ---@return table
 local function read_body(text)
     if not utf8.len(text) then
-        errors.raise(400, "the body is not UTF-8: save the schema in that encoding")
+        errors.raise(40001, "the body is not UTF-8: save the schema in that encoding")
     end
     local is_read, body, reason = pcall(tm.json.decode, (text:gsub("^\u{FEFF}", "")))
     if not is_read or type(body) ~= "table" then
-        errors.raise(400, "the body is not a JSON object%s", reason and ": " .. reason or "")
+        errors.raise(40001, "the body is not a JSON object%s", reason and ": " .. reason or "")
     end
     for name, value in pairs(body) do
         if value == tm.NULL then
@@ -123,7 +123,7 @@ local function serve(request, method, target, body)
         errors.raise(404, "the schema registry has no such path; /subjects lists the subjects")
     elseif not methods[method] then
         request.is_final = true
-        errors.raise(405, "this path does not take the method %s", method)
+        errors.raise(40501, "this path does not take the method %s", method)
     end
     local subject = request.subject or ""
     if #subject > SUBJECT_BYTES_MAX or not utf8.len(subject) or subject:find("%c") then
