@@ -86,7 +86,8 @@ struct format_scalar protobuf_scalar(const struct protobuf_field *field,
                                      const struct protobuf_entry *entry);
 /* The value of such a field if it is not set, and declares no default. */
 struct format_scalar protobuf_zero(const struct protobuf_field *field);
-/* The default that such a field declares. room: field->initial.len bytes. */
+/* The default that such a field declares. room: for a field of bytes, as long
+ * as field->initial. */
 struct format_scalar protobuf_declared(const struct protobuf_field *field,
                                        char *room);
 enum protobuf_wire protobuf_wire_of(enum protobuf_kind kind);

@@ -31,10 +31,15 @@ static void build_push_name(lua_State *lua, const struct protobuf_field *field)
 static void build_push_declared(lua_State *lua,
                                 const struct protobuf_field *field)
 {
-    char *room = lua_newuserdatauv(lua, field->initial.len, 0);
+    luaL_Buffer out;
+    char *room;
 
-    tm_format_push(lua, protobuf_declared(field, room));
-    lua_remove(lua, -2);
+    if (field->kind != PROTOBUF_BYTES) {
+        tm_format_push(lua, protobuf_declared(field, NULL));
+        return;
+    }
+    room = luaL_buffinitsize(lua, &out, field->initial.len);
+    luaL_pushresultsize(&out, protobuf_declared(field, room).bytes.len);
 }
 
 static enum err build_check_type(const struct builder *builder,
