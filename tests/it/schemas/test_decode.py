@@ -310,3 +310,14 @@ def test_trials_of_a_plugin(one):
     assert "-Ada" in one.op.run(*run, data=line)
     assert "could not look up a schema" in Operator(one.path, one.path).run(
         *run, data=line, code=1)
+
+
+def test_the_config_and_tm_schema_need_level_9(tmp_path):
+    with serving_registry(tmp_path, PLUGINS,
+                          **{"cluster.max_feature_level": 8}) as old:
+        assert "needs feature level 9" in old.run(
+            "topic", "create", "t", "--config", "tidemark.decode=false",
+            code=1)[1]
+        old.config('topics = { t = { serializers = { "of" } } }')
+        assert "needs feature level 9 for tm.schema" in "".join(
+            old.run("apply", "--yes", code=1))
