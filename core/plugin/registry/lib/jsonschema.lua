@@ -16,6 +16,9 @@ local KEYWORDS, KINDS, canonical, kind_of = nodes.KEYWORDS, nodes.KINDS, json_te
 ---@field imports table<string, jsonschema.Parsed> by name and by URI
 ---@field nodes table<table, jsonschema.Node> by their JSON
 
+---@class schema.Resources
+---@field parsed? jsonschema.Parsed
+
 local CHAIN_MAX = 500
 local SINCE = { dependentRequired = 2019, dependentSchemas = 2019, maxContains = 2019, minContains = 2019,
     unevaluatedItems = 2019, unevaluatedProperties = 2019, prefixItems = 2020 }
@@ -51,7 +54,7 @@ local function node_of(holder, key, outer)
     expect(kind_of(json) == "object", holder, key, 'must be a schema, such as {"type": "string"}')
     local node = home.all.parsed.nodes[json] or parsed.nodes[json]
     if not node then
-        node = { json = json, resource = refs.enter(json, home), texts = {} }
+        node = { json = json, resource = refs.enter(json, home), texts = {} } --[[@as table]]
         queue[#queue + 1], parsed.nodes[json] = node, node
     end
     return node
@@ -120,7 +123,7 @@ end
 
 function readers.names(json, name)
     local names = {}
-    for _, one in ipairs(kind_of(json[name]) == "array" and json[name] or { false }) do
+    for _, one in ipairs(kind_of(json[name]) == "array" and json[name] or { 0 }) do
         expect(type(one) == "string", json, name, 'must be an array of names, such as ["id"], beside "properties"')
         names[one] = true
     end
@@ -210,9 +213,9 @@ local function finish(node, referrer, depth)
         return node.kinds
     end
     resource = referrer.resource
-    expect(node.kinds == nil and depth < CHAIN_MAX, referrer.json, "$ref",
+    expect(not node.is_entered and depth < CHAIN_MAX, referrer.json, "$ref",
         "leads in a circle, or through over %d schemas: move it into a property or item", CHAIN_MAX)
-    node.kinds = false
+    node.is_entered = true
     local kinds, unions = node.type or nodes.ANY.kinds, {}
     for _, name in ipairs(node.keywords) do
         local some = 0

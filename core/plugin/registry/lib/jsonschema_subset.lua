@@ -288,7 +288,10 @@ end
 -- A rule also holds if all choices of one of the writer's unions guarantee it.
 rule_gap = remembered(2, function(rule, writer, kind)
     local gap = own_gap(rule, writer, kind)
-    for _, union in ipairs(gap and writer.unions or NONE) do
+    if not gap then
+        return nil
+    end
+    for _, union in ipairs(writer.unions or NONE) do
         local found = {}
         for _, choice in ipairs(union) do
             found[#found + 1] = choice.kinds & kind ~= 0 and rule_gap(rule, choice, kind) or nil
