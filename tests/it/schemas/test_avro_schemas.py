@@ -138,6 +138,40 @@ def test_a_default_must_fit_its_type(registry, kind, good, bad):
         registry, record(f=(kind, bad)), code=INVALID)
 
 
+@pytest.mark.parametrize("number,name,field,kind", [
+    (1, "Old", "f", ("string", None)),
+    (2, "Old", "f", (["string", "int"], None)),
+    (3, "Old", "f", enum("A", default="B")),
+    (4, "my-server.1st.Old", "f", "string"),
+    (5, "Old", "größe", "string"),
+])
+def test_an_import_keeps_what_old_registries_accepted(served, registry, number,
+                                                      name, field, kind):
+    subject, old_id = f"old{number}", number * 100_000
+    schema = record(name, **{field: kind}, last="int")
+    add(registry, schema, code=INVALID)
+    registry.call("PUT", f"/mode/{subject}", {"mode": "IMPORT"})
+    registry.register(subject, record('a"b'), id=old_id, code=INVALID)
+    registry.register(subject, schema, id=old_id)
+    registry.call("DELETE", f"/mode/{subject}")
+    found = registry.call("POST", f"/subjects/{subject}", body(schema))
+    assert found["id"] == registry.register(subject, schema) == old_id
+    assert add(registry, schema) == old_id
+    assert not problems(registry, subject, schema)
+    add(registry, record(old=name),
+        references=[{"name": name, "subject": subject, "version": 1}])
+    value = b"\0\0\2" if number == 2 else b"\0\2"
+    through_topic(served, subject, [framed(old_id, value)])
+    assert list(decoded(served, subject)[0]) == [field, "last"]
+    for prefix in "", "/compatibility":
+        registry.call("POST", f"{prefix}/subjects/{subject}/versions",
+                      body(schema | {"doc": "new"}), INVALID)
+    assert not problems(registry, subject, record("Old"))
+    registry.call("PUT", f"/config/{subject}", {"compatibility": "FORWARD"})
+    assert "had no default" in problems(
+        registry, subject, record("Old", last="int"))[0]
+
+
 def test_spellings_of_a_schema_have_one_id(registry):
     clean = record("a.User", e=enum("X", name="a.E"), f="a.E", n=("double", 1))
     other = record(e=enum("X"), f={"type": "E"}, n=({"type": "double"}, 1.0))

@@ -66,9 +66,9 @@ function avro.parse(text, imports)
             named[name] = old
         end
     end
-    local root, json, line_of = parse(text, named)
+    local root, json, line_of, flaw = parse(text, named)
     -- References and older versions need neither text, and writing them takes as long as parsing.
-    return setmetatable({ root = root, named = named }, { __index = function(_, key)
+    return setmetatable({ root = root, named = named, flaw = flaw }, { __index = function(_, key)
         return key == "identity" and json_text.canonical(json)
             or key == "form" and form_of(root, "", { defined = {}, line_of = line_of }, 1) or nil
     end })

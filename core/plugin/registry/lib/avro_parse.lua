@@ -8,7 +8,7 @@ local json_text = require("lib.json_text")
 ---@field json? table its definition
 ---@field name? string with its namespace
 ---@field short? string without it
----@field fields? { json: table, type: avro.Type }[]
+---@field fields? { json: table, type: avro.Type, has_default: boolean? }[] an invalid default does not count
 ---@field branches? avro.Type[]
 ---@field by_name? table<string, any> its fields, symbols or branches
 ---@field item? avro.Type of an array or a map
@@ -18,6 +18,7 @@ local json_text = require("lib.json_text")
 ---@field named table<string, avro.Type>
 ---@field line_of registry.LineOf
 ---@field defaults table[] the fields that have a default
+---@field flaw? string see `registry.Parsed`
 
 local kind_of = json_text.kind
 local NAME_BYTES_MAX, SCALE_MAX = 1000, 300
@@ -37,6 +38,14 @@ local function check(parser, condition, holder, key, format, ...)
     end
 end
 
+---As `check`, but only notes the first such mistake.
+---@type fun(parser: avro.Parser, condition: any, holder: table, key: any, format: string, ...: any)
+local function tolerate(parser, condition, holder, key, format, ...)
+    if not (condition or parser.flaw) then
+        parser.flaw = ("line %d: " .. format):format(parser.line_of(holder, key), ...)
+    end
+end
+
 ---Returns `holder[key]`, which must be of this kind of JSON.
 ---@type fun(parser: avro.Parser, holder: table, key: any, kind: string, what: string): any
 local function need(parser, holder, key, kind, what)
@@ -46,8 +55,11 @@ end
 
 ---@type fun(parser: avro.Parser, holder: table, key: any, name: string)
 local function check_name(parser, holder, key, name)
-    check(parser, name:find("^[%a_][%w_]*$"), holder, key,
-        '"%s" is not a valid name: use only A-Z, a-z, 0-9 and _, and do not begin with a digit', name)
+    if not name:find("^[%a_][%w_]*$") then
+        local report = name:find("^[%w_$\128-\255-]+$") and tolerate or check
+        report(parser, false, holder, key,
+            '"%s" is not a valid name: use only A-Z, a-z, 0-9 and _, and do not begin with a digit', name)
+    end
 end
 
 ---@type fun(name: string, space: string): string
@@ -108,7 +120,7 @@ function readers.enum(parser, new, json)
         check(parser, not new.by_name[symbol], json.symbols, i, 'the enum has "%s" twice: remove one', symbol)
         new.by_name[symbol] = true
     end
-    check(parser, json.default == nil or new.by_name[json.default], json, "default",
+    tolerate(parser, json.default == nil or new.by_name[json.default], json, "default",
         'the "default" of enum %s must be one of its symbols', new.name)
 end
 
@@ -214,7 +226,7 @@ end
 
 ---@param text string
 ---@param named table<string, avro.Type> has the imported types, and gets those of the text
----@return avro.Type root, any json, registry.LineOf line_of
+---@return avro.Type root, any json, registry.LineOf line_of, string? flaw
 return function(text, named)
     local json, line_of = json_text.parse(text)
     local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }
@@ -225,9 +237,10 @@ return function(text, named)
     local root = read_type(parser, top, 1, "")
     for _, field in ipairs(parser.defaults) do
         local default = field.json.default
-        check(parser, fits(field.type, default, {}), field.json, "default",
+        field.has_default = fits(field.type, default, {})
+        tolerate(parser, field.has_default, field.json, "default",
             'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
             default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
     end
-    return root, top[1], line_of
+    return root, top[1], line_of, parser.flaw
 end

@@ -100,11 +100,11 @@ local function compare_records(run, reader, writer, path)
         end
         if source then
             compare(run, field.type, source.type, inner)
-        elseif field.json.default == nil and run.is_reader_new then
+        elseif not field.has_default and run.is_reader_new then
             local old = spare[describe(field.type)]
             report(run, inner, 'is new and has no default: give it a "default"%s',
                 old and (', or "aliases": ["%s"] if it was renamed'):format(old) or "")
-        elseif field.json.default == nil then
+        elseif not field.has_default then
             report(run, inner, "is removed, but had no default: keep the field")
         end
     end
@@ -122,7 +122,7 @@ local function compare_contents(run, reader, writer, path)
         report(run, path, 'changes the size of %s: keep "size": %d', describe(old), old.json.size)
     elseif reader.scale and writer.scale and reader.scale ~= writer.scale then
         report(run, path, 'changes the scale of a decimal, and so its values: keep "scale": %d', old.scale)
-    elseif reader.kind == "enum" and not reader.json.default then
+    elseif reader.kind == "enum" and not reader.by_name[reader.json.default] then
         for _, symbol in ipairs(writer.json.symbols) do
             if not reader.by_name[symbol] then
                 report(run, path, run.is_reader_new

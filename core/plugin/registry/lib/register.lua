@@ -10,6 +10,17 @@ local register = {}
 
 local IMPORT_FIRST = "import into a cluster before producers register schemas there"
 
+---Reads a schema that is not being imported.
+---@param request registry.Request
+---@return registry.Candidate
+local function read_strictly(request)
+    local new = candidate.read(request.body)
+    if new.parsed.flaw and not store.ids(new.fingerprint)[1] then
+        errors.invalid(nil, "%s", new.parsed.flaw)
+    end
+    return new
+end
+
 ---The subject's version of this schema. A live version is preferred.
 ---@param new registry.Candidate
 ---@param subject string
@@ -41,7 +52,7 @@ end
 ---@param request registry.Request
 ---@return table
 function register.test(request)
-    local new, level = candidate.read(request.body), settings.level(request.subject)
+    local new, level = read_strictly(request), settings.level(request.subject)
     local problems = request.number and candidate.problems_with(new, versions.need(request), level)
         or candidate.problems(new, request.subject, level)
     return {
@@ -125,7 +136,7 @@ function register.add(request)
     elseif id then
         return import(request, id, number)
     end
-    local new = candidate.read(request.body)
+    local new = read_strictly(request)
     local version = find_version(new, subject)
     if version then
         return read.show(request, version)
