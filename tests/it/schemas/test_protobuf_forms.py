@@ -222,6 +222,14 @@ def test_a_damaged_descriptor_is_refused_or_can_be_printed(api, compiled):
     assert statuses == {200, 422}
 
 
+@pytest.mark.parametrize("name", ["option", "reserved"])
+def test_an_enum_value_that_text_cannot_have_is_refused(api, name):
+    file = FileDescriptorProto(
+        enum_type=[{"name": "E", "value": [{"name": name, "number": 0}]}])
+    assert f"E.{name} is a keyword" in api.register(
+        "keyword", encoded(file), "PROTOBUF", 42201)
+
+
 def test_a_deep_descriptor_is_refused(api):
     file = FileDescriptorProto()
     message = file.message_type.add(name="A")

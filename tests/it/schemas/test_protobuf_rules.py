@@ -139,6 +139,22 @@ def test_a_change_inside_a_reference_counts(api):
         "whole", text, "PROTOBUF", 40901, references=imports("part", 3))
 
 
+def test_each_version_of_a_shared_import_is_compared(api):
+    for name in "leaf", "Left", "Right":
+        api.call("PUT", f"/config/{name}", {"compatibility": "NONE"})
+    for version, kind in enumerate(["int32", "int64", "string"], 1):
+        api.register("leaf", message(f"{kind} n = 1;"), "PROTOBUF")
+        for name in "Left", "Right":
+            api.register(
+                name, PROTO3 + f'import "leaf"; message {name} {{ A a = 1; }}',
+                "PROTOBUF", references=imports("leaf", version))
+    text = PROTO3 + """import "Left"; import "Right";
+        message Both { Left left = 1; Right right = 2; }"""
+    for left, right, code in (1, 1, 200), (2, 3, 40901):
+        api.register("both", text, "PROTOBUF", code,
+                     references=imports("Left", left) + imports("Right", right))
+
+
 def test_only_a_public_import_passes_its_types_on(api):
     api.register("base", message(""), "PROTOBUF")
     for manner, code in ("public", 200), ("", 42201):

@@ -108,6 +108,9 @@ local function check_enum(enum, syntax)
     end
     enum.is_proto2, enum.has_value = not syntax, {}
     for _, value in ipairs(enum.value) do
+        if value.name == "option" or value.name == "reserved" then
+            refuse(enum, value, "is a keyword in the text of an enum: rename it")
+        end
         enum.has_value[value.name] = true
     end
 end

@@ -8,7 +8,7 @@ local each, option = model.each, model.option
 ---@field is_reader_new boolean
 ---@field problems string[]
 ---@field queue protobuf.Node[][] pairs of the reader's and the writer's message
----@field is_queued table<protobuf.Node, true> by the writer's message
+---@field is_queued table<protobuf.Node, table<protobuf.Node, true>> by the writer's and the reader's message
 
 ---@param comparison protobuf.Comparison
 ---@param format string
@@ -34,8 +34,9 @@ end
 ---@param reader protobuf.Node?
 ---@param writer protobuf.Node?
 local function enqueue(comparison, reader, writer)
-    if reader and writer and reader ~= writer and not writer.is_enum and not comparison.is_queued[writer] then
-        comparison.is_queued[writer] = true
+    local readers = comparison.is_queued[writer] or {}
+    if reader and writer and reader ~= writer and not writer.is_enum and not readers[reader] then
+        comparison.is_queued[writer], readers[reader] = readers, true
         table.insert(comparison.queue, { reader, writer })
     end
 end
