@@ -85,6 +85,20 @@ def test_identity_ignores_only_the_spelling(registry):
     assert first == same and len({first, *others}) == 3
 
 
+def test_a_lone_surrogate_is_not_taken_for_another_character(registry):
+    subject_of(registry, '{"const":"\ufffd\\uFFFD\\\\ufffd\\ud83d\\ude00"}')
+    assert "surrogate" in registry.register(
+        "half", {"pattern": "[\ud800-\udbff]"}, "JSON", 42201)
+
+
+def test_a_schema_too_deep_for_the_serializer_is_refused(registry):
+    def nested(depth):
+        return '{"items":' * depth + '{"$ref":"#"}' + "}" * depth
+
+    subject_of(registry, nested(125))
+    assert '"$defs"' in registry.register("deep", nested(126), "JSON", 42201)
+
+
 # A schema, a wider one, and the problem of going from the wider to the first.
 WIDER = [
     (closed(), closed(a=STRING), '"a" is no longer allowed'),

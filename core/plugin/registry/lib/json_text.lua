@@ -11,6 +11,7 @@ local errors = require("lib.errors")
 local json_text = {}
 
 local DEPTH_MAX, NUMBER_BYTES_MAX = 128, 100
+local REPLACEMENT = "\u{FFFD}" -- every lone surrogate is decoded as this, so different schemas would become equal
 local WORDS = { ["true"] = true, ["false"] = false, null = tm.NULL }
 local SPACE, PLAIN = "[ \n\r\t]*", '"([^"\\\0-\31]*)"'
 -- Each pattern ends with the position and the first byte of the next token.
@@ -81,6 +82,13 @@ local function read_string(text, at)
     end
     value = found == '"' and tm.json.decode(text:sub(at, stop)) or errors.invalid(line_at(text, at),
         "invalid JSON: close the string on its line, and write a backslash in it as \\\\ and a tab as \\t")
+    if value:find(REPLACEMENT, 1, true) then
+        local without = text:sub(at, stop):gsub(REPLACEMENT, " "):gsub("\\u[fF][fF][fF][dD]", "\\t")
+        if tm.json.decode(without):find(REPLACEMENT, 1, true) then
+            errors.invalid(line_at(text, at), "a string has half of a surrogate pair: write the whole character, or "
+                .. "in a pattern double the backslash")
+        end
+    end
     return value, match(text, NEXT, stop + 1)
 end
 

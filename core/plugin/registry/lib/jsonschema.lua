@@ -234,9 +234,18 @@ local function finish(node, referrer, depth)
     return node.kinds
 end
 
+---The form can nest deeper than the text, and the serializer must be able to load it.
+---@param root jsonschema.Node
+---@return string
+local function form_of(root)
+    local form = nodes.write(root)
+    local is_read, value = pcall(tm.json.decode, form)
+    return is_read and value and form or errors.invalid(1, 'the schema nests too deeply: move inner parts to "$defs"')
+end
+
 -- Only a new schema needs these texts, not its references or older versions.
 local LAZY = { __index = function(one, name)
-    return name == "form" and nodes.write(one.root) or name == "identity" and canonical(one.top.root) or nil
+    return name == "form" and form_of(one.root) or name == "identity" and canonical(one.top.root) or nil
 end }
 
 ---@param text string
