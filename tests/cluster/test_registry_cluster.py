@@ -153,6 +153,19 @@ def test_without_a_majority_only_known_ids_are_served(cluster, pool):
     assert at(node).register("s", version(3)) == 2
 
 
+def test_waiting_answers_take_limited_memory(cluster):
+    node = cluster.others(cluster.controller())[0]
+    latest = "/subjects/s/versions/latest"
+    at(node).register("s", record() | {"doc": "x" * 1_000_000})
+    for other in cluster.others(node):
+        other.kill()
+    with ThreadPoolExecutor(100) as many:
+        messages = list(many.map(at(node).get, [latest] * 100, [50301] * 100))
+    assert any("busy" in message for message in messages)
+    cluster.start()
+    assert at(node).get(latest)["id"] == 1
+
+
 def test_a_broker_stops_while_requests_wait(cluster, pool):
     node, paused = cluster.others(cluster.controller())
     paused.pause()

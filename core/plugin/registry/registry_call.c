@@ -7,6 +7,8 @@
 #include "plugin/lua/watchdog.h"
 #include "plugin/registry/registry_settle.h"
 
+#define CALL_BUSY "the registry is busy with large schemas: try again"
+
 enum {
     CALL_HOLD_MS = 10000,
     CALL_RETRY_MS = 50,
@@ -14,6 +16,8 @@ enum {
     /* A request beyond either limit runs on the thread for slow requests. */
     CALL_QUICK_MS = 30,
     CALL_QUICK_BYTES = 64 << 10,
+    /* Of all answers that wait for the cluster. A small one may always wait. */
+    CALL_HELD_BYTES_MAX = 64 << 20,
     CALL_UNAVAILABLE = 50301,
 };
 
@@ -26,6 +30,7 @@ struct registry_calls {
     struct list settling;
     struct registry_settle settle;
     int32_t jobs_count;
+    size_t held_bytes; /* by all jobs */
     atomic_bool is_stopping;
     void (*stopped)(void *arg);
     void *stopped_arg;
@@ -40,6 +45,7 @@ struct job {
     struct arena arena;
     struct registry_answer answer; /* status 0: the script must run */
     int64_t revision;              /* for which the answer holds */
+    size_t held_bytes;             /* by the answer */
     bool is_slow;
     bool has_caught_up;
     struct list node; /* in writers or settling, or alone */
@@ -85,13 +91,21 @@ static void job_end_turn(struct job *job)
     }
 }
 
+static void job_drop_answer(struct job *job)
+{
+    job->calls->held_bytes -= job->held_bytes;
+    job->held_bytes = 0;
+    job->answer = (struct registry_answer){0};
+    arena_reset(&job->arena);
+}
+
 static void job_finish(struct job *job)
 {
     struct registry_calls *calls = job->calls;
 
     job_end_turn(job);
     job->call->done(job->call, &job->answer);
-    arena_reset(&job->arena);
+    job_drop_answer(job);
     mem_free(job);
     if (--calls->jobs_count == 0 && calls->stopped != NULL) {
         void (*stopped)(void *arg) = calls->stopped;
@@ -142,8 +156,7 @@ static void job_work(struct work *work)
         return;
     }
     if ((watchdog_now_ns() - job->queued_ns) / 1000000 > CALL_QUEUE_MS) {
-        job_set_error(job, CALL_UNAVAILABLE,
-                      "the registry is busy with large schemas: try again");
+        job_set_error(job, CALL_UNAVAILABLE, CALL_BUSY);
     } else if (job->is_slow) {
         job->answer =
             registry_script_run(script, job->registry, request, &job->arena);
@@ -159,6 +172,12 @@ static void job_worked(struct work *work)
     struct job *job = container_of(work, struct job, work);
 
     registry_unref(job->registry);
+    job->held_bytes = job->answer.is_final ? 0 : job->answer.body.len;
+    job->calls->held_bytes += job->held_bytes;
+    if (job->held_bytes > CALL_QUICK_BYTES &&
+        job->calls->held_bytes > CALL_HELD_BYTES_MAX) {
+        job_set_error(job, CALL_UNAVAILABLE, CALL_BUSY);
+    }
     job_resume(job);
 }
 
@@ -166,8 +185,7 @@ static void job_run_script(struct job *job)
 {
     struct controller *controller = job->calls->controller;
 
-    arena_reset(&job->arena);
-    job->answer = (struct registry_answer){0};
+    job_drop_answer(job);
     job->registry = registry_ref(controller_state(controller)->registry);
     job->revision = registry_revision(job->registry);
     job->queued_ns = watchdog_now_ns();

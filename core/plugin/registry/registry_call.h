@@ -29,7 +29,8 @@ struct registry_call {
     bool (*allows)(struct registry_call *call, enum registry_right right,
                    struct str subject, struct why *why);
     /* Later, once. answer: valid until it returns. Status 503 means that the
-     * cluster had no controller for 10 s, or that the broker stops. */
+     * cluster had no controller for 10 s, or that the broker is busy or stops.
+     */
     void (*done)(struct registry_call *call,
                  const struct registry_answer *answer);
 };
