@@ -120,7 +120,7 @@ int schema_verb_check(const struct args *args)
     struct str body =
         check_read_body(&cli, path, schema_client_latest(&cli, subject));
     struct str target =
-        schema_client_target(args->arena, "/subjects/", subject, "");
+        registry_script_target(args->arena, "/subjects/", subject, "");
     /* A producer may use any live version, whatever has followed it. */
     struct schema_answer answer =
         schema_client_send(&cli, "POST", target, body);

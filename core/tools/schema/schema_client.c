@@ -2,7 +2,6 @@
 #include "tools/schema/schema_client.h"
 
 #include "tools/client/ask.h"
-#include <ctype.h>
 
 struct reply {
     struct arena *arena;
@@ -79,8 +78,8 @@ static struct str client_guess(struct cli *cli, struct str typed)
 
 const struct jsontree *schema_client_latest(struct cli *cli, struct str subject)
 {
-    struct str target = schema_client_target(cli->args->arena, "/subjects/",
-                                             subject, "/versions/latest");
+    struct str target = registry_script_target(cli->args->arena, "/subjects/",
+                                               subject, "/versions/latest");
     struct schema_answer answer;
 
     if (subject.len == 0) {
@@ -98,21 +97,6 @@ const struct jsontree *schema_client_latest(struct cli *cli, struct str subject)
         }
     }
     return schema_client_need(cli, answer);
-}
-
-struct str schema_client_target(struct arena *arena, const char *before,
-                                struct str name, const char *after)
-{
-    char *encoded = arena_alloc(arena, name.len * 3 + 1);
-    char *end = encoded;
-
-    for (size_t i = 0; i < name.len; i++) {
-        unsigned char c = (unsigned char)name.ptr[i];
-        bool is_plain = isalnum(c) || c == '-' || c == '_' || c == '.';
-
-        end += snprintf(end, 4, is_plain ? "%c" : "%%%02X", c);
-    }
-    return arena_printf(arena, "%s%s%s", before, encoded, after);
 }
 
 struct str schema_client_type(const struct jsontree *version)

@@ -3,6 +3,7 @@
 #define SCHEMA_SCHEMA_CLIENT_H
 
 #include "base/jsonwrite.h"
+#include "plugin/registry/registry_script.h"
 #include "tools/cli/cli.h"
 
 /* The error codes of the API that the commands tell apart. */
@@ -31,9 +32,6 @@ const struct jsontree *schema_client_need(struct cli *cli,
 const struct jsontree *schema_client_latest(struct cli *cli,
                                             struct str subject);
 
-/* Joins the parts of a URL, and percent-encodes the name. */
-struct str schema_client_target(struct arena *arena, const char *before,
-                                struct str name, const char *after);
 /* The "schemaType" of a version, or its default. */
 struct str schema_client_type(const struct jsontree *version);
 

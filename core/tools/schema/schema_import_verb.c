@@ -64,8 +64,8 @@ static struct schema_answer import_ask(struct import *im, const char *method,
     struct str rest = arena_printf(
         im->arena, "/versions/%" PRId64 "?deleted=true&original=true",
         version->number);
-    struct str target = schema_client_target(im->arena, "/subjects/",
-                                             version->subject, rest.ptr);
+    struct str target = registry_script_target(im->arena, "/subjects/",
+                                               version->subject, rest.ptr);
 
     return schema_client_send(&im->cli, method, target, STR_NULL);
 }
@@ -75,9 +75,9 @@ static struct schema_answer import_post(struct import *im,
                                         bool is_dry, struct json_member schema)
 {
     struct str target =
-        schema_client_target(im->arena, "/subjects/", version->subject,
-                             is_dry ? "/versions?original=true&dryRun=true"
-                                    : "/versions?original=true");
+        registry_script_target(im->arena, "/subjects/", version->subject,
+                               is_dry ? "/versions?original=true&dryRun=true"
+                                      : "/versions?original=true");
     struct str body =
         JSON_PRINT(im->arena, schema, JSON_NUMBER("id", version->id),
                    JSON_NUMBER("version", version->number));
@@ -199,7 +199,7 @@ static void import_copy_versions(struct import *im)
 static void import_put(struct import *im, const char *route, struct str subject,
                        struct json_member setting)
 {
-    struct str target = schema_client_target(im->arena, route, subject, "");
+    struct str target = registry_script_target(im->arena, route, subject, "");
 
     import_take(im, target,
                 schema_client_send(&im->cli, "PUT", target,

@@ -104,7 +104,7 @@ static const struct jsontree *source_get(struct reader *r,
                                          const char *after)
 {
     static const struct jsontree empty;
-    struct str target = schema_client_target(r->arena, before, name, after);
+    struct str target = registry_script_target(r->arena, before, name, after);
     struct jsontree *tree;
     struct why why;
     char *body;

@@ -43,8 +43,8 @@ int schema_verb_list(const struct args *args)
     struct str prefix =
         str_of(args->operand_count > 0 ? args->operands[0] : "");
     struct str all =
-        schema_client_target(args->arena, "/schemas?subjectPrefix=", prefix,
-                             "&latestOnly=true&original=true");
+        registry_script_target(args->arena, "/schemas?subjectPrefix=", prefix,
+                               "&latestOnly=true&original=true");
     size_t count = 0;
 
     for (size_t wanted = 0, limit = PAGE_SUBJECTS; count == wanted;) {
@@ -154,7 +154,7 @@ static void show_print(const struct jsontree *version,
 static const struct jsontree *show_get(struct cli *cli, const char *before,
                                        const char *after)
 {
-    struct str target = schema_client_target(
+    struct str target = registry_script_target(
         cli->args->arena, before, str_of(cli->args->operands[0]), after);
 
     return schema_client_need(cli,
@@ -174,8 +174,8 @@ int schema_verb_show(const struct args *args)
         show_get(&cli, "/mode/", "?defaultToGlobal=true"), "mode");
 
     if (args->operand_count > 1) {
-        struct str rest = schema_client_target(args->arena, "/versions/",
-                                               str_of(args->operands[1]), "");
+        struct str rest = registry_script_target(args->arena, "/versions/",
+                                                 str_of(args->operands[1]), "");
 
         if (args->operands[1][0] == '\0') {
             cli_misuse(&cli, "the version is empty");
