@@ -75,6 +75,18 @@ def test_any_user_reads_names_and_schemas_as_text(secure, console):
     assert overflow(page) == 0
 
 
+def test_the_pages_explain_feature_level_8(start_brokers, console):
+    broker = start_brokers(1, **{"cluster.max_feature_level": 8})
+    broker.run("topic", "create", "orders")
+    page = console(broker, "topics/orders")
+    for path in "schemas", "schemas/orders-value":
+        expect(card(page, "Details")).to_contain_text("Topic id")
+        go(page, path)
+        expect(page.locator("main")).to_contain_text(
+            "needs a higher feature level")
+        go(page, "topics/orders")
+
+
 @pytest.mark.slow
 def test_2000_subjects_are_paged_and_searched(start_brokers, console):
     broker = start_brokers(1)
