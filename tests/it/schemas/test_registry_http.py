@@ -153,8 +153,9 @@ def test_large_answers_have_limits(one):
     target = "/schemas?subjectPrefix=wide"
     row = verb(one, "registry.request", method="GET", target=target + "0")
     assert len(json.loads(row["body"])) == 7
-    assert "8 MiB" in verb(
-        one, "registry.request", method="GET", target=target)["error"]
+    row = verb(one, "registry.request", method="GET", target=target)
+    assert row["status"] == 422
+    assert json.loads(row["body"])["error_code"] == 42209
     with contextlib.ExitStack() as stack:
         for _ in range(10):
             raw = stack.enter_context(connect(one.registry.url))
