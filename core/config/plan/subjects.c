@@ -412,6 +412,24 @@ static bool subjects_compare_schema(struct subjects_work *work,
 
 /* --- the order --- */
 
+/* Notes a new subject that probably lacks its "-value". */
+static void subjects_check_name(struct subjects_work *work,
+                                const struct settings_subject *wanted)
+{
+    struct str usual =
+        arena_printf(&work->scratch, "%s-value", wanted->name.ptr);
+
+    if (settings_find_topic(work->input->settings, wanted->name) != NULL &&
+        map_find(&work->subjects, usual) == NULL &&
+        subjects_latest(work->input->registry, wanted->name, true) == NULL) {
+        subjects_tell(work, wanted, SUBJECT_NOTE, NULL,
+                      arena_printf(&work->scratch,
+                                   "a topic has this name, but its serializers "
+                                   "use another subject: did you mean \"%s\"?",
+                                   usual.ptr));
+    }
+}
+
 /* The mode and the level come first, because they decide on the version. */
 static void subjects_compare_one(struct subjects_work *work,
                                  struct subject *subject)
@@ -432,6 +450,7 @@ static void subjects_compare_one(struct subjects_work *work,
                               "later change"));
     }
     registry_unref(registry);
+    subjects_check_name(work, wanted);
     arena_reset(&work->scratch);
 }
 

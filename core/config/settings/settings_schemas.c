@@ -90,6 +90,7 @@ static enum err schemas_take_text(struct settings *settings,
 {
     const struct value *value = slots[SUBJECT_SCHEMA].value;
     const char *file = value->place.file;
+    bool lacks_type;
 
     if (value->kind != VALUE_TEXT) {
         return why_set(why, ERR_INVALID,
@@ -106,8 +107,10 @@ static enum err schemas_take_text(struct settings *settings,
                        "to read a file, write schema = include \"%s\"",
                        value->text.ptr);
     }
-    if (out->schema_file != NULL && slots[SUBJECT_TYPE].value == NULL &&
-        !wildcard_matches("*.avsc", file)) {
+    lacks_type = out->schema_file != NULL && slots[SUBJECT_TYPE].value == NULL;
+    if (lacks_type && wildcard_matches("*.proto", file)) {
+        out->type = REGISTRY_PROTOBUF;
+    } else if (lacks_type && !wildcard_matches("*.avsc", file)) {
         return why_set(why, ERR_INVALID,
                        "needs the type of %s: add type = \"avro\", "
                        "\"protobuf\" or \"json\"",

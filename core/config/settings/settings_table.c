@@ -652,7 +652,8 @@ const struct setting settings_of_subject[SUBJECT_FIELDS] = {
     [SUBJECT_TYPE] =
         WORD("type", struct subject_given, type, "avro", settings_type_words,
              NULL, "protobuf",
-             "The format. An included file needs it, unless it ends in .avsc."),
+             "The format. An included file needs it, unless it ends in .avsc "
+             "or .proto."),
     [SUBJECT_LEVEL] =
         WORD("compatibility", struct subject_given, compatibility, NULL,
              settings_level_words, NULL, "full",

@@ -156,7 +156,8 @@ static int tm_schema_of(lua_State *lua)
     struct why why;
 
     if (!registry_has_prefix(bytes)) {
-        why_set(&why, ERR_INVALID, "it has no schema id");
+        why_set(&why, ERR_INVALID,
+                "it has no schema id: write it with a registry's serializer");
         return tm_format_fail(lua, &why);
     }
     schema = registry_find_schema(registry, registry_id(bytes));

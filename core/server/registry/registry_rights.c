@@ -57,9 +57,10 @@ bool registry_rights_allow(const struct registry_caller *caller,
             .resource = access.name,
             .reason = verdict_text(&verdict, &access, &arena)});
     why_set(why, ERR_INVALID,
-            "%s; `tidemark acl why %.*s` tells an administrator the remedy",
+            "%s to change subject \"%.*s\"; an administrator can make the "
+            "change, or see `tidemark acl why %.*s`",
             access_denied_text(caller->principal, &access, &arena).ptr,
-            STR_ARG(caller->principal->name));
+            STR_ARG(subject), STR_ARG(caller->principal->name));
     arena_reset(&arena);
     return !is_enforced;
 }

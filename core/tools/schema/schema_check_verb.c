@@ -117,8 +117,8 @@ int schema_verb_check(const struct args *args)
     struct cli cli = {.args = args};
     struct str subject = str_of(args->operands[0]);
     const char *path = args->operands[1];
-    struct str body =
-        check_read_body(&cli, path, schema_client_latest(&cli, subject));
+    const struct jsontree *latest = schema_client_latest(&cli, subject);
+    struct str body = check_read_body(&cli, path, latest);
     struct str target =
         registry_script_target(args->arena, "/subjects/", subject, "");
     /* A producer may use any live version, whatever has followed it. */
@@ -135,8 +135,15 @@ int schema_verb_check(const struct args *args)
     if (answer.error == 0) {
         check_print(args, jsontree_number(answer.body, "version"), problems);
         cli_take_code(&cli, problems->first ? ARGS_FAILED : ARGS_DONE);
+    } else if (!str_eq(check_type(path, latest), schema_client_type(latest))) {
+        cli_fail(&cli, "%s is %s, but the subject is %s: check both names",
+                 path, check_type(path, latest).ptr,
+                 schema_client_type(latest).ptr);
     } else if (strncmp(answer.message.ptr, "line ", strlen("line ")) == 0) {
-        cli_fail(&cli, "%s:%s", path, answer.message.ptr + strlen("line "));
+        cli_fail(&cli, "%s:%s%s", path, answer.message.ptr + strlen("line "),
+                 strstr(answer.message.ptr, "reference") != NULL
+                     ? " (--reference NAME=SUBJECT)"
+                     : "");
     } else {
         cli_fail(&cli, "%s: %s", path, answer.message.ptr);
     }

@@ -119,7 +119,8 @@ static const struct jsontree *source_get(struct reader *r,
     if (err && err != ERR_NOT_FOUND) {
         cli_fail(r->cli, "%s: check %s", why.text,
                  err == ERR_DENIED ? "--user and --password-file"
-                                   : "the URL, --ca and --timeout");
+                                   : "the URL and its port (often 8081, not "
+                                     "Kafka's), --ca and --timeout");
     }
     if (err) {
         return &empty;

@@ -238,7 +238,7 @@ def test_schema_of_follows_the_registry(one):
     assert json.loads(of(one.ada[:-1], key=b"id"))["subjects"] == ["user"]
     assert 'in field "age"' in of(one.ada[:-1])
     assert of(framed(99, ADA)) == "schema id 99 is unknown"
-    assert of(ADA) == "it has no schema id"
+    assert of(ADA).startswith("it has no schema id")
 
 
 def test_views(one):

@@ -132,6 +132,9 @@ def test_check_inherits_and_changes_references(site):
     assert "is compatible" in bill(
         "Rate tax = 2;", "--reference", "m/money.proto=rates")
     assert "b.proto:2: " in bill("", "--reference", "m/money.proto=", code=1)
+    assert "(--reference" in bill("", "--reference", "m/money.proto=", code=1)
+    assert "but the subject is AVRO" in check(
+        site, "orders-value", "b.proto", BILL % "", code=1)
     assert "is not NAME=SUBJECT" in bill("", "--reference", "rates", code=2)
 
 

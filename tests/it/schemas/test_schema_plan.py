@@ -43,13 +43,13 @@ def site(tmp_path, start_broker):
 
 
 def test_a_check_names_each_mistake(tmp_path):
-    (tmp_path / "m.proto").write_text(MONEY)
+    (tmp_path / "m.json").write_text("{}")
     cases = {
         "a = { schema = 'user.avsc' }": 'schema = include "user.avsc"',
         "b = { type = 'avro' }": "needs a schema",
         "c = { shema = '' }": 'did you mean "schema"',
         "d = { schema = { type = 'int' } }": "must be text",
-        "e = { schema = include 'm.proto' }": "needs the type of m.proto",
+        "e = { schema = include 'm.json' }": "needs the type of m.json",
         "f = { compatibility = 'back' }": '"backward"',
         "g = { mode = 'import' }": '"readonly"',
         "h = { references = { 'x' } }": "money.proto",
@@ -71,7 +71,7 @@ def test_a_check_parses_the_schemas(tmp_path):
     avro, proto, cycle = refused(tmp_path, """
         local user = include "u.avsc"
         schemas = { a = { schema = user },
-          b = { type = "protobuf", schema = include "m.proto" },
+          b = { schema = include "m.proto" },
           c = { schema = '"int"', references = { c = "c" } } }""")
     assert avro.startswith("u.avsc:7: schemas.a: ")
     assert proto.startswith("m.proto:4: schemas.b: ")
@@ -82,6 +82,15 @@ def test_a_check_parses_the_schemas(tmp_path):
     done = run(tmp_path, "config", "check")
     assert "3 subjects" in done.stdout
     assert '"elsewhere" must be in the cluster' in done.stderr
+
+
+def test_a_subject_with_the_name_of_a_topic_gets_a_note(tmp_path):
+    for name, is_noted in ("t", True), ("t-value", False):
+        (tmp_path / "config.lua").write_text(
+            "topics = { t = {} }\n" + subject(name, V1))
+        done = run(tmp_path, "config", "check")
+        assert done.returncode == 0
+        assert ('did you mean "t-value"' in done.stderr) == is_noted
 
 
 def test_other_uses_of_the_word_keep_their_meaning(tmp_path):
