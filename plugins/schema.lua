@@ -58,8 +58,7 @@ local function check_json(schema, bytes, is_read, value)
   end
   rules.document = one.document
   local why = check(one.rule, value, tostring, bytes)
-  return why and ("it does not fit schema id %d: %s"):format(id,
-    (why:gsub(", or set the option check_formats = false", "")))
+  return why and ("it does not fit schema id %d: %s"):format(id, why)
 end
 
 ---@param record tidemark.Record
@@ -103,6 +102,8 @@ return {
       doc = "If true, keys must fit the subject TOPIC-key" },
     check = { type = "enum", values = { "bytes", "id" }, default = "bytes",
       doc = "Whether the bytes must fit the schema, or only the id counts" },
+    check_formats = { type = "boolean", default = true,
+      doc = "If false, JSON Schema's keyword format has no effect" },
   },
   init = function(options, env)
     local topic = env.topic or "TOPIC"
@@ -112,7 +113,8 @@ return {
         subject, or remove the option", 0)
     end
     key_subjects = options.key and list_and_set { topic .. "-key" } or nil
-    checks_only_id, rules.checks_formats = options.check == "id", true
+    checks_only_id = options.check == "id"
+    rules.checks_formats = options.check_formats
   end,
   on_produce = function(record)
     local key = key_subjects and record.key

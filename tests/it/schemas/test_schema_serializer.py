@@ -166,7 +166,7 @@ def test_json_schemas_of_one_topic_keep_apart(served):
         for n, schema_id in huge.items():
             assert not reason(schema_id, n)
             assert f"must be {n}" in reason(schema_id, n ^ 1)
-        assert reason(referring, ["10:00:00"]).endswith("such as +01:00")
+        assert reason(referring, ["10:00:00"]).endswith("formats = false")
         assert not any(reason(schema_id, 1) for schema_id in large)
 
 
@@ -197,3 +197,12 @@ def test_plugins_for_json_refuse_avro_and_protobuf(served, topic, serializer):
         schema_id = served.registry.register(f"{topic}-value", schema, kind)
         reason = send(served, topic, framed(schema_id, good))
         assert not reason if kind == "JSON" else "JSON" in reason
+
+
+def test_formats_can_be_turned_off(served):
+    value = framed(served.registry.register(
+        "naive-value", {"format": "time"}, "JSON"), b'"10:00:00"')
+    served.declare("naive", '"schema"')
+    assert "check_formats = false" in send(served, "naive", value)
+    served.declare("naive", '{ "schema", check_formats = false }')
+    assert not send(served, "naive", value)
