@@ -197,6 +197,21 @@ def test_a_referenced_version_cannot_be_deleted(api, name):
         api.call("DELETE", f"/subjects/{name}{query}")
 
 
+def test_a_reference_counts_by_its_content(api, name):
+    def register(subject, inner):
+        api.register(subject, inner)
+        return api.register(f"{name}-outer", record(inner=name), references=[
+            {"name": name, "subject": subject, "version": 1}])
+
+    outer = register(f"{name}-a", grown(name, 1))
+    assert register(f"{name}-b", grown(name, 1)) == outer
+    assert register(f"{name}-c", grown(name, 2)) != outer
+    api.call("DELETE", f"/subjects/{name}-outer")
+    api.call("DELETE", f"/subjects/{name}-a")
+    assert register(f"{name}-b", grown(name, 1)) == outer
+    assert api.get(f"/subjects/{name}-b/versions/1/referencedby") == [outer]
+
+
 def test_an_import_chooses_ids_but_cannot_change_one(fresh):
     api = fresh.registry
     api.call("PUT", "/mode", {"mode": "IMPORT"})

@@ -127,8 +127,8 @@ def test_files_as_people_save_them_have_one_id(site):
 
 
 def test_a_plan_shows_and_refuses_versions(site):
-    assert site.plan("topics = { u = {} }" + subject("u", V1)) == [
-        "+ subject u  new version 1", "+ topic u  1 partition",
+    assert site.plan("topics = { t = {} }" + subject("u", V1)) == [
+        "+ subject u  new version 1", "+ topic t  1 partition",
         "Plan: 2 to create."]
     assert "Applied 1 change." in site.apply(subject("u", V1))
     assert site.plan(subject("u", V2)) == [

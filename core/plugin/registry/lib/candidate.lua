@@ -48,7 +48,8 @@ local function read_references(given, kind, with_deleted)
         end
         seen[one.name] = true
         references[i] = { name = one.name, subject = one.subject, version = version.version }
-        identities[i] = tm.json.encode(references[i]) .. schema.fingerprint
+        -- Clients register an import under a subject of their own choice, so only its content counts.
+        identities[i] = tm.json.encode(one.name) .. schema.fingerprint
     end
     table.sort(identities)
     return references, table.concat(identities)

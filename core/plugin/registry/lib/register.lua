@@ -69,6 +69,18 @@ local function next_number(subject)
         or errors.raise(42202, "subject \"%s\" has used up its version numbers: use another subject", subject)
 end
 
+---Whether a stored schema can serve a new version: neither it nor one of its references is deleted.
+---@param schema registry.Schema
+---@return boolean
+local function is_usable(schema)
+    for _, reference in ipairs(tm.json.decode(schema.references or "[]")) do
+        if versions.find(reference.subject, reference.version).deleted then
+            return false
+        end
+    end
+    return schema.text ~= nil
+end
+
 ---Stores a version, and its schema if that is new.
 ---@param request registry.Request
 ---@param new registry.Candidate
@@ -76,7 +88,7 @@ end
 ---@return table
 local function store_version(request, new, version)
     local stored = store.schema(version.id)
-    local schema = stored and stored.text and stored or new
+    local schema = stored and is_usable(stored) and stored or new
     new.id = version.id
     if not request.flags.dryRun then
         if schema == new then
