@@ -88,7 +88,10 @@ def test_kafka_configs_of_a_topic(bootstrap, topic, create):
         "--describe", "--all")
 
 
-def test_kafka_configs_of_a_broker(bootstrap):
+def test_kafka_configs_of_a_broker(bootstrap, start_broker):
+    if clients.OURS:  # other tests would see the changed default
+        bootstrap = start_broker().bootstrap
+
     def configs(*args, **options):
         return tool(CONFIGS, "--bootstrap-server", bootstrap, "--entity-type",
                     "brokers", *args, **options)
