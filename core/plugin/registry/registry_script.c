@@ -182,7 +182,7 @@ struct str registry_script_target(struct arena *arena, const char *before,
 
     for (size_t i = 0; i < subject.len; i++) {
         unsigned char c = (unsigned char)subject.ptr[i];
-        bool is_plain = (c < 128 && isalnum(c)) || memchr("-_.", c, 3) != NULL;
+        bool is_plain = c > 0 && c < 128 && (isalnum(c) || strchr("-_.", c));
 
         end += snprintf(end, 4, is_plain ? "%c" : "%%%02X", c);
     }
