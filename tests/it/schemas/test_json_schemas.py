@@ -223,7 +223,7 @@ def changed(luck, schema):
 
 
 @pytest.mark.parametrize("seed", [
-    0, 1, *(pytest.param(n, marks=pytest.mark.slow) for n in range(2, 20))])
+    0, *(pytest.param(n, marks=pytest.mark.slow) for n in range(1, 20))])
 def test_a_compatible_reader_accepts_the_values_of_the_writer(registry, seed):
     import jsonschema
     luck, verdicts = random.Random(seed), []

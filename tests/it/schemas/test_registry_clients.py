@@ -229,6 +229,7 @@ def decoded(served, topic):
         "sql", f"SELECT decoded FROM records WHERE topic = '{topic}'")]
 
 
+@pytest.mark.slow(cover="first,kind")
 @pytest.mark.parametrize("first", NAMES)
 @pytest.mark.parametrize("kind", [Avro, Json, Protobuf])
 def test_clients_read_each_other(served, drivers, tmp_path, kind, first):
