@@ -44,8 +44,9 @@ struct reload {
     struct settings_input input;
     struct settings *read; /* NULL: the config has errors */
     char *report;
-    size_t errors;  /* of plugins that do not fit their topics */
-    size_t waiting; /* settings that wait for a restart */
+    size_t errors;            /* of plugins that do not fit their topics */
+    bool has_changed_schemas; /* before it was refused */
+    size_t waiting;           /* settings that wait for a restart */
 
     int64_t auth_version;  /* when the config was last noted */
     int32_t awaited_level; /* that some declarations need; 0: none */
@@ -216,9 +217,10 @@ static void reload_undone(void *arg)
 {
     struct reload *reload = arg;
 
-    trace(TRACE_ERROR, "read %s again: %zu error%s, nothing was changed",
+    trace(TRACE_ERROR, "read %s again: %zu error%s, nothing was changed%s",
           reload->read->config_path, reload->errors,
-          reload->errors == 1 ? "" : "s");
+          reload->errors == 1 ? "" : "s",
+          reload->has_changed_schemas ? " but the schemas" : "");
     reload_refuse(reload);
 }
 
@@ -230,6 +232,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
 
     if (result->is_refused) {
         reload->errors = result->errors;
+        reload->has_changed_schemas = result->schemas > 0;
         declared_file_undo(reload->declared, reload_undone, reload);
         return;
     }
