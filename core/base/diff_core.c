@@ -6,6 +6,7 @@
 #include "base/diff_core.h"
 
 #include "base/array.h"
+
 enum { DIFF_EDITS_MAX = 1000 };
 
 void diff_add(struct diff *diff, struct diff_change change)

@@ -141,8 +141,8 @@ static void run_round(struct subjects_run *run)
         .level = (int)state->schema_version,
         .declared = options->declared,
         .keeps_settings = options->occasion == RECONCILE_CLUSTER_START};
-    run->work =
-        (struct work){.run = run_compare, .done = run_compared, .key = 1};
+    run->work = (struct work){
+        .run = run_compare, .done = run_compared, .key = REGISTRY_WORK_SLOW};
     registry_work_submit(controller_loop(options->controller), &run->work);
 }
 

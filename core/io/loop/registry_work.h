@@ -6,7 +6,9 @@
 struct loop;
 struct work;
 
-/* As env_compute(), with keys of its own. */
+enum { REGISTRY_WORK_QUICK, REGISTRY_WORK_SLOW };
+
+/* As env_compute(), with one of these two keys. */
 void registry_work_submit(struct loop *loop, struct work *work);
 
 #endif

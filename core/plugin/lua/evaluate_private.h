@@ -29,8 +29,7 @@ struct evaluate {
     int file_count;
     bool lacks_variable; /* env() has complained of one */
     struct map entries;  /* of input->joined: where each was last given */
-    struct map
-        included; /* paths of data files, by evaluate_hash() of the text */
+    struct map included; /* paths of data files, by the hash of their text */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */

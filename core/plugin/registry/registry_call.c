@@ -189,8 +189,10 @@ static void job_run_script(struct job *job)
     job->registry = registry_ref(controller_state(controller)->registry);
     job->revision = registry_revision(job->registry);
     job->queued_ns = watchdog_now_ns();
-    job->work =
-        (struct work){.run = job_work, .done = job_worked, .key = job->is_slow};
+    job->work = (struct work){.run = job_work,
+                              .done = job_worked,
+                              .key = job->is_slow ? REGISTRY_WORK_SLOW
+                                                  : REGISTRY_WORK_QUICK};
     registry_work_submit(controller_loop(controller), &job->work);
 }
 

@@ -8,6 +8,7 @@
 #include "tools/client/verbs.h"
 #include "io/net/local_address.h"
 #include "io/loop/child.h"
+#include "plugin/registry/registry_script.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -376,4 +377,35 @@ enum err ask_sync(const char *place, struct why *why)
     return !err && is_stale
                ? why_set(why, ERR_NOT_CONTROLLER, ADMIN_NO_CONTROLLER)
                : err;
+}
+
+struct registry_reply {
+    struct arena *arena;
+    struct registry_answer *answer;
+};
+
+static void ask_take_registry_row(void *arg, const struct jsontree *row,
+                                  struct str text)
+{
+    struct registry_reply *reply = arg;
+
+    (void)text;
+    reply->answer->status = (int)jsontree_number(row, "status");
+    reply->answer->body = jsontree_bytes(row, "body", reply->arena);
+}
+
+enum err ask_registry(const char *place, const struct registry_request *request,
+                      struct arena *arena, struct registry_answer *out,
+                      struct why *why)
+{
+    struct json_member members =
+        JSON_GROUP(JSON_WORD("verb", "registry.request"),
+                   JSON_TEXT("method", request->method),
+                   JSON_TEXT("target", request->target),
+                   JSON_OPTIONAL(JSON_TEXT("body", request->body)),
+                   JSON_BOOL("declared", true));
+
+    *out = (struct registry_answer){.body = STR_LIT("")};
+    return ask_change(place, members, ask_take_registry_row,
+                      &(struct registry_reply){arena, out}, why);
 }

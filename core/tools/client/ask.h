@@ -13,6 +13,9 @@
 #include <stdio.h>
 #include <string.h>
 
+struct registry_answer;
+struct registry_request;
+
 #define ASK_REMOTE "kafka://"
 
 /* Whether the place is on the network, so that its files cannot be read. */
@@ -50,6 +53,12 @@ bool ask_is_in_job(void);
 /* Adds the members "user" and "host" to a request that changes something.
  * Behind sudo or doas, the user is the one who called it. */
 void ask_write_author(struct json *request);
+/* Sends a request of the schema registry's REST API, as from a config file.
+ * Sets the answer's status, and its body in the arena. Errors: as ask(). */
+MUST_USE enum err ask_registry(const char *place,
+                               const struct registry_request *request,
+                               struct arena *arena, struct registry_answer *out,
+                               struct why *why);
 /* As ask(), for a request with these members and the author. */
 MUST_USE enum err ask_change(const char *place, struct json_member members,
                              void (*row)(void *arg, const struct jsontree *row,

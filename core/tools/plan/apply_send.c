@@ -229,37 +229,16 @@ enum err apply_send(const struct apply_send *send, struct why *why)
     return err;
 }
 
-struct apply_answer {
-    struct arena *arena;
-    struct str error;
-};
-
-static void apply_take_answer(void *arg, const struct jsontree *row,
-                              struct str text)
-{
-    struct apply_answer *answer = arg;
-
-    (void)text;
-    answer->error = jsontree_number(row, "status") == 200
-                        ? STR_NULL
-                        : subjects_refusal(jsontree_member(row, "body")->text,
-                                           answer->arena);
-}
-
 struct str apply_send_subject(const char *folder,
                               const struct registry_request *request,
                               struct arena *arena)
 {
-    struct apply_answer answer = {arena, STR_LIT("the broker gave no answer")};
+    struct registry_answer answer;
     struct why why;
-    enum err err =
-        ask_change(folder,
-                   JSON_GROUP(JSON_WORD("verb", "registry.request"),
-                              JSON_TEXT("method", request->method),
-                              JSON_TEXT("target", request->target),
-                              JSON_OPTIONAL(JSON_TEXT("body", request->body)),
-                              JSON_BOOL("declared", true)),
-                   apply_take_answer, &answer, &why);
 
-    return err ? arena_str(arena, str_of(why.text)) : answer.error;
+    if (ask_registry(folder, request, arena, &answer, &why)) {
+        return arena_str(arena, str_of(why.text));
+    }
+    return answer.status == 200 ? STR_NULL
+                                : subjects_refusal(answer.body, arena);
 }

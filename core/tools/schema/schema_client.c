@@ -3,46 +3,28 @@
 
 #include "tools/client/ask.h"
 
-struct reply {
-    struct arena *arena;
-    int64_t status;
-    struct str body;
-};
-
-static void client_take_reply(void *arg, const struct jsontree *row,
-                              struct str text)
-{
-    struct reply *reply = arg;
-
-    (void)text;
-    reply->status = jsontree_number(row, "status");
-    reply->body = jsontree_bytes(row, "body", reply->arena);
-}
-
 struct schema_answer schema_client_send(struct cli *cli, const char *method,
                                         struct str target, struct str body)
 {
     static const struct jsontree empty;
     struct schema_answer answer = {-1, STR_LIT(""), &empty};
-    struct reply reply = {.arena = cli->args->arena};
-    struct json_member request = JSON_GROUP(
-        JSON_WORD("verb", "registry.request"), JSON_WORD("method", method),
-        JSON_TEXT("target", target), JSON_OPTIONAL(JSON_TEXT("body", body)),
-        JSON_BOOL("declared", true));
+    const struct registry_request request = {
+        .method = str_of(method), .target = target, .body = body};
+    struct arena *arena = cli->args->arena;
+    struct registry_answer reply;
     struct jsontree *tree;
 
     if (!cli_find_place(cli) ||
-        !cli_check(cli, ask_change(cli->place, request, client_take_reply,
-                                   &reply, &cli->why)) ||
-        !cli_check(cli,
-                   jsontree_parse(reply.body, reply.arena, &tree, &cli->why))) {
+        !cli_check(cli, ask_registry(cli->place, &request, arena, &reply,
+                                     &cli->why)) ||
+        !cli_check(cli, jsontree_parse(reply.body, arena, &tree, &cli->why))) {
         return answer;
     }
     if (reply.status == 200) {
         return (struct schema_answer){0, STR_LIT(""), tree};
     }
     answer.error = jsontree_number(tree, "error_code");
-    answer.message = jsontree_bytes(tree, "message", reply.arena);
+    answer.message = jsontree_bytes(tree, "message", arena);
     if (reply.status == 403 || reply.status == 503) {
         schema_client_need(cli, answer);
     }

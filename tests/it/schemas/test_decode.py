@@ -37,6 +37,9 @@ PLUGINS = {
     "of": """return { api = 1, on_produce = function(record)
       local schema, why = tm.schema.of(record.value, record.key ~= nil)
       return why or tm.json.encode(schema) end }""",
+    "costly": """return { api = 1, on_fetch = function(record)
+      if tonumber((record:json "price")) < 1 then return tm.drop "cheap" end
+    end }""",
     "emit": """return { api = 1, on_record = function(record)
       local schema = tm.schema.of(record.value) or { subjects = { "-" } }
       tm.emit { value = schema.subjects[1] .. (record:json "name" or "-") }
@@ -254,6 +257,20 @@ def test_views(one):
     assert one.op.values("names") == ['{"name":"Ada"}']
     one.run("topic", "alter", "people", "--config", "tidemark.decode=false")
     assert one.consume("adults") == []
+
+
+def test_a_plugin_of_a_view_and_sql_compare_decimals(one):
+    schema_id = one.registry.register("prices", record("Price", price={
+        "type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}))
+    one.op.apply("""topics = { prices = {} }
+        views = { costly = { from = "prices", serializers = { "costly" } } }""")
+    send(one, "prices", *(framed(schema_id, bytes([2, cents]))
+                          for cents in (50, 125)))
+    wanted = ['{"price":"1.25"}']
+    assert [row["decoded"] for row in one.consume("costly")] == wanted
+    assert [row["decoded"] for row in one.rows(
+        "sql", "select decoded from records where topic = 'prices' "
+        "and cast(decoded ->> 'price' as real) >= 1")] == wanted
 
 
 def test_running_readers_learn_later_ids(one):
