@@ -3,6 +3,9 @@
 
 const struct api_info verb_request_info = {
     .key = VERB_REQUEST_KEY, .flexible_min = INT16_MAX, .name = "AdminVerb"};
+const struct api_info mirror_append_info = {.key = MIRROR_APPEND_KEY,
+                                            .flexible_min = INT16_MAX,
+                                            .name = "MirrorAppend"};
 
 static bool verb_request_is_line(struct str line)
 {

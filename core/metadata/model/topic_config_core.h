@@ -59,6 +59,7 @@ struct topic_settings {
     int64_t zstd_level;
     int64_t committed_only; /* every consumer reads as with read_committed */
     int64_t decode;         /* readers decode values by their schema id */
+    int64_t mirror;         /* enum mirror_state */
 
     int64_t delete_retention_ms; /* these four: for compaction */
     int64_t compaction_lag_ms_min;

@@ -1,6 +1,7 @@
 /* principal_core.c - see principal_core.h. */
 #include "security/acl/principal_core.h"
 
+#include "metadata/model/mirror_core.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -45,6 +46,17 @@ struct principal principal_anonymous(struct str peer)
 {
     return (struct principal){.name = STR_LIT(PRINCIPAL_ANONYMOUS),
                               .address = principal_parse_address(peer)};
+}
+
+struct str principal_mirror(const struct principal *principal)
+{
+    const struct str prefix = STR_LIT("User:" MIRROR_ID_PREFIX);
+    const struct str name = principal->name;
+
+    return principal->is_admin_socket && name.len > prefix.len &&
+                   str_eq(str_sub(name.ptr, prefix.len), prefix)
+               ? str_sub(name.ptr + prefix.len, name.len - prefix.len)
+               : STR_NULL;
 }
 
 struct principal principal_copy(const struct principal *principal,

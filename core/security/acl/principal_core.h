@@ -32,6 +32,8 @@ struct principal {
 struct principal_address principal_parse_address(struct str text);
 /* A client that has not logged in. peer: as for principal_parse_address(). */
 struct principal principal_anonymous(struct str peer);
+/* The mirror whose worker this is; null for any other caller. */
+struct str principal_mirror(const struct principal *principal);
 /* A copy whose texts are in the arena. */
 struct principal principal_copy(const struct principal *principal,
                                 struct arena *arena);

@@ -1,0 +1,58 @@
+/* mirror_core.c - see mirror_core.h. */
+#include "metadata/model/mirror_core.h"
+
+const char *mirror_state_name(enum mirror_state state)
+{
+    static const char *const names[] = {[MIRROR_NONE] = "",
+                                        [MIRROR_COPYING] = "copying",
+                                        [MIRROR_STOPPED] = "stopped",
+                                        [MIRROR_PROMOTED] = "promoted"};
+
+    return names[state];
+}
+
+/* Takes a word and the blank behind it from the text. */
+static struct str mirror_take_word(struct str *text)
+{
+    const char *blank = memchr(text->ptr, ' ', text->len);
+    struct str word = str_sub(
+        text->ptr, blank == NULL ? text->len : (size_t)(blank - text->ptr));
+    size_t taken = MIN(word.len + 1, text->len);
+
+    *text = str_sub(text->ptr + taken, text->len - taken);
+    return word;
+}
+
+struct mirror_config mirror_config_parse(struct str text)
+{
+    struct mirror_config config = {0};
+    struct str word;
+
+    if (text.len == 0) {
+        return config;
+    }
+    config.name = mirror_take_word(&text);
+    if (!uuid_parse(mirror_take_word(&text), &config.source_id)) {
+        return config;
+    }
+    word = mirror_take_word(&text);
+    config.reason = text;
+    for (enum mirror_state i = MIRROR_COPYING; i <= MIRROR_PROMOTED; i++) {
+        if (str_eq(word, str_of(mirror_state_name(i)))) {
+            config.state = i;
+        }
+    }
+    return config;
+}
+
+struct str mirror_config_text(const struct mirror_config *config,
+                              struct arena *arena)
+{
+    char id[UUID_TEXT_BYTES];
+
+    uuid_text(config->source_id, id);
+    return arena_printf(arena, "%.*s %s %s%s%.*s", STR_ARG(config->name), id,
+                        mirror_state_name(config->state),
+                        config->reason.len > 0 ? " " : "",
+                        STR_ARG(config->reason));
+}

@@ -1,0 +1,50 @@
+/* mirror_core.h - the only stored fact of a mirror: a config of each topic that
+ * it copies. Pure; any thread. */
+#ifndef MODEL_MIRROR_CORE_H
+#define MODEL_MIRROR_CORE_H
+
+#include "base/arena.h"
+#include "base/uuid.h"
+
+#define TOPIC_MIRROR "tidemark.mirror"
+
+#define MIRROR_ARGUMENT "--mirror" /* of a worker; the name follows, for `ps` */
+
+/* With the mirror's name, this is its worker's client id and user. */
+#define MIRROR_ID_PREFIX "tidemark.mirror."
+
+/* Set in each copied producer id. This cluster's own ids stay below it. */
+#define MIRROR_PRODUCER_BITS (INT64_C(3) << 40)
+
+enum { MIRROR_OFFSET_EPOCH = -2 }; /* the leader epoch of a copied offset */
+
+enum mirror_state {
+    MIRROR_NONE, /* no mirror has copied the topic */
+    MIRROR_COPYING,
+    MIRROR_STOPPED,
+    MIRROR_PROMOTED,
+};
+
+/* The value of TOPIC_MIRROR: "NAME SOURCE_ID STATE", and then perhaps a reason.
+ */
+struct mirror_config {
+    struct str name;
+    struct uuid source_id; /* of the topic; zero: the source has no ids */
+    enum mirror_state state;
+    struct str reason; /* of a stop; otherwise empty */
+};
+
+/* "copying" */
+const char *mirror_state_name(enum mirror_state state);
+/* Borrows from the text. Null and any wrong text give MIRROR_NONE. */
+struct mirror_config mirror_config_parse(struct str text);
+struct str mirror_config_text(const struct mirror_config *config,
+                              struct arena *arena);
+
+/* state: as in topic_settings.mirror. */
+static inline bool mirror_is_read_only(int64_t state)
+{
+    return state == MIRROR_COPYING || state == MIRROR_STOPPED;
+}
+
+#endif
