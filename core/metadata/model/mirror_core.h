@@ -34,6 +34,11 @@ struct mirror_config {
     struct str reason; /* of a stop; otherwise empty */
 };
 
+struct topic;
+
+/* Borrows from the topic. */
+struct mirror_config topic_mirror(const struct topic *topic);
+
 /* "copying" */
 const char *mirror_state_name(enum mirror_state state);
 /* Borrows from the text. Null and any wrong text give MIRROR_NONE. */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "metadata/model/brokers_core.h"
+#include "metadata/model/mirror_core.h"
 #include "base/fingerprint.h"
 
 /* Where the next piece of the block goes. */
@@ -185,6 +186,7 @@ struct topic *topic_new(const struct topic_parts *parts)
         topic->settings.cleanup_policy = TOPIC_CLEANUP_DELETE;
     }
     topic_override_settings(topic, &topic->settings);
+    topic->settings.mirror = topic_mirror(topic).state;
     topic_settings_settle(&topic->settings,
                           parts->partitions_count == 0
                               ? 0
@@ -238,6 +240,12 @@ void topic_unref(struct topic *topic)
         lineup_unref(topic->serializers);
         mem_free(topic);
     }
+}
+
+struct mirror_config topic_mirror(const struct topic *topic)
+{
+    return mirror_config_parse(
+        topic_find_override(topic, STR_LIT(TOPIC_MIRROR)));
 }
 
 enum err topic_check_writable(const struct topic *topic, struct why *why)
