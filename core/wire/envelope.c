@@ -6,8 +6,11 @@
 
 enum { FIXED_BYTES = 8 }; /* key, version, correlation id */
 
-static const struct api_info *envelope_find(int16_t key)
+const struct api_info *envelope_find(int16_t key)
 {
+    if (key == MIRROR_APPEND_KEY) {
+        return &mirror_append_info;
+    }
     return key == VERB_REQUEST_KEY ? &verb_request_info : api_find(key);
 }
 

@@ -42,4 +42,7 @@ MUST_USE enum err envelope_read_response(struct reader *r,
                                          int16_t version,
                                          int32_t *correlation_id);
 
+/* api_find(), which also knows Tidemark's own requests. */
+const struct api_info *envelope_find(int16_t key);
+
 #endif

@@ -293,8 +293,9 @@ void gate_abort_orphans(struct replica *replica)
 {
     struct open_txns open = {0};
 
-    /* The marker may be in the damaged range, and return with the repair. */
-    if (replica->gates_epoch < 0 ||
+    /* The marker may be in the damaged range, and return with the repair. In a
+     * mirrored topic, the source ends the transactions. */
+    if (replica->gates_epoch < 0 || mirror_is_read_only(replica->mirror) ||
         (!replica->is_only_copy && replica_needs_repair(replica))) {
         return;
     }

@@ -66,6 +66,12 @@ void gate_markers_write(struct replica *replica, const struct gate_txn *txn,
         gates_marked(&replica->gates->core, txn->producer_id, ticket, -1);
         return;
     }
+    /* The transaction joined before a mirror adopted the empty topic. A marker
+     * would take an offset of the source. */
+    if (mirror_is_read_only(replica->mirror)) {
+        gates_marked(&replica->gates->core, txn->producer_id, ticket, 0);
+        return;
+    }
     log_open_txns(replica->log, txn->producer_id, &open);
     if (open.count == 0) {
         /* A follower may have records of the transaction that this log lacks.

@@ -177,6 +177,9 @@ struct replica_append {
      * ERR_DUPLICATE_SEQUENCE_NUMBER, once it has what acks asks for. */
     bool may_retry_late;
     bool on_disk; /* waits for the disk, also with flush = "async" */
+    /* `batch` is any number of unchecked batches of a mirror, as for
+     * log_mirror(). They need no gate. Both fields advance over them. */
+    bool is_mirrored;
     /* A transactional batch needs one of these two (gate.h), and acks -1.
      * gate_request: a client's batch waits for its gate; borrowed.
      * serial, under the client's id: gate_admit() gave it, and that gate must
@@ -191,10 +194,12 @@ struct replica_append {
     enum err err;
     int64_t base_offset;
     int64_t log_start_offset;
-    bool is_duplicate; /* it repeats an earlier batch, and was not written */
+    int64_t copied_end; /* with is_mirrored: the offset behind the batches */
+    bool is_duplicate;  /* it repeats an earlier batch, and was not written */
 
     struct call call; /* private from here on */
     struct log_append log_append;
+    struct env_task task;
     struct waiter waiter;
     struct list node;
     int64_t deadline_ms;
@@ -209,7 +214,8 @@ struct replica_append {
  * ERR_NOT_LEADER_OR_FOLLOWER (unless base_offset is -1 it was written, and the
  * next leader may have it), ERR_UNKNOWN_TOPIC_OR_PARTITION (deleted meanwhile),
  * ERR_REQUEST_TIMED_OUT (it was written, and may still get where it was to
- * get), and those of gate_admit(). */
+ * get), ERR_POLICY_VIOLATION (is_mirrored does not fit the topic's state), and
+ * those of gate_admit() and log_mirror(). */
 void replica_append(struct replica_append *append);
 
 /* Owner loop, before done: the batch is in the log and waits for the disk. Its

@@ -4,7 +4,8 @@
  * replica_append_written() -> waits for the flushed end, then with acks=all for
  * the high watermark -> call_return() -> (mail) -> append->done.
  *
- * A transactional batch first waits for its gate (gate.h).
+ * A transactional batch first waits for its gate (gate.h). A mirror's batches
+ * are written by replica_append_mirrored(), and then wait in the same way.
  *
  * A wait that takes too long is given up within a second of its deadline. The
  * clock ticks only while something is in flight. */
@@ -151,6 +152,15 @@ static bool replica_append_find_older(struct replica_append *append)
     return true;
 }
 
+static void replica_count_in(struct replica *replica, int64_t records,
+                             uint32_t bytes)
+{
+    counter_add(&replica->records_in, (uint64_t)records);
+    meter_add(&replica->rate, env_now_ms(replica->env), (uint64_t)records);
+    counter_add(&replica->bytes_in, bytes);
+    wakeup_signal(replica->traffic);
+}
+
 static void replica_append_written(struct log_append *log_append, enum err err)
 {
     struct replica_append *append =
@@ -166,13 +176,9 @@ static void replica_append_written(struct log_append *log_append, enum err err)
     }
     append->is_duplicate = log_append->duplicate;
     if (!append->is_duplicate) {
-        uint64_t records =
-            (uint64_t)(log_append->last_offset - log_append->base_offset) + 1;
-
-        counter_add(&replica->records_in, records);
-        meter_add(&replica->rate, env_now_ms(replica->env), records);
-        counter_add(&replica->bytes_in, log_append->bytes);
-        wakeup_signal(replica->traffic);
+        replica_count_in(replica,
+                         log_append->last_offset - log_append->base_offset + 1,
+                         log_append->bytes);
     }
     if (!replica_leads(replica)) {
         replica_append_finish(append, replica_refusal(replica));
@@ -226,6 +232,10 @@ static enum err replica_append_check(const struct replica_append *append)
     if (!replica_leads(replica)) {
         return replica_refusal(replica);
     }
+    if (append->is_mirrored ? replica->mirror != MIRROR_COPYING
+                            : mirror_is_read_only(replica->mirror)) {
+        return ERR_POLICY_VIOLATION;
+    }
     if (replica->core.is_unconfirmed ||
         (append->acks == -1 && !replica_core_has_enough(&replica->core))) {
         return ERR_NOT_ENOUGH_REPLICAS;
@@ -233,12 +243,26 @@ static enum err replica_append_check(const struct replica_append *append)
     if (replica->copy != NULL && append->bytes > COPY_BATCH_BYTES_MAX) {
         return ERR_MESSAGE_TOO_LARGE;
     }
-    if (((replica->guest != NULL || replica->needs_guest) &&
-         !append->through_guest) ||
-        replica_append_may_overtake(append)) {
+    if (!append->is_mirrored &&
+        (((replica->guest != NULL || replica->needs_guest) &&
+          !append->through_guest) ||
+         replica_append_may_overtake(append))) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     return ERR_NONE;
+}
+
+static void replica_append_set_deadline(struct replica_append *append)
+{
+    struct replica *replica = append->replica;
+
+    list_push(&replica->appends, &append->node);
+    append->deadline_ms =
+        env_now_ms(replica->env) + MAX(append->timeout_ms, APPEND_TICK_MS);
+    if (!replica->ticking) {
+        replica->ticking = true;
+        env_timer_set(replica->env, &replica->appends_tick, APPEND_TICK_MS);
+    }
 }
 
 static void replica_append_write(struct replica_append *append)
@@ -250,13 +274,7 @@ static void replica_append_write(struct replica_append *append)
         replica_append_finish(append, err);
         return;
     }
-    list_push(&replica->appends, &append->node);
-    append->deadline_ms =
-        env_now_ms(replica->env) + MAX(append->timeout_ms, APPEND_TICK_MS);
-    if (!replica->ticking) {
-        replica->ticking = true;
-        env_timer_set(replica->env, &replica->appends_tick, APPEND_TICK_MS);
-    }
+    replica_append_set_deadline(append);
     append->log_append =
         (struct log_append){.batch = append->batch,
                             .bytes = append->bytes,
@@ -266,6 +284,43 @@ static void replica_append_write(struct replica_append *append)
                             .is_in_order = append->is_in_order,
                             .done = replica_append_written};
     log_append(replica->log, &append->log_append);
+}
+
+/* Writes a slice of a mirror's batches. Other work of the loop runs between the
+ * slices, so each one is checked anew. The log is pinned meanwhile. */
+static void replica_append_mirrored(struct env_task *task)
+{
+    struct replica_append *append =
+        container_of(task, struct replica_append, task);
+    struct replica *replica = append->replica;
+    enum err err = replica_append_check(append);
+    struct log_slice slice = {0};
+
+    if (!err && append->bytes > 0) {
+        log_sync_for(replica->log, append->client);
+        err = log_mirror(replica->log, append->batch, append->bytes,
+                         replica->core.leader_epoch, &slice);
+        append->batch += slice.bytes;
+        append->bytes -= slice.bytes;
+        replica_count_in(replica, slice.records, slice.bytes);
+        replica_advance(replica);
+        replica_want_retention(replica);
+    }
+    if (!err && append->bytes > 0) {
+        env_soon(replica->env, task);
+        return;
+    }
+    if (err) {
+        replica_append_refused(append, err);
+    } else {
+        append->copied_end = log_end_offset(replica->log);
+        append->log_append.last_offset = append->copied_end - 1;
+        append->waiter.wake = replica_append_woken;
+        append->waits = true;
+        replica_append_set_deadline(append);
+        (void)replica_append_wait(append);
+    }
+    log_unpin(replica->log);
 }
 
 /* A transactional batch at its gate. */
@@ -382,8 +437,13 @@ static void replica_append_run(struct call *call)
     append->base_offset = -1;
     append->is_duplicate = false;
     append->waits = false;
-    if ((bytes_get_u16(append->batch + BATCH_ATTRIBUTES_AT) &
-         BATCH_TRANSACTIONAL) != 0) {
+    if (append->is_mirrored) {
+        append->task =
+            (struct env_task){.run = replica_append_mirrored, .may_wait = true};
+        log_pin(append->replica->log);
+        env_soon(append->replica->env, &append->task);
+    } else if ((bytes_get_u16(append->batch + BATCH_ATTRIBUTES_AT) &
+                BATCH_TRANSACTIONAL) != 0) {
         replica_append_transactional(append);
     } else {
         replica_append_write(append);

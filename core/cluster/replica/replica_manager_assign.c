@@ -6,6 +6,7 @@
 #include "cluster/replica/replica_manager_private.h"
 
 #include "base/mem.h"
+#include "metadata/model/mirror_core.h"
 
 struct role_update_item {
     struct replica *replica;
@@ -44,7 +45,9 @@ replica_manager_log_config(const struct replica_manager *manager,
         .flush_ms = settings->flush_ms,
         .reserve_bytes = (int64_t)manager->options.reserve_bytes,
         .flush_commit = settings->flush == TOPIC_FLUSH_COMMIT,
-        .retain = (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0,
+        /* A mirrored topic follows the start of its source instead. */
+        .retain = (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
+                  !mirror_is_read_only(settings->mirror),
         .compact = compact,
         .delete_retention_ms = settings->delete_retention_ms,
         .compaction_lag_ms_min = settings->compaction_lag_ms_min,

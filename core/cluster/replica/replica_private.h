@@ -18,6 +18,7 @@
 #include "base/counter.h"
 #include "base/meter.h"
 #include "io/loop/wakeup.h"
+#include "metadata/model/mirror_core.h"
 #include "storage/log/log_txn.h"
 #include "storage/producer/producer_state_core.h"
 #include "cluster/replica/replica.h"
@@ -101,7 +102,8 @@ struct replica {
     /* Its topic has serializers. A batch that was checked just before they were
      * attached must not be stored unencoded under a codec's leader epoch. */
     bool needs_guest;
-    _Atomic bool is_full; /* the guest */
+    enum mirror_state mirror; /* of its topic */
+    _Atomic bool is_full;     /* the guest */
     void (*closed)(void *arg);
     void *closed_arg;
     struct env_fence fence;

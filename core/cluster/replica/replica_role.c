@@ -236,6 +236,7 @@ void replica_take_role(struct replica *replica,
 void replica_assign(struct replica *replica, const struct topic *topic)
 {
     const struct topic_partition *partition = NULL;
+    enum mirror_state mirror_before = replica->mirror;
 
     must(loop_is_current(replica->loop) && replica_is_open(replica));
     if (topic != NULL) {
@@ -243,6 +244,7 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         partition = &topic->partitions[replica->partition];
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
+        replica->mirror = (enum mirror_state)topic->settings.mirror;
     }
     log_allow_purging(replica->log,
                       partition != NULL &&
@@ -253,6 +255,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         partition->partition_epoch != replica->core.partition_epoch ||
         !topic_start_eq(partition->start, replica->core.start)) {
         replica_take_role(replica, partition);
+    }
+    if (replica->mirror != mirror_before) {
+        gate_abort_orphans(replica);
     }
 }
 

@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "io/net/byte_stream.h"
 #include "io/net/line_server.h"
-#include "wire/envelope.h"
 #include "wire/verb_request.h"
 
 #define VERB_ERROR(text) STR_LIT("{\"error\":\"" text "\"}\n")
@@ -36,14 +35,9 @@ struct verb_start {
     bool is_gone;
 };
 
-/* api_answer_begin() knows only Kafka's keys. */
 static void verb_respond(struct api_request *r, struct str piece)
 {
-    writer_init(&r->writer, r->arena, piece.len + 16);
-    writer_frame_open(&r->writer);
-    envelope_write_response(&r->writer, &verb_request_info, r->version,
-                            r->correlation_id);
-    writer_bytes(&r->writer, false, false, piece);
+    writer_bytes(api_answer_begin(r, piece.len), false, false, piece);
     api_answer_end(r);
 }
 

@@ -45,9 +45,11 @@ bool api_decoded(struct api_request *r)
 struct writer *api_answer_begin(struct api_request *r, size_t bytes)
 {
     writer_init(&r->writer, r->arena, bytes + 16);
-    r->writer.errors = r->counts->errors[r->key];
+    if (api_find(r->key) != NULL) {
+        r->writer.errors = r->counts->errors[r->key];
+    }
     writer_frame_open(&r->writer);
-    envelope_write_response(&r->writer, api_find(r->key), r->version,
+    envelope_write_response(&r->writer, envelope_find(r->key), r->version,
                             r->correlation_id);
     return &r->writer;
 }
@@ -114,7 +116,7 @@ void api_answer_end(struct api_request *r)
     }
     if (writer_frame_close(w) != ERR_NONE) {
         trace(TRACE_ERROR, "closed %s: the answer to %s cannot be encoded",
-              conn_peer(r->request->conn), api_find(r->key)->name);
+              conn_peer(r->request->conn), envelope_find(r->key)->name);
         api_close(r);
         return;
     }

@@ -165,6 +165,17 @@ static void dispatch_unserved(struct api_request *r, const char *what)
     api_close(r);
 }
 
+/* Handles Tidemark's own requests. False: the key counts as unknown. */
+static bool dispatch_private(struct api_request *r)
+{
+    if (r->key == MIRROR_APPEND_KEY && r->version == 0 &&
+        !str_is_null(principal_mirror(api_principal(r)))) {
+        handle_mirror_append(r);
+        return true;
+    }
+    return r->key == VERB_REQUEST_KEY && admin_verb_take(r);
+}
+
 void dispatch_request(void *arg, struct request *request)
 {
     struct api *api = arg;
@@ -196,7 +207,7 @@ void dispatch_request(void *arg, struct request *request)
     if (api->options.slow_request_ms > 0) {
         flow_measure(&r->flow, ARENA_NEW(r->arena, struct flow_times));
     }
-    if (r->key == VERB_REQUEST_KEY && err == ERR_NONE && admin_verb_take(r)) {
+    if (err == ERR_NONE && dispatch_private(r)) {
         return;
     }
     info = api_find(r->key);

@@ -192,6 +192,19 @@ void log_append(struct log *log, struct log_append *append);
  * batches may be written even then. */
 MUST_USE enum err log_copy(struct log *log, struct str batches,
                            int32_t epoch_max);
+
+struct log_slice {
+    uint32_t bytes;
+    int64_t records;
+};
+
+/* Owner loop. log_copy() for the first batches of another cluster, about 1 MiB.
+ * They get the leader epoch in place. out: set only after a success.
+ * Errors: ERR_OFFSET_OUT_OF_RANGE (a batch does not begin at the log's end, or
+ * an append is queued), ERR_RECORD_LIST_TOO_LARGE, ERR_CORRUPT, and
+ * those of the disk. Some batches may be written even then. */
+MUST_USE enum err log_mirror(struct log *log, uint8_t *batches, uint32_t bytes,
+                             int32_t leader_epoch, struct log_slice *out);
 /* Owner loop. The next sync is a job of this client, as in struct work. */
 void log_sync_for(struct log *log, uint64_t client);
 /* Owner loop. The offset that the next append gets. */

@@ -1,7 +1,7 @@
-/* log_copy.c - a follower checks its leader's batches and writes them. */
+/* log_copy.c - checks the batches of a leader or a mirror, and writes them. */
 #include "storage/log/log_private.h"
 
-enum { LOG_COPY_BATCHES = 256 }; /* in one write */
+enum { LOG_COPY_BATCHES = 256, LOG_SLICE_BYTES = 1 << 20 }; /* in one write */
 
 struct log_copy {
     struct str rest;
@@ -64,4 +64,39 @@ enum err log_copy(struct log *log, struct str batches, int32_t epoch_max)
         }
     }
     return err == ERR_TORN ? ERR_NONE : err;
+}
+
+enum err log_mirror(struct log *log, uint8_t *batches, uint32_t bytes,
+                    int32_t leader_epoch, struct log_slice *out)
+{
+    int64_t end = log->end_offset;
+    int32_t epoch = epochs_for(&log->epochs, end, leader_epoch);
+    struct log_slice slice = {0};
+    struct batch_header h;
+    enum err err;
+
+    for (int i = 0; i < LOG_COPY_BATCHES &&
+                    slice.bytes < MIN(bytes, (uint32_t)LOG_SLICE_BYTES);
+         i++) {
+        if (batch_header_parse(batches + slice.bytes, bytes - slice.bytes,
+                               &h) ||
+            !scan_has_offsets(&h)) {
+            return ERR_CORRUPT;
+        }
+        if (h.base_offset != end || !list_is_empty(&log->queue)) {
+            return ERR_OFFSET_OUT_OF_RANGE;
+        }
+        if (h.bytes > log->config.segment_bytes) {
+            return ERR_RECORD_LIST_TOO_LARGE;
+        }
+        batch_set_leader_epoch(batches + slice.bytes, epoch);
+        end = batch_last_offset(&h) + 1;
+        slice.bytes += (uint32_t)h.bytes;
+        slice.records += h.record_count;
+    }
+    err = log_copy(log, str_sub(batches, slice.bytes), epoch);
+    if (!err) {
+        *out = slice;
+    }
+    return err;
 }
