@@ -116,7 +116,8 @@ static bool conn_in_awaits_login(const struct conn *conn)
 
 static uint32_t conn_in_frame_limit(const struct conn *conn)
 {
-    uint32_t limit = conn_options(conn)->limits.frame_bytes;
+    uint32_t limit =
+        conn->is_exempt ? INT32_MAX : conn_options(conn)->limits.frame_bytes;
 
     return conn->is_newcomer ? MIN(limit, (uint32_t)NEWCOMER_FRAME_BYTES)
                              : limit;
@@ -351,7 +352,9 @@ static bool conn_in_make_room(struct conn *conn)
         conn->block->capacity - conn->parsed >= wanted) {
         return true;
     }
-    block = block_new(&conn->net_loop->pool, wanted);
+    block = block_new(conn->is_exempt ? &conn->net_loop->exempt_pool
+                                      : &conn->net_loop->pool,
+                      wanted);
     if (block == NULL) {
         return false;
     }

@@ -32,6 +32,11 @@ void conn_set_login(struct conn *conn, struct str principal,
     conn->mechanism = mechanism;
 }
 
+void conn_exempt(struct conn *conn)
+{
+    conn->is_exempt = true;
+}
+
 bool conn_is_unused(const struct conn *conn)
 {
     return conn->request_count <= 1 ||

@@ -15,6 +15,9 @@ uint64_t conn_id(const struct conn *conn);
  * NULL. */
 void conn_set_login(struct conn *conn, struct str principal,
                     const char *mechanism);
+/* For a child process that bounds its requests itself: its frames may have any
+ * size, and take nothing from the budget of the clients. */
+void conn_exempt(struct conn *conn);
 /* Whether it has carried nothing but its first request and its login. */
 bool conn_is_unused(const struct conn *conn);
 /* False once it is being closed. */

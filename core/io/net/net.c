@@ -209,6 +209,9 @@ static void net_loop_init(struct net_loop *net_loop, struct net *net,
     tls_queue_init(&net_loop->handshakes, net_loop->env, conn_tls_step);
     block_pool_init(&net_loop->pool, net_loop->env, net->options.budget,
                     net_loop_block_given, net_loop);
+    budget_init(&net_loop->exempt_budget, UINT64_MAX);
+    block_pool_init(&net_loop->exempt_pool, net_loop->env,
+                    &net_loop->exempt_budget, net_loop_block_given, net_loop);
 }
 
 /* What belongs to loop 0 is touched there only. */
@@ -388,6 +391,7 @@ static void net_loop_maybe_drained(struct net_loop *net_loop)
     tls_queue_fini(&net_loop->handshakes);
     peers_fini(&net_loop->newcomer_peers);
     block_pool_fini(&net_loop->pool);
+    block_pool_fini(&net_loop->exempt_pool);
     roster_fini(&net_loop->roster);
     net_loop->drained_mail.deliver = net_drained;
     mail_send(loops_at(net_loop->net->options.loops, 0),

@@ -20,6 +20,8 @@ struct net_loop {
     struct loop *loop; /* borrowed: it outlives the net */
     struct env *env;   /* the loop's */
     struct block_pool pool;
+    struct block_pool exempt_pool; /* see conn_exempt() */
+    struct budget exempt_budget;
     struct list conns;     /* all, the longest idle first */
     struct roster roster;  /* the same */
     uint64_t opened;       /* so many there were */
@@ -130,6 +132,7 @@ struct conn {
     uint32_t
         encrypted_bytes; /* of answers, whose records wait for the socket */
     bool is_newcomer;
+    bool is_exempt;
     bool is_in_handshake;
     struct tls *tls;             /* owned; from the first step of a handshake */
     char *certificate_principal; /* owned; NULL: none */

@@ -339,7 +339,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->replica = found.replica;
     item->is_view = found.view != NULL;
     item->hides_uncommitted =
-        found.topic->settings.committed_only && !fetch_is_committed(f);
+        lookup_is_committed_only(f->r, found.topic) && !fetch_is_committed(f);
     item->topic_id = item->is_view ? found.view->id : found.topic->id;
     item->err = fetch_check_leader(item, &found);
     log = replica_log(found.replica);

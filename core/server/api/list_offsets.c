@@ -181,7 +181,7 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
     }
     if (err == ERR_NONE) {
         /* Lag includes open transactions, as it does for any topic. */
-        item->is_committed |= found.topic->settings.committed_only &&
+        item->is_committed |= lookup_is_committed_only(list->r, found.topic) &&
                               in->timestamp != RECORDS_END_TIMESTAMP;
         err = list_offsets_answer(item, found.replica);
     }

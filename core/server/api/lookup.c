@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "base/must.h"
 #include "cluster/replica/replicas.h"
+#include "metadata/model/mirror_core.h"
 
 const struct topic *lookup_topic(const struct api_request *r,
                                  const struct lookup_topic *named)
@@ -34,6 +35,16 @@ struct str lookup_refuse_view(struct arena *arena, const struct topic *view)
 
     must(topic_check_writable(view, &why) != ERR_NONE);
     return arena_str(arena, str_of(why.text));
+}
+
+bool lookup_is_committed_only(const struct api_request *r,
+                              const struct topic *topic)
+{
+    struct str prefix = STR_LIT(MIRROR_ID_PREFIX);
+
+    return topic->settings.committed_only &&
+           (r->client_id.len < prefix.len ||
+            !str_eq(str_sub(r->client_id.ptr, prefix.len), prefix));
 }
 
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)

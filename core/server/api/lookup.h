@@ -29,6 +29,11 @@ enum err lookup_unknown(const struct lookup_topic *named);
  */
 struct str lookup_refuse_view(struct arena *arena, const struct topic *view);
 
+/* Whether tidemark.committed.only applies to this client. Another cluster's
+ * mirror is exempt: without markers, its copy would never see a commit. */
+bool lookup_is_committed_only(const struct api_request *r,
+                              const struct topic *topic);
+
 /* Topic and partition as one run of bytes, for a map. A name that is too long
  * for a topic equals only itself, not a repetition in the request. */
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition);

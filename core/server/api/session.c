@@ -75,6 +75,9 @@ void session_adopt(struct conn *conn, const struct principal *principal)
     session->principal.has_logged_in = principal->has_logged_in;
     session->principal.is_admin_socket = principal->is_admin_socket;
     conn_set_login(conn, session->principal.name, NULL);
+    if (!str_is_null(principal_mirror(principal))) {
+        conn_exempt(conn);
+    }
 }
 
 /* The TLS handshake has verified the certificate. */

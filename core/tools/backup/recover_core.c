@@ -3,7 +3,7 @@
 #include "tools/backup/recover_core.h"
 
 #include "metadata/state/draft_core.h"
-#include "wire/lane_id.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
 
@@ -118,13 +118,14 @@ static enum err rewrite_cluster_id(struct rewrite *r)
 }
 
 /* The time is a lower bound for a folder that has lost its counter: no cluster
- * gives out an id each millisecond. */
+ * gives out an id each millisecond. Even a wrong clock leaves room below the
+ * ids of mirrors. */
 static enum err rewrite_producer_ids(struct rewrite *r)
 {
     int64_t *next = &r->state->producer_id_next;
 
     *next = MAX(*next + STATE_PRODUCER_ID_GAP,
-                MIN(r->input->now_ms, LANE_ID_FIRST / 4 * 3));
+                MIN(r->input->now_ms, MIRROR_PRODUCER_BITS / 8 * 7));
     return rewrite_apply(
         r, &(struct command){
                .type = COMMAND_ALLOCATE_PRODUCER_IDS,

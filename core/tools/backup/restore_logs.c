@@ -7,6 +7,7 @@
 
 #include "tools/backup/reread.h"
 #include "tools/backup/restore_txn_core.h"
+#include "metadata/model/mirror_core.h"
 #include "base/mem.h"
 #include "tools/client/client_topic.h"
 #include "storage/log/log.h"
@@ -191,7 +192,9 @@ static enum err restorer_finish(struct restorer *r, struct why *why)
     uint8_t marker[MARKER_BYTES];
     enum err err = r->has_batches ? ERR_NONE : restorer_begin_at(r, start, why);
 
-    while (!err && restore_txns_close(&r->txns, marker)) {
+    /* In a mirrored topic, the next offsets and markers are the source's. */
+    while (!err && !mirror_is_read_only(r->topic->settings.mirror) &&
+           restore_txns_close(&r->txns, marker)) {
         err = restorer_append(r, str_sub(marker, sizeof(marker)), why);
     }
     log_set_visible_end(r->log, log_end_offset(r->log));

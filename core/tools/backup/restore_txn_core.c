@@ -1,6 +1,7 @@
 /* restore_txn_core.c - see restore_txn_core.h. */
 #include "tools/backup/restore_txn_core.h"
 
+#include "metadata/model/mirror_core.h"
 #include "wire/lane_id.h"
 
 /* How many transactions the marker is ahead of the id; negative: behind. */
@@ -15,7 +16,8 @@ static int32_t restore_txns_distance(const struct transaction *known,
 }
 
 /* Whether the marker was decided after the metadata was copied. The leader
- * epoch excludes the markers in a folder that Kafka wrote. */
+ * epoch excludes the markers in a folder that Kafka wrote. A mirror's markers
+ * keep the outcome that they have at its source. */
 static bool restore_txns_is_late(const struct restore_txns *txns,
                                  const struct batch_header *h,
                                  const struct control_marker *marker)
@@ -25,6 +27,7 @@ static bool restore_txns_is_late(const struct restore_txns *txns,
         transactions_find_producer(&txns->state->transactions, client);
 
     if (h->leader_epoch < txns->leader_epoch ||
+        client >= MIRROR_PRODUCER_BITS ||
         txns->state->schema_version < STATE_SCHEMA_OF_FEATURES) {
         return false;
     }

@@ -1,6 +1,7 @@
 /* restore_txn_core_test.c - the metadata knows producer 7 at transaction 5. */
 #include "tools/backup/restore_txn_core.h"
 #include "unit/metadata/state/replication.h"
+#include "metadata/model/mirror_core.h"
 #include "wire/lane_id.h"
 
 enum { CLIENT = 7, SERIAL = 5, EPOCH = 3, NEXT_ID = 100 };
@@ -75,6 +76,9 @@ static void only_commits_before_the_metadata_stay(void **unused)
         assert_true(commit(&txns, NEXT_ID - 1, 1, EPOCH));    /* forgotten */
         assert_false(commit(&txns, NEXT_ID, 1, EPOCH));
         assert_true(commit(&txns, NEXT_ID, 1, EPOCH - 1)); /* Kafka's */
+        assert_true(commit(&txns, MIRROR_PRODUCER_BITS, 1, EPOCH));
+        assert_true(commit(&txns, lane_id_of(2, CLIENT) | MIRROR_PRODUCER_BITS,
+                           SERIAL + 1, EPOCH));
         restore_txns_fini(&txns);
         world_fini(&w);
     }
