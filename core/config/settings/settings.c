@@ -60,6 +60,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
             !str_eq(key, STR_LIT("groups")) &&
             !str_eq(key, STR_LIT("pipelines")) &&
             !str_eq(key, STR_LIT("schemas")) &&
+            !str_eq(key, STR_LIT("mirrors")) &&
             !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
             root->table.keys[count] = key;
@@ -233,6 +234,7 @@ static void settings_check(struct settings_work *work)
     settings_check_views(work);
     settings_check_pipelines(work);
     settings_check_schemas(work);
+    settings_check_mirrors(work);
     settings_check_groups(work);
 }
 

@@ -214,6 +214,14 @@ struct settings_secret {
     const struct settings_secret *next;
 };
 
+enum { SETTINGS_MIRRORS_MAX = 16 };
+
+struct settings_mirror {
+    struct str name;
+    const char *servers;
+    struct str input; /* of its worker: JSON that contains the password */
+};
+
 struct settings {
     bool is_temporary;       /* as in the input */
     const char *config_path; /* NULL: no file was read */
@@ -309,6 +317,9 @@ struct settings {
     size_t pipeline_count;
     struct settings_subject *subjects; /* see settings_schemas.h */
     size_t subject_count;
+    struct settings_mirror mirrors[SETTINGS_MIRRORS_MAX];
+    size_t mirror_count;
+    const char *mirrors_summary;             /* for live.settings and plans */
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;

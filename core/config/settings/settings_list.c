@@ -490,6 +490,8 @@ void settings_list(FILE *out, bool is_markdown, int columns)
     list_fields(
         list, &settings_processor_on_error, 1, "Processors",
         "In the table of a `processor`, beside the options of the plugin.");
+    list_fields(list, settings_of_mirror, MIRROR_FIELDS, "Mirrors",
+                "In the table of each of the `mirrors`.");
     list_fields(list, settings_of_subject, SUBJECT_FIELDS, "Schemas",
                 "In the table of each subject of `schemas`. The entry "
                 "`[\"*\"]` sets the default `compatibility` and `mode`.\n[The "

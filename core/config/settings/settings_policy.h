@@ -53,5 +53,9 @@ void settings_policy_refuse(struct policy_taken *p,
 /* settings_users.c, settings_acls.c */
 void settings_users_take(struct policy_taken *p);
 void settings_acls_take(struct policy_taken *p);
+/* Sets the item's reference, and its password if the input reads secrets. */
+void settings_users_take_password(struct policy_taken *p,
+                                  const struct setting_given *given,
+                                  struct wanted_item *item);
 
 #endif

@@ -110,6 +110,22 @@ enum {
     SUBJECT_FIELDS,
 };
 
+enum {
+    MIRROR_FIELD_SERVERS,
+    MIRROR_FIELD_TOPICS,
+    MIRROR_FIELD_EXCEPT,
+    MIRROR_FIELD_GROUPS,
+    MIRROR_FIELD_TLS,
+    MIRROR_FIELD_USER,
+    MIRROR_FIELD_PASSWORD,
+    MIRROR_FIELD_MECHANISM,
+    MIRROR_FIELD_TOKEN_FILE, /* from here on they are paths */
+    MIRROR_FIELD_CA,         /* from here on they are keys of `tls` */
+    MIRROR_FIELD_CERT,
+    MIRROR_FIELD_KEY,
+    MIRROR_FIELDS,
+};
+
 /* Places in the lists of words. */
 struct subject_given {
     int32_t type;
@@ -217,6 +233,7 @@ extern const struct setting settings_of_topic[TOPIC_FIELDS];
 extern const struct setting settings_of_view[VIEW_FIELDS];
 extern const struct setting settings_of_pipeline[PIPELINE_FIELDS];
 extern const struct setting settings_of_subject[SUBJECT_FIELDS];
+extern const struct setting settings_of_mirror[MIRROR_FIELDS];
 extern const struct setting settings_processor_on_error;
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
 extern const struct setting settings_of_serializer[SERIALIZER_FIELDS];
@@ -431,8 +448,9 @@ void settings_check_views(struct settings_work *work);
 /* settings_pipelines.c; after the views. */
 void settings_check_pipelines(struct settings_work *work);
 
-/* settings_schemas.c */
+/* settings_schemas.c, settings_mirrors.c */
 void settings_check_schemas(struct settings_work *work);
+void settings_check_mirrors(struct settings_work *work);
 
 /* settings_defaults.c: after settings_keep_origins(). */
 void settings_gather_defaults(struct settings_work *work);

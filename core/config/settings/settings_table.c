@@ -366,6 +366,9 @@ const struct setting settings_scalars[] = {
             "id-ca.crt",
             "File with the CA of the server of the keys. By default the broker "
             "trusts the CAs of the system."),
+    SETTING("mirrors", TABLE, mirrors_summary, "", 0, 0, NULL,
+            "{ old = { servers = \"kafka1:9092\", topics = { \"*\" } } }",
+            "Up to 16 clusters to copy topics from. SIGHUP applies a change."),
 };
 const size_t settings_scalar_count = ARRAY_COUNT(settings_scalars);
 static_assert(ARRAY_COUNT(settings_scalars) <= SETTINGS_SCALARS_MAX,
@@ -628,6 +631,33 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
         .about = ABOUT                                                         \
     }
 
+#define TEXT(PATH, TYPE, EXAMPLE, ABOUT)                                       \
+    {                                                                          \
+        PATH, SETTING_##TYPE, .min = 1, .max = 4000, .example = EXAMPLE,       \
+                              .about = ABOUT                                   \
+    }
+
+const struct setting settings_of_mirror[MIRROR_FIELDS] = {
+    TEXT("servers", TEXT, "kafka1:9092,kafka2:9092", "Brokers of the source."),
+    TEXTS("topics", "{ \"orders\", \"shop.*\" }",
+          "The topics to copy. A final * stands for any text."),
+    TEXTS("except", "{ \"shop.secret\" }", "The topics to leave out."),
+    TEXTS("groups", "{ \"shop-*\" }",
+          "The groups whose offsets are copied. By default, all."),
+    TEXT("tls", TABLE, "{ ca = \"kafka-ca.crt\" }",
+         "{} trusts the system's CAs; false turns TLS off. By default, PLAIN, "
+         "tokens and logins on other machines use TLS."),
+    TEXT("user", TEXT, "mirror", "The login at the source."),
+    TEXT("password", SECRET, "secret(\"file:kafka.pw\")", "Its password."),
+    TEXT(
+        "mechanism", TEXT, "PLAIN",
+        "SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN. By default, the best offered."),
+    TEXT("token_file", TEXT, "kafka.jwt", "OAuth token; read for each login."),
+    TEXT("ca", TEXT, "kafka-ca.crt", "In tls: PEM file with the source's CA."),
+    TEXT("cert", TEXT, "mirror.crt", "In tls: a client certificate."),
+    TEXT("key", TEXT, "mirror.key", "In tls: its key, unless cert has it."),
+};
+
 /* In the order of enum registry_type. */
 static const char *const settings_type_words[] = {"avro", "protobuf", "json",
                                                   NULL};
@@ -774,7 +804,7 @@ const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
-    "pipelines",   "schemas",
+    "pipelines",   "schemas",   "mirrors",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -94,6 +94,29 @@ static bool take_set_topic(struct settings_work *work, struct str path,
     return true;
 }
 
+/* Complains if the path leads into a table that only a file can give. */
+static bool take_set_refuse_table(struct settings_work *work,
+                                  const struct taken *taken)
+{
+    static const char *const tables[][2] = {
+        {"groups", "assignor"},          {"views", "from"},
+        {"pipelines", "from = ..., to"}, {"schemas", "schema"},
+        {"mirrors", "servers"},
+    };
+    struct str root = str_sub(taken->path, strcspn(taken->path, "."));
+
+    for (size_t i = 0; i < ARRAY_COUNT(tables); i++) {
+        if (str_eq(root, str_of(tables[i][0]))) {
+            complaint_add(&work->complaints, taken->value->place, taken->path,
+                          "cannot be given with --set: write %s = { NAME = { "
+                          "%s = ... } } in config.lua",
+                          tables[i][0], tables[i][1]);
+            return true;
+        }
+    }
+    return false;
+}
+
 void settings_take_set(struct settings_work *work, const char *set)
 {
     static const struct value_place place = {"--set", 0};
@@ -116,27 +139,14 @@ void settings_take_set(struct settings_work *work, const char *set)
                             .place = place,
                             .text = arena_str(arena, str_of(equal + 1))};
     taken.path = path.ptr;
+    if (take_set_refuse_table(work, &taken)) {
+        return;
+    }
     slot = take_scalar_slot(work, path);
     if (slot != NULL) {
         take_give(work, slot, &taken);
     } else if (strncmp(path.ptr, defaults.ptr, defaults.len) == 0) {
         take_default_config(work, str_of(path.ptr + defaults.len), &taken);
-    } else if (strncmp(path.ptr, "groups.", strlen("groups.")) == 0) {
-        complaint_add(&work->complaints, place, path.ptr,
-                      "cannot be given with --set: write groups = { NAME = { "
-                      "assignor = ... } } in config.lua");
-    } else if (strncmp(path.ptr, "views.", strlen("views.")) == 0) {
-        complaint_add(&work->complaints, place, path.ptr,
-                      "cannot be given with --set: write views = { NAME = { "
-                      "from = ... } } in config.lua");
-    } else if (strncmp(path.ptr, "pipelines.", strlen("pipelines.")) == 0) {
-        complaint_add(&work->complaints, place, path.ptr,
-                      "cannot be given with --set: write pipelines = { NAME = "
-                      "{ from = ..., to = ... } } in config.lua");
-    } else if (strncmp(path.ptr, "schemas.", strlen("schemas.")) == 0) {
-        complaint_add(&work->complaints, place, path.ptr,
-                      "cannot be given with --set: write schemas = { NAME = "
-                      "{ schema = ... } } in config.lua");
     } else if (take_set_listener(work, path, &taken) ||
                take_set_topic(work, path, &taken)) {
         return;

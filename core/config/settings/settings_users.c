@@ -25,9 +25,9 @@ static uint64_t users_hash_password(const struct wanted_item *item,
     return bytes_get_u64(hash);
 }
 
-static void users_take_password(struct policy_taken *p,
-                                const struct setting_given *given,
-                                struct wanted_item *item)
+void settings_users_take_password(struct policy_taken *p,
+                                  const struct setting_given *given,
+                                  struct wanted_item *item)
 {
     struct settings_work *work = p->work;
     struct value reference = *given->value;
@@ -51,8 +51,6 @@ static void users_take_password(struct policy_taken *p,
     if (credentials_resolve(item->reference.ptr, work->env, &work->out->arena,
                             &item->password, &why) != ERR_NONE) {
         settings_policy_refuse(p, given, "%s", why.text);
-    } else {
-        item->password_hash = users_hash_password(item, work->complaints.arena);
     }
 }
 
@@ -108,7 +106,11 @@ static void users_take_user(struct policy_taken *p,
         return;
     }
     if (slots[USER_PASSWORD].source != SETTING_NOT_GIVEN) {
-        users_take_password(p, &slots[USER_PASSWORD], item);
+        settings_users_take_password(p, &slots[USER_PASSWORD], item);
+    }
+    if (item->password.len > 0) {
+        item->password_hash =
+            users_hash_password(item, p->work->complaints.arena);
     }
     users_take_roles(p, &slots[USER_ROLES], name);
 }

@@ -1,8 +1,10 @@
 /* credentials.c - see credentials.h. */
 #include "security/sasl/credentials.h"
 
+#include "base/mechanism.h"
 #include "base/text.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -19,6 +21,83 @@ bool credentials_use_sasl(const struct credentials *credentials)
 {
     return credentials != NULL &&
            (credentials->user != NULL || credentials->token_file != NULL);
+}
+
+static struct str credentials_without_protocol(struct str text)
+{
+    const char *sign = memmem(text.ptr, text.len, "://", 3);
+
+    return sign == NULL
+               ? text
+               : str_sub(sign + 3, text.len - (size_t)(sign + 3 - text.ptr));
+}
+
+enum err credentials_parse_server(struct str given, struct str *host,
+                                  uint16_t *port, struct why *why)
+{
+    struct str text = credentials_without_protocol(given);
+    const char *end = text.ptr + text.len;
+    const char *colon = memrchr(text.ptr, ':', text.len);
+    int64_t number = 9092;
+
+    *host = text;
+    if (colon != NULL && memchr(colon, ']', (size_t)(end - colon)) == NULL) {
+        host->len = (size_t)(colon - text.ptr);
+        if (!str_to_i64(str_sub(colon + 1, (size_t)(end - colon) - 1),
+                        &number)) {
+            number = 0;
+        }
+    }
+    if (host->len >= 2 && host->ptr[0] == '[' &&
+        host->ptr[host->len - 1] == ']') {
+        *host = str_sub(host->ptr + 1, host->len - 2);
+    }
+    if (host->len == 0 || number < 1 || number > UINT16_MAX) {
+        return why_set(why, ERR_INVALID,
+                       "\"%.*s\" is not HOST:PORT, such as 127.0.0.1:9092",
+                       STR_ARG(given));
+    }
+    *port = (uint16_t)number;
+    return ERR_NONE;
+}
+
+static bool credentials_is_loopback(struct str host)
+{
+    char text[INET6_ADDRSTRLEN];
+    uint8_t address[4];
+
+    return str_copy(host, text, sizeof(text)) &&
+           (strcmp(text, "localhost") == 0 || strcmp(text, "::1") == 0 ||
+            (inet_pton(AF_INET, text, address) == 1 && address[0] == 127));
+}
+
+bool credentials_need_tls(const struct credentials *c)
+{
+    return c->ca_file != NULL || c->cert_file != NULL ||
+           c->token_file != NULL ||
+           mechanism_find(str_of(c->mechanism)) == MECHANISM_PLAIN;
+}
+
+enum err credentials_choose_tls(struct credentials *c, const char *servers,
+                                struct why *why)
+{
+    bool guards_login =
+        c->user != NULL && strcasestr(servers, "PLAINTEXT://") == NULL;
+    enum err err;
+
+    c->uses_tls |=
+        credentials_need_tls(c) || strcasestr(servers, "SSL://") != NULL;
+    do {
+        size_t bytes = strcspn(servers, ", ");
+        struct str host;
+        uint16_t port;
+
+        err = credentials_parse_server(str_sub(servers, bytes), &host, &port,
+                                       why);
+        c->uses_tls |= guards_login && !credentials_is_loopback(host);
+        servers += bytes + strspn(servers + bytes, ", ");
+    } while (!err && *servers != '\0');
+    return err;
 }
 
 /* Uses stdio, because the file may be a pipe, which has no size. */
@@ -119,9 +198,9 @@ enum err credentials_resolve(const char *reference,
     if (strncmp(reference, "env:", strlen("env:")) == 0) {
         const char *name = reference + strlen("env:");
 
-        err = credentials_read_variable(
-            name, env == NULL ? getenv(name) : env(name), &scratch, &secret,
-            why);
+        err = credentials_read_variable(name,
+                                        env == NULL ? getenv(name) : env(name),
+                                        &scratch, &secret, why);
     } else if (strncmp(reference, "file:", strlen("file:")) == 0) {
         err = credentials_read_secret(reference + strlen("file:"), &scratch,
                                       &secret, why);

@@ -12,6 +12,7 @@
 /* Zero means no TLS and no login. All texts are borrowed, and may be NULL. */
 struct credentials {
     const char *profile; /* their name, for messages */
+    bool is_mirror;      /* profile is the name of a mirror */
     bool uses_tls;
     const char *ca_file;   /* NULL: the CAs of the system */
     const char *cert_file; /* a client certificate, with key_file */
@@ -25,6 +26,18 @@ struct credentials {
 /* Whether they use TLS, or log in with SASL. credentials: NULL is accepted. */
 bool credentials_use_tls(const struct credentials *credentials);
 bool credentials_use_sasl(const struct credentials *credentials);
+
+/* Reads "HOST", "HOST:PORT" or "[ADDRESS]:PORT", also behind "SASL_SSL://".
+ * host: a part of the text.
+ * Errors: ERR_INVALID. */
+MUST_USE enum err credentials_parse_server(struct str text, struct str *host,
+                                           uint16_t *port, struct why *why);
+/* Whether they cannot work without TLS. */
+bool credentials_need_tls(const struct credentials *c);
+/* Sets uses_tls if they need it, if the list of servers says so, or if a login
+ * goes to another machine. Errors: ERR_INVALID (not an address). */
+MUST_USE enum err credentials_choose_tls(struct credentials *c,
+                                         const char *servers, struct why *why);
 
 /* The secret without byte-order marks, UTF-16 and the blanks around it.
  * Returns it in the arena, without a NUL. */

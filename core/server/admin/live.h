@@ -45,6 +45,7 @@ void live_problems(struct admin_call *call); /* problems.c */
 void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);
+void mirror_topics_list(struct admin_call *call);
 void registry_decoder(struct admin_call *call);
 void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
 

@@ -201,6 +201,7 @@ static void broker_apply_config(struct server *server)
     server->reload = reload_open(
         &(struct reload_options){.settings = server->settings,
                                  .input = server->input,
+                                 .workers = server->workers,
                                  .controller = server->controller,
                                  .plugins = server->plugins,
                                  .registry = server->registry,

@@ -16,6 +16,7 @@
 #include "config/plan/declared_file.h"
 #include "config/apply/reconcile.h"
 #include "cluster/rpc/mesh.h"
+#include "server/workers/workers.h"
 
 #include <stdio.h>
 
@@ -67,6 +68,13 @@ static void reload_next(struct reload *reload);
 const struct settings *reload_applied(const struct reload *reload)
 {
     return reload->applied != NULL ? reload->applied : reload->options.settings;
+}
+
+static void reload_set_mirrors(const struct reload *reload)
+{
+    if (!*reload->options.is_stopping) {
+        workers_set_mirrors(reload->options.workers, reload_applied(reload));
+    }
 }
 
 static void reload_add_waiter(struct list *waiters, void (*done)(void *arg),
@@ -195,6 +203,7 @@ void reload_apply(struct reload *reload, void (*ready)(void *arg), void *arg)
 {
     reload->ready = ready;
     reload->ready_arg = arg;
+    reload_set_mirrors(reload);
     reload->is_running = true;
     reload_note_for_reconcile(reload, reload->options.settings,
                               reload_reconcile_start);
@@ -270,6 +279,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
     settings_free(reload->applied);
     reload->applied = reload->read;
     reload->read = NULL;
+    reload_set_mirrors(reload);
     snprintf(waiting, sizeof(waiting), "%zu changed setting%s a restart",
              reload->waiting, reload->waiting == 1 ? " needs" : "s need");
     notify_reloaded(reload->options.notify,

@@ -20,6 +20,7 @@ struct reload_options {
     struct controller *controller;
     struct plugin_manager *plugins;
     struct registry_calls *registry;
+    struct workers *workers;
     struct notify *notify; /* hears of each time they are read again */
     struct env *env;
     const bool *is_stopping; /* ends the start's wait for a controller */

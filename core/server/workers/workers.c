@@ -5,6 +5,7 @@
 #include "base/fingerprint.h"
 #include "base/mem.h"
 #include "io/loop/child.h"
+#include "metadata/model/mirror_core.h"
 
 enum {
     WORKERS_BACKOFF_MS_MIN = 100,
@@ -42,7 +43,9 @@ static void workers_connected(void *arg, int socket)
 {
     const struct workers_entry *entry = arg;
     const struct workers_options *options = &entry->workers->options;
-    char *user = mem_printf("User:" PIPELINE_ID_PREFIX "%s", entry->name);
+    char *user = mem_printf(
+        "User:%s%s", entry->is_mirror ? MIRROR_ID_PREFIX : PIPELINE_ID_PREFIX,
+        entry->name);
 
     options->serve(options->arg, socket,
                    &(struct principal){.name = str_of(user),
@@ -68,6 +71,10 @@ static void workers_ended(void *arg, const char *failure)
     struct workers_process *process = &entry->process;
 
     entry->due_ms = 0;
+    if (entry->is_mirror &&
+        workers_now_ms(entry) - process->start_ms > WORKERS_BACKOFF_MS_MAX) {
+        entry->backoff_ms = 0;
+    }
     if (!process->is_told_to_stop) {
         entry->backoff_ms =
             MIN(MAX(2 * entry->backoff_ms, WORKERS_BACKOFF_MS_MIN),
@@ -90,19 +97,19 @@ static void workers_ended(void *arg, const char *failure)
     controller_task_schedule(&entry->workers->task, 0);
 }
 
-static void workers_spawn(struct workers_entry *entry,
-                          const struct pipeline *pipeline,
-                          const struct image *image)
+/* input: in the arena of the process. */
+static void workers_spawn(struct workers_entry *entry, struct str input)
 {
     struct workers_process *process = &entry->process;
 
-    *process = (struct workers_process){
-        .argv = {"tidemark", WORKER_ARGUMENT, entry->name}};
-    process->processor = attachment_copy(&pipeline->processor, &process->arena);
+    process->argv[0] = "tidemark";
+    process->argv[1] = entry->is_mirror ? MIRROR_ARGUMENT : WORKER_ARGUMENT;
+    process->argv[2] = entry->name;
+    process->start_ms = workers_now_ms(entry);
     process->child = child_start(&(struct child_options){
         .loop = controller_loop(entry->workers->task.controller),
         .argv = process->argv,
-        .input = workers_input(entry, pipeline, image),
+        .input = input,
         .started = workers_started,
         .connected = workers_connected,
         .output = workers_output,
@@ -131,6 +138,21 @@ static void workers_terminate(struct workers_entry *entry)
         child_terminate(entry->process.child);
     }
     if (workers_is_due(entry)) {
+        child_kill(entry->process.child);
+    }
+}
+
+/* Ends a process that is outdated or silent. */
+static void workers_watch(struct workers_entry *entry, bool has_changed)
+{
+    if (has_changed || entry->process.is_told_to_stop) {
+        workers_terminate(entry);
+    } else if (workers_is_due(entry)) {
+        entry->process.has_reported_failure = true;
+        workers_status_fail(
+            entry, STR_LIT("its worker has made no progress for 30 s; "
+                           "`tidemark cluster status` shows whether its "
+                           "topics can be read and written"));
         child_kill(entry->process.child);
     }
 }
@@ -224,16 +246,7 @@ static void workers_follow(struct workers_entry *entry,
     bool has_changed = survey.fingerprint != entry->fingerprint;
 
     if (entry->process.child != NULL) {
-        if (has_changed || entry->process.is_told_to_stop) {
-            workers_terminate(entry);
-        } else if (workers_is_due(entry)) {
-            entry->process.has_reported_failure = true;
-            workers_status_fail(
-                entry, STR_LIT("its worker has made no progress for 30 s; "
-                               "`tidemark cluster status` shows whether its "
-                               "topics can be read and written"));
-            child_kill(entry->process.child);
-        }
+        workers_watch(entry, has_changed);
         return;
     }
     if (has_changed) {
@@ -241,8 +254,38 @@ static void workers_follow(struct workers_entry *entry,
         workers_renew(entry, pipeline);
     }
     if (!pipeline->is_paused && !survey.lacks_topic && workers_is_due(entry)) {
-        workers_spawn(entry, pipeline, image);
+        entry->process.processor =
+            attachment_copy(&pipeline->processor, &entry->process.arena);
+        workers_spawn(entry, workers_input(entry, pipeline, image));
     }
+}
+
+static void workers_follow_mirror(struct workers_entry *entry,
+                                  const struct image *image)
+{
+    if (entry->process.child != NULL) {
+        workers_watch(entry, false);
+    } else if (image->feature_level < STATE_SCHEMA_OF_PIPELINES) {
+        workers_status_fail(
+            entry, STR_LIT("mirrors need feature level 9: upgrade all brokers, "
+                           "and remove cluster.max_feature_level"));
+    } else if (entry->workers->is_started && workers_is_due(entry)) {
+        workers_spawn(entry,
+                      arena_str(&entry->process.arena, entry->mirror_input));
+    }
+}
+
+static struct workers_entry *workers_add(struct workers *workers,
+                                         struct str name)
+{
+    struct workers_entry *entry = MEM_NEW(struct workers_entry);
+
+    entry->workers = workers;
+    entry->name = str_dup(name);
+    entry->status.since_ms = env_wall_ms(workers->task.env);
+    list_init(&entry->node);
+    list_push(&workers->entries, &entry->node);
+    return entry;
 }
 
 static struct workers_entry *workers_entry_of(struct workers *workers,
@@ -251,12 +294,7 @@ static struct workers_entry *workers_entry_of(struct workers *workers,
     struct workers_entry *entry = map_find(&workers->by_name, name);
 
     if (entry == NULL) {
-        entry = MEM_NEW(struct workers_entry);
-        entry->workers = workers;
-        entry->name = str_dup(name);
-        entry->status.since_ms = env_wall_ms(workers->task.env);
-        list_init(&entry->node);
-        list_push(&workers->entries, &entry->node);
+        entry = workers_add(workers, name);
         (void)map_put(&workers->by_name, name, entry);
     }
     return entry;
@@ -269,9 +307,12 @@ static void workers_retire(struct workers_entry *entry)
         workers_terminate(entry);
         return;
     }
-    (void)map_remove(&entry->workers->by_name, str_of(entry->name));
+    if (!entry->is_mirror) {
+        (void)map_remove(&entry->workers->by_name, str_of(entry->name));
+    }
+    mirror_status_fini(&entry->mirror.status);
     list_remove(&entry->node);
-    arena_reset(&entry->metrics_arena);
+    arena_reset(&entry->arena);
     mem_free(entry->name);
     mem_free(entry);
 }
@@ -285,8 +326,9 @@ static void workers_end_waits(struct workers *workers)
         const struct workers_entry *entry =
             container_of(node, struct workers_entry, node);
 
-        is_busy |= entry->process.is_told_to_stop ||
-                   entry->status.state == WORKER_STARTING;
+        is_busy |=
+            entry->process.is_told_to_stop ||
+            (entry->status.state == WORKER_STARTING && !entry->is_mirror);
     }
     list_each_safe(node, &workers->waits)
     {
@@ -324,7 +366,11 @@ static bool workers_run(struct controller_task *task)
         const struct pipeline *pipeline =
             pipelines_find(all, str_of(entry->name));
 
-        if (pipeline == NULL || !workers_is_ours(workers, pipeline, image)) {
+        if (workers_find_mirror(workers, entry->mirror.name) ==
+            &entry->mirror) {
+            workers_follow_mirror(entry, image);
+        } else if (entry->is_mirror || pipeline == NULL ||
+                   !workers_is_ours(workers, pipeline, image)) {
             workers_retire(entry);
         }
     }
@@ -395,12 +441,14 @@ void workers_settle(struct workers *workers, void (*done)(void *arg), void *arg)
 void workers_stop(struct workers *workers, void (*done)(void *arg))
 {
     workers->is_started = false;
+    workers->mirrors[0] = NULL;
     workers->stopped = done;
     (void)workers_run(&workers->task);
 }
 
 void workers_close(struct workers *workers)
 {
+    workers_stop(workers, NULL); /* it may never have started */
     map_fini(&workers->by_name);
     controller_task_close(&workers->task);
 }
@@ -412,4 +460,51 @@ const struct worker_status *workers_find(const struct workers *workers,
         workers == NULL ? NULL : map_find(&workers->by_name, pipeline);
 
     return entry == NULL ? NULL : &entry->status;
+}
+
+void workers_set_mirrors(struct workers *workers,
+                         const struct settings *settings)
+{
+    struct workers_entry *kept[SETTINGS_MIRRORS_MAX + 1] = {0};
+
+    for (size_t i = 0; i < settings->mirror_count; i++) {
+        const struct settings_mirror *wanted = &settings->mirrors[i];
+        struct mirror_worker *old = workers_find_mirror(workers, wanted->name);
+        struct workers_entry *entry =
+            old == NULL ? workers_add(workers, wanted->name)
+                        : container_of(old, struct workers_entry, mirror);
+
+        if (entry->process.child == NULL) {
+            entry->due_ms = 0;
+        } else if (!str_eq(entry->mirror_input, wanted->input)) {
+            workers_terminate(entry);
+        }
+        arena_reset(&entry->arena);
+        entry->is_mirror = true;
+        entry->mirror.name = str_of(entry->name);
+        entry->mirror.servers =
+            arena_str(&entry->arena, str_of(wanted->servers)).ptr;
+        entry->mirror_input = arena_str(&entry->arena, wanted->input);
+        kept[i] = entry;
+    }
+    memcpy((void *)workers->mirrors, (void *)kept, sizeof(kept));
+    controller_task_schedule(&workers->task, 0);
+}
+
+struct mirror_worker *workers_mirror_at(const struct workers *workers, size_t i)
+{
+    return workers == NULL || workers->mirrors[i] == NULL
+               ? NULL
+               : &workers->mirrors[i]->mirror;
+}
+
+struct mirror_worker *workers_find_mirror(const struct workers *workers,
+                                          struct str name)
+{
+    struct mirror_worker *mirror = workers_mirror_at(workers, 0);
+
+    for (size_t i = 1; mirror != NULL && !str_eq(mirror->name, name); i++) {
+        mirror = workers_mirror_at(workers, i);
+    }
+    return mirror;
 }

@@ -1,8 +1,9 @@
-/* workers_private.h - a pipeline that this broker runs. Control loop. */
+/* workers_private.h - a pipeline or a mirror of this broker. Control loop. */
 #ifndef WORKERS_WORKERS_PRIVATE_H
 #define WORKERS_WORKERS_PRIVATE_H
 
 #include "cluster/controller/controller_task.h"
+#include "config/settings/settings.h"
 #include "server/workers/workers.h"
 
 /* The facts of one process; its pipeline may have changed since its start. */
@@ -11,6 +12,7 @@ struct workers_process {
     struct arena arena;
     struct attachment processor;
     const char *argv[4];
+    int64_t start_ms;
     bool is_told_to_stop;
     bool has_reported_failure;
     char *row; /* the output behind the last newline; from mem_ */
@@ -30,14 +32,18 @@ struct workers_entry {
     int64_t backoff_ms;
     struct worker_place failed_at;
     struct worker_status status;
-    struct arena metrics_arena;
+    struct arena arena; /* of a pipeline's metrics, or a mirror's setting */
+    bool is_mirror;
+    struct mirror_worker mirror;
+    struct str mirror_input;
 };
 
 struct workers {
     struct controller_task task;
     struct workers_options options;
     struct list entries;
-    struct map by_name;
+    struct map by_name;                                      /* the pipelines */
+    struct workers_entry *mirrors[SETTINGS_MIRRORS_MAX + 1]; /* up to a NULL */
     struct list waits;   /* of workers_settle(), the oldest first */
     uint64_t seen_index; /* of the image */
     bool is_started;
@@ -53,7 +59,7 @@ struct str workers_input(struct workers_entry *entry,
 void workers_status_read(struct workers_entry *entry, struct str bytes);
 /* state: not WORKER_FAILING. */
 void workers_status_set(struct workers_entry *entry, enum worker_state state);
-/* Makes the pipeline failing, and logs a new reason. */
+/* Makes the entry failing, and logs a new reason. */
 void workers_status_fail(struct workers_entry *entry, struct str reason);
 
 #endif

@@ -19,6 +19,11 @@ const char *worker_state_name(enum worker_state state)
     return names[state];
 }
 
+static const char *workers_status_noun(const struct workers_entry *entry)
+{
+    return entry->is_mirror ? "mirror" : "pipeline";
+}
+
 /* Returns whether the state has changed. */
 static bool workers_status_enter(struct workers_entry *entry,
                                  enum worker_state state)
@@ -27,6 +32,8 @@ static bool workers_status_enter(struct workers_entry *entry,
         return false;
     }
     entry->status.state = state;
+    entry->mirror.failure =
+        state == WORKER_FAILING ? entry->status.error.text : NULL;
     entry->status.since_ms = env_wall_ms(entry->workers->task.env);
     return true;
 }
@@ -35,8 +42,8 @@ void workers_status_set(struct workers_entry *entry, enum worker_state state)
 {
     entry->status.error.text[0] = '\0';
     if (workers_status_enter(entry, state) && state != WORKER_STARTING) {
-        trace(TRACE_INFO, "pipeline \"%s\" is %s", entry->name,
-              worker_state_name(state));
+        trace(TRACE_INFO, "%s \"%s\" is %s", workers_status_noun(entry),
+              entry->name, worker_state_name(state));
     }
 }
 
@@ -47,8 +54,8 @@ void workers_status_fail(struct workers_entry *entry, struct str reason)
     if (workers_status_enter(entry, WORKER_FAILING) ||
         !str_eq(reason, str_of(error->text))) {
         (void)why_set(error, ERR_INVALID, "%.*s", STR_ARG(reason));
-        trace(TRACE_WARN, "pipeline \"%s\" is failing, and will be retried: %s",
-              entry->name, error->text);
+        trace(TRACE_WARN, "%s \"%s\" is failing, and will be retried: %s",
+              workers_status_noun(entry), entry->name, error->text);
     }
 }
 
@@ -130,13 +137,14 @@ static void workers_status_log(struct workers_entry *entry,
                                const struct jsontree *row)
 {
     trace((enum trace_level)jsontree_member(row, "level")->whole,
-          "pipeline \"%s\": %.*s", entry->name, STR_ARG(row->first->text));
+          "%s \"%s\": %.*s", workers_status_noun(entry), entry->name,
+          STR_ARG(row->first->text));
 }
 
 static void workers_status_metrics(struct workers_entry *entry,
                                    const struct jsontree *row)
 {
-    struct arena *arena = &entry->metrics_arena;
+    struct arena *arena = &entry->arena;
     struct plugin_metric *metric;
 
     arena_reset(arena);
@@ -168,11 +176,18 @@ static void workers_status_row(struct workers_entry *entry, struct str line)
         {"log", workers_status_log},
         {"metrics", workers_status_metrics},
     };
+    const struct str log = STR_LIT("{\"log\"");
     struct arena arena = {0};
     struct jsontree *row;
 
-    if (jsontree_parse_row(line, &arena, &row, &(struct why){""}) == ERR_NONE &&
-        row->first != NULL) {
+    if (entry->is_mirror &&
+        !str_eq(str_sub(line.ptr, MIN(line.len, log.len)), log)) {
+        workers_status_set(entry, WORKER_RUNNING);
+        mirror_status_take(&entry->mirror.status, entry->mirror.name, line,
+                           env_wall_ms(entry->workers->task.env));
+    } else if (jsontree_parse_row(line, &arena, &row, &(struct why){""}) ==
+                   ERR_NONE &&
+               row->first != NULL) {
         for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
             if (str_eq(row->first->name, str_of(kinds[i].name))) {
                 kinds[i].take(entry, row);

@@ -20,7 +20,7 @@ static bool profile_next_server(const char **list, struct str *host,
     if (**list == '\0') {
         return false;
     }
-    if (client_server(str_sub(*list, bytes), host, port, NULL)) {
+    if (credentials_parse_server(str_sub(*list, bytes), host, port, NULL)) {
         *port = 0;
     }
     *list += bytes + strspn(*list + bytes, ", ");

@@ -51,51 +51,13 @@ static void client_add(struct client *client, int32_t id, struct str host,
     *last = node;
 }
 
-static struct str client_without_protocol(struct str text)
-{
-    const char *sign = memmem(text.ptr, text.len, "://", 3);
-
-    return sign == NULL
-               ? text
-               : str_sub(sign + 3, text.len - (size_t)(sign + 3 - text.ptr));
-}
-
-enum err client_server(struct str given, struct str *host, uint16_t *port,
-                       struct why *why)
-{
-    struct str text = client_without_protocol(given);
-    const char *end = text.ptr + text.len;
-    const char *colon = memrchr(text.ptr, ':', text.len);
-    int64_t number = 9092;
-
-    *host = text;
-    if (colon != NULL && memchr(colon, ']', (size_t)(end - colon)) == NULL) {
-        host->len = (size_t)(colon - text.ptr);
-        if (!str_to_i64(str_sub(colon + 1, (size_t)(end - colon) - 1),
-                        &number)) {
-            number = 0;
-        }
-    }
-    if (host->len >= 2 && host->ptr[0] == '[' &&
-        host->ptr[host->len - 1] == ']') {
-        *host = str_sub(host->ptr + 1, host->len - 2);
-    }
-    if (host->len == 0 || number < 1 || number > UINT16_MAX) {
-        return why_set(why, ERR_INVALID,
-                       "\"%.*s\" is not HOST:PORT, such as 127.0.0.1:9092",
-                       STR_ARG(given));
-    }
-    *port = (uint16_t)number;
-    return ERR_NONE;
-}
-
 /* One HOST:PORT of --server. */
 static enum err client_add_server(struct client *client, struct str text,
                                   struct why *why)
 {
     struct str host = STR_NULL;
     uint16_t port = 0;
-    enum err err = client_server(text, &host, &port, why);
+    enum err err = credentials_parse_server(text, &host, &port, why);
 
     if (!err) {
         client->has_choice = client->nodes != NULL;

@@ -15,11 +15,6 @@ enum { CLIENT_FAILOVER_MS = 15000 }; /* a usual failover is over by then */
 
 struct client;
 
-/* Reads "HOST", "HOST:PORT" or "[ADDRESS]:PORT", also behind "SASL_SSL://".
- * host: a part of the text.
- * Errors: ERR_INVALID. */
-MUST_USE enum err client_server(struct str text, struct str *host,
-                                uint16_t *port, struct why *why);
 /* servers: "HOST:PORT[,HOST:PORT...]", copied. Connects to nothing yet.
  * Errors: ERR_INVALID (not an address). */
 MUST_USE enum err client_open(const char *servers, struct client **out,

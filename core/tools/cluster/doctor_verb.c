@@ -57,8 +57,8 @@ static struct str doctor_servers(struct doctor *doctor, const char *servers)
         uint16_t port;
 
         /* Read once already. */
-        if (client_server(str_sub(servers, bytes), &host, &port, NULL) ==
-            ERR_NONE) {
+        if (credentials_parse_server(str_sub(servers, bytes), &host, &port,
+                                     NULL) == ERR_NONE) {
             doctor_check_server(doctor, host, port, &found);
             doctor->checked_port = port;
         }

@@ -103,10 +103,11 @@ static const char *settings_server(const struct jsontree *listener,
         str_eq(host, STR_LIT("0.0.0.0")) || str_eq(host, STR_LIT("::"));
     uint16_t port;
 
-    if (is_any && (profile == NULL ||
-                   client_server(str_sub(profile->servers,
-                                         strcspn(profile->servers, ", ")),
-                                 &host, &port, NULL))) {
+    if (is_any &&
+        (profile == NULL ||
+         credentials_parse_server(
+             str_sub(profile->servers, strcspn(profile->servers, ", ")), &host,
+             &port, NULL))) {
         host = settings_own_address(arena);
     }
     return arena_printf(arena,

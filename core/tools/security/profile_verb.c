@@ -15,38 +15,8 @@
 #include "io/loop/file.h"
 #include "tools/security/client_properties.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-static bool profile_is_loopback(struct str host)
-{
-    char text[INET6_ADDRSTRLEN];
-    uint8_t address[4];
-
-    return str_copy(host, text, sizeof(text)) &&
-           (strcmp(text, "localhost") == 0 || strcmp(text, "::1") == 0 ||
-            (inet_pton(AF_INET, text, address) == 1 && address[0] == 127));
-}
-
-/* is_local: whether all servers are on this machine. Errors: ERR_INVALID. */
-static enum err profile_check_servers(const char *servers, bool *is_local,
-                                      struct why *why)
-{
-    enum err err;
-
-    *is_local = true;
-    do {
-        size_t bytes = strcspn(servers, ", ");
-        struct str host;
-        uint16_t port;
-
-        err = client_server(str_sub(servers, bytes), &host, &port, why);
-        *is_local = *is_local && !err && profile_is_loopback(host);
-        servers += bytes + strspn(servers + bytes, ", ");
-    } while (!err && *servers != '\0');
-    return err;
-}
 
 /* NULL: the options fit together. */
 static const char *profile_find_misuse(const struct args *args,
@@ -146,29 +116,19 @@ static enum err profile_read_password(const struct args *args,
     return ERR_NONE;
 }
 
-static struct profile profile_of_args(const struct args *args, bool is_local)
+static struct profile profile_of_args(const struct args *args)
 {
-    struct profile profile = {
+    return (struct profile){
         .name = args->operands[0],
         .servers = args_value(args, "server"),
-        .credentials = {.ca_file = profile_path(args, "ca"),
+        .credentials = {.uses_tls = args_has(args, "tls"),
+                        .ca_file = profile_path(args, "ca"),
                         .cert_file = profile_path(args, "cert"),
                         .key_file = profile_path(
                             args, args_has(args, "key") ? "key" : "cert"),
                         .user = security_user_name(args_value(args, "user")),
                         .mechanism = args_value(args, "mechanism"),
                         .token_file = profile_path(args, "token-file")}};
-    const struct credentials *c = &profile.credentials;
-
-    profile.credentials.uses_tls =
-        !args_has(args, "no-tls") &&
-        (args_has(args, "tls") || c->ca_file != NULL || c->cert_file != NULL ||
-         c->token_file != NULL ||
-         strcasestr(profile.servers, "SSL://") != NULL ||
-         (c->user != NULL && !is_local &&
-          strcasestr(profile.servers, "PLAINTEXT://") == NULL) ||
-         mechanism_find(str_of(c->mechanism)) == MECHANISM_PLAIN);
-    return profile;
 }
 
 /* Prints the JSON of a result, if --json is given. */
@@ -205,20 +165,19 @@ static int profile_add(const struct args *args, const char *password)
     const char *misuse = profile_find_misuse(args, password != NULL);
     struct profile_file file;
     struct cli cli = {.args = args};
-    struct profile profile;
+    struct profile profile = profile_of_args(args);
     struct profile *old;
-    bool is_local = false;
 
     if (misuse != NULL) {
         cli_misuse(&cli, "%s", misuse);
-    } else if (profile_check_servers(args_value(args, "server"), &is_local,
-                                     &cli.why)) {
+    } else if (credentials_choose_tls(&profile.credentials, profile.servers,
+                                      &cli.why)) {
         cli_misuse(&cli, "--server: %s", cli.why.text);
     }
     if (!cli_is_ok(&cli)) {
         return cli_end(&cli);
     }
-    profile = profile_of_args(args, is_local);
+    profile.credentials.uses_tls &= !args_has(args, "no-tls");
     profile.credentials.password = args_has(args, "user") ? password : NULL;
     if (!cli_check(&cli, profile_check_files(&profile.credentials, args->arena,
                                              &cli.why)) ||

@@ -1,0 +1,64 @@
+/* mirror_topics.c - the verb mirror.topics, which a mirror's worker polls. */
+#include "server/admin/live.h"
+
+#include "metadata/model/mirror_core.h"
+#include "server/workers/workers.h"
+
+static bool mirror_topics_next(struct admin_call *call)
+{
+    struct live_topics *left = call->own;
+    int32_t self = controller_node_id(call->options->controller);
+    const struct topic *topic;
+    struct mirror_config config;
+    struct json row;
+    struct json leads;
+
+    do {
+        if (left->count == 0) {
+            return false;
+        }
+        left->count--;
+        topic = *left->items++;
+        config = topic_mirror(topic);
+    } while (!str_eq(config.name, principal_mirror(call->principal)));
+    row = JSON_BEGIN(
+        call->out, JSON_TEXT("topic", topic->name), JSON_UUID("id", topic->id),
+        JSON_TEXT("config", mirror_config_text(&config, &call->arena)),
+        JSON_NUMBER("partitions", topic->partitions_count));
+    leads = jsonwrite_array(&row, "leads");
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        JSON_ADD(&leads, JSON_IF(topic->partitions[i].leader == self,
+                                 JSON_NUMBER(NULL, i)));
+    }
+    jsonwrite_end(&leads);
+    return admin_end_row(call, &row);
+}
+
+static void mirror_topics_found(struct admin_call *call,
+                                const struct live_topics *topics)
+{
+    call->own = ARENA_NEW(&call->arena, struct live_topics);
+    *(struct live_topics *)call->own = *topics;
+    admin_rows(call, mirror_topics_next, admin_done);
+}
+
+void mirror_topics_list(struct admin_call *call)
+{
+    const struct image *image = controller_image(call->options->controller);
+    int32_t self = controller_node_id(call->options->controller);
+    const struct mirror_worker *worker = workers_find_mirror(
+        call->options->workers, principal_mirror(call->principal));
+
+    if (worker == NULL) {
+        admin_fail(call, "only the worker of a mirror can ask this");
+        return;
+    }
+    ADMIN_ROW(call, JSON_NUMBER("index", image->index),
+              JSON_BOOL("is_controller", image->controller_id == self),
+              JSON_NUMBER("asked_round", worker->status.asked_round));
+    if (jsontree_number(call->request, "index") == (int64_t)image->index) {
+        admin_done(call);
+    } else {
+        live_find_topics(call, false, mirror_topics_found);
+    }
+}
