@@ -33,6 +33,7 @@
 #include "coordinator/group/coordinator_private.h"
 #include "coordinator/group/pending.h"
 #include "coordinator/group/reset_core.h"
+#include "metadata/model/mirror_core.h"
 #include "plugin/view/view_skips.h"
 
 /* Of an offset in a command, beside its metadata; of a topic; of a commit; of a
@@ -526,7 +527,7 @@ static enum err committed_check(const struct committed_commit *commit,
         return err;
     }
     hosted = map_find(&coordinator->groups, commit->ask.group_id);
-    if (hosted == NULL) {
+    if (hosted == NULL || !str_is_null(commit->mirror)) {
         return committed_check_absent(commit);
     }
     if (hosted->consumer != NULL) {
@@ -542,9 +543,11 @@ static enum err committed_check(const struct committed_commit *commit,
 }
 
 static enum err committed_check_partition(
-    const struct coordinator *coordinator, const struct committed_topic *named,
+    const struct committed_commit *commit, const struct committed_topic *named,
     const struct topic *topic, const struct committed_partition *partition)
 {
+    const struct coordinator *coordinator = commit->ask.coordinator;
+
     if (named->denied != ERR_NONE) {
         return named->denied;
     }
@@ -557,6 +560,10 @@ static enum err committed_check_partition(
             topics_resolve(&committed_state(coordinator)->topics, topic)
                 ->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (!str_is_null(commit->mirror) &&
+        !str_eq(topic_mirror(topic).name, commit->mirror)) {
+        return ERR_POLICY_VIOLATION;
     }
     return partition->metadata.len > coordinator->options.offset_metadata_bytes
                ? ERR_OFFSET_METADATA_TOO_LARGE
@@ -580,7 +587,7 @@ static void committed_add_topic(struct committed_commit *commit,
         struct committed_partition *partition = &named->partitions[i];
 
         partition->err =
-            committed_check_partition(coordinator, named, topic, partition);
+            committed_check_partition(commit, named, topic, partition);
         if (partition->err != ERR_NONE) {
             continue;
         }
@@ -588,7 +595,9 @@ static void committed_add_topic(struct committed_commit *commit,
             (struct command_commit_offsets_partition){
                 .index = partition->index,
                 .offset = partition->offset,
-                .leader_epoch = partition->leader_epoch,
+                .leader_epoch = str_is_null(commit->mirror)
+                                    ? MAX(partition->leader_epoch, -1)
+                                    : MIRROR_OFFSET_EPOCH,
                 .metadata = str_is_null(partition->metadata)
                                 ? STR_LIT("")
                                 : partition->metadata};
@@ -648,6 +657,7 @@ static void committed_tell_reset(struct committed_commit *commit)
     const struct author *by = &commit->by;
 
     commit->is_reset = commit->in.generation < 0 &&
+                       str_is_null(commit->mirror) &&
                        commit->in.member_id.len == 0 &&
                        reset_is_one(committed_state(commit->ask.coordinator),
                                     by->client_id, &commit->command);
@@ -747,10 +757,31 @@ static bool committed_read(struct committed_fetch *fetch,
         out->err = there ? ERR_NONE : ERR_UNKNOWN_SERVER_ERROR;
     }
     out->offset = there ? offset->offset : -1;
-    out->leader_epoch = there ? offset->leader_epoch : -1;
+    out->leader_epoch = there && (fetch->is_mirror || offset->leader_epoch >= 0)
+                            ? offset->leader_epoch
+                            : -1;
     out->metadata = there ? arena_str(fetch->ask.arena, offset_metadata(offset))
                           : STR_LIT("");
     return there;
+}
+
+/* A pipeline continues at a copied offset only if its earlier output was copied
+ * too. Otherwise its targets would lack that output. */
+static bool committed_lacks_output(const struct state *state,
+                                   struct str group_id)
+{
+    const struct pipeline *pipeline =
+        pipelines_find(state->topics.pipelines, pipeline_of_group(group_id));
+
+    for (int32_t i = 0; pipeline != NULL && i < pipeline->targets_count; i++) {
+        const struct topic *target =
+            topics_find(&state->topics, pipeline->targets[i]);
+
+        if (target != NULL && target->settings.mirror != MIRROR_NONE) {
+            return false;
+        }
+    }
+    return pipeline != NULL;
 }
 
 /* The topics that were asked for. */
@@ -772,6 +803,10 @@ static void committed_fetch_named(struct committed_fetch *fetch,
                               : offsets_find(&state->offsets, group->group_id,
                                              topic->id, out->index);
 
+            if (offset != NULL && offset->leader_epoch == MIRROR_OFFSET_EPOCH &&
+                committed_lacks_output(state, group->group_id)) {
+                offset = NULL;
+            }
             if (!committed_read(fetch, offset, out) && topic == NULL &&
                 named->by_id) {
                 out->err = ERR_UNKNOWN_TOPIC_ID;

@@ -43,6 +43,7 @@ struct committed_commit {
     int16_t version;      /* of the request */
     int64_t retention_ms; /* -1: never expires */
     struct author by;
+    struct str mirror; /* whose worker commits; null for a client */
     struct committed_topic *topics;
     int32_t topics_count;
 
@@ -55,7 +56,8 @@ struct committed_commit {
 
 /* Any loop. ask.err is for all partitions, then their own: see
  * ERR_UNKNOWN_TOPIC_OR_PARTITION, ERR_UNKNOWN_TOPIC_ID,
- * ERR_OFFSET_METADATA_TOO_LARGE.
+ * ERR_OFFSET_METADATA_TOO_LARGE, ERR_POLICY_VIOLATION (the mirror does not copy
+ * the topic, or the group has committed an offset itself).
  * Errors: ERR_ILLEGAL_GENERATION, ERR_GROUP_ID_NOT_FOUND,
  *         ERR_UNKNOWN_MEMBER_ID, ERR_FENCED_INSTANCE_ID,
  *         ERR_STALE_MEMBER_EPOCH, ERR_UNSUPPORTED_VERSION,
@@ -130,6 +132,7 @@ struct committed_fetch {
     struct committed_group *groups;
     int32_t groups_count;
     bool require_stable;
+    bool is_mirror; /* only a mirror's worker sees MIRROR_OFFSET_EPOCH */
 
     int64_t now_ms; /* private from here on */
     uint64_t bytes;

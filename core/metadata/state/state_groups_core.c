@@ -3,6 +3,7 @@
 #include "metadata/state/state_private.h"
 
 #include "base/array.h"
+#include "metadata/model/mirror_core.h"
 #include "wire/consumer_protocol.h"
 
 bool state_is_coordinator(const struct state *state, struct str group_id,
@@ -56,7 +57,14 @@ struct pace state_pace(const struct state *state,
     return pace;
 }
 
-static void
+/* Before mirrors existed, a client could store this epoch in any topic. */
+bool state_is_copied(const struct topic *topic, const struct offset *offset)
+{
+    return offset != NULL && offset->leader_epoch == MIRROR_OFFSET_EPOCH &&
+           topic->settings.mirror != MIRROR_NONE;
+}
+
+static enum err
 state_commit_offset(struct state_commit *commit, const struct topic *topic,
                     const struct command_commit_offsets_partition *p)
 {
@@ -70,7 +78,16 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
                            .leader_epoch = p->leader_epoch,
                            .committed_at_ms = c->at_ms,
                            .expire_at_ms = c->expire_at_ms};
+    bool is_copied = state_is_copied(topic, &value);
 
+    if (is_copied && topic->settings.mirror != MIRROR_COPYING) {
+        return ERR_POLICY_VIOLATION;
+    }
+    if (is_copied && state_committed(commit->step->state, &place) >= 0 &&
+        !state_is_copied(
+            topic, offsets_find(offsets, c->group_id, topic->id, p->index))) {
+        return ERR_POLICY_VIOLATION; /* the group keeps its own offset */
+    }
     if (commit->correcting.rows != NULL) {
         correcting_note(&commit->correcting, topic, p->index,
                         state_committed(commit->step->state, &place),
@@ -83,7 +100,10 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
     if (topic_is_view(topic) && !commit->is_reset) {
         offsets_set_reader(offsets, &place, (uint64_t)c->reader);
     }
-    state_supersede(commit->step, &place);
+    if (!is_copied) { /* an open transaction's offset will replace a copy */
+        state_supersede(commit->step, &place);
+    }
+    return ERR_NONE;
 }
 
 static void state_commit_topic(struct state_commit *commit,
@@ -101,9 +121,8 @@ static void state_commit_topic(struct state_commit *commit,
                                 p->index >= source->partitions_count)) {
             err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         }
-        if (err == ERR_NONE) {
-            state_commit_offset(commit, topic, p);
-        } else {
+        err = err ? err : state_commit_offset(commit, topic, p);
+        if (err) {
             state_refuse(commit->step->result, commit->entry, err);
         }
     }

@@ -4,6 +4,7 @@
  * is answered is on disk (coord/committed.h).
  *
  * Source: KIP-211, KIP-320, KIP-345, KIP-848 (topic ids). */
+#include "server/api/session.h"
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
 #include "coordinator/group/committed.h"
@@ -82,6 +83,7 @@ void handle_offset_commit(struct api_request *r)
     commit->version = r->version;
     commit->retention_ms = body->retention_time_ms;
     commit->by = api_author(r);
+    commit->mirror = principal_mirror(api_principal(r));
     commit->topics_count = MAX(body->topics_count, 0);
     commit->topics = arena_array(r->arena, (size_t)commit->topics_count,
                                  sizeof(*commit->topics));

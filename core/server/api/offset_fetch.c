@@ -6,6 +6,7 @@
  *
  * Source: KIP-88 (all topics), KIP-447 (stable), KIP-709 (many groups),
  * KIP-848. */
+#include "server/api/session.h"
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
 #include "server/api/handover.h"
@@ -198,6 +199,7 @@ void handle_offset_fetch(struct api_request *r)
     f->r = r;
     f->fetch.ask = ask_make(r, STR_NULL, offset_fetch_done);
     f->fetch.require_stable = body.require_stable;
+    f->fetch.is_mirror = !str_is_null(principal_mirror(api_principal(r)));
     f->fetch.groups_count = r->version < 8 ? 1 : MAX(body.groups_count, 0);
     f->fetch.groups = arena_array(r->arena, (size_t)f->fetch.groups_count,
                                   sizeof(*f->fetch.groups));

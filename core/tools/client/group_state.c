@@ -35,8 +35,10 @@ struct group_finds {
 struct group_batch {
     struct client *client;
     struct arena *arena;
-    struct group_topics *topics;
-    int32_t node; /* the coordinator */
+    struct group_topics *topics; /* NULL: asks only `node` */
+    int32_t node;                /* the coordinator */
+    bool skips_members;
+    bool requires_stable;
     struct group_finds *groups;
     size_t count;
     struct map by_name; /* of the groups; Kafka answers in any order */
@@ -242,15 +244,27 @@ static void group_take_target(struct group_finds *finds, int32_t member)
     }
 }
 
+/* The two forms of OffsetFetch have different types for a partition. */
+#define GROUP_TAKE_OFFSET(finds, topic, from)                                  \
+    do {                                                                       \
+        struct group_partition *to =                                           \
+            group_find(finds, topic, (from).partition_index);                  \
+        to->committed = (from).committed_offset;                               \
+        to->metadata = (from).metadata;                                        \
+        to->leader_epoch = (from).committed_leader_epoch;                      \
+        to->err = client_error((from).error_code);                             \
+    } while (0)
+
 /* Runs an OffsetFetch of a version that takes one group. */
 static enum err group_fetch_one(struct exchange *x, struct group_finds *finds,
-                                struct why *why)
+                                bool requires_stable, struct why *why)
 {
     struct offset_fetch_request request;
     struct offset_fetch_response response;
     enum err err;
 
     offset_fetch_request_init(&request);
+    request.require_stable = requires_stable;
     request.group_id = finds->query->name;
     request.topics_count = -1; /* all */
     err = EXCHANGE_ASK(offset_fetch, x, &request, &response, why);
@@ -264,8 +278,7 @@ static enum err group_fetch_one(struct exchange *x, struct group_finds *finds,
         const struct offset_fetch_response_topic *topic = &response.topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            group_find(finds, topic->name, topic->partitions[j].partition_index)
-                ->committed = topic->partitions[j].committed_offset;
+            GROUP_TAKE_OFFSET(finds, topic->name, topic->partitions[j]);
         }
     }
     return ERR_NONE;
@@ -281,8 +294,7 @@ static void group_take_offsets(struct group_finds *finds,
         const struct offset_fetch_response_topics *topic = &group->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            group_find(finds, topic->name, topic->partitions[j].partition_index)
-                ->committed = topic->partitions[j].committed_offset;
+            GROUP_TAKE_OFFSET(finds, topic->name, topic->partitions[j]);
         }
     }
 }
@@ -296,6 +308,7 @@ static enum err group_fetch_all(struct exchange *x, struct group_batch *batch,
     enum err err;
 
     offset_fetch_request_init(&request);
+    request.require_stable = batch->requires_stable;
     request.groups_count = (int32_t)batch->count;
     request.groups =
         arena_array(batch->arena, batch->count, sizeof(*request.groups));
@@ -328,12 +341,14 @@ static enum err group_ask_offsets(struct group_batch *batch, struct why *why)
         if (!err && x.version == GROUP_FETCH_MANY_VERSION) {
             return group_fetch_all(&x, batch, why);
         }
-        err = err ? err : group_fetch_one(&x, &batch->groups[i], why);
+        err = err ? err
+                  : group_fetch_one(&x, &batch->groups[i],
+                                    batch->requires_stable, why);
     }
     return err;
 }
 
-static int group_compare(const void *a, const void *b)
+int group_partition_compare(const void *a, const void *b)
 {
     const struct group_partition *x = a;
     const struct group_partition *y = b;
@@ -347,7 +362,8 @@ static int group_compare(const void *a, const void *b)
 
 /* Adds the assigned partitions to the committed ones, and puts all of them
  * into the state. A group with an error gets no partitions. */
-static void group_complete(struct group_finds *finds, struct why *why)
+static void group_complete(struct group_finds *finds, bool has_members,
+                           struct why *why)
 {
     struct group_query *query = finds->query;
     struct group_state *state = &query->state;
@@ -355,18 +371,19 @@ static void group_complete(struct group_finds *finds, struct why *why)
     if (query->err) {
         return;
     }
-    if (state->group == NULL || !finds->has_offsets) {
+    if ((has_members && state->group == NULL) || !finds->has_offsets) {
         query->err = why_set(why, ERR_MALFORMED,
                              "the broker's answer leaves out group \"%.*s\"",
                              STR_ARG(query->name));
         return;
     }
-    if (finds->count == 0 &&
+    if (has_members && finds->count == 0 &&
         str_eq(state->group->group_state, STR_LIT("Dead"))) {
         query->err = ERR_GROUP_ID_NOT_FOUND;
         return;
     }
-    if (str_eq(state->group->protocol_type, STR_LIT("consumer"))) {
+    if (has_members &&
+        str_eq(state->group->protocol_type, STR_LIT("consumer"))) {
         for (int32_t i = 0; i < state->group->members_count; i++) {
             group_take_assignment(finds, &state->group->members[i]);
             if (state->consumer != NULL) {
@@ -382,7 +399,7 @@ static void group_complete(struct group_finds *finds, struct why *why)
     }
     if (finds->count > 0) {
         qsort(state->partitions, finds->count, sizeof(*state->partitions),
-              group_compare);
+              group_partition_compare);
     }
 }
 
@@ -559,14 +576,20 @@ static enum err group_ask_positions(struct group_batch *batch,
 static enum err group_ask_batch(struct group_batch *batch, struct why *why)
 {
     struct group_topics *topics = batch->topics;
-    enum err err = client_coordinator(
-        batch->client, batch->groups[0].query->name, &batch->node, why);
+    enum err err =
+        topics == NULL
+            ? ERR_NONE
+            : client_coordinator(batch->client, batch->groups[0].query->name,
+                                 &batch->node, why);
 
-    err = err ? err : group_ask_members(batch, why);
+    err = err || batch->skips_members ? err : group_ask_members(batch, why);
     err = err ? err : group_ask_consumers(batch, why);
     err = err ? err : group_ask_offsets(batch, why);
     for (size_t i = 0; !err && i < batch->count; i++) {
-        group_complete(&batch->groups[i], why);
+        group_complete(&batch->groups[i], !batch->skips_members, why);
+    }
+    if (topics == NULL) {
+        return err;
     }
     err = err ? err : group_ask_place(batch, PLACE_END, &topics->ends, why);
     err = err ? err : group_ask_place(batch, PLACE_FIRST, &topics->firsts, why);
@@ -584,18 +607,15 @@ static enum err group_ask_batch(struct group_batch *batch, struct why *why)
 }
 
 /* why: tells of the last error. */
-static void group_ask_once(struct client *client, struct group_query *queries,
-                           size_t count, struct group_topics *topics,
+static void group_ask_once(struct group_batch batch,
+                           struct group_query *queries, size_t count,
                            struct arena *arena, struct why *why)
 {
-    struct group_batch batch = {
-        .client = client,
-        .arena = arena,
-        .topics = topics,
-        .groups = arena_array(arena, count, sizeof(*batch.groups)),
-        .count = count};
     enum err err;
 
+    batch.arena = arena;
+    batch.groups = arena_array(arena, count, sizeof(*batch.groups));
+    batch.count = count;
     for (size_t i = 0; i < count; i++) {
         queries[i] = (struct group_query){.name = queries[i].name};
         batch.groups[i] =
@@ -614,7 +634,8 @@ void group_state_ask_many(struct client *client, struct group_query *queries,
                           size_t count, struct group_topics *topics,
                           struct arena *arena)
 {
-    group_ask_once(client, queries, count, topics, arena, NULL);
+    group_ask_once((struct group_batch){.client = client, .topics = topics},
+                   queries, count, arena, NULL);
 }
 
 enum err group_state_ask(struct client *client, struct str group,
@@ -631,8 +652,38 @@ enum err group_state_ask(struct client *client, struct str group,
         return err;
     }
     do {
-        group_ask_once(client, &query, 1, topics, arena, why);
+        group_ask_once((struct group_batch){.client = client, .topics = topics},
+                       &query, 1, arena, why);
     } while (client_retry(client, query.err, deadline_ms));
     *out = query.state;
     return query.err;
+}
+
+void group_state_ask_node(struct client *client, int32_t node, bool is_thorough,
+                          struct group_query *queries, size_t count,
+                          struct arena *arena)
+{
+    group_ask_once((struct group_batch){.client = client,
+                                        .node = node,
+                                        .skips_members = !is_thorough,
+                                        .requires_stable = is_thorough},
+                   queries, count, arena, NULL);
+}
+
+enum err group_state_list(struct client *client, int32_t node,
+                          struct arena *arena, struct list_groups_response *out,
+                          struct why *why)
+{
+    struct list_groups_request request;
+    struct exchange x = {.arena = arena};
+    enum err err = client_exchange(client, node, &x, API_LIST_GROUPS, 5, why);
+
+    list_groups_request_init(&request);
+    err = err ? err : EXCHANGE_ASK(list_groups, &x, &request, out, why);
+    if (!err && out->error_code != 0) {
+        err = client_error(out->error_code);
+        err = why_set(why, err, "broker %d does not list its groups: %s",
+                      (int)node, err_text(err));
+    }
+    return err;
 }

@@ -7,18 +7,22 @@
 #include "tools/client/client.h"
 #include "wire/consumer_group_describe.h"
 #include "wire/describe_groups.h"
+#include "wire/list_groups.h"
 
 /* A partition that the group has committed an offset of, or that a member has.
  */
 struct group_partition {
     struct str topic;
     int32_t index;
-    int64_t committed;   /* -1: nothing */
-    int64_t first;       /* known only without a commit; otherwise -1 */
-    int64_t end;         /* -1: it is gone, or has no leader */
-    int64_t records_end; /* `end` without the markers and aborted records */
-    int64_t position;    /* in a view: behind skipped records; else -1 */
-    bool is_gone;        /* it does not exist, although a member has it */
+    int64_t committed;    /* -1: nothing */
+    struct str metadata;  /* of the commit */
+    int32_t leader_epoch; /* the same */
+    enum err err;         /* why `committed` is not known */
+    int64_t first;        /* known only without a commit; otherwise -1 */
+    int64_t end;          /* -1: it is gone, or has no leader */
+    int64_t records_end;  /* `end` without the markers and aborted records */
+    int64_t position;     /* in a view: behind skipped records; else -1 */
+    bool is_gone;         /* it does not exist, although a member has it */
     /* NULL: nobody has it. */
     const struct describe_groups_response_described_group_member *member;
     /* The member that should get or keep it. NULL: none, or a classic group. */
@@ -73,5 +77,21 @@ MUST_USE enum err group_state_ask(struct client *client, struct str group,
 void group_state_ask_many(struct client *client, struct group_query *queries,
                           size_t count, struct group_topics *topics,
                           struct arena *arena);
+
+/* The same without the partitions' ends, from the coordinator `node`.
+ * is_thorough: also asks for members, and for ERR_UNSTABLE_OFFSET_COMMIT.
+ * Otherwise state.group is NULL. */
+void group_state_ask_node(struct client *client, int32_t node, bool is_thorough,
+                          struct group_query *queries, size_t count,
+                          struct arena *arena);
+
+/* Orders two struct group_partition as a state does. */
+int group_partition_compare(const void *a, const void *b);
+
+/* Lists the groups that a broker coordinates. out: in the arena. */
+MUST_USE enum err group_state_list(struct client *client, int32_t node,
+                                   struct arena *arena,
+                                   struct list_groups_response *out,
+                                   struct why *why);
 
 #endif

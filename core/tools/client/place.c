@@ -143,9 +143,14 @@ static enum err place_answer(struct place_topic *into,
             continue;
         }
         into->is_view = part->is_view;
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
+        for (uint32_t n = 0; n < (uint32_t)topic->partitions_count; n++) {
+            /* A partition's number is usually its place. */
+            uint32_t i = ((uint32_t)part->partition_index + n) %
+                         (uint32_t)topic->partitions_count;
+
             if (topic->partitions[i].partition_index == part->partition_index) {
                 into->offsets[i] = part->offset;
+                break;
             }
         }
     }
@@ -323,6 +328,16 @@ enum err place_find_known_many(struct client *client,
                                                   timestamp_ms, arena,
                                                   STR_NULL},
                            why);
+}
+
+enum err place_find_once(struct client *client, struct place_topic *topics,
+                         size_t count, int64_t timestamp_ms,
+                         struct arena *arena, struct why *why)
+{
+    struct place_search search = {client,       topics, count,
+                                  timestamp_ms, arena,  STR_NULL};
+
+    return place_ask_all(&search, -1, why);
 }
 
 enum err place_find_known(struct client *client,

@@ -47,6 +47,11 @@ MUST_USE enum err place_find_known_many(struct client *client,
                                         size_t count, int64_t timestamp_ms,
                                         struct arena *arena, struct why *why);
 
+/* The same without retries. It returns the last error, but asks all leaders. */
+enum err place_find_once(struct client *client, struct place_topic *topics,
+                         size_t count, int64_t timestamp_ms,
+                         struct arena *arena, struct why *why);
+
 /* The same for views: the offsets up to which the leaders have skipped records
  * for the group since its commits; -1 where they have not. */
 MUST_USE enum err place_find_view_positions(struct client *client,

@@ -53,22 +53,9 @@ static enum err group_verb_ask_node(struct client *client, int32_t node,
                                     struct group_list *list, struct why *why)
 {
     struct group_row *groups;
-    struct list_groups_request request;
     struct list_groups_response response;
-    struct exchange x = {.arena = arena};
-    enum err err = client_exchange(client, node, &x, API_LIST_GROUPS, 5, why);
+    enum err err = group_state_list(client, node, arena, &response, why);
 
-    if (!err) {
-        list_groups_request_init(&request);
-        err = EXCHANGE_ASK(list_groups, &x, &request, &response, why);
-    }
-    if (!err && response.error_code != 0) {
-        err = client_error(response.error_code);
-        err = why_set(why, err,
-                      "broker %" PRId32 " does not list its groups: "
-                      "%s",
-                      node, err_text(err));
-    }
     if (err || response.groups_count <= 0) {
         return err;
     }

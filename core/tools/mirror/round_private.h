@@ -3,6 +3,19 @@
 #define MIRROR_ROUND_PRIVATE_H
 
 #include "tools/mirror/mirror_private.h"
+#include "wire/list_groups.h"
+
+/* A commit has one group and waits for a sync, so several are sent at once. */
+enum { ROUND_COMMITTERS = 32 };
+
+/* Our high watermark, and three offsets of the source. */
+enum round_place {
+    ROUND_OURS,
+    ROUND_END,
+    ROUND_STABLE,
+    ROUND_FIRST,
+    ROUND_PLACES
+};
 
 /* A chosen topic of the source, a topic of the listing, or a name in `topics`
  * without a "*". Partitions are in the order of their numbers. */
@@ -13,6 +26,8 @@ struct round_topic {
     const struct metadata_response_topic *source;
     const struct metadata_response_topic *local; /* NULL without a copy */
     struct str problem; /* why it is not copied now, with a remedy; or null */
+    int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
+    int64_t lag;               /* -1: unknown */
 };
 
 struct round {
@@ -20,9 +35,15 @@ struct round {
     struct client *source;
     struct client *local;
     struct mirror_listing listing;
+    struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
+    struct map marks; /* topic id -> struct round_mark */
+    int64_t number;   /* counts the rounds */
     /* Of the current round: */
     struct arena arena;
-    bool copies_configs; /* of all topics; new topics always get theirs */
+    bool is_check;             /* `mirror promote` has asked for it */
+    struct json groups;        /* the rows of a check */
+    struct str groups_problem; /* may concern any topic; or null */
+    bool copies_configs;       /* of all topics; new topics always get theirs */
     struct round_topic *topics;
     size_t topics_count;
     struct map by_name;
@@ -32,5 +53,10 @@ struct round {
  * updates the listing, and fills topics and by_name.
  * Errors: any that concerns the whole source or this whole cluster. */
 MUST_USE enum err round_follow_topics(struct round *round, struct why *why);
+
+/* Copies the offsets of the groups that this broker of the source has listed.
+ */
+void round_copy_groups(struct round *round, int32_t node,
+                       const struct list_groups_response *listed);
 
 #endif

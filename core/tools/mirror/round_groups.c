@@ -1,0 +1,258 @@
+/* round_groups.c - reads the offsets of groups on both sides, and commits those
+ * that differ.
+ *
+ * It never deletes an offset. Kafka expires those of a group that has moved,
+ * but the group still needs the copies for partitions without new records. */
+#include "tools/mirror/round_private.h"
+
+#include "base/array.h"
+#include "base/fingerprint.h"
+#include "tools/client/group_state.h"
+#include "wire/offset_commit.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct round_group {
+    const struct group_query *theirs;
+    const struct group_query *ours;
+    bool is_active; /* ListGroups says that it has members */
+    struct offset_commit_request commit;
+    struct exchange x;
+};
+
+/* topic: NULL if it is not known which topics the group reads. */
+static void round_fail_group(struct round *round, struct round_topic *topic,
+                             struct str group, const char *action, enum err err)
+{
+    struct str *problem = topic ? &topic->problem : &round->groups_problem;
+
+    if (err && err != ERR_GROUP_ID_NOT_FOUND && str_is_null(*problem)) {
+        *problem = arena_printf(
+            &round->arena,
+            "could not %s offsets of group \"%.*s\": %s; if that lasts, see "
+            "the coordinator's log, or leave the group out of `groups`",
+            action, STR_ARG(group), err_text(err));
+    }
+}
+
+/* Kafka hides the assignments of a classic group during a rebalance, and calls
+ * a streams group dead. Their members may have any committed partition. */
+static struct str round_find_member(struct round *round,
+                                    const struct round_group *group,
+                                    const struct group_partition *part)
+{
+    const struct group_state *state = &group->theirs->state;
+    const struct describe_groups_response_described_group_member *member =
+        part->member != NULL ? part->member : part->target;
+
+    if (member == NULL && state->group->members_count > 0 &&
+        !str_eq(state->group->group_state, STR_LIT("Stable"))) {
+        member = state->group->members;
+    }
+    if (member != NULL) {
+        return arena_printf(&round->arena, "%.*s at %.*s",
+                            STR_ARG(member->client_id),
+                            STR_ARG(member->client_host));
+    }
+    return group->is_active && state->group->members_count == 0
+               ? STR_LIT("a client")
+               : STR_NULL;
+}
+
+enum round_verdict { ROUND_COPIED, ROUND_BEHIND, ROUND_OWN, ROUND_VERDICTS };
+
+/* Adds the offset to the commit if ours differs. */
+static enum round_verdict
+round_copy_offset(struct round *round, const struct group_state *here,
+                  const struct round_topic *topic,
+                  const struct group_partition *part,
+                  struct offset_commit_request_topic *commit)
+{
+    const struct group_partition *ours =
+        here->partitions_count == 0
+            ? NULL
+            : bsearch(part, here->partitions, here->partitions_count,
+                      sizeof(*part), group_partition_compare);
+    int64_t our_end = topic->at[ROUND_OURS][part->index];
+    int64_t end = topic->at[ROUND_END][part->index];
+    int64_t offset = MIN(part->committed, our_end);
+
+    if (ours != NULL && ours->committed >= 0 &&
+        ours->leader_epoch != MIRROR_OFFSET_EPOCH) {
+        return ROUND_OWN;
+    }
+    if (part->committed < 0) {
+        return ROUND_COPIED;
+    }
+    if (our_end < 0 || (end >= 0 && end < our_end)) {
+        return ROUND_BEHIND;
+    }
+    if (ours == NULL || ours->committed != offset ||
+        (ours->metadata.len + part->metadata.len > 0 &&
+         !str_eq(ours->metadata, part->metadata))) {
+        *ARRAY_PUSH_LEAN(&round->arena, commit->partitions,
+                         commit->partitions_count) =
+            (struct offset_commit_request_partition){
+                .partition_index = part->index,
+                .committed_offset = offset,
+                .committed_metadata = part->metadata};
+    }
+    /* If the commit fails, the topic gets a problem. */
+    return offset == MIN(part->committed, end) ? ROUND_COPIED : ROUND_BEHIND;
+}
+
+/* part: the group's first partition in the topic. */
+static void round_copy_topic(struct round *round, struct round_group *group,
+                             struct round_topic *topic,
+                             const struct group_partition *part)
+{
+    const struct group_state *state = &group->theirs->state;
+    struct offset_commit_request_topic commit = {.topic_id = topic->copy->id};
+    struct str name = group->theirs->name;
+    struct str member = STR_NULL;
+    bool has[ROUND_VERDICTS] = {false};
+    bool is_pending = false;
+    uint64_t hash = 0;
+
+    for (; part < state->partitions + state->partitions_count &&
+           str_eq(part->topic, topic->name);
+         part++) {
+        if (part->err == ERR_UNSTABLE_OFFSET_COMMIT) {
+            is_pending = true;
+        } else if (part->err) {
+            round_fail_group(round, topic, name, "read the source's",
+                             part->err);
+        } else if (part->index >= 0 &&
+                   part->index < topic->source->partitions_count) {
+            has[round_copy_offset(round, &group->ours->state, topic, part,
+                                  &commit)] = true;
+        }
+        if (round->is_check && str_is_null(member)) {
+            member = round_find_member(round, group, part);
+        }
+        fingerprint_int(&hash, part->committed);
+    }
+    if (commit.partitions_count > 0) {
+        commit.name = topic->name;
+        *ARRAY_PUSH_LEAN(&round->arena, group->commit.topics,
+                         group->commit.topics_count) = commit;
+    }
+    if (round->is_check) {
+        JSON_ADD(
+            &round->groups,
+            JSON_OBJECT(NULL, JSON_TEXT("group", name),
+                        JSON_TEXT("topic", topic->name),
+                        JSON_TEXT("member", member),
+                        JSON_TEXT("offsets", arena_printf(&round->arena,
+                                                          "%" PRIx64, hash)),
+                        JSON_BOOL("is_pending", is_pending),
+                        JSON_BOOL("is_copied", !has[ROUND_BEHIND]),
+                        JSON_BOOL("kept_own", has[ROUND_OWN])));
+    }
+}
+
+/* Returns whether it has sent a commit. */
+static bool round_send_commit(struct round *round, struct round_group *group,
+                              struct client *client)
+{
+    const struct group_state *state = &group->theirs->state;
+    struct str name = group->theirs->name;
+    enum err err = group->ours->err;
+    struct why why;
+
+    round_fail_group(round, NULL, name, "read the source's",
+                     group->theirs->err);
+    offset_commit_request_init(&group->commit);
+    group->commit.group_id = name;
+    for (size_t i = 0; !err && i < state->partitions_count; i++) {
+        const struct group_partition *part = &state->partitions[i];
+        struct round_topic *topic = map_find(&round->by_name, part->topic);
+
+        if (topic != NULL && topic->at[ROUND_END] != NULL &&
+            topic->copy->config.state == MIRROR_COPYING &&
+            (i == 0 || !str_eq(part[-1].topic, part->topic))) {
+            round_copy_topic(round, group, topic, part);
+        }
+    }
+    if (group->commit.topics_count > 0) {
+        group->x.arena = &round->arena;
+        err = client_exchange(client, CLIENT_ANY, &group->x, API_OFFSET_COMMIT,
+                              10, &why);
+        if (!err) {
+            offset_commit_request_encode(&group->x.writer, group->x.version,
+                                         &group->commit);
+            err = exchange_send(&group->x, &why);
+        }
+    }
+    round_fail_group(round, NULL, name, "store the", err);
+    return !err && group->commit.topics_count > 0;
+}
+
+static void round_await_commit(struct round *round, struct round_group *group)
+{
+    struct offset_commit_response answer = {0};
+    struct exchange *x = &group->x;
+    struct why why;
+    enum err err = exchange_receive(x, &why);
+
+    if (err) {
+        connection_close(x->connection);
+    } else {
+        offset_commit_response_decode(&x->reader, x->arena, x->version,
+                                      &answer);
+    }
+    round_fail_group(round, NULL, group->commit.group_id, "store the", err);
+    for (int32_t t = 0; t < answer.topics_count; t++) {
+        for (int32_t p = 0; p < answer.topics[t].partitions_count; p++) {
+            err = client_error(answer.topics[t].partitions[p].error_code);
+            if (err !=
+                ERR_POLICY_VIOLATION) { /* the group or topic has moved */
+                round_fail_group(
+                    round,
+                    map_find(&round->by_name, group->commit.topics[t].name),
+                    group->commit.group_id, "store the", err);
+            }
+        }
+    }
+}
+
+void round_copy_groups(struct round *round, int32_t node,
+                       const struct list_groups_response *listed)
+{
+    struct arena *arena = &round->arena;
+    size_t most = (size_t)listed->groups_count;
+    struct group_query *theirs = arena_array(arena, most, sizeof(*theirs));
+    struct group_query *ours = arena_array(arena, most, sizeof(*ours));
+    struct round_group *groups = arena_array(arena, most, sizeof(*groups));
+    size_t count = 0;
+
+    for (size_t i = 0; i < most; i++) {
+        const struct list_groups_response_listed_group *it = &listed->groups[i];
+
+        if (mirror_matches(round->mirror->groups, it->group_id) &&
+            !str_eq(it->protocol_type, STR_LIT("share"))) {
+            theirs[count].name = ours[count].name = it->group_id;
+            groups[count].theirs = &theirs[count];
+            groups[count].ours = &ours[count];
+            groups[count++].is_active =
+                it->group_state.len > 0 &&
+                !str_eq(it->group_state, STR_LIT("Empty"));
+        }
+    }
+    group_state_ask_node(round->source, node, round->is_check, theirs, count,
+                         arena);
+    group_state_ask_node(round->committers[0], CLIENT_ANY, false, ours, count,
+                         arena);
+    for (size_t i = 0; i < count;) {
+        struct round_group *sent[ROUND_COMMITTERS];
+        size_t n = 0;
+
+        for (; i < count && n < ROUND_COMMITTERS; i++) {
+            sent[n] = &groups[i];
+            n += round_send_commit(round, &groups[i], round->committers[n]);
+        }
+        while (n > 0) {
+            round_await_commit(round, sent[--n]);
+        }
+    }
+}
