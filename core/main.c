@@ -9,6 +9,7 @@
 #include "tools/cluster/ops_commands.h"
 #include "tools/dlq/dlq_verb.h"
 #include "tools/plugin/plugin_verb.h"
+#include "tools/mirror/mirror_commands.h"
 #include "tools/schema/schema_commands.h"
 #include "tools/security/security_commands.h"
 #include "tools/job/job.h"
@@ -44,8 +45,8 @@ static void main_hold_streams(void)
 int main(int argc, char **argv)
 {
     const struct args_group groups[] = {
-        serve_commands, cli_commands,    ops_commands,     plugin_commands,
-        dlq_commands,   schema_commands, security_commands};
+        serve_commands, cli_commands,    ops_commands,    plugin_commands,
+        dlq_commands,   schema_commands, mirror_commands, security_commands};
     const struct help help = {.groups = groups,
                               .count = ARRAY_COUNT(groups),
                               .version = "tidemark " BROKER_VERSION};

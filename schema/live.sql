@@ -169,6 +169,18 @@ create temp table pipelines (
     memory_limit_bytes integer
 );
 
+-- The rows that the brokers have for a topic are merged: a problem wins.
+create temp table mirrors (
+    mirror text,
+    topic text,
+    state text,
+    lag integer,
+    seen_at integer,
+    problem text
+);
+
+create unique index temp.mirrors_key on mirrors (mirror, ifnull(topic, ''));
+
 -- These stored views have a computed column without a type.
 create temp view readable_groups as
 select group_id, generation, protocol_type, protocol, leader,

@@ -11,6 +11,16 @@ const char *mirror_state_name(enum mirror_state state)
     return names[state];
 }
 
+enum mirror_state mirror_state_of(struct str name)
+{
+    for (enum mirror_state i = MIRROR_COPYING; i <= MIRROR_PROMOTED; i++) {
+        if (str_eq(name, str_of(mirror_state_name(i)))) {
+            return i;
+        }
+    }
+    return MIRROR_NONE;
+}
+
 /* Takes a word and the blank behind it from the text. */
 static struct str mirror_take_word(struct str *text)
 {
@@ -26,7 +36,6 @@ static struct str mirror_take_word(struct str *text)
 struct mirror_config mirror_config_parse(struct str text)
 {
     struct mirror_config config = {0};
-    struct str word;
 
     if (text.len == 0) {
         return config;
@@ -35,13 +44,8 @@ struct mirror_config mirror_config_parse(struct str text)
     if (!uuid_parse(mirror_take_word(&text), &config.source_id)) {
         return config;
     }
-    word = mirror_take_word(&text);
+    config.state = mirror_state_of(mirror_take_word(&text));
     config.reason = text;
-    for (enum mirror_state i = MIRROR_COPYING; i <= MIRROR_PROMOTED; i++) {
-        if (str_eq(word, str_of(mirror_state_name(i)))) {
-            config.state = i;
-        }
-    }
     return config;
 }
 

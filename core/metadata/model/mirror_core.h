@@ -8,7 +8,8 @@
 
 #define TOPIC_MIRROR "tidemark.mirror"
 
-#define MIRROR_ARGUMENT "--mirror" /* of a worker; the name follows, for `ps` */
+#define MIRROR_ARGUMENT "--mirror" /* of a worker; the name follows, for `ps`  \
+                                    */
 
 /* With the mirror's name, this is its worker's client id and user. */
 #define MIRROR_ID_PREFIX "tidemark.mirror."
@@ -41,6 +42,7 @@ struct mirror_config topic_mirror(const struct topic *topic);
 
 /* "copying" */
 const char *mirror_state_name(enum mirror_state state);
+enum mirror_state mirror_state_of(struct str name);
 /* Borrows from the text. Null and any wrong text give MIRROR_NONE. */
 struct mirror_config mirror_config_parse(struct str text);
 struct str mirror_config_text(const struct mirror_config *config,

@@ -196,6 +196,12 @@ const struct admin_verb admin_live_verbs[] = {
     {"mirror.topics",
      "Lists a mirror's topics for its worker, if changed since \"index\".",
      mirror_topics_list, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
+    {"live.mirrors", "Lists each broker's view of the mirrored topics.",
+     live_mirrors, ADMIN_CAPABLE, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"mirror.check",
+     "Compares a \"mirror\" with its source. Repeat it with the answer's "
+     "\"round\" and \"term\" until the answer has a \"check\".",
+     live_check_mirror, ADMIN_CONTROLLER, ADMIN_ALTER_CLUSTER},
     {"live.problems",
      "Lists damaged files, lost offsets and other faults, each with a remedy.",
      live_problems, ADMIN_REACHABLE,

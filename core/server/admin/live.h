@@ -41,7 +41,9 @@ void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_pipelines(struct admin_call *call);
-void live_problems(struct admin_call *call); /* problems.c */
+void live_mirrors(struct admin_call *call);
+void live_check_mirror(struct admin_call *call); /* live_mirrors.c */
+void live_problems(struct admin_call *call);     /* problems.c */
 void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);

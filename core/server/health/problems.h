@@ -45,6 +45,7 @@ enum problem_kind {
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
+    PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
@@ -103,6 +104,7 @@ void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);
+void problems_find_mirrors(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);

@@ -12,9 +12,13 @@
 
 /* In the order of the turns. */
 static bool (*const metrics_steps[])(struct metrics *m) = {
-    metrics_gather_certificates, metrics_gather_requests,
-    metrics_gather_topics,       metrics_gather_groups,
-    metrics_gather_pipelines,    metrics_gather_problems,
+    metrics_gather_certificates,
+    metrics_gather_requests,
+    metrics_gather_topics,
+    metrics_gather_groups,
+    metrics_gather_pipelines,
+    metrics_gather_mirrors,
+    metrics_gather_problems,
     metrics_gather_broker, /* with the sums of the
                               others */
 };

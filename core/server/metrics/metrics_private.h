@@ -25,6 +25,7 @@ enum metrics_set {
     METRICS_VIEWS,
     METRICS_GROUPS,    /* a row for each topic that a group reads */
     METRICS_PIPELINES, /* a row for each worker of this broker */
+    METRICS_MIRRORS,   /* a row for each mirrored topic */
     METRICS_PLUGINS,
     METRICS_COUNTERS, /* of plugins, as the next two */
     METRICS_GAUGES,
@@ -181,6 +182,7 @@ bool metrics_gather_certificates(struct metrics *m);
 bool metrics_gather_requests(struct metrics *m);
 bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);
+bool metrics_gather_mirrors(struct metrics *m);
 bool metrics_gather_pipelines(struct metrics *m);
 /* The plugins of a topic; NULL: the assignors. */
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic);

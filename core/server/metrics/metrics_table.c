@@ -310,6 +310,17 @@ static const struct metric pipelines[PIPELINE_VALUES] = {
      "The memory at which the pipeline stops.", NULL},
 };
 
+static const struct metric mirrors[] = {
+    {"tidemark_mirror_lag_offsets", "gauge",
+     "Offsets that the copy lacks; only while it is being copied.", NULL},
+    {"tidemark_mirror_waiting", "gauge",
+     "1 if this broker cannot copy the topic now, else 0.", NULL},
+    {"tidemark_mirror_stopped", "gauge",
+     "1 if copying has stopped for good, else 0.", NULL},
+    {"tidemark_mirror_promoted", "gauge", "1 if the topic is promoted, else 0.",
+     NULL},
+};
+
 static const struct metric counters[] = {
     {"tidemark_plugin_counter_total", "counter",
      "What plugins count with tm.metric.count.", NULL},
@@ -344,6 +355,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_VIEWS] = TABLE(views),
     [METRICS_GROUPS] = TABLE(groups),
     [METRICS_PIPELINES] = TABLE(pipelines),
+    [METRICS_MIRRORS] = TABLE(mirrors),
     [METRICS_PLUGINS] = TABLE(plugins),
     [METRICS_COUNTERS] = TABLE(counters),
     [METRICS_GAUGES] = TABLE(gauges),

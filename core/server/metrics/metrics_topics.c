@@ -5,6 +5,8 @@
  * `tidemark group describe` tell of each. */
 #include "server/metrics/metrics_private.h"
 
+#include "server/workers/mirror_view.h"
+#include <math.h>
 #include "base/must.h"
 #include "plugin/view/view_read.h"
 
@@ -139,4 +141,26 @@ bool metrics_gather_groups(struct metrics *m)
         }
     }
     return true;
+}
+
+bool metrics_gather_mirrors(struct metrics *m)
+{
+    const struct mirror_view *at =
+        mirror_view_list(m->options->workers, &m->arena);
+
+    for (; at != NULL; at = at->next) {
+        double *values =
+            metrics_add(m, METRICS_MIRRORS,
+                        METRICS_LABELS(m, NULL, {"mirror", at->mirror},
+                                       {"topic", at->topic}));
+
+        if (values != NULL) {
+            values[0] =
+                at->state == MIRROR_COPYING ? (double)at->lag : (double)NAN;
+            values[1] = at->state == MIRROR_WAITING && at->problem.len > 0;
+            values[2] = at->state == MIRROR_STOPPED;
+            values[3] = at->state == MIRROR_PROMOTED;
+        }
+    }
+    return false;
 }

@@ -374,6 +374,9 @@ static bool workers_run(struct controller_task *task)
             workers_retire(entry);
         }
     }
+    if (workers->is_started) {
+        mirror_problems_follow(workers);
+    }
     workers_end_waits(workers);
     if (stopped != NULL && list_is_empty(&workers->entries)) {
         workers->stopped = NULL;
@@ -392,10 +395,11 @@ static void workers_wake(struct controller_watch *watch)
 static void workers_applied(struct controller_watch *watch,
                             const struct state_result *result)
 {
-    const struct workers *workers =
-        container_of(watch, struct workers, task.watch);
+    struct workers *workers = container_of(watch, struct workers, task.watch);
 
-    (void)result;
+    if (result->topic_after != NULL && result->topic_after->settings.mirror) {
+        workers->mirror_problems.is_idle = false;
+    }
     if (controller_image(workers->task.controller)->index !=
         workers->seen_index) {
         workers_wake(watch);
@@ -449,6 +453,7 @@ void workers_stop(struct workers *workers, void (*done)(void *arg))
 void workers_close(struct workers *workers)
 {
     workers_stop(workers, NULL); /* it may never have started */
+    mirror_problems_fini(&workers->mirror_problems);
     map_fini(&workers->by_name);
     controller_task_close(&workers->task);
 }

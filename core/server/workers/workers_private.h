@@ -4,7 +4,7 @@
 
 #include "cluster/controller/controller_task.h"
 #include "config/settings/settings.h"
-#include "server/workers/workers.h"
+#include "server/workers/mirror_problems.h"
 
 /* The facts of one process; its pipeline may have changed since its start. */
 struct workers_process {
@@ -44,6 +44,7 @@ struct workers {
     struct list entries;
     struct map by_name;                                      /* the pipelines */
     struct workers_entry *mirrors[SETTINGS_MIRRORS_MAX + 1]; /* up to a NULL */
+    struct mirror_problems mirror_problems;
     struct list waits;   /* of workers_settle(), the oldest first */
     uint64_t seen_index; /* of the image */
     bool is_started;

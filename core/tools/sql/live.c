@@ -10,6 +10,7 @@
 #include "security/audit/audit_event.h"
 #include "base/jsonwrite.h"
 #include "base/must.h"
+#include "server/workers/mirror_view.h"
 #include "tools/sql/audit_scope.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/tokens.h"
@@ -59,6 +60,15 @@ static const struct live_table {
      OF_WORKER(state_keys) OF_WORKER(memory_bytes)
      "; update temp.pipelines set lag = null where leaderless > 0"},
     /* clang-format on */
+    {"mirrors", "{\"verb\":\"live.mirrors\"}",
+     " on conflict do update set state = iif(problem is null and "
+     "ifnull(excluded.problem, excluded.lag) is not null, excluded.state, "
+     "state), lag = ifnull(lag, excluded.lag), problem = ifnull(problem, "
+     "excluded.problem), seen_at = iif(excluded.seen_at > ifnull(seen_at, 0), "
+     "excluded.seen_at, seen_at); delete from temp.mirrors where topic is null "
+     "and mirror in (select mirror from temp.mirrors where topic is not null); "
+     "update temp.mirrors set lag = null, problem = ifnull(problem, iif(state "
+     "= 'waiting', '" MIRROR_UNREPORTED "', null)) where state != 'copying'"},
 };
 
 enum {

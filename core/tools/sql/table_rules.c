@@ -15,6 +15,7 @@ static const struct table_rule table_rules[] = {
     {"history_latest", BY_ROW, false}, /* and so the view `history` */
     {"members", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
+    {"mirrors", BY_ROW, false},
     {"offsets", BY_ROW, false},
     {"offsets_history", BY_ROW, false},
     {"partitions", BY_ROW, false},

@@ -1,7 +1,7 @@
-/* problems_pipelines.c - the failing pipelines whose workers run here. */
+/* problems_workers.c - the problems of pipelines and mirrors. */
 #include "server/health/problems.h"
 
-#include "server/workers/workers.h"
+#include "server/workers/mirror_problems.h"
 
 void problems_find_pipelines(struct problems *problems)
 {
@@ -24,6 +24,21 @@ void problems_find_pipelines(struct problems *problems)
             "remove the cause, and run `tidemark apply` if you change the "
             "script or the config; the pipeline retries automatically from "
             "its last commit");
+        problems_add(problems, &problem);
+    }
+}
+
+void problems_find_mirrors(struct problems *problems)
+{
+    const struct mirror_problem *p =
+        mirror_problems_review(problems->options->workers);
+
+    for (; p != NULL; p = p->next) {
+        struct problem problem = {.kind = PROBLEM_MIRROR,
+                                  .text = arena_str(problems->arena, p->text),
+                                  .remedy =
+                                      arena_str(problems->arena, p->remedy)};
+
         problems_add(problems, &problem);
     }
 }

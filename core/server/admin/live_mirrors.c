@@ -1,0 +1,66 @@
+/* live_mirrors.c - the verbs live.mirrors and mirror.check. */
+#include "server/admin/live.h"
+
+#include "server/workers/mirror_view.h"
+
+/* A caller who may promote sees all topics, or "all" would leave some out. */
+static bool mirrors_shows(const struct admin_call *call, struct str topic)
+{
+    if (str_is_null(topic)) {
+        return admin_allows(call, access_to_cluster(ACL_DESCRIBE));
+    }
+    return call->is_job || admin_allows(call, access_to_cluster(ACL_ALTER)) ||
+           admin_allows(call, (struct access){ACL_DESCRIBE, ACL_TOPIC, topic});
+}
+
+static bool mirrors_write_row(struct admin_call *call)
+{
+    const struct mirror_view *view = call->own;
+
+    if (view == NULL) {
+        return false;
+    }
+    call->own = view->next;
+    if (mirrors_shows(call, view->topic)) {
+        struct json row = mirror_view_begin_row(view, call->out);
+
+        admin_end_row(call, &row);
+    }
+    return true;
+}
+
+void live_mirrors(struct admin_call *call)
+{
+    call->own = mirror_view_list(call->options->workers, &call->arena);
+    admin_rows(call, mirrors_write_row, admin_done);
+}
+
+/* The caller polls, because a round may outlast a relayed verb. Any later
+ * check serves it too, so two callers do not disturb each other. */
+void live_check_mirror(struct admin_call *call)
+{
+    struct workers *workers = call->options->workers;
+    struct str name = admin_text(call, "mirror");
+    int64_t round = jsontree_number(call->request, "round");
+    int32_t term = controller_term(call->options->controller);
+    struct mirror_worker *worker = workers_find_mirror(workers, name);
+    const struct jsontree *check;
+
+    if (worker == NULL || worker->failure != NULL) {
+        ADMIN_ROW(call, JSON_OBJECT("check",
+                                    JSON_TEXT("problem", mirror_view_failure(
+                                                             workers, name,
+                                                             &call->arena))));
+        admin_done(call);
+        return;
+    }
+    if (jsontree_number(call->request, "term") != term ||
+        round > worker->status.asked_round) {
+        round = ++worker->status.asked_round;
+    }
+    check = worker->status.check.row;
+    ADMIN_ROW(call, JSON_NUMBER("round", round), JSON_NUMBER("term", term),
+              JSON_IF(check != NULL && jsontree_number(check, "check") >= round,
+                      JSON_TREE("check", check)));
+    admin_done(call);
+}

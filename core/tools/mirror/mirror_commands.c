@@ -1,0 +1,39 @@
+/* mirror_commands.c - the table of `tidemark mirror`. */
+#include "tools/mirror/mirror_commands.h"
+
+#include "tools/cli/cli_options.h"
+
+static const struct args_option mirror_status_options[] = {CLI_JSON, CLI_DATA};
+
+static const struct args_option mirror_promote_options[] = {
+    {"force", NULL, "do not ask the source; give up records not yet copied"},
+    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_DATA,
+};
+
+static const struct args_command mirror_table[] = {
+    {.name = "mirror status",
+     .operands = "[NAME]",
+     .operands_max = 1,
+     .about = "Shows how far mirrors have copied their topics.\n\n"
+              "Exits with 1 if a topic has a problem. Lag is not a problem.",
+     .example = "tidemark mirror status old",
+     OPTIONS(mirror_status_options),
+     .run = mirror_verb_status},
+    {.name = "mirror promote",
+     .operands = "NAME [TOPIC...]",
+     .operands_min = 1,
+     .operands_max = ARGS_ANY,
+     .about = "Stops copying topics, and makes them writable. This cannot be "
+              "undone.\nWithout topics, it promotes all topics of the mirror."
+              "\n\nStop the producers and consumers at the source first. The "
+              "command watches the\nsource for 5 s. It changes nothing and "
+              "exits with 1 if it finds lag, writes,\nan open transaction or "
+              "an active group.",
+     .example = "tidemark mirror promote old orders payments",
+     OPTIONS(mirror_promote_options),
+     .run = mirror_verb_promote},
+};
+
+const struct args_group mirror_commands = {mirror_table,
+                                           ARRAY_COUNT(mirror_table)};

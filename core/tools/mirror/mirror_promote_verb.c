@@ -1,0 +1,329 @@
+/* mirror_promote_verb.c - `tidemark mirror promote`.
+ *
+ * The question comes before the checks, so that a slow answer cannot make them
+ * stale. */
+#include "base/array.h"
+#include "tools/cli/print.h"
+#include "tools/client/ask.h"
+#include "tools/client/client.h"
+#include "tools/mirror/mirror_commands.h"
+
+#include <poll.h>
+
+enum { PROMOTE_QUIET_MS = 5000, PROMOTE_WAIT_MS = 60000, PROMOTE_POLL_MS = 50 };
+
+struct promote {
+    struct cli cli;
+    struct arena *arena;
+    const char *mirror;
+    bool is_forced;
+    struct map chosen;  /* views, by topic */
+    struct str *topics; /* their names */
+    size_t count;
+    struct jsontree *answer; /* the last one of mirror.check */
+    struct map before;       /* the first check's objects, by promote_key() */
+};
+
+static struct str promote_text(const struct promote *p,
+                               const struct jsontree *row, const char *name)
+{
+    return jsontree_bytes(row, name, p->arena);
+}
+
+static struct str promote_key(const struct promote *p,
+                              const struct jsontree *row)
+{
+    struct str topic = promote_text(p, row, "topic");
+    struct str group = promote_text(p, row, "group");
+
+    return str_is_null(group)
+               ? topic
+               : arena_printf(p->arena, "%s %s", topic.ptr, group.ptr);
+}
+
+/* Prints one reason, unless the topic is not chosen. */
+static void promote_refuse(struct promote *p, struct str topic,
+                           const char *word, struct str reason)
+{
+    if (map_find(&p->chosen, topic) != NULL) {
+        cli_fail(&p->cli, "nothing was promoted:");
+        print_field(stderr, arena_printf(p->arena, "  %s: %s: %s",
+                                         topic.len > 0 ? topic.ptr : p->mirror,
+                                         word, reason.ptr));
+        fputc('\n', stderr);
+    }
+}
+
+static void promote_add(struct promote *p, struct mirror_view *view)
+{
+    if (view->state == MIRROR_PROMOTED ||
+        map_put(&p->chosen, view->topic, view) != NULL) {
+        return;
+    }
+    if (p->is_forced && !view->has_copy) {
+        promote_refuse(p, view->topic, "no copy", view->problem);
+    }
+    *ARRAY_PUSH_LEAN(p->arena, p->topics, p->count) = view->topic;
+}
+
+static void promote_choose(struct promote *p)
+{
+    const struct args *args = p->cli.args;
+    struct mirror_view *first = mirror_verb_read(&p->cli);
+    struct map all = {0};
+
+    map_fini(&p->chosen);
+    p->count = 0;
+    for (struct mirror_view *at = first; at != NULL; at = at->next) {
+        (void)map_put(&all, at->topic, at);
+        if (args->operand_count == 1 && p->is_forced && !at->has_copy &&
+            at->topic.len > 0) {
+            printf("%s: skipped, because it has no copy\n", at->topic.ptr);
+        } else if (args->operand_count == 1) {
+            promote_add(p, at);
+        }
+    }
+    for (size_t i = 1; i < args->operand_count && cli_is_ok(&p->cli); i++) {
+        struct mirror_view *view = map_find(&all, str_of(args->operands[i]));
+
+        if (view != NULL) {
+            promote_add(p, view);
+        } else {
+            cli_fail(&p->cli,
+                     "mirror \"%s\" has no topic \"%s\"; `tidemark mirror "
+                     "status` lists its topics",
+                     p->mirror, args->operands[i]);
+        }
+    }
+    map_fini(&all);
+}
+
+static void promote_take(void *arg, const struct jsontree *row, struct str line)
+{
+    struct promote *p = arg;
+
+    (void)row;
+    cli_check(&p->cli, jsontree_parse(line, p->arena, &p->answer, &p->cli.why));
+}
+
+/* Returns the check of a round that begins after this call, or fails the
+ * command. It retries while the controller changes. */
+static const struct jsontree *promote_ask(struct promote *p)
+{
+    int64_t deadline_ms = client_now_ms() + PROMOTE_WAIT_MS;
+    const struct jsontree *check = p->answer =
+        ARENA_NEW(p->arena, struct jsontree);
+
+    while (cli_is_ok(&p->cli) && check->kind == JSONTREE_NULL) {
+        struct str request = JSON_PRINT(
+            p->arena, JSON_WORD("verb", "mirror.check"),
+            JSON_WORD("mirror", p->mirror),
+            JSON_NUMBER("round", jsontree_number(p->answer, "round")),
+            JSON_NUMBER("term", jsontree_number(p->answer, "term")));
+        enum err err = ask(p->cli.place, request, promote_take, p, &p->cli.why);
+        struct str problem;
+
+        check = jsontree_member(p->answer, "check");
+        problem = promote_text(p, check, "problem");
+        if (problem.len > 0 || client_now_ms() > deadline_ms) {
+            cli_fail(&p->cli,
+                     "nothing was promoted, because the mirror is waiting: "
+                     "%s\nIf the source is gone for good, use --force.",
+                     problem.len > 0 ? problem.ptr
+                     : err           ? p->cli.why.text
+                                     : "no round has ended within 60 s");
+        } else if (err != ERR_INVALID) {
+            cli_check(&p->cli, err);
+        }
+        (void)poll(NULL, 0, PROMOTE_POLL_MS);
+    }
+    return check;
+}
+
+static void promote_judge_topic(struct promote *p, const struct jsontree *row)
+{
+    const struct jsontree *before = map_find(&p->before, promote_key(p, row));
+    struct str topic = promote_text(p, row, "topic");
+    struct str problem = promote_text(p, row, "problem");
+    long long lag = jsontree_number(row, "lag");
+    long long partition = jsontree_number(row, "open_transaction");
+
+    if (problem.len > 0) {
+        promote_refuse(p, topic, "waiting", problem);
+        return;
+    }
+    if (lag != 0) {
+        promote_refuse(
+            p, topic, "lag",
+            arena_printf(
+                p->arena,
+                "the copy is behind by %lld; wait until it has caught up",
+                lag));
+    }
+    if (before == NULL ||
+        jsontree_number(before, "ends") != jsontree_number(row, "ends")) {
+        promote_refuse(
+            p, topic, "writes",
+            STR_LIT("the source still gets records; stop its producers"));
+    }
+    if (partition >= 0) {
+        promote_refuse(
+            p, topic, "transaction",
+            arena_printf(p->arena,
+                         "partition %lld has an open transaction at the "
+                         "source; end it, or wait for its timeout",
+                         partition));
+    }
+}
+
+static void promote_judge_group(struct promote *p, const struct jsontree *row)
+{
+    const struct jsontree *before = map_find(&p->before, promote_key(p, row));
+    struct str member = promote_text(p, row, "member");
+    const char *reason;
+
+    if (!str_is_null(member)) {
+        reason =
+            arena_printf(p->arena, "has a member at the source (%s); stop it",
+                         member.ptr)
+                .ptr;
+    } else if (jsontree_member(row, "is_pending")->whole) {
+        reason = "has pending offsets at the source; wait for their commit";
+    } else if (before == NULL || !str_eq(promote_text(p, before, "offsets"),
+                                         promote_text(p, row, "offsets"))) {
+        reason = "still commits at the source; stop its consumers";
+    } else if (!jsontree_member(row, "is_copied")->whole) {
+        reason = "has offsets that are not copied yet; try again";
+    } else {
+        return;
+    }
+    promote_refuse(p, promote_text(p, row, "topic"), "group",
+                   arena_printf(p->arena, "\"%s\" %s",
+                                promote_text(p, row, "group").ptr, reason));
+}
+
+/* Notes the topics and groups of a check by their keys. */
+static void promote_index(struct promote *p, const struct jsontree *check,
+                          struct map *index)
+{
+    for (const struct jsontree *list = check->first; list != NULL;
+         list = list->next) {
+        for (struct jsontree *at = list->first; at != NULL; at = at->next) {
+            (void)map_put(index, promote_key(p, at), at);
+        }
+    }
+}
+
+/* Fails the command with all reasons. Returns the first of the groups. */
+static const struct jsontree *promote_check(struct promote *p)
+{
+    const struct jsontree *check;
+    const struct jsontree *groups;
+    struct map after = {0};
+
+    fputs("Watching the source for 5 s ...\n", stderr);
+    promote_index(p, promote_ask(p), &p->before);
+    (void)poll(NULL, 0, cli_is_ok(&p->cli) ? PROMOTE_QUIET_MS : 0);
+    check = promote_ask(p);
+    promote_index(p, check, &after);
+    promote_choose(p); /* the states have changed meanwhile */
+    for (size_t i = 0; i < p->count; i++) {
+        const struct mirror_view *view = map_find(&p->chosen, p->topics[i]);
+        const struct jsontree *row = map_find(&after, view->topic);
+
+        if (view->state != MIRROR_COPYING) {
+            promote_refuse(p, view->topic, mirror_view_state_name(view),
+                           view->problem);
+        } else if (row == NULL) {
+            promote_refuse(p, view->topic, "waiting",
+                           STR_LIT("it is new; try again"));
+        } else {
+            promote_judge_topic(p, row);
+        }
+    }
+    map_fini(&after);
+    groups = jsontree_member(check, "groups")->first;
+    for (const struct jsontree *at = groups; at != NULL; at = at->next) {
+        promote_judge_group(p, at);
+    }
+    return groups;
+}
+
+static bool promote_agree(struct promote *p)
+{
+    for (size_t i = 0; i < p->count && p->is_forced; i++) {
+        const struct mirror_view *view = map_find(&p->chosen, p->topics[i]);
+        char time[PRINT_TIME_BYTES];
+
+        if (view->lag < 0) {
+            printf("%s: the lag is unknown\n", view->topic.ptr);
+        } else {
+            printf("%s: the last known lag is %lld, at %s\n", view->topic.ptr,
+                   (long long)view->lag, print_time(view->seen_at_ms, time));
+        }
+    }
+    if (p->is_forced) {
+        puts("Records that are not copied yet will be missing, and open "
+             "transactions are aborted.");
+    }
+    return cli_agree(
+        &p->cli, "nothing was promoted",
+        arena_printf(p->arena,
+                     "stop copying %zu topic%s of mirror \"%s\" for good?",
+                     p->count, p->count == 1 ? "" : "s", p->mirror)
+            .ptr);
+}
+
+static void promote_store(struct promote *p, const struct jsontree *groups)
+{
+    struct print_table table = {
+        p->arena, {"GROUP", "TOPIC", "OFFSETS"}, .columns = 3};
+    struct json_member request = JSON_GROUP(
+        JSON_WORD("verb", "mirror.promote"), JSON_WORD("mirror", p->mirror),
+        JSON_TEXTS("topics", p->topics, p->count),
+        JSON_BOOL("force", p->is_forced));
+
+    if (!cli_check(&p->cli, ask_change(p->cli.place, request, NULL, NULL,
+                                       &p->cli.why))) {
+        return;
+    }
+    for (const struct jsontree *at = groups; at != NULL; at = at->next) {
+        struct str cells[] = {
+            promote_text(p, at, "group"), promote_text(p, at, "topic"),
+            str_of(jsontree_member(at, "kept_own")->whole ? "kept its own"
+                                                          : "copied")};
+
+        if (map_find(&p->chosen, cells[1]) != NULL) {
+            print_table_add(&table, cells);
+        }
+    }
+    if (table.first != NULL) {
+        print_table_out(&table, stdout);
+    }
+    printf("Promoted %zu topic%s. Revoke the right to write at the source, and "
+           "start the clients\nwith this cluster's address. When all topics "
+           "have moved, remove \"%s\" from `mirrors`.\n",
+           p->count, p->count == 1 ? "" : "s", p->mirror);
+}
+
+int mirror_verb_promote(const struct args *args)
+{
+    struct promote p = {.cli.args = args,
+                        .arena = args->arena,
+                        .mirror = args->operands[0],
+                        .is_forced = args_has(args, "force")};
+    const struct jsontree *groups = NULL;
+
+    promote_choose(&p);
+    if (cli_is_ok(&p.cli) && p.count > 0 && promote_agree(&p) && !p.is_forced) {
+        groups = promote_check(&p);
+    }
+    if (cli_is_ok(&p.cli) && p.count > 0) {
+        promote_store(&p, groups);
+    } else if (cli_is_ok(&p.cli)) {
+        puts("Nothing to do: the copies are promoted already.");
+    }
+    map_fini(&p.chosen);
+    map_fini(&p.before);
+    return cli_end(&p.cli);
+}
