@@ -6,10 +6,13 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "cluster/replica/copy.h"
+#include "cluster/replica/gate.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/wall.h"
 #include "lib/fault.h"
 #include "metadata/model/topic_core.h"
+#include "storage/log/compact_batch_core.h"
+#include "wire/marker.h"
 
 static const unsigned loop_counts[] = {1, 4};
 
@@ -806,6 +809,225 @@ static void a_batch_too_large_for_a_link_is_refused(void **state)
     partition_fini(&p);
 }
 
+/* ---- mirrors ---- */
+
+static enum mirror_state mirror;
+
+static void do_set_mirror(struct errand *errand)
+{
+    static const int32_t self = 0;
+    struct replica *replica = ((struct partition *)errand->arg)->replica;
+    struct topic topic = {.partitions_count = 4,
+                          .partitions = assigned,
+                          .settings.mirror = mirror};
+
+    assigned[3] = (struct topic_partition){.leader_epoch = 5,
+                                           .replicas_count = 1,
+                                           .isr_count = 1,
+                                           .replicas = &self,
+                                           .isr = &self};
+    replica_assign(replica, &topic);
+    gate_load(replica, 5, NULL, 0);
+    errand_end(errand);
+}
+
+static void set_mirror(struct partition *p, enum mirror_state state)
+{
+    mirror = state;
+    loops_world_do(&p->world, p->owner, do_set_mirror, p);
+}
+
+/* The batches of a source. */
+struct source {
+    struct one_append a;
+    struct writer writer;
+    int64_t end;
+};
+
+static void source_init(struct source *s, int64_t offset)
+{
+    *s = (struct source){.end = offset};
+    writer_init(&s->writer, &s->a.arena, 256);
+}
+
+/* The leader epoch is higher than ours. */
+static void source_add(struct source *s, uint8_t *batch, int16_t attributes)
+{
+    batch[BATCH_ATTRIBUTES_AT + 1] |= (uint8_t)attributes;
+    batch_seal(batch);
+    batch_set_base_offset(batch, s->end);
+    batch_set_leader_epoch(batch, 99);
+    writer_raw(&s->writer, batch, batch_bytes(batch));
+    s->end += (int64_t)bytes_get_i32(batch + BATCH_LAST_OFFSET_DELTA_AT) + 1;
+}
+
+/* Two records of producer 7, always with the same sequence. */
+static void source_add_data(struct source *s, int16_t attributes)
+{
+    source_add(s,
+               (uint8_t *)(uintptr_t)loops_world_batch(&s->a.arena, 2, 9).ptr,
+               attributes);
+}
+
+static void source_add_empty(struct source *s, int32_t count,
+                             int64_t producer_id, int16_t attributes)
+{
+    uint8_t batch[BATCH_HEADER_BYTES];
+
+    compact_header(&(struct batch_header){.last_offset_delta = count - 1,
+                                          .producer_id = producer_id},
+                   batch);
+    source_add(s, batch, attributes);
+}
+
+static void source_start(struct source *s, struct partition *p)
+{
+    struct str all = writer_output(&s->writer);
+
+    s->a.partition = p;
+    s->a.append =
+        (struct replica_append){.replica = p->replica,
+                                .batch = (uint8_t *)(uintptr_t)all.ptr,
+                                .bytes = (uint32_t)all.len,
+                                .acks = -1,
+                                .timeout_ms = p->timeout_ms,
+                                .is_mirrored = true,
+                                .done = append_done};
+    errand_start(&p->world, 0, &s->a.errand, append_run, &s->a);
+}
+
+static enum err source_send(struct source *s, struct partition *p)
+{
+    source_start(s, p);
+    append_end(&s->a);
+    return s->a.append.err;
+}
+
+static enum err copy_at(struct partition *p, int64_t offset)
+{
+    struct source s;
+
+    source_init(&s, offset);
+    source_add_data(&s, BATCH_TRANSACTIONAL);
+    return source_send(&s, p);
+}
+
+static void a_mirror_and_clients_never_write_at_the_same_time(void **state)
+{
+    struct partition p;
+
+    partition_open(&p, 4, true);
+    assert_int_equal(copy_at(&p, 0), ERR_POLICY_VIOLATION);
+    set_mirror(&p, MIRROR_COPYING);
+    assert_int_equal(append_with(&p, 1), ERR_POLICY_VIOLATION);
+    assert_int_equal(copy_at(&p, 1), ERR_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(copy_at(&p, 0), ERR_NONE);
+    assert_int_equal(copy_at(&p, 0), ERR_OFFSET_OUT_OF_RANGE);
+    set_mirror(&p, MIRROR_STOPPED);
+    assert_int_equal(copy_at(&p, 2), ERR_POLICY_VIOLATION);
+    assert_int_equal(append_with(&p, 1), ERR_POLICY_VIOLATION);
+    assert_int_equal(replica_last_stable_offset(p.replica), 0);
+    set_mirror(&p, MIRROR_PROMOTED);
+    assert_int_equal(copy_at(&p, 3), ERR_POLICY_VIOLATION);
+    assert_int_equal(append_with(&p, -1), ERR_NONE);
+    assert_int_equal(replica_last_stable_offset(p.replica), 5); /* one ABORT */
+    assign(&p, 1, 6, 2);
+    assert_int_equal(copy_at(&p, 5), ERR_NOT_LEADER_OR_FOLLOWER);
+    partition_close(&p);
+    partition_fini(&p);
+}
+
+static void source_add_every_kind(struct source *s)
+{
+    uint8_t marker[MARKER_BYTES];
+
+    marker_write(marker, 7, 3, &(struct control_marker){CONTROL_ABORT, -1, 1});
+    for (int i = 0; i < 600; i++) {
+        source_add_empty(s, i % 200 < 2 ? INT32_MAX : 1, -1, 0);
+        source_add_data(s, BATCH_LOG_APPEND_TIME);
+        source_add_data(s, BATCH_TRANSACTIONAL);
+        source_add(s, marker, 0);
+        source_add(s, marker, BATCH_DELETE_HORIZON);
+        source_add_empty(s, 3, 8, BATCH_TRANSACTIONAL);
+        source_add_empty(s, 1, 8, BATCH_TRANSACTIONAL | BATCH_CONTROL);
+    }
+}
+
+static void two_workers_store_every_kind_of_batch_once(void **state)
+{
+    for (size_t c = 0; c < ARRAY_COUNT(loop_counts); c++) {
+        struct partition p;
+        struct source s[2];
+        size_t bytes;
+
+        partition_open(&p, loop_counts[c], c == 0);
+        set_mirror(&p, MIRROR_COPYING);
+        for (int i = 0; i < 2; i++) {
+            source_init(&s[i], 0);
+            source_add_every_kind(&s[i]);
+        }
+        bytes = writer_total(&s[0].writer);
+        source_start(&s[0], &p);
+        assert_int_equal(source_send(&s[1], &p), ERR_OFFSET_OUT_OF_RANGE);
+        append_end(&s[0].a);
+        assert_int_equal(s[0].a.append.copied_end, s[0].end);
+        assert_int_equal(s[0].a.high_watermark, s[0].end);
+        partition_close(&p);
+        loops_world_do(&p.world, p.owner, partition_do_open, &p);
+        assert_int_equal(p.report.damaged_count, 0);
+        assert_int_equal(replica_last_stable_offset(p.replica), s[0].end);
+        assert_int_equal(replica_bytes(p.replica), bytes);
+        assert_int_equal(log_epoch_of(p.replica->log, s[0].end - 1), 5);
+        partition_close(&p);
+        partition_fini(&p);
+    }
+}
+
+static void wrong_batches_of_a_mirror_are_refused(void **state)
+{
+    struct partition p;
+    struct source s;
+
+    partition_open(&p, 1, true);
+    partition_close(&p);
+    p.segment_bytes = BATCH_HEADER_BYTES;
+    loops_world_do(&p.world, p.owner, partition_do_open, &p);
+    set_mirror(&p, MIRROR_COPYING);
+    assert_int_equal(copy_at(&p, 0), ERR_RECORD_LIST_TOO_LARGE);
+    for (int i = 0; i < BATCH_HEADER_BYTES; i++) {
+        if (i < BATCH_LEADER_EPOCH_AT || i >= BATCH_MAGIC_AT) {
+            source_init(&s, 0);
+            source_add_empty(&s, 1, -1, 0);
+            ((uint8_t *)(uintptr_t)writer_output(&s.writer).ptr)[i] ^= 1;
+            assert_int_equal(source_send(&s, &p),
+                             i < 8 ? ERR_OFFSET_OUT_OF_RANGE : ERR_CORRUPT);
+        }
+    }
+    assert_int_equal(log_end_offset(p.replica->log), 0);
+    partition_close(&p);
+    partition_fini(&p);
+}
+
+static void a_removal_answers_a_mirror_between_two_slices(void **state)
+{
+    struct partition p;
+    struct source s;
+
+    partition_open(&p, 1, true);
+    set_mirror(&p, MIRROR_COPYING);
+    source_init(&s, 0);
+    for (int i = 0; i < 100000; i++) {
+        source_add_empty(&s, 1, -1, 0);
+    }
+    source_start(&s, &p);
+    p.removing = true;
+    partition_close(&p);
+    append_end(&s.a);
+    assert_true(s.a.append.err == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
+                s.a.high_watermark == s.end);
+    partition_fini(&p);
+}
+
 static int quiet(void **state)
 {
     trace_level_set(TRACE_ERROR);
@@ -820,6 +1042,10 @@ int main(void)
         cmocka_unit_test(waiting_appends_fail_when_the_role_or_the_isr_goes),
         cmocka_unit_test(a_guest_ends_with_its_leader_epoch),
         cmocka_unit_test(a_batch_too_large_for_a_link_is_refused),
+        cmocka_unit_test(a_mirror_and_clients_never_write_at_the_same_time),
+        cmocka_unit_test(two_workers_store_every_kind_of_batch_once),
+        cmocka_unit_test(wrong_batches_of_a_mirror_are_refused),
+        cmocka_unit_test(a_removal_answers_a_mirror_between_two_slices),
         cmocka_unit_test(async_answers_when_it_is_written),
         cmocka_unit_test(a_batch_that_comes_again_has_its_old_offset),
         cmocka_unit_test(what_clients_send_and_fetch_is_counted),
