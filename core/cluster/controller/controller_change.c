@@ -172,6 +172,10 @@ static enum err controller_change_prepare(struct controller_change *change)
     if (err == ERR_NONE && change->prepare != NULL) {
         err = change->prepare(change, meta_state(meta), &change->why);
     }
+    if (err == ERR_NONE) {
+        err = state_guard_mirrors(meta_state(meta), &change->command,
+                                  &change->why);
+    }
     if (err == ERR_NONE && !change->check_only) {
         err =
             controller_change_encode(change, meta_state(meta)->schema_version);

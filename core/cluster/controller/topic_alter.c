@@ -7,6 +7,7 @@
 
 #include "base/must.h"
 #include "cluster/controller/plugin_attach_core.h"
+#include "metadata/model/mirror_core.h"
 
 static struct topic_alter *topic_alter_of(struct controller_change *change)
 {
@@ -154,6 +155,21 @@ static void topic_alter_put(struct command_alter_topic *command,
         (struct command_alter_topic_config){.name = name, .value = value};
 }
 
+/* Only a worker changes TOPIC_MIRROR. A tool may send back its value. */
+static enum err topic_alter_mirror(const struct topic *topic,
+                                   const struct topic_alter_config *in,
+                                   struct command_alter_topic *command,
+                                   struct why *why)
+{
+    if (mirror_of_source(command->source).len > 0) {
+        topic_alter_put(command, in->name, in->value);
+    } else if (in->operation != TOPIC_ALTER_SET ||
+               !str_eq(in->value, topic_find_override(topic, in->name))) {
+        return topic_config_set(NULL, in->name, in->value, why); /* refuses */
+    }
+    return ERR_NONE;
+}
+
 /* The configs that the spec names, and those that it resets because it replaces
  * all. */
 static enum err topic_alter_configs(const struct topic_alter *alter,
@@ -192,17 +208,20 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
         value = topic_show_plugins(topic, in->name, arena);
         if (!str_is_null(value)) {
             err = topic_alter_plugins(topic, in, value, why);
-            continue;
+        } else if (str_eq(in->name, STR_LIT(TOPIC_MIRROR))) {
+            err = topic_alter_mirror(topic, in, command, why);
+        } else {
+            err = topic_alter_value(topic, in, &how, &value, why);
+            topic_alter_put(command, in->name, value);
         }
-        err = topic_alter_value(topic, in, &how, &value, why);
-        topic_alter_put(command, in->name, value);
     }
     named = command->configs_count;
     for (int32_t i = 0; spec->replaces && i < topic->overrides_count; i++) {
         struct command_alter_topic so_far = {.configs = command->configs,
                                              .configs_count = named};
 
-        if (topic_alter_find(&so_far, topic->overrides[i].name) == NULL) {
+        if (topic_alter_find(&so_far, topic->overrides[i].name) == NULL &&
+            !str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR))) {
             topic_alter_put(command, topic->overrides[i].name, STR_NULL);
         }
     }
@@ -234,7 +253,7 @@ static enum err topic_alter_settle(const struct state *state,
     for (int32_t i = 0; i < command->configs_count; i++) {
         const struct command_alter_topic_config *c = &command->configs[i];
 
-        if (!str_is_null(c->value)) {
+        if (!str_is_null(c->value) && !str_eq(c->name, STR_LIT(TOPIC_MIRROR))) {
             must(topic_config_set(&settings, c->name, c->value, NULL) ==
                  ERR_NONE);
         }
@@ -274,6 +293,7 @@ static enum err topic_alter_prepare(struct controller_change *change,
         return topic_check_writable(topic, why);
     }
     change->command.type = COMMAND_ALTER_TOPIC;
+    command->source = str_of(spec->source);
     err =
         topic_alter_configs(alter, state, topic, command, &change->arena, why);
     if (err == ERR_NONE) {
@@ -285,7 +305,6 @@ static enum err topic_alter_prepare(struct controller_change *change,
     }
     change->check_only = change->check_only || !changes;
     command->topic_id = topic->id;
-    command->source = str_of(spec->source);
     command->at_ms = alter->at_ms;
     AUTHOR_COPY(&command->by, &spec->by);
     return ERR_NONE;

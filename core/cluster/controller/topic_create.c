@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/must.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "metadata/model/defaults_core.h"
 
@@ -216,7 +217,11 @@ static enum err topic_create_configs(struct topic_create *create,
     for (int32_t i = 0; i < spec->configs_count; i++) {
         const struct topic_override *config = &spec->configs[i];
         struct str value = config->value;
-        enum err err = topic_config_admit(&how, config->name, &value, why);
+        enum err err =
+            str_eq(config->name, STR_LIT(TOPIC_MIRROR)) &&
+                    mirror_of_source(str_of(spec->source)).len > 0
+                ? ERR_NONE
+                : topic_config_admit(&how, config->name, &value, why);
 
         if (err != ERR_NONE) {
             return err;
@@ -234,7 +239,8 @@ static enum err topic_create_settle(struct topic_create *create,
 {
     create->settings = state->topics.defaults;
     for (int32_t i = 0; i < command->configs_count; i++) {
-        must(topic_config_set(&create->settings, command->configs[i].name,
+        must(str_eq(command->configs[i].name, STR_LIT(TOPIC_MIRROR)) ||
+             topic_config_set(&create->settings, command->configs[i].name,
                               command->configs[i].value, NULL) == ERR_NONE);
     }
     topic_settings_settle(&create->settings,

@@ -1,6 +1,8 @@
 /* mirror_core.c - see mirror_core.h. */
 #include "metadata/model/mirror_core.h"
 
+#include "metadata/model/topic_core.h"
+
 const char *mirror_state_name(enum mirror_state state)
 {
     static const char *const names[] = {[MIRROR_NONE] = "",
@@ -31,6 +33,33 @@ static struct str mirror_take_word(struct str *text)
 
     *text = str_sub(text->ptr + taken, text->len - taken);
     return word;
+}
+
+struct str mirror_of_source(struct str source)
+{
+    if (!attachment_matches(STR_LIT(MIRROR_BY_WORKER "*"), source)) {
+        return STR_NULL;
+    }
+    (void)mirror_take_word(&source);
+    return source;
+}
+
+bool mirror_copies_config(struct str name)
+{
+    struct str patterns = STR_LIT(
+        "min.cleanable.dirty.ratio segment.bytes segment.ms max.message.bytes "
+        "message.timestamp.* compression.*");
+    bool copies = topic_config_deletes_records(name);
+
+    while (!copies && patterns.len > 0) {
+        copies = attachment_matches(mirror_take_word(&patterns), name);
+    }
+    return copies && topic_config_find(name) != NULL;
+}
+
+bool mirror_is_adopting(const struct mirror_config *config)
+{
+    return str_eq(config->reason, STR_LIT(MIRROR_ADOPTING));
 }
 
 struct mirror_config mirror_config_parse(struct str text)

@@ -4,6 +4,7 @@
 #define MODEL_MIRROR_CORE_H
 
 #include "base/arena.h"
+#include "base/err.h"
 #include "base/uuid.h"
 
 #define TOPIC_MIRROR "tidemark.mirror"
@@ -18,6 +19,14 @@
 #define MIRROR_PRODUCER_BITS (INT64_C(3) << 40)
 
 enum { MIRROR_OFFSET_EPOCH = -2 }; /* the leader epoch of a copied offset */
+
+/* The `source` of commands, as config_history shows it. */
+#define MIRROR_BY_WORKER  "mirror " /* the mirror's name follows */
+#define MIRROR_BY_PROMOTE "promote"
+#define MIRROR_BY_FORCE   "promote --force"
+
+/* The reason of the short stop with which an adoption begins. */
+#define MIRROR_ADOPTING "the mirror is adopting the empty topic"
 
 enum mirror_state {
     MIRROR_NONE, /* no mirror has copied the topic */
@@ -39,6 +48,15 @@ struct topic;
 
 /* Borrows from the topic. */
 struct mirror_config topic_mirror(const struct topic *topic);
+/* Refuses to write to a copy, with ERR_POLICY_VIOLATION. topic: may be NULL. */
+MUST_USE enum err topic_check_mirror(const struct topic *topic,
+                                     struct why *why);
+
+/* The mirror whose worker has sent a command with this source, or null. */
+struct str mirror_of_source(struct str source);
+/* Whether this topic config follows the source. */
+bool mirror_copies_config(struct str name);
+bool mirror_is_adopting(const struct mirror_config *config);
 
 /* "copying" */
 const char *mirror_state_name(enum mirror_state state);

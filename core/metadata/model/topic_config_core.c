@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "wire/throttle_config_core.h"
 
@@ -282,6 +283,12 @@ static enum err topic_config_unknown(struct str name, struct why *why)
     const char *nearest = NULL;
     unsigned best = 4;
 
+    if (str_eq(name, STR_LIT(TOPIC_MIRROR))) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       TOPIC_MIRROR
+                       " cannot be changed: use `mirrors` in "
+                       "config.lua, and `tidemark mirror promote`");
+    }
     for (size_t i = 0; i < ARRAY_COUNT(configs); i++) {
         unsigned distance = str_distance(name, str_of(configs[i].name), best);
 

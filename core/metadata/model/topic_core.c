@@ -248,12 +248,22 @@ struct mirror_config topic_mirror(const struct topic *topic)
         topic_find_override(topic, STR_LIT(TOPIC_MIRROR)));
 }
 
+enum err topic_check_mirror(const struct topic *topic, struct why *why)
+{
+    return topic == NULL || !mirror_is_read_only(topic->settings.mirror)
+               ? ERR_NONE
+               : why_set(why, ERR_POLICY_VIOLATION,
+                         "it is a mirror's copy, which is read-only: use the "
+                         "source, or first run `tidemark mirror promote %.*s`",
+                         STR_ARG(topic_mirror(topic).name));
+}
+
 enum err topic_check_writable(const struct topic *topic, struct why *why)
 {
     return topic_is_view(topic) ? why_set(why, ERR_POLICY_VIOLATION,
                                           "it is a view, which is read-only: "
                                           "use its source topic instead")
-                                : ERR_NONE;
+                                : topic_check_mirror(topic, why);
 }
 
 struct str topic_find_override(const struct topic *topic, struct str name)

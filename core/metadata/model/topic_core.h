@@ -243,7 +243,7 @@ struct topic *topic_ref(struct topic *topic);
 /* topic: NULL is accepted. */
 void topic_unref(struct topic *topic);
 
-/* Refuses a change of the records, partitions or configs of a view.
+/* Refuses a change of the records or partitions of a view or a mirror's copy.
  * Errors: ERR_POLICY_VIOLATION. why: may be NULL; it does not name the source,
  *         which the caller may have no right to see. */
 MUST_USE enum err topic_check_writable(const struct topic *topic,

@@ -466,6 +466,9 @@ enum err state_apply(struct state *state, const struct state_entry *entry,
     result->type = decoded.type;
     result->err = state_guard_pipelines(state, &decoded, &result->why);
     if (result->err == ERR_NONE) {
+        result->err = state_guard_mirrors(state, &decoded, &result->why);
+    }
+    if (result->err == ERR_NONE) {
         result->err = state_dispatch(&step, &decoded);
     }
     state_note_change(result, result->lanes_before, result->lanes_after);

@@ -154,6 +154,15 @@ static inline struct lineup *state_assignors(const struct state *state)
     return topics_find_lineup(&state->topics, STR_LIT(""));
 }
 
+/* Refuses a command that would write to a mirror's copy, and a mirror's command
+ * that comes too late. Errors: ERR_POLICY_VIOLATION, ERR_UNSUPPORTED_VERSION.
+ */
+MUST_USE enum err state_guard_mirrors(const struct state *state,
+                                      const struct command *c, struct why *why);
+/* The same for plugins of the topic with this name, which need not exist. */
+MUST_USE enum err state_allows_plugins(const struct state *state,
+                                       struct str name, bool has_dead_letters,
+                                       struct why *why);
 /* Whether the feature level allows pipelines.
  * Errors: ERR_UNSUPPORTED_VERSION. */
 MUST_USE enum err state_allows_pipelines(const struct state *state,

@@ -48,9 +48,8 @@ enum err state_check_pipeline(const struct state *state, struct str name,
     return err;
 }
 
-/* The topic that the command changes; null if no pipeline can object. */
-static struct str guard_name(const struct topics *topics,
-                             const struct command *c)
+struct str state_changed_topic(const struct topics *topics,
+                               const struct command *c)
 {
     const struct topic *topic = NULL;
 
@@ -106,7 +105,7 @@ enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why)
 {
     struct pipeline_graph graph = pipeline_graph_of(&state->topics);
-    struct str name = guard_name(&state->topics, c);
+    struct str name = state_changed_topic(&state->topics, c);
     struct pipeline_topic topic;
 
     if (graph.count == 0 || str_is_null(name)) {

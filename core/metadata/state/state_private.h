@@ -161,6 +161,9 @@ enum err state_set_view(struct state_step *step,
 void state_grow_views(struct state_step *step, const struct topic *source);
 
 /* state_pipelines_core.c */
+/* The topic that the command changes; null if no guard can object. */
+struct str state_changed_topic(const struct topics *topics,
+                               const struct command *c);
 /* Refuses a command about a topic that would break a pipeline. */
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why);

@@ -202,6 +202,7 @@ extern const struct admin_verb admin_cluster_verbs[];
 extern const struct admin_verb admin_verify_verbs[];
 extern const struct admin_verb admin_connect_verbs[];
 extern const struct admin_verb admin_copy_verbs[];
+extern const struct admin_verb admin_mirror_change_verbs[];
 extern const struct admin_verb admin_transaction_verbs[];
 
 /* A member of the request; NULL: it is not there, or null. */

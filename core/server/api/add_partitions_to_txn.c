@@ -75,14 +75,14 @@ static enum err add_partitions_look_up(struct add_partitions *add)
         for (int32_t j = 0; j < in->partitions_count; j++, at++) {
             int32_t index = in->partitions[j];
 
-            if (topic != NULL && index >= 0 &&
-                index < topic->partitions_count) {
+            if (topic != NULL && !topic_check_writable(topic, NULL) &&
+                index >= 0 && index < topic->partitions_count) {
                 partitions[at] = (struct txn_partition){topic->id, index};
                 continue;
             }
             add->errs[at] =
                 denied != ERR_NONE ? denied : ERR_UNKNOWN_TOPIC_OR_PARTITION;
-            if (topic != NULL && topic_is_view(topic)) {
+            if (topic != NULL && topic_check_writable(topic, NULL)) {
                 add->errs[at] = ERR_POLICY_VIOLATION;
             }
             err = ERR_OPERATION_NOT_ATTEMPTED;

@@ -223,7 +223,7 @@ static void alter_resources_one(struct alter_resources *all,
                                        "config.lua: defaults.config"));
         return;
     }
-    item->spec.source = "client";
+    item->spec.source = api_source(r);
     item->spec.is_by_key = alter_resources_is_by_key(r, item->spec.topic);
     item->spec.by = api_author(r);
     topic_alter_start(alter_resources_add(all, item),

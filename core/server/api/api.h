@@ -191,6 +191,8 @@ MUST_USE bool api_reach(struct api_request *r, const struct broker *broker,
 const struct api_listener *api_listener(const struct api_request *r);
 /* Who asks, for the changes that it makes. Borrowed as long as the request. */
 struct author api_author(const struct api_request *r);
+/* The source of its changes to topics: "client", or a mirror. */
+const char *api_source(const struct api_request *r);
 /* The schemas for the topic or view with this name. Borrowed as long as the
  * arena. */
 struct decoder api_decoder(const struct image *image, struct str name,

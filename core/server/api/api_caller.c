@@ -1,6 +1,7 @@
 /* api_caller.c - the caller of a request, as the history and plugins see it. */
 #include "server/api/api.h"
 
+#include "metadata/model/mirror_core.h"
 #include "server/api/authorize.h"
 #include "server/api/session.h"
 
@@ -9,6 +10,16 @@ struct author api_author(const struct api_request *r)
     return (struct author){.principal = api_principal(r)->name,
                            .client_id = r->client_id,
                            .address = str_of(conn_peer(r->request->conn))};
+}
+
+const char *api_source(const struct api_request *r)
+{
+    struct str name = principal_mirror(api_principal(r));
+
+    return str_is_null(name)
+               ? "client"
+               : arena_printf(r->arena, MIRROR_BY_WORKER "%.*s", STR_ARG(name))
+                     .ptr;
 }
 
 /* A request's reference to the registry. */

@@ -1,6 +1,7 @@
 /* configs.c - builds the entries of DescribeConfigs. */
 #include "server/api/configs.h"
 
+#include "metadata/model/mirror_core.h"
 #include "server/api/authorize.h"
 #include "metadata/model/defaults_core.h"
 #include <stdio.h>
@@ -386,7 +387,10 @@ int32_t configs_show_topic(const struct api *api,
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         struct str name = topic->overrides[i].name;
 
-        if (topic_config_find(name) == NULL && configs_wants(ask, name)) {
+        if (str_eq(name, STR_LIT(TOPIC_MIRROR)) && configs_wants(ask, name)) {
+            configs_show_extra(&topic->overrides[i], &(*out)[count++]);
+        } else if (topic_config_find(name) == NULL &&
+                   configs_wants(ask, name)) {
             struct describe_configs_response_resource *config =
                 &(*out)[count++];
 

@@ -89,7 +89,7 @@ static void create_partitions_start(struct create_partitions *c, int32_t at)
                                  .partitions = in->count,
                                  .assignments = assignments,
                                  .assignments_count = in->assignments_count,
-                                 .source = "client",
+                                 .source = api_source(c->r),
                                  .by = api_author(c->r)};
     item->grow.spec = &item->spec;
     item->grow.partitions_max = options->topic_defaults.partitions_max;

@@ -167,7 +167,7 @@ static void create_topics_fill(struct create_topics *c,
                                    .assignments_count = in->assignments_count,
                                    .configs = configs,
                                    .configs_count = in->configs_count,
-                                   .source = "client",
+                                   .source = api_source(c->r),
                                    .by = api_author(c->r)};
 }
 

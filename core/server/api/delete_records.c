@@ -144,9 +144,8 @@ static void delete_records_start(struct delete_records_item *item,
                        : lookup_partition(d->r, &named,
                                           item->out->partition_index, &found);
 
-    if (err == ERR_NONE) {
-        err = delete_records_check(item, &found);
-    }
+    err = err ? err : topic_check_writable(found.topic, NULL);
+    err = err ? err : delete_records_check(item, &found);
     if (err != ERR_NONE) {
         delete_records_answer(item, err);
         return;

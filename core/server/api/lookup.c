@@ -29,11 +29,11 @@ enum err lookup_unknown(const struct lookup_topic *named)
     return named->by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-struct str lookup_refuse_view(struct arena *arena, const struct topic *view)
+struct str lookup_refuse_write(struct arena *arena, const struct topic *topic)
 {
     struct why why = {{0}};
 
-    must(topic_check_writable(view, &why) != ERR_NONE);
+    must(topic_check_writable(topic, &why) != ERR_NONE);
     return arena_str(arena, str_of(why.text));
 }
 

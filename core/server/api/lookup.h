@@ -25,9 +25,8 @@ const struct topic *lookup_resolve(const struct api_request *r,
                                    const struct topic *topic);
 enum err lookup_unknown(const struct lookup_topic *named);
 
-/* The message of ERR_POLICY_VIOLATION for a view; see topic_check_writable().
- */
-struct str lookup_refuse_view(struct arena *arena, const struct topic *view);
+/* The message of ERR_POLICY_VIOLATION from topic_check_writable(). */
+struct str lookup_refuse_write(struct arena *arena, const struct topic *topic);
 
 /* Whether tidemark.committed.only applies to this client. Another cluster's
  * mirror is exempt: without markers, its copy would never see a commit. */

@@ -224,8 +224,9 @@ static enum err produce_check_part(struct produce *p,
         return ERR_INVALID_TOPIC_EXCEPTION;
     }
     err = lookup_partition(p->r, named, in->index, &found);
-    if (found.view != NULL) {
-        part->checked.text = lookup_refuse_view(p->r->arena, found.view).ptr;
+    if (found.topic != NULL && topic_check_writable(found.topic, NULL)) {
+        part->checked.text = lookup_refuse_write(p->r->arena, found.topic).ptr;
+        return ERR_POLICY_VIOLATION;
     }
     if (err != ERR_NONE) {
         return err;

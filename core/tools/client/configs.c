@@ -6,8 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
-
 bool configs_parse(const struct args *args, const char *text,
                    struct arena *arena, struct str *name, struct str *value)
 {

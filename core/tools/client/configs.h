@@ -6,6 +6,8 @@
 #include "tools/client/client.h"
 #include "wire/describe_configs.h"
 
+enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
+
 enum {
     CONFIGS_SOURCE_TOPIC = 1,   /* config_source: set for this topic */
     CONFIGS_SOURCE_CLUSTER = 3, /* a default that was set at run time */

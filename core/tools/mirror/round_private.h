@@ -28,6 +28,7 @@ struct round_topic {
     struct str problem; /* why it is not copied now, with a remedy; or null */
     int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
     int64_t lag;               /* -1: unknown */
+    bool is_view;       /* at the source; round_follow_topics() removes these */
 };
 
 struct round {
@@ -38,6 +39,8 @@ struct round {
     struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
     struct map marks; /* topic id -> struct round_mark */
     int64_t number;   /* counts the rounds */
+    struct map failed;  /* topics whose configs each round tries again */
+    struct map skipped; /* "TOPIC CONFIG" of the refused values in the log */
     /* Of the current round: */
     struct arena arena;
     bool is_check;             /* `mirror promote` has asked for it */
@@ -53,6 +56,11 @@ struct round {
  * updates the listing, and fills topics and by_name.
  * Errors: any that concerns the whole source or this whole cluster. */
 MUST_USE enum err round_follow_topics(struct round *round, struct why *why);
+/* Makes these changes. A pass that is not the first only ends adoptions. */
+MUST_USE enum err round_change_topics(struct round *round, bool is_first,
+                                      bool *has_changed, struct why *why);
+
+#define ROUND_TAKEN "; delete it here, or add it to the mirror's `except`"
 
 /* Copies the offsets of the groups that this broker of the source has listed.
  */

@@ -1,0 +1,125 @@
+/* state_mirrors_core.c - protects mirrored topics from other commands, and
+ * other topics from mirrors. A part of state_core.c. */
+#include "metadata/model/mirror_core.h"
+#include "metadata/state/state_private.h"
+
+/* Whether the broker itself writes to a topic of this name. */
+static bool mirrors_has_writer(const struct topics *topics, struct str name)
+{
+    const struct topic *topic = topics_find(topics, name);
+    const struct topic *owner =
+        topics_find(topics, topic_name_without_dlq(name));
+    bool has = lineup_count(topics_find_lineup(topics, name)) > 0 ||
+               (topic != NULL && topics_find_lanes(topics, topic) != NULL) ||
+               (owner != NULL && topic_has_dead_letters(owner)) ||
+               pipelines_find_owner(topics->pipelines, name) != NULL;
+
+    for (int32_t i = 0; i < pipelines_count(topics->pipelines); i++) {
+        has = has || pipeline_writes(topics->pipelines->items[i], name);
+    }
+    return has;
+}
+
+static enum err mirrors_check_new(const struct state *state, struct str name,
+                                  struct why *why)
+{
+    if (state->schema_version < STATE_SCHEMA_OF_AGREEMENTS) {
+        return why_set(why, ERR_UNSUPPORTED_VERSION,
+                       "mirrors need feature level 9: upgrade all brokers");
+    }
+    return mirrors_has_writer(&state->topics, name)
+               ? why_set(why, ERR_POLICY_VIOLATION,
+                         "plugins or a pipeline write to it: remove them until "
+                         "the promotion, and delete the topic")
+               : ERR_NONE;
+}
+
+/* Whether a mirror may still make this change. next: the new TOPIC_MIRROR. */
+static enum err mirrors_check_change(const struct topic *topic,
+                                     struct str source,
+                                     const struct mirror_config *next,
+                                     struct why *why)
+{
+    struct mirror_config now = topic_mirror(topic);
+    struct str worker = mirror_of_source(source);
+    bool is_allowed =
+        now.state == MIRROR_COPYING
+            ? next == NULL ||
+                  (next->state != MIRROR_NONE && !mirror_is_adopting(next) &&
+                   uuid_eq(next->source_id, now.source_id))
+            : next != NULL && mirror_is_adopting(&now) && worker.len > 0;
+
+    return is_allowed && (worker.len == 0 || str_eq(worker, now.name))
+               ? ERR_NONE
+               : why_set(why, ERR_POLICY_VIOLATION,
+                         "it is stopped, promoted or not a topic of this "
+                         "mirror: see `tidemark mirror status`");
+}
+
+static enum err mirrors_check_alter(const struct state *state,
+                                    const struct topic *topic,
+                                    const struct command_alter_topic *c,
+                                    struct why *why)
+{
+    for (int32_t i = 0; i < c->configs_count; i++) {
+        if (str_eq(c->configs[i].name, STR_LIT(TOPIC_MIRROR))) {
+            struct mirror_config next =
+                mirror_config_parse(c->configs[i].value);
+
+            return topic->settings.mirror == MIRROR_NONE &&
+                           mirror_is_adopting(&next)
+                       ? mirrors_check_new(state, topic->name, why)
+                       : mirrors_check_change(topic, c->source, &next, why);
+        }
+    }
+    return mirrors_check_change(topic, c->source, NULL, why);
+}
+
+enum err state_allows_plugins(const struct state *state, struct str name,
+                              bool has_dead_letters, struct why *why)
+{
+    char into[TOPIC_NAME_BYTES_MAX];
+    const struct topic *dlq =
+        topics_find(&state->topics, topic_name_of_dead_letters(name, into));
+
+    if (has_dead_letters && topic_check_mirror(dlq, why)) {
+        return why_wrap(why, ERR_POLICY_VIOLATION, "topic \"%s\"",
+                        dlq->name.ptr);
+    }
+    return topic_check_mirror(topics_find(&state->topics, name), why);
+}
+
+enum err state_guard_mirrors(const struct state *state, const struct command *c,
+                             struct why *why)
+{
+    struct str name = state_changed_topic(&state->topics, c);
+    const struct topic *topic = topics_find(&state->topics, name);
+
+    if (str_is_null(name)) {
+        return ERR_NONE;
+    }
+    if (c->type == COMMAND_CREATE_TOPIC &&
+        mirror_of_source(c->create_topic.source).len > 0) {
+        return mirrors_check_new(state, name, why);
+    }
+    if (c->type == COMMAND_ALTER_TOPIC &&
+        (mirror_of_source(c->alter_topic.source).len > 0 ||
+         str_eq(c->alter_topic.source, STR_LIT(MIRROR_BY_PROMOTE)))) {
+        return mirrors_check_alter(state, topic, &c->alter_topic, why);
+    }
+    if (c->type == COMMAND_ADD_PARTITIONS) {
+        return mirror_of_source(c->add_partitions.source).len > 0
+                   ? mirrors_check_change(topic, c->add_partitions.source, NULL,
+                                          why)
+                   : topic_check_mirror(topic, why);
+    }
+    if (c->type == COMMAND_ATTACH_PLUGIN && c->attach_plugin.plugin.len > 0) {
+        return state_allows_plugins(
+            state, name,
+            str_eq(c->attach_plugin.on_error, STR_LIT("dead_letter")), why);
+    }
+    return c->type == COMMAND_SET_LINEUP && c->set_lineup.items_count > 0
+               ? state_allows_plugins(state, name,
+                                      c->set_lineup.has_dead_letters, why)
+               : ERR_NONE;
+}

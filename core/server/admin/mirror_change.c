@@ -1,0 +1,155 @@
+/* mirror_change.c - mirror.stop and mirror.promote.
+ *
+ * This broker's state may be behind, so state_guard_mirrors() checks each
+ * command again when it is applied. */
+#include "server/admin/admin.h"
+
+#include "metadata/model/mirror_core.h"
+
+enum { CHANGE_REASON_BYTES_MAX = 1000 };
+
+struct changes {
+    struct admin_call *call;
+    struct mirror_config next; /* without the source's id */
+    struct str source;
+    struct change *first;
+    size_t pending;
+    struct why why; /* of a failure; otherwise empty */
+};
+
+struct change {
+    struct controller_change change;
+    struct command_alter_topic_config config;
+    struct str topic;
+    struct changes *all;
+    struct change *next;
+};
+
+static void change_count_down(struct changes *all)
+{
+    if (--all->pending > 0) {
+        return;
+    }
+    if (all->why.text[0] == '\0') {
+        admin_done(all->call);
+    } else {
+        admin_fail(all->call, "%s", all->why.text);
+    }
+}
+
+static void change_done(struct controller_change *change)
+{
+    struct change *it = container_of(change, struct change, change);
+
+    if (change->err) {
+        why_set(&it->all->why, change->err, "topic \"%.*s\": %s",
+                STR_ARG(it->topic), change->why.text);
+    }
+    controller_change_end(change);
+    change_count_down(it->all);
+}
+
+/* Prepares the command for a topic. id: zero fits any topic of this name. */
+static void change_add(struct changes *all, struct str name, struct uuid id)
+{
+    struct admin_call *call = all->call;
+    struct controller *controller = call->options->controller;
+    const struct state *state = controller_state(controller);
+    const struct topic *topic = topics_find(&state->topics, name);
+    struct change *it = ARENA_NEW(&call->arena, struct change);
+    struct author by = admin_author(call);
+
+    if (topic == NULL || !(uuid_is_zero(id) || uuid_eq(id, topic->id)) ||
+        !str_eq(topic_mirror(topic).name, all->next.name)) {
+        why_set(&all->why, ERR_INVALID,
+                "mirror \"%.*s\" has no copy of topic \"%.*s\": see `tidemark "
+                "mirror status`",
+                STR_ARG(all->next.name), STR_ARG(name));
+        return;
+    }
+    all->next.source_id = topic_mirror(topic).source_id;
+    *it = (struct change){
+        .change = {.controller = controller, .done = change_done},
+        .config = {STR_LIT(TOPIC_MIRROR),
+                   mirror_config_text(&all->next, &call->arena)},
+        .topic = name,
+        .all = all,
+        .next = all->first};
+    it->change.command = (struct command){
+        .type = COMMAND_ALTER_TOPIC,
+        .alter_topic = {
+            .topic_id = topic->id,
+            .configs = &it->config,
+            .configs_count = 1,
+            .source = all->source,
+            .at_ms = env_wall_ms(loop_env(controller_loop(controller)))}};
+    AUTHOR_COPY(&it->change.command.alter_topic.by, &by);
+    all->first = it;
+    if (state_guard_mirrors(state, &it->change.command, &all->why)) {
+        why_wrap(&all->why, ERR_INVALID, "topic \"%.*s\"", STR_ARG(name));
+    }
+}
+
+static void change_start(struct changes *all)
+{
+    all->pending = 1;
+    for (struct change *it = all->first; it != NULL && all->why.text[0] == '\0';
+         it = it->next) {
+        all->pending++;
+        controller_change(&it->change);
+    }
+    change_count_down(all);
+}
+
+static void change_stop(struct admin_call *call)
+{
+    struct changes *all = ARENA_NEW(&call->arena, struct changes);
+    struct str reason = admin_text(call, "reason");
+    struct uuid id;
+
+    reason.len = MIN(reason.len, (size_t)CHANGE_REASON_BYTES_MAX);
+    all->call = call;
+    all->next =
+        (struct mirror_config){.name = principal_mirror(call->principal),
+                               .state = MIRROR_STOPPED,
+                               .reason = reason};
+    if (all->next.name.len == 0 || !uuid_parse(admin_text(call, "id"), &id)) {
+        admin_fail(call, "only a mirror's worker can stop a topic, by its id");
+        return;
+    }
+    all->source = arena_printf(&call->arena, MIRROR_BY_WORKER "%.*s",
+                               STR_ARG(all->next.name));
+    change_add(all, admin_text(call, "topic"), id);
+    change_start(all);
+}
+
+static void change_promote(struct admin_call *call)
+{
+    struct changes *all = ARENA_NEW(&call->arena, struct changes);
+    struct members members = admin_members(call, &all->why);
+    const struct jsontree *topics =
+        members_kind(&members, "topics", JSONTREE_ARRAY, "an array of names");
+
+    all->call = call;
+    all->next.name = members_text(&members, "mirror");
+    all->next.state = MIRROR_PROMOTED;
+    all->source = str_of(members_bool(&members, "force") ? MIRROR_BY_FORCE
+                                                         : MIRROR_BY_PROMOTE);
+    for (const struct jsontree *it = members.err ? NULL : topics->first;
+         it != NULL && all->why.text[0] == '\0'; it = it->next) {
+        change_add(all, it->text, (struct uuid){0});
+    }
+    change_start(all);
+}
+
+const struct admin_verb admin_mirror_change_verbs[] = {
+    {"mirror.stop",
+     "For a mirror's worker: stops the \"topic\" with an \"id\" for a "
+     "\"reason\".",
+     change_stop, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
+    {"mirror.promote",
+     "Makes the \"topics\" of a \"mirror\" writable; \"force\": also stopped "
+     "ones.",
+     change_promote, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {0},
+};

@@ -1,0 +1,183 @@
+/* round_topics.c - chooses the topics of a round, and finds their problems.
+ *
+ * It always asks for all topics, because such a Metadata request creates none.
+ */
+#include "tools/mirror/round_private.h"
+
+#include "base/array.h"
+#include "metadata/model/topic_config_core.h"
+#include <stdlib.h>
+
+enum { TOPICS_PASSES = 2 }; /* an adoption has two steps */
+
+static const struct client_topics topics_all = {.count = -1};
+
+static int topics_order(const void *a, const void *b)
+{
+    const struct metadata_response_partition *x = a;
+    const struct metadata_response_partition *y = b;
+
+    return x->partition_index < y->partition_index ? -1 : 1;
+}
+
+/* Sorts the partitions. False: there are none, or their numbers have gaps. */
+static bool topics_sort(const struct metadata_response_topic *topic)
+{
+    bool is_whole = topic->partitions_count > 0;
+
+    if (is_whole) {
+        qsort(topic->partitions, (size_t)topic->partitions_count,
+              sizeof(*topic->partitions), topics_order);
+    }
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        is_whole = is_whole && topic->partitions[i].partition_index == i;
+    }
+    return is_whole;
+}
+
+static void topics_add(struct round *round, struct str name,
+                       const struct metadata_response_topic *source)
+{
+    bool is_chosen = !topic_name_check(name, NULL) &&
+                     !topic_name_is_reserved(name) &&
+                     mirror_chooses(round->mirror, name);
+
+    /* Until topics_link(), by_name is only a set of names. */
+    if ((is_chosen || map_find(&round->listing.by_name, name) != NULL) &&
+        map_put(&round->by_name, name, round) == NULL) {
+        *ARRAY_PUSH_LEAN(&round->arena, round->topics, round->topics_count) =
+            (struct round_topic){.name = arena_str(&round->arena, name),
+                                 .source = source};
+    }
+}
+
+/* Removes a source that does not fit the copy. Returns the problem, or NULL. */
+static const char *topics_check(const struct round *round,
+                                struct round_topic *it)
+{
+    const struct metadata_response_topic *source = it->source;
+    const struct mirror_topic *copy = it->copy;
+    const char *anew = "the source has created the topic anew";
+    struct why why;
+
+    it->source = NULL;
+    if (source == NULL) {
+        return "the source lacks or hides the topic; create it there, or allow "
+               "the mirror's login to read it";
+    }
+    if (!topics_sort(source)) {
+        return "the source does not list all partitions; check the topic there";
+    }
+    if (copy != NULL && !uuid_is_zero(copy->config.source_id) &&
+        !uuid_is_zero(source->topic_id) &&
+        !uuid_eq(copy->config.source_id, source->topic_id)) {
+        if (copy->config.state == MIRROR_COPYING) {
+            /* After a failure, the next round tries again. */
+            (void)!mirror_stop(it->name, copy->id, anew, &why);
+        }
+        return anew;
+    }
+    if (it->local != NULL &&
+        it->local->partitions_count > source->partitions_count &&
+        (copy == NULL || copy->config.state != MIRROR_PROMOTED)) {
+        return "the topic has more partitions here than at the "
+               "source" ROUND_TAKEN;
+    }
+    it->source = source;
+    return mirror_chooses(round->mirror, it->name)
+               ? NULL
+               : "it is paused, because the mirror no longer chooses it; name "
+                 "it in `topics`, promote it with --force, or delete it";
+}
+
+/* Reads this cluster's topics, and gives each topic its copy and problem. */
+static enum err topics_link(struct round *round, struct str source_id,
+                            struct why *why)
+{
+    struct metadata_response here;
+    struct map locals = {0};
+    enum err err = mirror_list(&round->listing, why);
+
+    err = err ? err
+              : client_metadata(round->local, &topics_all, &round->arena, &here,
+                                why);
+    if (err || str_eq(here.cluster_id, source_id)) {
+        return err ? err
+                   : why_set(why, ERR_INVALID,
+                             "the source has this cluster's id; name another "
+                             "cluster in the mirror's `servers`");
+    }
+    for (int32_t i = 0; i < here.topics_count; i++) {
+        (void)map_put(&locals, here.topics[i].name, &here.topics[i]);
+    }
+    for (size_t i = 0; i < round->topics_count; i++) {
+        struct round_topic *it = &round->topics[i];
+        const char *problem;
+
+        it->local = map_find(&locals, it->name);
+        it->copy = map_find(&round->listing.by_name, it->name);
+        if (it->copy != NULL && (it->local == NULL ||
+                                 !uuid_eq(it->local->topic_id, it->copy->id))) {
+            it->copy = NULL; /* it was deleted between the two answers */
+        }
+        problem = topics_check(round, it);
+        if (problem != NULL && str_is_null(it->problem) &&
+            (it->copy == NULL || it->copy->config.state != MIRROR_PROMOTED)) {
+            it->problem = str_of(problem);
+        }
+        (void)map_put(&round->by_name, it->name, it);
+    }
+    map_fini(&locals);
+    return ERR_NONE;
+}
+
+/* Leaves out the source's views, and the local topics that are not copies. */
+static void topics_finish(struct round *round)
+{
+    size_t kept = 0;
+
+    map_fini(&round->by_name);
+    for (size_t i = 0; i < round->topics_count; i++) {
+        struct round_topic it = round->topics[i];
+
+        if (!it.is_view) {
+            it.local = it.copy == NULL ? NULL : it.local;
+            round->topics[kept] = it;
+            (void)map_put(&round->by_name, it.name, &round->topics[kept++]);
+        }
+    }
+    round->topics_count = kept;
+}
+
+enum err round_follow_topics(struct round *round, struct why *why)
+{
+    struct metadata_response there;
+    bool has_changed = true;
+    enum err err =
+        client_metadata(round->source, &topics_all, &round->arena, &there, why);
+
+    if (err) {
+        return err;
+    }
+    for (int32_t i = 0; i < there.topics_count; i++) {
+        if (!there.topics[i].is_internal) {
+            topics_add(round, there.topics[i].name, &there.topics[i]);
+        }
+    }
+    for (size_t i = 0; i < round->listing.topics_count; i++) {
+        topics_add(round, round->listing.topics[i].name, NULL);
+    }
+    for (const struct jsontree *it = round->mirror->topics->first; it != NULL;
+         it = it->next) {
+        topics_add(round, it->text, NULL); /* a pattern is not a valid name */
+    }
+    for (int pass = 0; !err && has_changed; pass++) {
+        has_changed = false;
+        err = topics_link(round, there.cluster_id, why);
+        if (!err && pass < TOPICS_PASSES) {
+            err = round_change_topics(round, pass == 0, &has_changed, why);
+        }
+    }
+    topics_finish(round);
+    return err;
+}
