@@ -120,6 +120,10 @@ topics = {
 --   unique = { from = "users", to = "users.unique", processor = "dedup" },
 -- }
 
+-- A mirror copies topics and group offsets from Kafka or another Tidemark, with
+-- the same offsets. See core/docs/mirrors.md.
+-- mirrors = { old = { servers = "127.0.0.1:19092", topics = { "shop.*" } } }
+
 -- Assignors decide which member of a consumer group reads which partitions.
 -- groups = { ["billing*"] = { assignor = "lag-aware" } }
 

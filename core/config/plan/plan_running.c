@@ -203,6 +203,10 @@ static const char *running_remedy(const struct plan_look *look,
                                   const struct plan_running *row,
                                   const struct settings_difference *difference)
 {
+    if (str_eq(row->name, STR_LIT("mirrors"))) {
+        return "each broker reads it from its own config: change it there, "
+               "and send SIGHUP (`systemctl reload tidemark`)";
+    }
     if (difference->origin == NULL &&
         running_is_disputed(look, row, difference)) {
         return "the brokers have different defaults, so their replicas may "

@@ -81,7 +81,9 @@ static bool running_is_comparable(const struct settings *settings,
         return origin != NULL && !origin->is_percent;
     }
     if (setting->type > SETTING_CONFIG) {
-        return setting->type == SETTING_PEERS || setting->type == SETTING_TEXTS;
+        return setting->type == SETTING_PEERS ||
+               setting->type == SETTING_TEXTS ||
+               at == offsetof(struct settings, mirrors_summary);
     }
     /* SIGHUP changes log_level, but not its row. */
     return !settings_is_of_file(setting) &&

@@ -83,7 +83,8 @@ const char *settings_show_value(const struct settings *settings,
 
         return is_set ? "[hidden]" : "";
     }
-    if (setting->type == SETTING_TEXT || setting->type == SETTING_TEXTS) {
+    if (setting->type == SETTING_TEXT || setting->type == SETTING_TEXTS ||
+        setting->offset == offsetof(struct settings, mirrors_summary)) {
         return *(const char *const *)field;
     }
     number = show_number(setting, field);

@@ -71,6 +71,7 @@ static bool slips_may_reveal(const struct evaluate_nil *lost)
             slips_has(lost, 2, "serializers")) ||
            (slips_has(lost, 0, "pipelines") &&
             slips_has(lost, 2, "processor") && lost->depth == 3) ||
+           (slips_has(lost, 0, "mirrors") && slips_has(lost, 2, "except")) ||
            (slips_has(lost, 0, "security") && slips_has(lost, 1, "acls") &&
             (slips_has(lost, 3, "host") || slips_has(lost, 3, "deny")));
 }

@@ -1,7 +1,7 @@
 /* settings_temporary.c - the settings of `serve --temporary`.
  *
  * Tests often use the config of production for its topics and plugins. Their
- * broker must neither take that config's ports nor join its cluster. */
+ * broker must not take its ports, join its cluster or run its mirrors. */
 #include "config/settings/settings_take.h"
 
 void settings_take_temporary(struct settings_work *work)
@@ -10,7 +10,8 @@ void settings_take_temporary(struct settings_work *work)
 
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if (strncmp(settings_scalars[i].path, "cluster.", strlen("cluster.")) ==
-            0) {
+                0 ||
+            strcmp(settings_scalars[i].path, "mirrors") == 0) {
             has_ignored |= work->scalars[i].source != SETTING_NOT_GIVEN;
             work->scalars[i] = (struct setting_given){0};
         }
@@ -19,7 +20,7 @@ void settings_take_temporary(struct settings_work *work)
         complaint_add(&work->warnings,
                       (struct value_place){work->input->config_path, 0}, NULL,
                       "a temporary broker ignores the tables listeners and "
-                      "cluster; --set still changes them");
+                      "cluster; --set still changes them. It runs no mirrors");
     }
     memset(work->listeners, 0, sizeof(work->listeners));
     work->listener_count = 0;

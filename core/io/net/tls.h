@@ -67,6 +67,9 @@ int tls_first_byte(const struct tls *tls);
 /* After TLS_FAILED or TLS_CLOSED: the reason and its remedy, for a person on
  * this side. It does not name the peer: "its certificate has expired". */
 void tls_explain(const struct tls *tls, struct why *why);
+/* prefix: of the client's options ca, cert and key, such as "--". */
+void tls_explain_client(const struct tls *tls, const char *prefix,
+                        struct why *why);
 
 /* Tells the peer that nothing more comes, if the socket takes that at once.
  * Call it before the socket is closed, which is the caller's job. tls: NULL is

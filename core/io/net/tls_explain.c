@@ -92,7 +92,8 @@ static void explain_for_server(const struct tls *tls, struct why *why)
     }
 }
 
-static void explain_for_client(const struct tls *tls, struct why *why)
+void tls_explain_client(const struct tls *tls, const char *prefix,
+                        struct why *why)
 {
     long verdict = SSL_get_verify_result(tls->ssl);
     int alert = explain_alert(tls);
@@ -114,18 +115,19 @@ static void explain_for_client(const struct tls *tls, struct why *why)
                 X509_verify_cert_error_string(verdict));
     } else if (verdict != X509_V_OK) {
         why_set(why, ERR_CLOSED,
-                "its certificate is not trusted (%s): give its CA with --ca; "
+                "its certificate is not trusted (%s): give its CA with %sca; "
                 "with tls = \"auto\" that is ca.crt of the broker's data "
                 "folder",
-                X509_verify_cert_error_string(verdict));
+                X509_verify_cert_error_string(verdict), prefix);
     } else if (alert == SSL_AD_CERTIFICATE_REQUIRED) {
         why_set(why, ERR_CLOSED,
-                "it requires a client certificate: give --cert and --key");
+                "it requires a client certificate: give %scert and %skey",
+                prefix, prefix);
     } else if (explain_is_about_certificate(alert)) {
         why_set(why, ERR_CLOSED,
-                "it refused the client certificate (%s): check --cert against "
+                "it refused the client certificate (%s): check %scert against "
                 "the listener's tls.client_ca",
-                SSL_alert_desc_string_long(alert));
+                SSL_alert_desc_string_long(alert), prefix);
     } else if (tls->end == TLS_FAILED) {
         why_set(why, ERR_CLOSED, "TLS failed (%s)", explain_reason(tls));
     } else {
@@ -141,6 +143,6 @@ void tls_explain(const struct tls *tls, struct why *why)
     if (SSL_is_server(tls->ssl)) {
         explain_for_server(tls, why);
     } else {
-        explain_for_client(tls, why);
+        tls_explain_client(tls, "--", why);
     }
 }

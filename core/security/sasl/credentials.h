@@ -23,6 +23,10 @@ struct credentials {
     const char *token_file; /* OAUTHBEARER; read again for each login */
 };
 
+/* Chooses between two wordings of a message. c: NULL is accepted. */
+#define CREDENTIALS_SAY(c, to_mirror, to_command)                              \
+    ((c) != NULL && (c)->is_mirror ? (to_mirror) : (to_command))
+
 /* Whether they use TLS, or log in with SASL. credentials: NULL is accepted. */
 bool credentials_use_tls(const struct credentials *credentials);
 bool credentials_use_sasl(const struct credentials *credentials);

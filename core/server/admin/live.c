@@ -60,9 +60,17 @@ static void live_sync(struct admin_call *call)
 static void live_settings(struct admin_call *call)
 {
     const struct admin_options *options = call->options;
+    const struct settings *applied = options->applied_settings(options->arg);
+    const struct settings_origin *at =
+        settings_find_origin(applied, STR_LIT("mirrors"));
+    const struct admin_setting mirrors = {
+        "mirrors", applied->mirrors_summary, at == NULL ? "default" : "file",
+        at == NULL ? NULL : at->file, at == NULL ? 0 : at->line};
 
-    for (size_t i = 0; i < options->shown_count; i++) {
-        const struct admin_setting *setting = &options->shown[i];
+    /* Only the last row follows SIGHUP. */
+    for (size_t i = 0; i <= options->shown_count; i++) {
+        const struct admin_setting *setting =
+            i < options->shown_count ? &options->shown[i] : &mirrors;
 
         ADMIN_ROW(call, JSON_WORD("name", setting->name),
                   JSON_WORD("value", setting->value),

@@ -117,8 +117,12 @@ static enum err connection_refused(struct connection *connection, int error,
         connection->credentials->profile != NULL) {
         return why_set(
             why, ERR_CLOSED,
-            "nothing answers at %s (profile \"%s\"): start that broker, or "
-            "check the address with `tidemark profile list`",
+            CREDENTIALS_SAY(
+                connection->credentials,
+                "nothing answers at %s: start that broker, or check "
+                "mirrors.%s.servers",
+                "nothing answers at %s (profile \"%s\"): start that broker, or "
+                "check the address with `tidemark profile list`"),
             connection->address, connection->credentials->profile);
     }
     if (error == ECONNREFUSED) {
@@ -214,9 +218,11 @@ enum err connection_dial(struct connection *connection, struct why *why)
         getaddrinfo(connection_host(connection->host), service, &hints, &found);
     if (result != 0) {
         return why_set(why, ERR_CLOSED,
-                       "cannot find the host \"%s\": %s; check --server, and "
+                       "cannot find the host \"%s\": %s; check %s, and "
                        "the address that the broker gives to clients",
-                       connection->host, gai_strerror(result));
+                       connection->host, gai_strerror(result),
+                       CREDENTIALS_SAY(connection->credentials,
+                                       "the mirror's `servers`", "--server"));
     }
     for (struct addrinfo *to = found; to != NULL; to = to->ai_next) {
         err = connection_try(connection, to, why);
@@ -247,13 +253,18 @@ static enum err connection_tls_failed(struct connection *connection,
     const char *profile = connection->credentials->profile;
     struct why reason = {{0}};
 
-    tls_explain(connection->tls, &reason);
+    tls_explain_client(connection->tls,
+                       CREDENTIALS_SAY(connection->credentials, "tls.", "--"),
+                       &reason);
     if (profile == NULL) {
         (void)why_set(why, ERR_DENIED, "TLS failed: %s", reason.text);
     } else {
-        (void)why_set(why, ERR_DENIED,
-                      "TLS with %s failed (profile \"%s\"): %s",
-                      connection->address, profile, reason.text);
+        (void)why_set(
+            why, ERR_DENIED,
+            CREDENTIALS_SAY(connection->credentials,
+                            "TLS with %s failed (mirrors.%s): %s",
+                            "TLS with %s failed (profile \"%s\"): %s"),
+            connection->address, profile, reason.text);
     }
     return connection_lost(connection, ERR_DENIED, why);
 }
@@ -292,6 +303,9 @@ enum err connection_start_tls(struct connection *connection, struct why *why)
     /* For each connection, so that a renewed certificate is used. */
     enum err err = tls_client_new(&options, &client, why);
 
+    if (err && credentials->is_mirror) {
+        (void)why_wrap(why, err, "check mirrors.%s.tls", credentials->profile);
+    }
     if (err) {
         return connection_lost(connection, err, why);
     }

@@ -91,7 +91,10 @@ static enum err login_switch(struct login *login,
         login->why,
         has_other ? ERR_UNSUPPORTED_SASL_MECHANISM
                   : ERR_SASL_AUTHENTICATION_FAILED,
-        "%s does not offer %s, only %s: change the login of profile \"%s\"%s",
+        CREDENTIALS_SAY(login->credentials,
+                        "%s does not offer %s, only %s: change mirrors.%s%s",
+                        "%s does not offer %s, only %s: change the login of "
+                        "profile \"%s\"%s"),
         connection->address, mechanism_name(login->mechanism), list.ptr,
         login->credentials->profile,
         login->credentials->uses_tls
@@ -109,11 +112,16 @@ static enum err login_begin(struct login *login)
         return login_switch(login, &response);
     }
     if (err == ERR_UNSUPPORTED || (!err && response.error_code != 0)) {
-        return why_set(login->why, ERR_SASL_AUTHENTICATION_FAILED,
-                       "the listener at %s has no login: is the port right? "
-                       "Otherwise add profile \"%s\" again without --user and "
-                       "--token-file",
-                       login->connection->address, login->credentials->profile);
+        return why_set(
+            login->why, ERR_SASL_AUTHENTICATION_FAILED,
+            CREDENTIALS_SAY(
+                login->credentials,
+                "%s has no login: check the port, or remove the login from "
+                "mirrors.%s",
+                "the listener at %s has no login: is the port right? "
+                "Otherwise add profile \"%s\" again without --user and "
+                "--token-file"),
+            login->connection->address, login->credentials->profile);
     }
     return err;
 }
@@ -126,17 +134,25 @@ static enum err login_refused(const struct login *login, struct str reason)
     reason = reason.len == 0 ? STR_LIT("authentication failed")
                              : str_sub(reason.ptr, MIN(reason.len, 200));
     if (credentials->token_file != NULL) {
-        return why_set(login->why, ERR_SASL_AUTHENTICATION_FAILED,
-                       "%s refused the token of profile \"%s\" (%.*s): put a "
-                       "valid token into \"%s\"",
-                       login->connection->address, credentials->profile,
-                       STR_ARG(reason), credentials->token_file);
+        return why_set(
+            login->why, ERR_SASL_AUTHENTICATION_FAILED,
+            CREDENTIALS_SAY(
+                credentials,
+                "%s refused the token of mirrors.%s (%.*s): renew \"%s\"",
+                "%s refused the token of profile \"%s\" (%.*s): put a "
+                "valid token into \"%s\""),
+            login->connection->address, credentials->profile, STR_ARG(reason),
+            credentials->token_file);
     }
     return why_set(
         login->why, ERR_SASL_AUTHENTICATION_FAILED,
-        "%s refused the login of user \"%s\" (%.*s): check the user, "
-        "the password and the mechanism (%s), and save them with "
-        "`tidemark profile add %s`",
+        CREDENTIALS_SAY(
+            credentials,
+            "%s refused the login of user \"%s\" (%.*s): correct the user, "
+            "password or mechanism (%s) of mirrors.%s, and reload",
+            "%s refused the login of user \"%s\" (%.*s): check the user, "
+            "the password and the mechanism (%s), and save them with "
+            "`tidemark profile add %s`"),
         login->connection->address, credentials->user, STR_ARG(reason),
         mechanism_name(login->mechanism), credentials->profile);
 }
@@ -218,7 +234,9 @@ static enum err login_token(struct login *login)
 
     if (err) {
         return why_wrap(login->why, ERR_SASL_AUTHENTICATION_FAILED,
-                        "the token of profile \"%s\"",
+                        CREDENTIALS_SAY(login->credentials,
+                                        "check mirrors.%s.token_file",
+                                        "the token of profile \"%s\""),
                         login->credentials->profile);
     }
     err = login_send(

@@ -31,10 +31,13 @@ static enum err mismatch_remedy(const struct connection *connection,
                                 struct why *why)
 {
     if (connection->credentials != NULL) {
-        return why_set(why, ERR_DENIED,
-                       "%s needs %s: add profile \"%s\" again, with %s",
-                       connection->address, needs,
-                       connection->credentials->profile, options);
+        return why_set(
+            why, ERR_DENIED,
+            CREDENTIALS_SAY(connection->credentials,
+                            "%s needs %s: in mirrors.%s, set %s",
+                            "%s needs %s: add profile \"%s\" again, with %s"),
+            connection->address, needs, connection->credentials->profile,
+            options);
     }
     return why_set(
         why, ERR_DENIED,
@@ -52,10 +55,15 @@ static enum err mismatch_probe(const struct connection *connection,
 
     if (stage == MISMATCH_HANDSHAKE &&
         exchange_connect(probe, NULL) == ERR_NONE) {
-        return why_set(why, ERR_DENIED,
-                       "%s does not use TLS: is the port right? Otherwise add "
-                       "profile \"%s\" again, with --no-tls",
-                       connection->address, credentials->profile);
+        return why_set(
+            why, ERR_DENIED,
+            CREDENTIALS_SAY(
+                credentials,
+                "%s does not use TLS: check the port, or set mirrors.%s.tls = "
+                "false",
+                "%s does not use TLS: is the port right? Otherwise add "
+                "profile \"%s\" again, with --no-tls"),
+            connection->address, credentials->profile);
     }
     if (stage == MISMATCH_VERSIONS && !credentials_use_tls(credentials) &&
         mismatch_speaks_tls(probe)) {
@@ -63,13 +71,18 @@ static enum err mismatch_probe(const struct connection *connection,
                                credentials == NULL
                                    ? "--ca ca.crt --user USER --password-file "
                                      "FILE"
-                                   : "--ca FILE or --tls",
+                                   : CREDENTIALS_SAY(credentials,
+                                                     "tls = { ca = FILE }",
+                                                     "--ca FILE or --tls"),
                                why);
     }
     if (stage == MISMATCH_REQUEST && !credentials_use_sasl(credentials) &&
         mismatch_wants_login(probe, credentials)) {
-        return mismatch_remedy(connection, "a login",
-                               "--user USER --password-file FILE", why);
+        return mismatch_remedy(
+            connection, "a login",
+            CREDENTIALS_SAY(credentials, "user and password",
+                            "--user USER --password-file FILE"),
+            why);
     }
     return ERR_CLOSED;
 }

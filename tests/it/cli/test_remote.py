@@ -23,7 +23,8 @@ PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.request", "sql.require", "transaction.list",
             "transaction.abort",
             "registry.decoder"}
-SUPERUSER = {"log.files", "log.render", "log.aborted", "backup.partitions",
+SUPERUSER = {"mirror.topics",
+             "log.files", "log.render", "log.aborted", "backup.partitions",
              "backup.read", "backup.key", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,

@@ -198,6 +198,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     *pipeline, deleted = examples.pop("Pipelines")
     on_error, = examples.pop("Processors")
     *subject, gone = examples.pop("Schemas")
+    mirror = examples.pop("Mirrors")
+    (tmp_path / "kafka.pw").write_text("a password\n")
     (tmp_path / "order.proto").write_text("message Order {}")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join
@@ -242,6 +244,9 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  'redact', mask = {{ 'a' }}, {join(examples['Serializers'])} }} }} }},",
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",
         "topics.orders = {}",
+        f"mirrors.a = {{ {join(mirror[:8])} }}",
+        f"mirrors.b = {{ {join(mirror[:2])}, {mirror[8]},",
+        f"  tls = {{ {join(mirror[9:])} }} }}",
         "schemas = { money = { type = 'protobuf', schema = 'message M {}' } }",
         f"schemas = {{ s = {{ {join(subject)} }}, t = {{ {gone} }} }}",
         f"views = {{ v = {{ {join(view)} }}, w = {{ {absent} }} }}",
