@@ -14,6 +14,7 @@
 #include "tools/security/security_commands.h"
 #include "tools/job/job.h"
 #include "tools/pipeline/worker.h"
+#include "tools/mirror/mirror.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -59,6 +60,9 @@ int main(int argc, char **argv)
     }
     if (worker_is_meant(argc, argv)) {
         return worker_main();
+    }
+    if (mirror_is_meant(argc, argv)) {
+        mirror_main();
     }
     if (argc == 3 && strcmp(argv[1], "help") == 0 &&
         help_print(&help, argv[2])) {

@@ -147,6 +147,15 @@ const struct jsontree *child_enter(const char *name, struct arena *arena)
     return input;
 }
 
+void child_ignore_signals(void)
+{
+    static const int ignored[] = {SIGINT, SIGHUP, SIGUSR1, SIGPIPE};
+
+    for (size_t i = 0; i < ARRAY_COUNT(ignored); i++) {
+        (void)signal(ignored[i], SIG_IGN);
+    }
+}
+
 void child_write(struct str bytes)
 {
     while (bytes.len > 0) {

@@ -56,6 +56,9 @@ bool child_is_self(void);
  * the process, and turns off core dumps. Returns the input, which must be JSON.
  */
 const struct jsontree *child_enter(const char *name, struct arena *arena);
+/* In the child: ignores the signals that are meant for the parent, which a
+ * terminal and `pkill` send to both. SIGTERM still ends it. */
+void child_ignore_signals(void);
 /* In the child: writes to its output, or exits if the parent is gone. */
 void child_write(struct str bytes);
 /* In the child, on any thread: opens a socket to the parent. -1: errno says

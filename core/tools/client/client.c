@@ -31,6 +31,7 @@ struct client {
     const struct credentials *credentials; /* borrowed; NULL: none */
     struct connection_route route;         /* dial NULL: TCP */
     bool has_choice; /* --server or the metadata has named several brokers */
+    bool is_impatient;
 };
 
 static void client_add(struct client *client, int32_t id, struct str host,
@@ -120,6 +121,11 @@ void client_close(struct client *client)
     mem_free(client);
 }
 
+void client_set_impatient(struct client *client)
+{
+    client->is_impatient = true;
+}
+
 void client_set_id(struct client *client, struct str id)
 {
     client->id = id;
@@ -204,7 +210,8 @@ static enum err client_dial(const struct client *client,
 {
     *out = &node->connection;
     node->connection.credentials = client->credentials;
-    node->connection.silence_ms = client->has_choice ? CLIENT_SILENCE_MS : 0;
+    node->connection.silence_ms =
+        client->has_choice || client->is_impatient ? CLIENT_SILENCE_MS : 0;
     return exchange_connect(&node->connection, why);
 }
 
@@ -274,7 +281,7 @@ enum err client_exchange(struct client *client, int32_t node,
     if (!err) {
         connection->client_id = client->id;
     }
-    if (!err && !client_is_quick(key)) {
+    if (!err && !client_is_quick(key) && !client->is_impatient) {
         connection->silence_ms = 0;
     }
     return err ? err : exchange_begin(x, connection, key, version_max, why);

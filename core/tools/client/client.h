@@ -33,6 +33,8 @@ void client_set_stop(struct client *client, const volatile bool *stop);
 /* Makes all later connections use TLS and log in. credentials: borrowed. */
 void client_set_credentials(struct client *client,
                             const struct credentials *credentials);
+/* Gives up on any broker that is silent for 8 s, whatever the request. */
+void client_set_impatient(struct client *client);
 /* Replaces the client id "tidemark-cli". id: borrowed. */
 void client_set_id(struct client *client, struct str id);
 

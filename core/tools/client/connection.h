@@ -43,6 +43,7 @@ struct connection {
     uint32_t mechanisms;  /* that the broker offers; 0: not known */
     int64_t login_due_ms; /* when to log in again; 0: never */
     int64_t throttled_ms; /* until then the broker reads no request */
+    int64_t dials;        /* how often exchange_connect() has dialled */
     struct connection_range apis[CONNECTION_APIS_MAX]; /* by the exchange */
 };
 

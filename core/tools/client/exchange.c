@@ -20,7 +20,6 @@
 #include "tools/client/mismatch.h"
 #include "wire/api_versions.h"
 #include "wire/envelope.h"
-#include "wire/verb_request.h"
 #include <inttypes.h>
 #include <poll.h>
 
@@ -177,10 +176,11 @@ enum err exchange_begin(struct exchange *x, struct connection *connection,
     return ERR_NONE;
 }
 
-void exchange_begin_verb(struct exchange *x, struct connection *connection)
+void exchange_begin_own(struct exchange *x, struct connection *connection,
+                        const struct api_info *api)
 {
     x->connection = connection;
-    x->api = &verb_request_info;
+    x->api = api;
     x->version = 0;
     exchange_write_header(x);
 }
@@ -252,6 +252,7 @@ static enum err exchange_open(struct connection *connection, struct why *why)
     enum err err;
 
     connection_close(connection);
+    connection->dials++;
     err = connection_dial(connection, why);
     if (!err && credentials_use_tls(connection->credentials)) {
         err = connection_start_tls(connection, why);

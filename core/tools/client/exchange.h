@@ -47,8 +47,9 @@ MUST_USE enum err exchange_begin(struct exchange *x,
                                  struct connection *connection,
                                  enum api_key key, int16_t version_max,
                                  struct why *why);
-/* The same for request 10000, which no broker advertises. */
-void exchange_begin_verb(struct exchange *x, struct connection *connection);
+/* The same for a request of wire/verb_request.h, which is not advertised. */
+void exchange_begin_own(struct exchange *x, struct connection *connection,
+                        const struct api_info *api);
 /* Sends and waits for the answer; reader then stands behind its header.
  * Errors: ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED, ERR_MALFORMED, ERR_DENIED. */
 MUST_USE enum err exchange_run(struct exchange *x, struct why *why);

@@ -2,6 +2,7 @@
 #include "tools/client/verbs.h"
 
 #include "base/mem.h"
+#include "wire/verb_request.h"
 
 #include <pthread.h>
 
@@ -53,7 +54,7 @@ static enum err verbs_exchange(struct verbs_call *call, struct str request,
 
     arena_reset(&call->arena);
     call->unread = STR_NULL;
-    exchange_begin_verb(&x, call->connection);
+    exchange_begin_own(&x, call->connection, &verb_request_info);
     writer_bytes(&x.writer, false, false,
                  request.len == 0
                      ? STR_LIT("")

@@ -1,6 +1,6 @@
 /* mirror_private.h - the parts that the threads of a mirror's worker share.
  *
- * Any thread may call these functions. No thread ends before the process. */
+ * Any thread may call these functions. */
 #ifndef MIRROR_MIRROR_PRIVATE_H
 #define MIRROR_MIRROR_PRIVATE_H
 
@@ -64,8 +64,8 @@ void mirror_print(struct str row);
 PRINTF_LIKE(2, 3)
 void mirror_log(enum trace_level level, const char *format, ...);
 
-/* The threads; arg is the mirror. The round works only on the controller. */
+void mirror_start_thread(void *(*run)(void *arg), void *arg);
+/* A thread that works only on the controller. arg: the mirror. */
 void *round_main(void *arg);
-void *copier_main(void *arg);
 
 #endif

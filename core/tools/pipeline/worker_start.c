@@ -14,18 +14,6 @@ static void worker_terminated(int number)
     worker_is_stopping = 1;
 }
 
-/* A terminal and `pkill` also send the broker's signals to its children. */
-static void worker_catch_signals(void)
-{
-    static const int ignored[] = {SIGINT, SIGHUP, SIGUSR1, SIGPIPE};
-
-    (void)sigaction(SIGTERM,
-                    &(struct sigaction){.sa_handler = worker_terminated}, NULL);
-    for (size_t i = 0; i < ARRAY_COUNT(ignored); i++) {
-        (void)signal(ignored[i], SIG_IGN);
-    }
-}
-
 static struct worker_table worker_table_of(struct worker *worker,
                                            struct str topic)
 {
@@ -111,7 +99,9 @@ enum err worker_start(struct worker *worker)
 {
     enum err err;
 
-    worker_catch_signals();
+    child_ignore_signals();
+    (void)sigaction(SIGTERM,
+                    &(struct sigaction){.sa_handler = worker_terminated}, NULL);
     mem_keep_freed();
     worker_read_input(worker);
     err = worker_fence(worker);

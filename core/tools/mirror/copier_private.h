@@ -1,0 +1,93 @@
+/* copier_private.h - copies the records of the partitions that this broker
+ * leads.
+ *
+ * The copier hands each partition to the reader of its leader at the source.
+ * After any error the reader hands it back, and it begins anew from our log. */
+#ifndef MIRROR_COPIER_PRIVATE_H
+#define MIRROR_COPIER_PRIVATE_H
+
+#include "tools/mirror/convert_core.h"
+#include "tools/mirror/mirror_private.h"
+
+#include <pthread.h>
+
+struct copier {
+    const struct mirror *mirror;
+    pthread_mutex_t lock;
+    struct map partitions; /* only the copier's thread changes it, with lock */
+    struct map readers;    /* by address; needs the lock */
+};
+
+struct copied_partition {
+    struct str topic; /* from mem_ */
+    struct uuid topic_id;
+    int32_t index;
+
+    /* These need the lock. */
+    bool is_wanted; /* this broker leads it, and the topic is being copied */
+    bool has_reader;
+    char *problem; /* from mem_; NULL: it is being copied */
+    int64_t problem_since_ms;
+    int64_t retry_ms;
+
+    /* The rest belongs to its reader, or else to the copier's thread. */
+    struct uuid source_id; /* zero: the source has no topic ids */
+    int32_t source_epoch;
+    int64_t source_start;
+    int64_t refused_offset; /* it was out of range in that epoch; or -1 */
+    enum { COPIED_NEW, COPIED_RUNNING, COPIED_FAILED } phase;
+    struct convert convert;
+    struct arena arena; /* of convert.producers */
+    int64_t local_start;
+    int64_t session_offset; /* the fetch offset that the source remembers */
+    struct str batches;     /* converted, and not appended yet */
+    struct copied_partition *next_handed;
+};
+
+/* A thread for one broker of the source. It ends without partitions. */
+struct source_reader {
+    struct copier *copier;
+    struct copied_partition *handed; /* new partitions; needs the lock */
+    struct copied_partition **partitions;
+    size_t count;
+    size_t capacity;
+    struct connection source;
+    struct client *local;
+    struct arena arena; /* of the last answer and its append */
+    struct exchange fetch;
+    struct map by_key; /* the session's partitions, as answers name them */
+    int32_t session_id;
+    int32_t session_epoch; /* 0: the next fetch names all partitions */
+    size_t turn;           /* the partition that such a fetch names first */
+    int64_t trim_due_ms;
+};
+
+/* The threads; arg is their struct. */
+void *copier_main(void *arg);
+void *source_reader_main(void *arg);
+
+/* A key of a map, in the arena. Give either the topic's name or its id. */
+struct str copier_key(struct str topic, struct uuid id, int32_t index,
+                      struct arena *arena);
+
+/* Prints the topics that have had a problem for longer than a failover. */
+void copier_report(struct copier *copier);
+/* Takes the lock. problem: NULL if the partition is being copied. */
+void copier_note(struct copier *copier, struct copied_partition *partition,
+                 const char *problem);
+/* The same, and ends the partition's attempt. */
+void copier_fail(struct copier *copier, struct copied_partition *partition,
+                 const char *problem);
+/* The same, and stops the whole topic for good. */
+void copier_stop(struct copier *copier, struct copied_partition *partition,
+                 struct why *reason);
+
+/* Sets a new partition's position from our log. */
+MUST_USE enum err local_log_begin(struct client *local,
+                                  struct copied_partition *partition,
+                                  struct why *why);
+/* Appends the batches of all partitions, and passes on their log starts. */
+MUST_USE enum err local_log_append(struct source_reader *reader,
+                                   struct why *why);
+
+#endif

@@ -1,0 +1,209 @@
+/* local_log.c - a reader's requests to its own broker. */
+#include "tools/mirror/copier_private.h"
+
+#include "base/array.h"
+#include "wire/fetch.h"
+#include "wire/mirror_append.h"
+#include "wire/verb_request.h"
+
+enum { LOCAL_TRIM_MS = 1000, LOCAL_PARTITION_BYTES = 64 };
+
+/* out: has a result for each partition of the request. */
+static enum err local_log_ask(struct client *local,
+                              const struct mirror_append *request,
+                              struct arena *arena, struct mirror_appended *out,
+                              struct why *why)
+{
+    struct exchange x = {.arena = arena};
+    struct connection *connection;
+    size_t bytes = 0;
+    enum err err = client_connect(local, CLIENT_ANY, &connection, why);
+
+    if (err) {
+        return err;
+    }
+    for (int32_t i = 0; i < request->partitions_count; i++) {
+        bytes += LOCAL_PARTITION_BYTES + request->partitions[i].batches.len;
+    }
+    exchange_begin_own(&x, connection, &mirror_append_info);
+    writer_grow(&x.writer, bytes);
+    mirror_append_encode(&x.writer, 0, request);
+    err = exchange_run(&x, why);
+    if (err) {
+        return err;
+    }
+    mirror_appended_init(out);
+    mirror_appended_decode(&x.reader, arena, 0, out);
+    must(out->partitions_count == request->partitions_count);
+    return exchange_finish(&x, why);
+}
+
+/* message: the broker's; may be null. */
+static enum err local_log_error(int16_t code, struct str message,
+                                struct why *why)
+{
+    enum err err = client_error(code);
+
+    if (err && message.len > 0) {
+        return why_set(why, err, "%.*s", STR_ARG(message));
+    }
+    return err ? why_set(why, err,
+                         "this cluster answers: %s; see `tidemark cluster "
+                         "status`",
+                         err_text(err))
+               : ERR_NONE;
+}
+
+static enum err local_log_read_last(struct client *local,
+                                    struct copied_partition *p,
+                                    struct arena *arena, struct why *why)
+{
+    struct fetch_request_partition wanted;
+    struct fetch_request_topic topic = {
+        .topic_id = p->topic_id, .partitions = &wanted, .partitions_count = 1};
+    const struct fetch_response_partition *in;
+    struct fetch_response response;
+    struct fetch_request request;
+    struct exchange x = {.arena = arena};
+    enum err err = client_exchange(local, CLIENT_ANY, &x, API_FETCH, 13, why);
+
+    fetch_request_partition_init(&wanted);
+    wanted.partition = p->index;
+    wanted.fetch_offset = p->convert.fetch_offset;
+    wanted.partition_max_bytes = 1; /* the first batch always comes whole */
+    fetch_request_init(&request);
+    request.topics = &topic;
+    request.topics_count = 1;
+    err = err ? err : EXCHANGE_ASK(fetch, &x, &request, &response, why);
+    if (err) {
+        return err;
+    }
+    must(response.responses_count == 1);
+    in = response.responses->partitions;
+    err = local_log_error(in->error_code, STR_NULL, why);
+    if (!err && convert_expect(&p->convert,
+                               str_sub(in->records.ptr,
+                                       (size_t)MAX(in->records.bytes, 0)))) {
+        return why_set(why, ERR_BUSY,
+                       "the copy's last record is not replicated here yet; see "
+                       "`tidemark cluster status`");
+    }
+    return err;
+}
+
+static enum err local_log_read_producers(struct client *local,
+                                         struct copied_partition *p,
+                                         struct why *why)
+{
+    struct describe_producers_request_topic topic = {
+        .name = p->topic,
+        .partition_indexes = &p->index,
+        .partition_indexes_count = 1};
+    struct describe_producers_request request = {&topic, 1};
+    const struct describe_producers_response_partition *in;
+    struct describe_producers_response response;
+    struct exchange x = {.arena = &p->arena};
+    enum err err =
+        client_exchange(local, CLIENT_ANY, &x, API_DESCRIBE_PRODUCERS, 0, why);
+
+    if (!err) {
+        err = EXCHANGE_ASK(describe_producers, &x, &request, &response, why);
+    }
+    if (err) {
+        return err;
+    }
+    must(response.topics_count == 1);
+    in = response.topics->partitions;
+    p->convert.producers = in->active_producers;
+    p->convert.producers_count = in->active_producers_count;
+    return local_log_error(in->error_code, in->error_message, why);
+}
+
+enum err local_log_begin(struct client *local, struct copied_partition *p,
+                         struct why *why)
+{
+    struct mirror_append_partition asked = {
+        .topic_id = p->topic_id, .index = p->index, .log_start = -1};
+    struct mirror_appended answer;
+    struct arena arena = {0};
+    enum err err = local_log_ask(local, &(struct mirror_append){&asked, 1},
+                                 &arena, &answer, why);
+
+    arena_reset(&p->arena);
+    p->batches = STR_NULL;
+    err = err ? err
+              : local_log_error(answer.partitions->error_code,
+                                answer.partitions->error_message, why);
+    if (!err) {
+        int64_t end = answer.partitions->log_end;
+
+        p->local_start = answer.partitions->log_start;
+        p->convert = (struct convert){
+            .end = end,
+            .fetch_offset = MAX(end - 1, MAX(p->source_start, p->local_start)),
+            .last.offset = -1};
+        if (p->convert.fetch_offset < end) {
+            err = local_log_read_last(local, p, &arena, why);
+        } else if (p->convert.fetch_offset > end && end > 0) {
+            err = local_log_read_producers(local, p, why);
+        }
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+static void local_log_take(struct copier *copier, struct copied_partition *p,
+                           const struct mirror_appended_partition *result)
+{
+    struct why why;
+    enum err err =
+        local_log_error(result->error_code, result->error_message, &why);
+
+    if (err == ERR_RECORD_LIST_TOO_LARGE) {
+        copier_stop(copier, p, &why);
+    } else if (err) {
+        copier_fail(copier, p, why.text);
+    } else if (p->batches.len > 0) {
+        copier_note(copier, p, NULL);
+    }
+    p->local_start = result->log_start;
+    p->batches = STR_NULL;
+}
+
+/* A log start counts only once the source has confirmed the copy's end. */
+enum err local_log_append(struct source_reader *reader, struct why *why)
+{
+    bool may_trim = client_now_ms() >= reader->trim_due_ms;
+    struct copied_partition **sent = NULL;
+    struct mirror_append request = {0};
+    struct mirror_appended answer;
+    size_t count = 0;
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < reader->count; i++) {
+        struct copied_partition *p = reader->partitions[i];
+        bool trims = may_trim && p->source_start > p->local_start &&
+                     p->convert.fetch_offset == p->convert.end;
+
+        if (p->phase != COPIED_RUNNING || (!trims && p->batches.len == 0)) {
+            continue;
+        }
+        if (trims) {
+            reader->trim_due_ms = client_now_ms() + LOCAL_TRIM_MS;
+        }
+        *ARRAY_PUSH_LEAN(&reader->arena, sent, count) = p;
+        *ARRAY_PUSH_LEAN(&reader->arena, request.partitions,
+                         request.partitions_count) =
+            (struct mirror_append_partition){p->topic_id, p->index,
+                                             trims ? p->source_start : -1,
+                                             p->batches};
+    }
+    if (count > 0) {
+        err = local_log_ask(reader->local, &request, &reader->arena, &answer,
+                            why);
+    }
+    for (size_t i = 0; !err && i < count; i++) {
+        local_log_take(reader->copier, sent[i], &answer.partitions[i]);
+    }
+    return err;
+}

@@ -1,0 +1,282 @@
+/* source_reader.c - fetches from one broker of the source.
+ *
+ * It reads uncommitted records, in a fetch session (KIP-227). The next fetch is
+ * under way while the last answer is appended. */
+#include "tools/mirror/copier_private.h"
+
+#include "base/array.h"
+#include "base/mem.h"
+#include "wire/fetch.h"
+
+#include <inttypes.h>
+
+enum {
+    SOURCE_WAIT_MS = 500,
+    SOURCE_SILENCE_MS = 8000,
+    SOURCE_ANSWER_MS = 300000, /* a full answer on a slow line */
+    SOURCE_BYTES_MAX = 8 << 20,
+    SOURCE_PARTITION_BYTES_MAX = 4 << 20,
+    SOURCE_BY_ID = 13, /* from this version of Fetch on, ids name the topics */
+};
+
+/* Hands back failed and unwanted partitions, and takes new ones.
+ * False: none is left, and the copier no longer knows this reader. */
+static bool source_trade(struct source_reader *reader)
+{
+    struct copier *copier = reader->copier;
+
+    pthread_mutex_lock(&copier->lock);
+    for (; reader->handed != NULL;
+         reader->handed = reader->handed->next_handed) {
+        *ARRAY_PUSH(NULL, reader->partitions, reader->count, reader->capacity) =
+            reader->handed;
+    }
+    for (size_t i = reader->count; i-- > 0;) {
+        struct copied_partition *p = reader->partitions[i];
+
+        if (p->phase == COPIED_FAILED || !p->is_wanted) {
+            p->has_reader = false;
+            reader->partitions[i] = reader->partitions[--reader->count];
+            reader->session_epoch = 0;
+        }
+    }
+    if (reader->count == 0) {
+        (void)map_remove(&copier->readers, str_of(reader->source.address));
+    }
+    pthread_mutex_unlock(&copier->lock);
+    return reader->count > 0;
+}
+
+/* Behind a new connection, the source may have another log. */
+static enum err source_prepare(struct source_reader *reader, struct why *why)
+{
+    int64_t dials = reader->source.dials;
+    enum err err = exchange_connect(&reader->source, why);
+    int16_t version = SOURCE_BY_ID;
+
+    for (size_t i = 0; !err && i < reader->count; i++) {
+        struct copied_partition *p = reader->partitions[i];
+
+        if (p->phase == COPIED_NEW || dials != reader->source.dials) {
+            reader->session_epoch = 0;
+            p->phase = COPIED_RUNNING;
+            if (local_log_begin(reader->local, p, why)) {
+                copier_fail(reader->copier, p, why->text);
+            }
+        }
+        if (uuid_is_zero(p->source_id)) {
+            version = SOURCE_BY_ID - 1;
+        }
+    }
+    return err ? err
+               : exchange_begin(&reader->fetch, &reader->source, API_FETCH,
+                                version, why);
+}
+
+static struct str source_key(struct source_reader *reader, struct str topic,
+                             struct uuid id, int32_t index)
+{
+    return reader->fetch.version >= SOURCE_BY_ID
+               ? copier_key(STR_NULL, id, index, &reader->arena)
+               : copier_key(topic, (struct uuid){{0}}, index, &reader->arena);
+}
+
+static void source_request_add(struct source_reader *reader,
+                               struct fetch_request *request,
+                               struct copied_partition *p)
+{
+    struct fetch_request_partition *wanted =
+        ARENA_NEW(&reader->arena, struct fetch_request_partition);
+
+    fetch_request_partition_init(wanted);
+    wanted->partition = p->index;
+    wanted->current_leader_epoch = p->source_epoch;
+    wanted->fetch_offset = p->convert.fetch_offset;
+    wanted->partition_max_bytes = SOURCE_PARTITION_BYTES_MAX;
+    *ARRAY_PUSH_LEAN(&reader->arena, request->topics, request->topics_count) =
+        (struct fetch_request_topic){.topic = p->topic,
+                                     .topic_id = p->source_id,
+                                     .partitions = wanted,
+                                     .partitions_count = 1};
+    p->session_offset = wanted->fetch_offset;
+    (void)map_put(&reader->by_key,
+                  source_key(reader, p->topic, p->source_id, p->index), p);
+}
+
+static enum err source_send(struct source_reader *reader, struct why *why)
+{
+    bool is_full = reader->session_epoch == 0;
+    struct fetch_request request;
+
+    fetch_request_init(&request);
+    request.max_wait_ms = SOURCE_WAIT_MS;
+    request.min_bytes = 1;
+    request.max_bytes = SOURCE_BYTES_MAX;
+    request.session_id = reader->session_id;
+    request.session_epoch = reader->session_epoch;
+    if (is_full) {
+        map_fini(&reader->by_key);
+    }
+    for (size_t i = 0; i < reader->count; i++) {
+        struct copied_partition *p =
+            reader->partitions[(reader->turn + i) % reader->count];
+
+        if (p->phase == COPIED_RUNNING &&
+            (is_full || p->session_offset != p->convert.fetch_offset)) {
+            source_request_add(reader, &request, p);
+        }
+    }
+    reader->turn++;
+    fetch_request_encode(&reader->fetch.writer, reader->fetch.version,
+                         &request);
+    reader->fetch.timeout_ms = SOURCE_ANSWER_MS;
+    return exchange_send(&reader->fetch, why);
+}
+
+/* An offset is out of range below the log start too. Each attempt asks for that
+ * start first, so only a second refusal proves a truncation. */
+static void source_take_error(struct source_reader *reader,
+                              struct copied_partition *p, enum err err)
+{
+    struct why why;
+
+    if (err == ERR_OFFSET_OUT_OF_RANGE) {
+        if (p->refused_offset == p->session_offset) {
+            (void)why_set(&why, err,
+                          "the source was truncated or replaced: it ends "
+                          "before offset %" PRId64 ", where the copy ends",
+                          p->convert.end);
+            copier_stop(reader->copier, p, &why);
+            return;
+        }
+        p->refused_offset = p->session_offset;
+    }
+    (void)why_set(&why, err, "the source %s answers: %s (%s); %s",
+                  reader->source.address, err_text(err), err_name(err),
+                  err == ERR_TOPIC_AUTHORIZATION_FAILED
+                      ? "allow the mirror's login to read the topic"
+                      : "if this lasts, check that broker");
+    copier_fail(reader->copier, p, why.text);
+}
+
+static void source_take_batches(struct source_reader *reader,
+                                struct copied_partition *p,
+                                const struct fetch_response_partition *in)
+{
+    struct convert before = p->convert;
+    struct why why;
+    enum err err = convert_answer(
+        &p->convert,
+        str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
+        in->high_watermark, &reader->arena, &p->batches, &why);
+
+    p->source_start = in->log_start_offset;
+    p->refused_offset = -1;
+    if (err == ERR_INVALID) {
+        copier_stop(reader->copier, p, &why);
+    } else if (err) {
+        copier_fail(reader->copier, p, why.text);
+    } else if (in->high_watermark < p->convert.end) {
+        (void)why_set(&why, ERR_BUSY,
+                      "the source ends at offset %" PRId64 " and the copy at "
+                      "%" PRId64 "; if this lasts, the source has lost records",
+                      in->high_watermark, p->convert.end);
+        copier_note(reader->copier, p, why.text);
+    } else if (p->batches.len == 0) {
+        copier_note(reader->copier, p, NULL);
+    } else if (before.end > 0 && before.fetch_offset > before.end) {
+        mirror_log(TRACE_WARN,
+                   "the source has deleted offsets %" PRId64 " to %" PRId64
+                   " of \"%.*s-%d\" before they were copied",
+                   before.end, before.fetch_offset - 1, STR_ARG(p->topic),
+                   p->index);
+    }
+}
+
+/* A wrong answer may name a partition twice, or one that nobody asked for. */
+static void source_take_topic(struct source_reader *reader,
+                              const struct fetch_response_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct fetch_response_partition *in = &topic->partitions[i];
+        struct copied_partition *p = map_find(
+            &reader->by_key, source_key(reader, topic->topic, topic->topic_id,
+                                        in->partition_index));
+
+        if (p == NULL || p->phase != COPIED_RUNNING || p->batches.len > 0) {
+            continue;
+        }
+        if (in->error_code != 0) {
+            source_take_error(reader, p, client_error(in->error_code));
+        } else {
+            source_take_batches(reader, p, in);
+        }
+    }
+}
+
+static enum err source_receive(struct source_reader *reader, struct why *why)
+{
+    struct exchange *x = &reader->fetch;
+    struct fetch_response response;
+    enum err err = exchange_receive(x, why);
+
+    if (err) {
+        return err;
+    }
+    fetch_response_init(&response);
+    fetch_response_decode(&x->reader, x->arena, x->version, &response);
+    err = exchange_finish(x, why);
+    if (err) {
+        return err;
+    }
+    err = client_error(response.error_code);
+    if (err) {
+        return why_set(why, err, "the source %s refuses the fetch: %s",
+                       reader->source.address, err_text(err));
+    }
+    exchange_throttle(x, MIN(response.throttle_time_ms, SOURCE_ANSWER_MS));
+    reader->session_id = response.session_id;
+    reader->session_epoch =
+        response.session_id == 0 ? 0 : reader->session_epoch % INT32_MAX + 1;
+    for (int32_t i = 0; i < response.responses_count; i++) {
+        source_take_topic(reader, &response.responses[i]);
+    }
+    return ERR_NONE;
+}
+
+static void source_turn(struct source_reader *reader)
+{
+    struct why why;
+    enum err err = source_prepare(reader, &why);
+
+    err = err ? err : source_send(reader, &why);
+    err = err ? err : local_log_append(reader, &why);
+    arena_reset(&reader->arena);
+    err = err ? err : source_receive(reader, &why);
+    if (err) {
+        connection_close(&reader->source);
+        for (size_t i = 0; i < reader->count; i++) {
+            copier_fail(reader->copier, reader->partitions[i], why.text);
+        }
+    }
+}
+
+void *source_reader_main(void *arg)
+{
+    struct source_reader *reader = arg;
+
+    reader->source.credentials = &reader->copier->mirror->credentials;
+    reader->source.silence_ms = SOURCE_SILENCE_MS;
+    reader->local = mirror_open_local(reader->copier->mirror);
+    reader->fetch.arena = &reader->arena;
+    while (source_trade(reader)) {
+        source_turn(reader);
+    }
+    connection_fini(&reader->source);
+    client_close(reader->local);
+    arena_reset(&reader->arena);
+    map_fini(&reader->by_key);
+    mem_free(reader->partitions);
+    mem_free(reader);
+    return NULL;
+}
