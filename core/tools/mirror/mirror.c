@@ -75,6 +75,8 @@ static struct mirror mirror_read_input(struct arena *arena)
         .except = jsontree_member(input, "except"),
         .groups = jsontree_member(input, "groups"),
         .credentials = {
+            .profile = jsontree_bytes(input, "name", arena).ptr,
+            .is_mirror = true,
             .uses_tls = jsontree_member(input, "uses_tls")->whole != 0,
             .ca_file = jsontree_bytes(input, "ca_file", arena).ptr,
             .cert_file = jsontree_bytes(input, "cert_file", arena).ptr,
