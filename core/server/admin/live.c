@@ -205,7 +205,8 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists a mirror's topics for its worker, if changed since \"index\".",
      mirror_topics_list, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
     {"live.mirrors", "Lists each broker's view of the mirrored topics.",
-     live_mirrors, ADMIN_CAPABLE, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+     live_mirrors, ADMIN_CAPABLE,
+     ADMIN_DESCRIBE_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"mirror.check",
      "Compares a \"mirror\" with its source. Repeat it with the answer's "
      "\"round\" and \"term\" until the answer has a \"check\".",

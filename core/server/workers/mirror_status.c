@@ -10,6 +10,26 @@ static void mirror_status_drop(struct mirror_report *report)
     *report = (struct mirror_report){0};
 }
 
+static void mirror_status_add(struct mirror_report *report,
+                              const struct jsontree *row,
+                              const struct mirror_report *old)
+{
+    struct str topic = jsontree_member(row, "topic")->text;
+    struct str problem = jsontree_member(row, "problem")->text;
+    const struct mirror_finding *before = map_find(&old->topics, topic);
+    struct mirror_finding *it =
+        ARENA_NEW(&report->arena, struct mirror_finding);
+
+    it->lag = jsontree_number(row, "lag");
+    it->offsets = jsontree_number(row, "offsets");
+    it->seen_at_ms = it->lag < 0 ? -1 : report->at_ms;
+    if (it->lag < 0 && problem.len > 0 && before != NULL) {
+        *it = *before;
+    }
+    it->problem = problem;
+    (void)map_put(&report->topics, topic, it);
+}
+
 void mirror_status_take(struct mirror_status *status, struct str name,
                         struct str line, int64_t wall_ms)
 {
@@ -36,7 +56,7 @@ void mirror_status_take(struct mirror_status *status, struct str name,
     report.row = row;
     for (struct jsontree *at = jsontree_member(row, list)->first; at != NULL;
          at = at->next) {
-        (void)map_put(&report.topics, jsontree_member(at, "topic")->text, at);
+        mirror_status_add(&report, at, place);
     }
     mirror_status_drop(place);
     *place = report;

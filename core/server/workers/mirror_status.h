@@ -6,9 +6,16 @@
 #include "base/jsontree.h"
 #include "base/map.h"
 
+struct mirror_finding {
+    struct str problem; /* null: none */
+    int64_t lag;        /* the last known one, as the next two; -1: unknown */
+    int64_t offsets;
+    int64_t seen_at_ms;
+};
+
 struct mirror_report {
     const struct jsontree *row; /* NULL: none has come */
-    struct map topics;          /* its objects, by their "topic" */
+    struct map topics;          /* a finding for each topic */
     int64_t at_ms;              /* wall time */
     struct arena arena;
 };

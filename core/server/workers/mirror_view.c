@@ -52,12 +52,6 @@ struct str mirror_view_failure(struct workers *workers, struct str mirror,
                : arena_printf(arena, "on broker %d, %s", self, worker->failure);
 }
 
-static struct str view_problem(const struct view_list *list,
-                               const struct jsontree *row)
-{
-    return row == NULL ? STR_NULL : jsontree_bytes(row, "problem", list->arena);
-}
-
 /* The problem that all topics of a mirror share on this broker. */
 static struct str view_shared_problem(const struct view_list *list,
                                       struct str mirror)
@@ -71,7 +65,7 @@ static struct str view_shared_problem(const struct view_list *list,
     }
     status = &workers_find_mirror(list->workers, mirror)->status;
     if (list->is_controller && status->failed.row != NULL) {
-        return view_problem(list, status->failed.row);
+        return jsontree_bytes(status->failed.row, "problem", list->arena);
     }
     if ((list->is_controller ? status->round : status->waiting).at_ms <
         list->stale_ms) {
@@ -88,22 +82,24 @@ static struct mirror_view *view_add(struct view_list *list, struct str mirror,
                                     struct str topic)
 {
     struct mirror_worker *worker = workers_find_mirror(list->workers, mirror);
-    const struct jsontree *row =
+    const struct mirror_finding *found =
         worker == NULL ? NULL : map_find(&worker->status.round.topics, topic);
     struct mirror_view *view = ARENA_NEW(list->arena, struct mirror_view);
 
-    *view = (struct mirror_view){
-        .mirror = arena_str(list->arena, mirror),
-        .topic = arena_str(list->arena, topic),
-        .problem = view_problem(list, list->is_controller ? row : NULL),
-        .lag = row == NULL ? -1 : jsontree_number(row, "lag"),
-        .offsets = row == NULL ? -1 : jsontree_number(row, "offsets"),
-        .next = list->first};
-    view->seen_at_ms = view->lag < 0 ? -1 : worker->status.round.at_ms;
+    *view = (struct mirror_view){.mirror = arena_str(list->arena, mirror),
+                                 .topic = arena_str(list->arena, topic),
+                                 .lag = found == NULL ? -1 : found->lag,
+                                 .offsets = found == NULL ? -1 : found->offsets,
+                                 .seen_at_ms =
+                                     found == NULL ? -1 : found->seen_at_ms,
+                                 .next = list->first};
+    if (found != NULL && list->is_controller) {
+        view->problem = arena_str(list->arena, found->problem);
+    }
     return list->first = view;
 }
 
-/* Decides about a topic whose stored state is "copying". */
+/* Decides about a topic that is being adopted or copied. */
 static void view_judge(const struct view_list *list, struct mirror_view *view,
                        const struct topic *topic, struct str shared)
 {
@@ -117,11 +113,14 @@ static void view_judge(const struct view_list *list, struct mirror_view *view,
     } else if (is_involved && str_is_null(view->problem)) {
         const struct mirror_worker *worker =
             workers_find_mirror(list->workers, view->mirror);
+        const struct mirror_finding *found =
+            map_find(&worker->status.waiting.topics, topic->name);
 
-        view->problem = view_problem(
-            list, map_find(&worker->status.waiting.topics, topic->name));
+        view->problem =
+            arena_str(list->arena, found ? found->problem : STR_NULL);
     }
-    if (!list->is_controller || !str_is_null(view->problem) || view->lag < 0) {
+    if (!list->is_controller || !str_is_null(view->problem) || view->lag < 0 ||
+        view->state != MIRROR_COPYING) {
         view->state = MIRROR_WAITING;
     }
 }
@@ -141,7 +140,7 @@ static void view_add_copy(struct topic *topic, void *arg)
     view = view_add(list, config.name, topic->name);
     view->has_copy = true;
     view->state = config.state;
-    if (config.state == MIRROR_COPYING) {
+    if (config.state == MIRROR_COPYING || mirror_is_adopting(&config)) {
         view_judge(list, view, topic, shared);
     } else if (config.state == MIRROR_STOPPED) {
         view->problem = arena_printf(

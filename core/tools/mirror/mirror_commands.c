@@ -7,7 +7,7 @@ static const struct args_option mirror_status_options[] = {CLI_JSON, CLI_DATA};
 
 static const struct args_option mirror_promote_options[] = {
     {"force", NULL, "do not ask the source; give up records not yet copied"},
-    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_CHANGE,
     CLI_DATA,
 };
 

@@ -140,18 +140,27 @@ static const struct jsontree *promote_ask(struct promote *p)
     return check;
 }
 
-static void promote_judge_topic(struct promote *p, const struct jsontree *row)
+static void promote_judge_topic(struct promote *p, struct str topic,
+                                const struct jsontree *row)
 {
-    const struct jsontree *before = map_find(&p->before, promote_key(p, row));
-    struct str topic = promote_text(p, row, "topic");
-    struct str problem = promote_text(p, row, "problem");
-    long long lag = jsontree_number(row, "lag");
-    long long partition = jsontree_number(row, "open_transaction");
+    const struct jsontree *before = map_find(&p->before, topic);
+    long long lag, partition;
 
-    if (problem.len > 0) {
-        promote_refuse(p, topic, "waiting", problem);
+    if (before == NULL || row == NULL ||
+        promote_text(p, before, "problem").len > 0 ||
+        promote_text(p, row, "problem").len > 0) {
+        struct str problem =
+            row == NULL ? STR_NULL : promote_text(p, row, "problem");
+
+        promote_refuse(
+            p, topic, "waiting",
+            problem.len > 0
+                ? problem
+                : STR_LIT("it was not copying all the time; try again"));
         return;
     }
+    lag = jsontree_number(row, "lag");
+    partition = jsontree_number(row, "open_transaction");
     if (lag != 0) {
         promote_refuse(
             p, topic, "lag",
@@ -160,8 +169,7 @@ static void promote_judge_topic(struct promote *p, const struct jsontree *row)
                 "the copy is behind by %lld; wait until it has caught up",
                 lag));
     }
-    if (before == NULL ||
-        jsontree_number(before, "ends") != jsontree_number(row, "ends")) {
+    if (jsontree_number(before, "ends") != jsontree_number(row, "ends")) {
         promote_refuse(
             p, topic, "writes",
             STR_LIT("the source still gets records; stop its producers"));
@@ -226,19 +234,15 @@ static const struct jsontree *promote_check(struct promote *p)
     (void)poll(NULL, 0, cli_is_ok(&p->cli) ? PROMOTE_QUIET_MS : 0);
     check = promote_ask(p);
     promote_index(p, check, &after);
-    promote_choose(p); /* the states have changed meanwhile */
+    promote_choose(p); /* the states may have changed meanwhile */
     for (size_t i = 0; i < p->count; i++) {
         const struct mirror_view *view = map_find(&p->chosen, p->topics[i]);
-        const struct jsontree *row = map_find(&after, view->topic);
 
         if (view->state != MIRROR_COPYING) {
             promote_refuse(p, view->topic, mirror_view_state_name(view),
                            view->problem);
-        } else if (row == NULL) {
-            promote_refuse(p, view->topic, "waiting",
-                           STR_LIT("it is new; try again"));
         } else {
-            promote_judge_topic(p, row);
+            promote_judge_topic(p, view->topic, map_find(&after, view->topic));
         }
     }
     map_fini(&after);
@@ -266,12 +270,13 @@ static bool promote_agree(struct promote *p)
         puts("Records that are not copied yet will be missing, and open "
              "transactions are aborted.");
     }
-    return cli_agree(
-        &p->cli, "nothing was promoted",
-        arena_printf(p->arena,
-                     "stop copying %zu topic%s of mirror \"%s\" for good?",
-                     p->count, p->count == 1 ? "" : "s", p->mirror)
-            .ptr);
+    return args_has(p->cli.args, "dry-run") ||
+           cli_agree(&p->cli, "nothing was promoted",
+                     arena_printf(
+                         p->arena,
+                         "stop copying %zu topic%s of mirror \"%s\" for good?",
+                         p->count, p->count == 1 ? "" : "s", p->mirror)
+                         .ptr);
 }
 
 static void promote_store(struct promote *p, const struct jsontree *groups)
@@ -318,10 +323,12 @@ int mirror_verb_promote(const struct args *args)
     if (cli_is_ok(&p.cli) && p.count > 0 && promote_agree(&p) && !p.is_forced) {
         groups = promote_check(&p);
     }
-    if (cli_is_ok(&p.cli) && p.count > 0) {
-        promote_store(&p, groups);
-    } else if (cli_is_ok(&p.cli)) {
+    if (cli_is_ok(&p.cli) && p.count == 0) {
         puts("Nothing to do: the copies are promoted already.");
+    } else if (cli_is_ok(&p.cli) && args_has(args, "dry-run")) {
+        puts("The topics can be promoted. Nothing was changed.");
+    } else if (cli_is_ok(&p.cli)) {
+        promote_store(&p, groups);
     }
     map_fini(&p.chosen);
     map_fini(&p.before);

@@ -51,6 +51,7 @@ PREVIEWED = {
     "it removes a replica only after its successor is in sync":
         "cluster balance",
     "it discards only records that were never committed": "transaction abort",
+    "it compares the copy with its source": "mirror promote",
     "it only appends, and leaves the dead letters": "dlq replay",
 }
 HARMLESS = {
@@ -71,7 +72,7 @@ HARMLESS = {
         "plugin metrics, plugin errors, plugin history, plugin show, dlq list, "
         "dlq reasons, dlq show, user list, acl list, acl check, acl why, "
         "acl suggest, quota list, profile list, schema list, schema show, "
-        "schema check",
+        "schema check, mirror status",
 }
 
 
