@@ -13,6 +13,13 @@ enum {
     /* Where the lag of the request's group starts in a view, if that is beyond
      * its committed offset; else -1. */
     VIEW_POSITION_TIMESTAMP = -1003,
+    USAGE_TIMESTAMP = -1004, /* gives one of the values below, for a mirror */
+};
+
+enum {
+    USAGE_SEALED, /* the log never had a record, and no producer can add one */
+    USAGE_EMPTY,
+    USAGE_WRITTEN, /* perhaps only above the high watermark */
 };
 
 #endif

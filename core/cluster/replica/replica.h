@@ -95,6 +95,8 @@ void replica_assign(struct replica *replica, const struct topic *topic);
 
 /* Any loop. It is open and leads: only then may it serve clients. */
 bool replica_leads(const struct replica *replica);
+/* Any loop. A mirror has stopped it before it took any append. */
+bool replica_is_sealed(const struct replica *replica);
 /* Any loop. It leads, and all that its log held when it began to is committed.
  * Until then clients may have seen a higher watermark than it has (KIP-207).
  * This takes one round trip to the followers, but it does not happen while the

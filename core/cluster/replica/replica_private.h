@@ -103,7 +103,8 @@ struct replica {
      * attached must not be stored unencoded under a codec's leader epoch. */
     bool needs_guest;
     enum mirror_state mirror; /* of its topic */
-    _Atomic bool is_full;     /* the guest */
+    _Atomic bool is_sealed;
+    _Atomic bool is_full; /* the guest */
     void (*closed)(void *arg);
     void *closed_arg;
     struct env_fence fence;

@@ -245,6 +245,8 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
         replica->mirror = (enum mirror_state)topic->settings.mirror;
+        replica->is_sealed = replica->mirror == MIRROR_STOPPED &&
+                             log_next_offset(replica->log) == 0;
     }
     log_allow_purging(replica->log,
                       partition != NULL &&
@@ -259,6 +261,11 @@ void replica_assign(struct replica *replica, const struct topic *topic)
     if (replica->mirror != mirror_before) {
         gate_abort_orphans(replica);
     }
+}
+
+bool replica_is_sealed(const struct replica *replica)
+{
+    return replica->is_sealed;
 }
 
 bool replica_leads(const struct replica *replica)

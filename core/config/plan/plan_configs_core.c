@@ -4,6 +4,8 @@
  * "compact,delete" does not matter. */
 #include "config/plan/plan_private.h"
 
+#include "metadata/model/mirror_core.h"
+
 /* The value as Kafka writes it. One that this version does not know is what it
  * is. */
 static struct str plan_config_text(struct plan_work *work, struct str name,
@@ -42,6 +44,14 @@ static bool plan_must_store(const struct plan_work *work, struct str name)
             str_eq(name, STR_LIT("cleanup.policy")));
 }
 
+/* Until the promotion, the source decides these configs, and not the file. */
+static bool plan_is_set_by_mirror(const struct topic *topic, struct str name)
+{
+    return str_eq(name, STR_LIT(TOPIC_MIRROR)) ||
+           (mirror_is_read_only(topic->settings.mirror) &&
+            mirror_copies_config(name));
+}
+
 /* Whether the topic has another value than the declared one; then *out says
  * so. Where nobody has set a value, the default counts. */
 static bool plan_config_differs(struct plan_work *work,
@@ -52,7 +62,8 @@ static bool plan_config_differs(struct plan_work *work,
     struct str name = str_of(wanted->name);
     struct str from = topic_find_override(topic, name);
 
-    if (str_eq(from, str_of(wanted->value))) {
+    if (str_eq(from, str_of(wanted->value)) ||
+        plan_is_set_by_mirror(topic, name)) {
         return false; /* by far the most: it costs no memory */
     }
     *out = (struct plan_config){
@@ -78,7 +89,8 @@ static bool plan_reset_differs(struct plan_work *work,
     struct str name = str_of(reset->name);
     struct str from = topic_find_override(topic, name);
 
-    if (str_is_null(from) || plan_is_set_by_pipeline(work, topic->name, name)) {
+    if (str_is_null(from) || plan_is_set_by_pipeline(work, topic->name, name) ||
+        plan_is_set_by_mirror(topic, name)) {
         return false;
     }
     *out = (struct plan_config){
@@ -132,7 +144,8 @@ static void plan_find_undeclared(struct plan_work *work,
         const struct topic_override *has = &topic->overrides[i];
 
         if (settings_mentions_config(wanted, has->name) ||
-            plan_is_set_by_pipeline(work, topic->name, has->name)) {
+            plan_is_set_by_pipeline(work, topic->name, has->name) ||
+            plan_is_set_by_mirror(topic, has->name)) {
             continue;
         }
         if (configs == NULL) {

@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/mirror_core.h"
 #include "plugin/view/topic_view_core.h"
 
 #include <inttypes.h>
@@ -93,6 +94,15 @@ static bool plan_take_copies(struct plan_work *work,
     return false;
 }
 
+static bool plan_has_plugins(const struct settings_topic *wanted)
+{
+    return (wanted->partitioner != NULL &&
+            !str_is_null(wanted->partitioner->spec.plugin)) ||
+           (wanted->shadow != NULL &&
+            !str_is_null(wanted->shadow->spec.plugin)) ||
+           (wanted->serializers != NULL && wanted->serializers->count > 0);
+}
+
 /* The partitions of new lanes and dead letters, for a topic with so many. */
 static int32_t plan_count_companions(const struct plan_work *work,
                                      const struct settings_topic *wanted,
@@ -100,15 +110,9 @@ static int32_t plan_count_companions(const struct plan_work *work,
                                      int32_t partitions)
 {
     const struct topics *topics = &work->input->state->topics;
-    const struct settings_lineup *lineup = wanted->serializers;
-    bool needs_lanes =
-        (wanted->partitioner != NULL &&
-         !str_is_null(wanted->partitioner->spec.plugin)) ||
-        (wanted->shadow != NULL && !str_is_null(wanted->shadow->spec.plugin)) ||
-        (lineup != NULL && lineup->count > 0);
     int32_t count = 0;
 
-    if (needs_lanes &&
+    if (plan_has_plugins(wanted) &&
         (topic == NULL || topics_find_lanes(topics, topic) == NULL)) {
         count += partitions;
     }
@@ -171,7 +175,8 @@ static void plan_compare_partitions(struct plan_work *work,
     int32_t more = wanted->partitions - from;
     struct plan_item *item;
 
-    if (wanted->partitions < 0 || more == 0) {
+    if (wanted->partitions < 0 || more == 0 ||
+        mirror_is_read_only(topic->settings.mirror)) {
         return;
     }
     if (more > 0) {
@@ -226,14 +231,37 @@ static void plan_compare_copies(struct plan_work *work,
     }
 }
 
+/* Refuses to delete a mirror's copy, to extend it or to write to it. A broker
+ * tries its plugins on other topics, so that a failure keeps records out. */
+static enum err plan_check_mirror(const struct plan_work *work,
+                                  const struct settings_topic *wanted,
+                                  const struct topic *topic, struct why *why)
+{
+    if (topic != NULL &&
+        (wanted->absent || wanted->partitions > topic->partitions_count) &&
+        topic_check_mirror(topic, why)) {
+        return ERR_POLICY_VIOLATION;
+    }
+    return plan_has_plugins(wanted)
+               ? state_allows_plugins(work->input->state, str_of(wanted->name),
+                                      settings_has_dead_letters(wanted) &&
+                                          !work->input->is_for_broker,
+                                      why)
+               : ERR_NONE;
+}
+
 static void plan_compare_topic(struct plan_work *work,
                                const struct settings_topic *wanted)
 {
     const struct topic *topic =
         topics_find(&work->input->state->topics, str_of(wanted->name));
     struct topic_settings after;
+    struct why why;
 
-    if (topic != NULL && topic_is_view(topic)) {
+    if (plan_check_mirror(work, wanted, topic, &why)) {
+        plan_add(work, PLAN_ERROR, wanted, topic, NULL)->why =
+            arena_str(work->arena, str_of(why.text));
+    } else if (topic != NULL && topic_is_view(topic)) {
         if (!wanted->absent) {
             plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
                 STR_LIT("a view has this name: rename the topic, or first "
@@ -277,6 +305,7 @@ static bool plan_is_internal(const struct topics *topics,
         str_is_null(name) ? NULL : topics_find(topics, name);
 
     return topic->is_lanes || topic_name_is_reserved(topic->name) ||
+           mirror_is_read_only(topic->settings.mirror) ||
            pipelines_find_owner(topics->pipelines, topic->name) != NULL ||
            (owner != NULL && topic_has_dead_letters(owner));
 }

@@ -9,8 +9,9 @@
 
 #define TOPIC_MIRROR "tidemark.mirror"
 
-#define MIRROR_ARGUMENT "--mirror" /* of a worker; the name follows, for `ps`  \
-                                    */
+#define MIRROR_ARGUMENT                                                        \
+    "--mirror" /* of a worker; the name follows, for `ps`                      \
+                */
 
 /* With the mirror's name, this is its worker's client id and user. */
 #define MIRROR_ID_PREFIX "tidemark.mirror."
@@ -27,6 +28,11 @@ enum { MIRROR_OFFSET_EPOCH = -2 }; /* the leader epoch of a copied offset */
 
 /* The reason of the short stop with which an adoption begins. */
 #define MIRROR_ADOPTING "the mirror is adopting the empty topic"
+
+/* The format of a refusal; it takes the mirror's name. */
+#define MIRROR_READ_ONLY                                                       \
+    "it is a mirror's copy, which is read-only: use the source, or first run " \
+    "`tidemark mirror promote %.*s`"
 
 enum mirror_state {
     MIRROR_NONE, /* no mirror has copied the topic */

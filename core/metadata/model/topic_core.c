@@ -252,9 +252,7 @@ enum err topic_check_mirror(const struct topic *topic, struct why *why)
 {
     return topic == NULL || !mirror_is_read_only(topic->settings.mirror)
                ? ERR_NONE
-               : why_set(why, ERR_POLICY_VIOLATION,
-                         "it is a mirror's copy, which is read-only: use the "
-                         "source, or first run `tidemark mirror promote %.*s`",
+               : why_set(why, ERR_POLICY_VIOLATION, MIRROR_READ_ONLY,
                          STR_ARG(topic_mirror(topic).name));
 }
 

@@ -29,7 +29,7 @@ static enum err mirrors_check_new(const struct state *state, struct str name,
     }
     return mirrors_has_writer(&state->topics, name)
                ? why_set(why, ERR_POLICY_VIOLATION,
-                         "plugins or a pipeline write to it: remove them until "
+                         "plugins or a pipeline write to it; remove them until "
                          "the promotion, and delete the topic")
                : ERR_NONE;
 }

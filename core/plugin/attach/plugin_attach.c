@@ -142,6 +142,8 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
         if (attach->lineup->view != NULL) {
             err = plugin_attach_check_view(state, name, attach->lineup->view,
                                            why);
+        } else if (attach->lineup->count > 0) {
+            err = state_allows_plugins(state, name, false, why);
         }
         for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
             err = plugin_attach_allows_item(
@@ -153,8 +155,8 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
         return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                        "there is no topic \"%.*s\"", STR_ARG(name));
     }
-    if (topic_is_view(topic)) {
-        return topic_check_writable(topic, why);
+    if (topic_check_writable(topic, why)) {
+        return ERR_POLICY_VIOLATION;
     }
     return str_is_null(spec->plugin)
                ? ERR_NONE

@@ -84,6 +84,7 @@ static int16_t list_offsets_version_of(int64_t timestamp)
     case RECORDS_END_TIMESTAMP:
     case MARKERS_END_TIMESTAMP:
     case VIEW_POSITION_TIMESTAMP:
+    case USAGE_TIMESTAMP:
         return 7;
     case LIST_EARLIEST_LOCAL:
         return 8;
@@ -120,6 +121,12 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         return ERR_NONE;
     case VIEW_POSITION_TIMESTAMP:
         item->found.timestamp_ms = VIEW_POSITION_TIMESTAMP;
+        return ERR_NONE;
+    case USAGE_TIMESTAMP:
+        item->found.offset = log_end_offset(log) > 0      ? USAGE_WRITTEN
+                             : replica_is_sealed(replica) ? USAGE_SEALED
+                                                          : USAGE_EMPTY;
+        item->found.timestamp_ms = USAGE_TIMESTAMP;
         return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:

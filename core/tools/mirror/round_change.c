@@ -13,6 +13,7 @@
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
 #include "wire/incremental_alter_configs.h"
+#include "wire/records_end.h"
 
 enum { BATCH_TOPICS = 250 };
 
@@ -139,23 +140,25 @@ static enum err batch_check_empty(struct batch *batch, struct why *why)
                             sizeof(int64_t));
         }
     }
-    err = place_find_known_many(round->local, ends, count, PLACE_END,
+    err = place_find_known_many(round->local, ends, count, USAGE_TIMESTAMP,
                                 &batch->arena, why);
     for (size_t i = 0; !err && i < count; i++) {
         struct round_topic *it = map_find(&round->by_name, ends[i].topic->name);
-        int64_t end = 0;
+        int64_t wanted = it->copy == NULL ? USAGE_EMPTY : USAGE_SEALED;
+        int64_t usage = wanted;
 
-        for (int32_t p = 0; end == 0 && p < it->local->partitions_count; p++) {
-            end = ends[i].offsets[p];
+        for (int32_t p = 0; usage == wanted && p < it->local->partitions_count;
+             p++) {
+            usage = ends[i].offsets[p];
         }
-        if (end != 0) {
+        if (usage != wanted) {
             it->problem = str_of(
-                end > 0
+                usage == USAGE_WRITTEN
                     ? "a topic of this name has had records here" ROUND_TAKEN
-                    : "a partition has no leader here; see `tidemark cluster "
+                    : "a leader here is not ready; see `tidemark cluster "
                       "status`");
         }
-        if (end > 0 && it->copy != NULL) {
+        if (usage == USAGE_WRITTEN && it->copy != NULL) {
             batch_set(batch, it, STR_LIT(TOPIC_MIRROR), STR_NULL);
         }
     }

@@ -2,6 +2,7 @@
 #include "tools/plan/export.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
+#include "metadata/model/mirror_core.h"
 #include "plugin/attach/internal_topics.h"
 
 /* The topic whose dead letters the broker keeps in this one; NULL: none. */
@@ -76,6 +77,9 @@ static void export_take_topic(struct export *export, const struct topic *topic)
         arena_array(&export->arena, (size_t)topic->overrides_count,
                     sizeof(out->configs.items[0]));
     for (int32_t i = 0; i < topic->overrides_count; i++) {
+        if (str_eq(topic->overrides[i].name, STR_LIT(TOPIC_MIRROR))) {
+            continue;
+        }
         out->configs.items[out->configs.count++] =
             export_config_of(topic->overrides[i].name,
                              topic->overrides[i].value, &export->arena);

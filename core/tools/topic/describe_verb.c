@@ -7,6 +7,7 @@
 #include "base/jsontree.h"
 #include "base/jsonwrite.h"
 #include "base/units.h"
+#include "metadata/model/mirror_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
@@ -20,6 +21,7 @@ struct describe {
     struct describe_configs_response_result configs;
     struct str view;  /* its definition; null: it is not a view */
     struct str views; /* "a,b" */
+    struct mirror_config mirror;
     int64_t *first;
     int64_t *end;
     int64_t *bytes; /* SIZES_UNKNOWN: the broker does not tell */
@@ -124,6 +126,10 @@ static void describe_title(const struct describe *d)
            str_is_null(d->view)
                ? ""
                : "; configs and partitions are those of its source");
+    if (mirror_is_read_only(d->mirror.state)) {
+        printf("  mirror = %.*s (%s, read-only)\n", STR_ARG(d->mirror.name),
+               mirror_state_name(d->mirror.state));
+    }
     if (d->view.len > 0 || d->views.len > 0) {
         fputs(d->view.len > 0 ? "  definition = " : "  views = ", stdout);
         print_field(stdout, d->view.len > 0 ? d->view : d->views);
@@ -138,6 +144,8 @@ static void describe_json(const struct describe *d, struct arena *arena)
                                  JSON_UUID("topic_id", d->topic->topic_id));
     struct json list;
 
+    JSON_ADD(&row, JSON_IF(mirror_is_read_only(d->mirror.state),
+                           JSON_TEXT("mirror", d->mirror.name)));
     describe_json_views(&row, d, arena);
     describe_json_configs(&row, "configs", &d->configs, CONFIGS_SOURCE_TOPIC);
     describe_json_configs(&row, "broker_configs", &d->configs,
@@ -246,6 +254,8 @@ static enum err describe_ask(struct client *client, struct str name,
     }
     if (!err && d->configs.configs_count > 0) {
         d->view = configs_value(&d->configs, CONFIGS_VIEW);
+        d->mirror = mirror_config_parse(
+            configs_value(&d->configs, STR_LIT(TOPIC_MIRROR)));
         d->views = configs_ask_one(client, name, CONFIGS_VIEWS, arena);
     } else if (!err) {
         d->view = configs_ask_one(client, name, CONFIGS_VIEW, arena);

@@ -4,6 +4,7 @@
  * deletes, asks, and sends a DeleteRecords request to each leader. A partition
  * that fails is reported, the others continue, and the exit code is 1. */
 #include "base/jsonwrite.h"
+#include "metadata/model/mirror_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
@@ -185,7 +186,14 @@ static enum err trim_check_policy(struct trim *trim, struct why *why)
 {
     struct client *client = trim->cli.client;
     struct str name = trim->topic->name;
+    struct mirror_config mirror = mirror_config_parse(
+        configs_ask_one(client, name, STR_LIT(TOPIC_MIRROR), trim->arena));
 
+    if (mirror_is_read_only(mirror.state)) {
+        return why_set(why, ERR_POLICY_VIOLATION,
+                       "topic \"%.*s\": " MIRROR_READ_ONLY, STR_ARG(name),
+                       STR_ARG(mirror.name));
+    }
     if (str_is_null(configs_ask_one(client, name, CONFIGS_VIEW, trim->arena)) &&
         !str_eq(configs_ask_one(client, name, STR_LIT("cleanup.policy"),
                                 trim->arena),
