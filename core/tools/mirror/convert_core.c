@@ -168,23 +168,14 @@ static enum err convert_batch(struct convert *convert, uint8_t *batch,
     return err;
 }
 
-/* Kafka reads its high watermark before the batches, so one answer may reach
- * beyond it. But no CRC covers the base offset, so it may also be damaged.
- * Errors: as batch_parse(); ERR_BUSY (beyond the high watermark). */
+/* Kafka reads its high watermark before the batches, so an answer may reach
+ * beyond it. Such a batch counts as cut off: no CRC covers its base offset. */
 static enum err convert_parse(struct str bytes, int64_t high_watermark,
                               struct batch_header *h)
 {
     enum err err = batch_parse(bytes.ptr, bytes.len, h);
 
-    if (bytes.len > BATCH_MAGIC_AT &&
-        (uint8_t)bytes.ptr[BATCH_MAGIC_AT] < BATCH_MAGIC) {
-        return ERR_UNSUPPORTED; /* it may be shorter than our header */
-    }
-    if (!err && (h->base_offset < 0 || h->base_offset >= high_watermark ||
-                 h->last_offset_delta >= high_watermark - h->base_offset)) {
-        return ERR_BUSY;
-    }
-    return err;
+    return !err && batch_last_offset(h) >= high_watermark ? ERR_TORN : err;
 }
 
 static enum err convert_refuse(const struct convert *convert, enum err err,
@@ -213,10 +204,10 @@ enum err convert_answer(struct convert *convert, struct str fetched,
     enum err bad = convert_parse(rest, high_watermark, &h);
     enum err err = ERR_NONE;
 
-    if (bad && bad != ERR_TORN && (bad != ERR_BUSY || convert->is_stalled)) {
+    if (bad && fetched.len > 0 && (bad != ERR_TORN || convert->is_stalled)) {
         return convert_refuse(convert, bad, why);
     }
-    convert->is_stalled = bad == ERR_BUSY;
+    convert->is_stalled = bad && fetched.len > 0;
     writer_init(&output.writer, arena, MARKER_BYTES);
     if (high_watermark == convert->fetch_offset) {
         err = convert_fill(convert, high_watermark, &output, why);

@@ -25,7 +25,7 @@ struct convert {
     /* The copy's producers; needed only for such deleted offsets. */
     const struct describe_producers_response_producer_state *producers;
     int32_t producers_count;
-    bool is_stalled; /* private */
+    bool is_stalled; /* the last answer had only a cut batch */
 };
 
 /* Notes the copy's last batch, which the source must then confirm.

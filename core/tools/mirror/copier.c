@@ -299,7 +299,7 @@ static void copier_assign(struct copier_search *search, struct client *source)
     for (size_t t = 0; t < count; t++) {
         for (int32_t i = 0; i < topics[t].partitions_count; i++) {
             chosen[t][i]->source_start = starts[t].offsets[i];
-            if (err) {
+            if (err && starts[t].offsets[i] < 0) {
                 copier_note(search->copier, chosen[t][i], why.text);
             } else {
                 copier_hand(search, chosen[t][i],

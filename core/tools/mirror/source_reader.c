@@ -182,7 +182,7 @@ static void source_take_batches(struct source_reader *reader,
                       "%" PRId64 "; if this lasts, the source has lost records",
                       in->high_watermark, p->convert.end);
         copier_note(reader->copier, p, why.text);
-    } else if (p->batches.len == 0) {
+    } else if (p->batches.len == 0 && !p->convert.is_stalled) {
         copier_note(reader->copier, p, NULL);
     } else if (before.end > 0 && before.fetch_offset > before.end) {
         mirror_log(TRACE_WARN,
