@@ -3,6 +3,7 @@ and sources with plugins."""
 import struct
 
 import calls
+import crc32c
 import pytest
 import records
 import txn
@@ -159,6 +160,20 @@ def test_a_recovered_cluster_goes_on_copying(new_cluster, source, writer):
 
 
 @pytest.mark.slow
+def test_a_repair_keeps_the_open_transaction(new_cluster, source, writer):
+    copy = new_cluster(3, setting(source)).start()
+    wait_copied(source, copy)
+    node = copy.leader("t")
+    node.stop()
+    path = next(node.data.glob("log/t-0/*.log"))
+    path.write_bytes(path.read_bytes().replace(b"aborted", b"damaged"))
+    copy.start()
+    verify(node, status=None)
+    wait_copied(source, copy)
+    commit_and_check(writer, source, copy)
+
+
+@pytest.mark.slow
 def test_no_limit_ends_a_copied_transaction(new_cluster, source, writer):
     for i in range(10):
         source.produce("t", [b"x"], producer=(1000 + i, 0, 0))
@@ -226,6 +241,11 @@ def test_the_start_follows_the_source_until_the_promotion(
     until("retention runs", lambda: start_of(copy) == 40)
 
 
+def gap(base, count):
+    tail = struct.pack(">hiqqqhii", 0, count - 1, -1, -1, -1, -1, -1, 0)
+    return struct.pack(">qiiBI", base, 49, 0, 2, crc32c.crc32c(tail)) + tail
+
+
 @pytest.mark.slow
 def test_huge_gaps_are_replicated_compacted_and_restored(
         new_cluster, source, tmp_path):
@@ -237,9 +257,12 @@ def test_huge_gaps_are_replicated_compacted_and_restored(
         if path.name != "partition.metadata":
             path.unlink()
     kept = [(6 << 30, b"a"), (11 << 30, b"b"), (16 << 30, b"c")]
-    for base, key in (0, b"a"), *kept:
-        (folder / f"{base:020}.log").write_bytes(
-            records.batch([key], key=key, base=base))
+    for base in range(0, 17 << 30, 1 << 30):
+        key = dict([(0, b"a"), *kept]).get(base)
+        data = records.batch([key], key=key, base=base) if key else gap(base, 1)
+        if key != b"c":
+            data += gap(base + 1, (1 << 30) - 1)
+        (folder / f"{base:020}.log").write_bytes(data)
     copy = new_cluster(3, setting(source.start()), **QUICK).start()
     until("it is compacted", lambda: all(
         stored(node) == stored(source[1])[-3:] for node in copy))
@@ -306,7 +329,6 @@ def test_the_target_of_a_pipeline_is_copied_with_its_markers(
         assert calls.look_up(mirror, "t", -1)[0] == end
 
 
-@pytest.mark.slow
 def test_a_source_with_plugins_is_copied_as_consumers_see_it(
         new_cluster, source, tmp_path):
     Operator(tmp_path, source[1].data).apply(
@@ -314,7 +336,7 @@ def test_a_source_with_plugins_is_copied_as_consumers_see_it(
                             serializers = { "mask", "codec" } } }""",
         second="return function() return 1 end",
         mask="""return { api = 1,
-          on_fetch = function(r) r.value = r.value:upper() end }""",
+          on_fetch = function(r) return r.value:upper() end }""",
         codec="""return { api = 1, samples = { "x" },
           encode = function(value) return "tag" .. value end,
           decode = function(stored) return stored:sub(4) end }""")

@@ -308,11 +308,13 @@ void gate_abort_orphans(struct replica *replica)
                                txn->producer_epoch)) {
             trace(TRACE_WARN,
                   "%s-%d: aborting the open transaction of producer %" PRId64
-                  " from offset %" PRId64 ", because the metadata does not "
-                  "list it; the log has lost its marker, or comes from "
-                  "another cluster",
+                  " from offset %" PRId64 ", because %s",
                   replica->topic_name, (int)replica->partition, client_id,
-                  txn->first_offset);
+                  txn->first_offset,
+                  client_id >= MIRROR_PRODUCER_BITS
+                      ? "the mirror had not copied its end before the promotion"
+                      : "the metadata does not list it; the log has lost its "
+                        "marker, or comes from another cluster");
         }
     }
     open_txns_fini(&open);
