@@ -8,15 +8,32 @@
 
 enum { MIRROR_GRACE_MS = 10000, MIRROR_REVIEW_MS = 1000 };
 
-/* Problems that differ only in numbers, such as partitions, are the same. */
-static struct str mirror_problems_key(const struct mirror_view *view,
-                                      struct arena *arena)
+/* The problem as one line, without a leading "partition 3: ". So all brokers
+ * have the same words for a source that is away. */
+static const char *mirror_problems_cause(const struct mirror_view *view,
+                                         struct arena *arena)
 {
-    char *words = arena_alloc(arena, view->problem.len + 1);
+    char *text = arena_alloc(arena, view->problem.len + 1);
+    int skipped = 0;
 
-    for (size_t i = 0, len = 0; i < view->problem.len; i++) {
-        if (isalpha((unsigned char)view->problem.ptr[i])) {
-            words[len++] = view->problem.ptr[i];
+    for (size_t i = 0; i < view->problem.len; i++) {
+        text[i] = view->problem.ptr[i] == '\n' ? ' ' : view->problem.ptr[i];
+    }
+    if (view->state == MIRROR_WAITING) {
+        (void)sscanf(text, "partition %*[0-9]: %n", &skipped);
+    }
+    return text + skipped;
+}
+
+/* Reasons to wait that differ only in numbers, such as offsets, are equal. */
+static struct str mirror_problems_key(const struct mirror_view *view,
+                                      const char *text, struct arena *arena)
+{
+    char *words = arena_alloc(arena, strlen(text) + 1);
+
+    for (size_t len = 0; *text != '\0'; text++) {
+        if (view->state != MIRROR_WAITING || !isdigit((unsigned char)*text)) {
+            words[len++] = *text;
         }
     }
     return arena_printf(arena, "%s %s", view->mirror.ptr, words);
@@ -25,9 +42,9 @@ static struct str mirror_problems_key(const struct mirror_view *view,
 void mirror_problems_add(struct mirror_problems *all,
                          const struct mirror_view *view)
 {
-    struct str key = mirror_problems_key(view, &all->arena);
+    const char *text = mirror_problems_cause(view, &all->arena);
+    struct str key = mirror_problems_key(view, text, &all->arena);
     struct mirror_problem *problem = map_find(&all->by_key, key);
-    const char *text = view->problem.ptr;
     const char *end = strrchr(text, ';');
     const char *subject = view->topic.len == 0 ? " is" : ": several topics are";
 
@@ -45,9 +62,8 @@ void mirror_problems_add(struct mirror_problems *all,
         arena_printf(&all->arena, "mirror \"%s\"%s %s: %.*s", view->mirror.ptr,
                      subject, mirror_view_state_name(view),
                      end == NULL ? -1 : (int)(end - text), text);
-    problem->remedy = str_of(
-        end == NULL ? "remove the cause; the mirror retries automatically"
-                    : end + strspn(end, "; "));
+    problem->remedy = str_of(end == NULL ? "the mirror retries automatically"
+                                         : end + strspn(end, "; "));
 }
 
 /* Logs the problems that `others` lacks. */
