@@ -6,7 +6,7 @@
 static const struct args_option mirror_status_options[] = {CLI_JSON, CLI_DATA};
 
 static const struct args_option mirror_promote_options[] = {
-    {"force", NULL, "do not ask the source; give up records not yet copied"},
+    {"force", NULL, "check nothing; give up records not yet copied"},
     CLI_CHANGE,
     CLI_DATA,
 };
