@@ -60,7 +60,8 @@ struct author admin_author(struct admin_call *call)
 {
     struct str user = admin_text(call, "user");
 
-    if (!call->principal->is_admin_socket || caller_is_console_link(call)) {
+    if (!call->principal->is_admin_socket || caller_is_console_link(call) ||
+        !str_is_null(principal_mirror(call->principal))) {
         return (struct author){.principal = call->principal->name,
                                .client_id = STR_LIT("tidemark"),
                                .address = call->peer};

@@ -170,9 +170,22 @@ static void trim_show(struct trim *trim, FILE *out)
     print_table_out(&table, out);
 }
 
-/* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
+static struct mirror_config trim_ask_mirror(struct trim *trim)
+{
+    return mirror_config_parse(
+        configs_ask_one(trim->cli.client, trim->topic->name,
+                        STR_LIT(TOPIC_MIRROR), trim->arena));
+}
+
+/* DeleteRecords has no message, and three reasons for POLICY_VIOLATION. */
 static const char *trim_explain_policy(struct trim *trim)
 {
+    struct mirror_config mirror = trim_ask_mirror(trim);
+
+    if (mirror_is_read_only(mirror.state)) {
+        return arena_printf(trim->arena, MIRROR_READ_ONLY, STR_ARG(mirror.name))
+            .ptr;
+    }
     return str_is_null(configs_ask_one(trim->cli.client, trim->topic->name,
                                        CONFIGS_VIEW, trim->arena))
                ? "records of a topic with cleanup.policy=compact can only be "
@@ -186,15 +199,9 @@ static enum err trim_check_policy(struct trim *trim, struct why *why)
 {
     struct client *client = trim->cli.client;
     struct str name = trim->topic->name;
-    struct mirror_config mirror = mirror_config_parse(
-        configs_ask_one(client, name, STR_LIT(TOPIC_MIRROR), trim->arena));
 
-    if (mirror_is_read_only(mirror.state)) {
-        return why_set(why, ERR_POLICY_VIOLATION,
-                       "topic \"%.*s\": " MIRROR_READ_ONLY, STR_ARG(name),
-                       STR_ARG(mirror.name));
-    }
-    if (str_is_null(configs_ask_one(client, name, CONFIGS_VIEW, trim->arena)) &&
+    if (!mirror_is_read_only(trim_ask_mirror(trim).state) &&
+        str_is_null(configs_ask_one(client, name, CONFIGS_VIEW, trim->arena)) &&
         !str_eq(configs_ask_one(client, name, STR_LIT("cleanup.policy"),
                                 trim->arena),
                 STR_LIT("compact"))) {

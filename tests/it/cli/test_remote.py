@@ -23,7 +23,7 @@ PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.request", "sql.require", "transaction.list",
             "transaction.abort",
             "registry.decoder"}
-SUPERUSER = {"mirror.topics",
+SUPERUSER = {"mirror.topics", "mirror.stop",
              "log.files", "log.render", "log.aborted", "backup.partitions",
              "backup.read", "backup.key", "connect"}
 # Names everything that a verb could ask about.

@@ -1,6 +1,8 @@
 /* Topics that change while they live: commands in, rows and results out. */
 #include "unit/metadata/state/script.h"
 
+#include "metadata/model/mirror_core.h"
+
 struct world {
     struct state state;
     struct arena arena;
@@ -183,6 +185,75 @@ static void lanes_change_with_their_topic_only(void **unused)
     world_fini(&w);
 }
 
+/* Applies a change of topic A: its TOPIC_MIRROR, or without a state a config.
+ */
+static enum err world_mirror(struct world *w, const char *source,
+                             const char *state)
+{
+    struct command_alter_topic_config config = {STR_LIT("flush.ms"),
+                                                STR_LIT("1")};
+    struct command c = {.type = COMMAND_ALTER_TOPIC,
+                        .alter_topic = {.topic_id = script_uuid(STR_LIT("A")),
+                                        .configs = &config,
+                                        .configs_count = 1,
+                                        .source = str_of(source)}};
+    struct state_entry entry = {.index = w->state.index + 1, .term = 1};
+    struct state_result result;
+    struct rows rows = {0};
+    enum err err;
+
+    if (state != NULL) {
+        config.name = STR_LIT(TOPIC_MIRROR);
+        config.value =
+            arena_printf(&w->arena, "m AAAAAAAAAAAAAAAAAAAAAQ %s", state);
+    }
+    assert_false(command_encode(&c, 9, &w->arena, &entry.command));
+    assert_false(state_apply(&w->state, &entry, &rows, &result, NULL));
+    err = result.err;
+    state_result_fini(&result);
+    rows_fini(&rows);
+    return err;
+}
+
+static void late_commands_of_a_mirror_are_refused(void **unused)
+{
+    static const char adopting[] = "stopped " MIRROR_ADOPTING;
+    static const struct {
+        const char *source;
+        const char *state;
+        bool is_taken;
+    } steps[] = {{"mirror m", NULL, false},
+                 {"mirror m", "copying", false},
+                 {"mirror m", adopting, true},
+                 {"mirror m", NULL, false},
+                 {"promote", "promoted", false},
+                 {"mirror m", "copying", true},
+                 {"mirror m", adopting, false},
+                 {"mirror m", NULL, true},
+                 {"mirror x", NULL, false},
+                 {"mirror m", "stopped why", true},
+                 {"mirror m", "copying", false},
+                 {"promote", "promoted", false},
+                 {"promote --force", "promoted", true},
+                 {"mirror m", "stopped why", false},
+                 {"mirror m", adopting, false},
+                 {"mirror m", NULL, false},
+                 {"client", NULL, true}};
+    struct world w;
+
+    world_init(&w);
+    for (int level = 4; level <= 9; level++) {
+        assert_int_equal(world_mirror(&w, "mirror m", adopting),
+                         ERR_UNSUPPORTED_VERSION);
+        world_say(&w, arena_printf(&w.arena, "migrate %d", level).ptr);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
+        assert_int_equal(world_mirror(&w, steps[i].source, steps[i].state),
+                         steps[i].is_taken ? ERR_NONE : ERR_POLICY_VIOLATION);
+    }
+    world_fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +262,7 @@ int main(void)
         cmocka_unit_test(a_topic_grows_and_its_lanes_with_it),
         cmocka_unit_test(a_topic_that_has_grown_meanwhile_does_not_grow_again),
         cmocka_unit_test(lanes_change_with_their_topic_only),
+        cmocka_unit_test(late_commands_of_a_mirror_are_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
