@@ -302,6 +302,19 @@ def test_a_view_waits_for_the_last_released_broker(new_cluster):
 
 
 @only_if(OLD < 9)
+def test_the_status_of_a_mirror_skips_a_released_broker(new_cluster):
+    cluster = new_cluster(3)
+    cluster[3].program = RELEASED
+    node = cluster.start()[1]
+    cluster.configure(f'mirrors = {{ old = {{ servers = "{cluster.bootstrap}", '
+                      'topics = { "*" } } }')
+    node.reload()
+    for args in ("mirror", "status"), ("sql", "select * from mirrors"):
+        until("the problem", lambda a=args: "feature level 9" in node.cli(
+            *a, "--json", "--data", node.data, status=None).stdout)
+
+
+@only_if(OLD < 9)
 def test_schemas_wait_for_the_last_released_broker(new_cluster):
     cluster = new_cluster()
     late = cluster[3]
