@@ -169,29 +169,24 @@ static void round_list_groups(struct round *round, int32_t node,
     }
 }
 
-static enum err round_compare(struct round *round, struct why *why)
+static void round_compare(struct round *round)
 {
-    struct str name = STR_LIT("__consumer_offsets");
-    struct client_topics asked = {.names = &name, .count = round->is_check};
-    struct list_groups_response *lists;
-    struct metadata_response source;
-    enum err err = round_follow_topics(round, why);
+    struct metadata_response source = round->metadata;
+    struct list_groups_response *lists = arena_array(
+        &round->arena, (size_t)source.brokers_count, sizeof(*lists));
 
-    err = err ? err
-              : client_metadata(round->source, &asked, &round->arena, &source,
-                                why);
-    if (err) {
-        return err;
-    }
-    for (int32_t p = 0;
-         source.topics_count == 1 && p < source.topics->partitions_count; p++) {
-        if (source.topics->partitions[p].leader_id < 0) {
-            round->groups_problem = STR_LIT("some groups have no coordinator "
-                                            "at the source; start its brokers");
+    for (int32_t i = 0; i < source.topics_count; i++) {
+        const struct metadata_response_topic *topic = &source.topics[i];
+
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
+            if (topic->partitions[p].leader_id < 0 &&
+                str_eq(topic->name, STR_LIT("__consumer_offsets"))) {
+                round->groups_problem =
+                    STR_LIT("some groups have no coordinator at the source; "
+                            "start its brokers");
+            }
         }
     }
-    lists = arena_array(&round->arena, (size_t)source.brokers_count,
-                        sizeof(*lists));
     for (int32_t i = 0; i < source.brokers_count; i++) {
         round_list_groups(round, source.brokers[i].node_id, &lists[i]);
     }
@@ -205,7 +200,6 @@ static enum err round_compare(struct round *round, struct why *why)
     for (int32_t i = 0; i < source.brokers_count; i++) {
         round_copy_groups(round, source.brokers[i].node_id, &lists[i]);
     }
-    return ERR_NONE;
 }
 
 static void round_add_topic(struct round *round, struct round_topic *it,
@@ -247,7 +241,10 @@ static void round_run(struct round *round, int64_t asked)
     round->groups = jsonwrite_bare(memtext_open(&groups));
     round->groups_problem = STR_NULL;
     round->number++;
-    err = round_compare(round, &why);
+    err = round_follow_topics(round, &why);
+    if (!err) {
+        round_compare(round);
+    }
     for (size_t i = 0; !err && i < round->topics_count; i++) {
         round_add_topic(round, &round->topics[i], &rows);
     }

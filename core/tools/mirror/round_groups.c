@@ -170,7 +170,8 @@ static bool round_send_commit(struct round *round, struct round_group *group,
 
         if (topic != NULL && topic->at[ROUND_END] != NULL &&
             topic->copy->config.state == MIRROR_COPYING &&
-            (i == 0 || !str_eq(part[-1].topic, part->topic))) {
+            (i == 0 || !str_eq(part[-1].topic, part->topic)) &&
+            mirror_chooses(round->mirror, topic->name)) {
             round_copy_topic(round, group, topic, part);
         }
     }

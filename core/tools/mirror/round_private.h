@@ -28,7 +28,7 @@ struct round_topic {
     struct str problem; /* why it is not copied now, with a remedy; or null */
     int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
     int64_t lag;               /* -1: unknown */
-    bool is_view;       /* at the source; round_follow_topics() removes these */
+    bool is_view; /* at the source; round_follow_topics() removes these */
 };
 
 struct round {
@@ -37,16 +37,17 @@ struct round {
     struct client *local;
     struct mirror_listing listing;
     struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
-    struct map marks; /* topic id -> struct round_mark */
-    int64_t number;   /* counts the rounds */
+    struct map marks;   /* topic id -> struct round_mark */
+    int64_t number;     /* counts the rounds */
     struct map failed;  /* topics whose configs each round tries again */
     struct map skipped; /* "TOPIC CONFIG" of the refused values in the log */
     /* Of the current round: */
     struct arena arena;
-    bool is_check;             /* `mirror promote` has asked for it */
-    struct json groups;        /* the rows of a check */
-    struct str groups_problem; /* may concern any topic; or null */
-    bool copies_configs;       /* of all topics; new topics always get theirs */
+    struct metadata_response metadata; /* the source's */
+    bool is_check;                     /* `mirror promote` has asked for it */
+    struct json groups;                /* the rows of a check */
+    struct str groups_problem;         /* may concern any topic; or null */
+    bool copies_configs; /* of all topics; new topics always get theirs */
     struct round_topic *topics;
     size_t topics_count;
     struct map by_name;

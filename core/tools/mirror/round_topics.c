@@ -159,6 +159,7 @@ enum err round_follow_topics(struct round *round, struct why *why)
     if (err) {
         return err;
     }
+    round->metadata = there;
     for (int32_t i = 0; i < there.topics_count; i++) {
         if (!there.topics[i].is_internal) {
             topics_add(round, there.topics[i].name, &there.topics[i]);

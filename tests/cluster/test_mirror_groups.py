@@ -1,0 +1,54 @@
+"""A mirror's round while brokers of either cluster fail."""
+import json
+
+import pytest
+
+import calls
+from cluster import until
+from mirrors import setting
+
+pytestmark = pytest.mark.slow
+
+
+def commit(cluster, group, offset):
+    with cluster.controller().connect() as raw:
+        until("the commit", lambda: calls.commit(raw, group, "t", offset) == 0)
+
+
+def await_offsets(cluster, **wanted):
+    until(f"the offsets {wanted}", lambda: wanted == dict(
+        cluster.controller().sql('select group_id, "offset" from offsets')))
+
+
+def test_a_new_controller_replaces_only_copied_offsets(new_cluster):
+    old = new_cluster(1).start()
+    old.create("t")
+    old.produce("t", [b"x"] * 10)
+    new = new_cluster(3, setting(old.bootstrap)).start()
+    for group in "moved", "stays":
+        commit(old, group, 3)
+    await_offsets(new, moved=3, stays=3)
+    commit(new, "moved", 4)
+    new.controller().kill()
+    for group in "moved", "stays":
+        commit(old, group, 8)
+    await_offsets(new, moved=4, stays=8)
+
+
+def test_a_silent_broker_of_the_source_does_not_hide_the_others(
+        cluster, new_cluster):
+    def lags():
+        rows = new[1].cli("sql", "--json", "select * from mirrors",
+                          "--data", new[1].data).stdout
+        return {row["topic"]: row["lag"]
+                for row in map(json.loads, rows.splitlines())}
+
+    cluster.create("t")
+    cluster.create("spread", 3, 1)
+    cluster.produce("t", [b"x"] * 10)
+    new = new_cluster(1, setting(cluster.bootstrap)).start()
+    until("the copy", lambda: lags() == {"t": 0, "spread": 0})
+    cluster.others(cluster.controller())[0].pause()
+    commit(cluster, "g", 5)
+    await_offsets(new, g=5)
+    until("one problem", lambda: lags() == {"t": 0, "spread": None})

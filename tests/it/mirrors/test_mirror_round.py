@@ -1,0 +1,242 @@
+"""A mirror's round: group offsets, lag, and the check before a promotion."""
+import os
+import signal
+
+import pytest
+
+import calls
+import records
+from conftest import Broker
+from mirrors import Site, await_same, setting, starter
+from pipelines import SUM
+from proxy import Proxy
+from txn import Producer, until
+
+pytestmark = pytest.mark.ours
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    with starter(Broker) as start:
+        old = Site(tmp_path_factory.mktemp("old"), start)
+        yield old, Site(tmp_path_factory.mktemp("new"), start, setting(
+            old.bootstrap, more='groups = { "g*" }'))
+
+
+@pytest.fixture
+def old(tmp_path, start_broker):
+    site = Site(tmp_path / "old", start_broker)
+    fill(site, "t")
+    return site
+
+
+@pytest.fixture
+def follow(tmp_path, start_broker):
+    return lambda source, topics='"*"': Site(
+        tmp_path / "new", start_broker, setting(source.bootstrap, topics))
+
+
+@pytest.fixture
+def both(pair, topic):
+    """Both brokers, with ten records in the topic."""
+    fill(pair[0], topic)
+    check(pair[1], topic)
+    await_same(pair[0].bootstrap, pair[1].bootstrap, topic)
+    return pair
+
+
+def fill(site, topic):
+    with site.connect() as raw:
+        calls.create(raw, topic)
+        calls.append(raw, topic, records.batch([b"1"] * 10))
+
+
+def check(site, topic):
+    """Runs a round. Returns the topic's row, and its groups' rows by name."""
+    asked = {}
+
+    def poll():
+        row = calls.ask(f"{site.data}/admin.sock", {
+            "verb": "mirror.check", "mirror": "old", **asked})[0]
+        asked.update({k: row[k] for k in ("round", "term") if k in row})
+        return asked and row.get("check")
+
+    row = until(poll)
+    assert row["problem"] is None
+    return (next(t for t in row["topics"] if t["topic"] == topic),
+            {g["group"]: g for g in row["groups"] if g["topic"] == topic})
+
+
+def commit(site, group, topic, offset, epoch=0, note=""):
+    with site.connect() as raw:
+        answer = raw.call("OffsetCommit", 7, GroupId=group, Topics=[{
+            "Name": topic, "Partitions": [{
+                "PartitionIndex": 0, "CommittedOffset": offset,
+                "CommittedLeaderEpoch": epoch, "CommittedMetadata": note}]}])
+    assert answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
+
+
+def stored(site, group, topic):
+    """Offset, leader epoch and metadata."""
+    with site.connect() as raw:
+        part = raw.call("OffsetFetch", 7, GroupId=group, Topics=[{
+            "Name": topic, "PartitionIndexes": [0]}]
+        )["Topics"][0]["Partitions"][0]
+    return (part["CommittedOffset"], part["CommittedLeaderEpoch"],
+            part["Metadata"])
+
+
+def join(site, group, topic):
+    with site.connect() as raw:
+        assert raw.call(
+            "ConsumerGroupHeartbeat", 1, GroupId=group, MemberId="m",
+            MemberEpoch=0, RebalanceTimeoutMs=60000, TopicPartitions=[],
+            SubscribedTopicNames=[topic])["ErrorCode"] == 0
+
+
+def test_offsets_follow_the_source_up_to_our_end(both, topic):
+    old, new = both
+    commit(old, "unchosen", topic, 1)
+    for offset, note in (7, "a"), (7, "b"), (2, ""), (99, ""):
+        commit(old, "g", topic, offset, note=note)
+        row, groups = check(new, topic)
+        assert stored(new, "g", topic) == (min(offset, 10), -1, note)
+        assert (row["lag"], row["ends"], row["problem"]) == (0, 10, None)
+        assert list(groups) == ["g"] and groups["g"]["is_copied"]
+    query = f"select * from offsets where topic = '{topic}'"
+    before = new.rows("sql", query)
+    assert check(new, topic)[1] == groups
+    assert new.rows("sql", query) == before
+    assert not new.rows("sql", query.replace("offsets", "offsets_history", 1))
+
+
+def test_a_group_keeps_its_own_offsets_over_a_restart(both, topic):
+    old, new = both
+    wanted = {"g.commit": 3, "g.epoch": 3, "g.reset": 1, "g.member": 8}
+    for group in wanted:
+        commit(old, group, topic, 3)
+    check(new, topic)
+    commit(new, "g.commit", topic, 3)
+    commit(new, "g.epoch", topic, 3, epoch=-2)
+    new.run("group", "reset", "g.reset", "--to", "1", "--yes")
+    new.broker.restart()
+    join(new, "g.member", topic)
+    for group in wanted:
+        commit(old, group, topic, 8)
+    groups = check(new, topic)[1]
+    for group, offset in wanted.items():
+        assert stored(new, group, topic)[0] == offset
+        assert groups[group]["kept_own"] == (offset != 8)
+
+
+def test_a_copy_does_not_supersede_an_open_transaction(both, topic):
+    old, new = both
+    with Producer(new.bootstrap, topic).init() as producer:
+        producer.send_offsets("g.txn", {(topic, 0): 2})
+        commit(old, "g.txn", topic, 5)
+        check(new, topic)
+        assert stored(new, "g.txn", topic)[0] == 5
+        producer.commit()
+    until(lambda: check(new, topic)[1]["g.txn"]["kept_own"])
+    assert stored(new, "g.txn", topic)[0] == 2
+
+
+def test_a_check_finds_members_and_transactions(both, topic):
+    old, new = both
+    join(old, "g.live", topic)
+    until(lambda: check(new, topic)[1].get("g.live", {}).get("member"))
+    commit(old, "g.open", topic, 1)
+    with Producer(old.bootstrap, topic).init() as producer:
+        producer.send(topic, b"x")
+        producer.send_offsets("g.open", {(topic, 0): 2})
+        row, groups = check(new, topic)
+        assert row["open_transaction"] == 0
+        assert groups["g.open"]["is_pending"]
+        assert groups["g.open"]["member"] is None
+        producer.commit()
+    until(lambda: check(new, topic)[0]["open_transaction"] is None)
+    assert stored(new, "g.open", topic)[0] == 2
+
+
+def test_only_the_sources_writes_are_a_problem_after_a_promotion(both, topic):
+    old, new = both
+    check(new, topic)
+    new.run("mirror", "promote", "old", topic, "--force", "--yes")
+    new.send(topic, 1, 2, 3)
+    commit(old, "g.late", topic, 5)
+    assert check(new, topic)[0]["problem"] is None
+    assert stored(new, "g.late", topic)[0] == -1
+    old.send(topic, 1)
+    assert "got writes" in check(new, topic)[0]["problem"]
+
+
+@pytest.mark.slow
+def test_a_thousand_groups_need_one_request_to_the_source(old, follow):
+    for i in range(1000):
+        commit(old, f"g{i}", "t", 4)
+    asked = []
+    with Proxy(old.bootstrap, {"OffsetFetch": asked.append}) as proxy:
+        new = follow(proxy)
+        until(lambda: len(new.rows(
+            "sql", "select 1 from offsets where offset = 4")) == 1000)
+    assert {len(request["Groups"]) for request in asked} == {1000}
+
+
+@pytest.mark.slow
+def test_a_source_may_have_the_versions_of_kafka_2_0(old, follow):
+    def lower(answer):
+        most = {1: 8, 2: 3, 3: 6, 9: 4, 15: 2, 16: 2, 32: 2}
+        answer["ApiKeys"] = [a for a in answer["ApiKeys"] if a["ApiKey"] < 43]
+        for api in answer["ApiKeys"]:
+            api["MaxVersion"] = most.get(api["ApiKey"], api["MaxVersion"])
+
+    commit(old, "g", "t", 4, note="a")
+    with Proxy(old.bootstrap, answers={"ApiVersions": lower}) as proxy:
+        new = follow(proxy)
+        until(lambda: stored(new, "g", "t") == (4, -1, "a"))
+        row, groups = check(new, "t")
+    assert row["problem"] is None and groups["g"]["is_copied"]
+
+
+@pytest.mark.slow
+def test_wrong_answers_and_silence_are_problems(old, follow):
+    fields = {}
+
+    def spoil(answer):
+        answer["Topics"][0]["Partitions"][0].update(fields)
+
+    with Proxy(old.bootstrap, answers={"ListOffsets": spoil}) as proxy:
+        new = follow(proxy)
+        new.mirrored("t", lag=0)
+        for change, words in (({"Offset": 5}, "ends at 5 at the source"),
+                              ({"Offset": -7}, "does not report"),
+                              ({"PartitionIndex": -3}, "does not report"),
+                              ({"ErrorCode": 6}, "does not report")):
+            fields = change
+            row = check(new, "t")[0]
+            assert row["lag"] is None and words in row["problem"]
+        fields = {}
+        new.mirrored("t", lag=0)
+        os.kill(int(old.broker.pid()), signal.SIGSTOP)
+        try:
+            new.mirrored("t", state="waiting", lag=None)
+        finally:
+            os.kill(int(old.broker.pid()), signal.SIGCONT)
+        new.mirrored("t", lag=0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("topics", ['"*"', '"src"'])
+def test_a_pipeline_continues_only_behind_copied_output(old, follow, topics):
+    config = """topics = { src = {}, out = {} }
+        pipelines = { p = { from = "src", to = "out", processor = "sum" } }"""
+    old.apply(config, sum=SUM)
+    old.send_ones(20)
+    old.check_sums(20)
+    old.apply(config.replace("from", 'state = "paused", from'))
+    new = follow(old, topics)
+    until(lambda: stored(new, "tidemark.pipeline.p", "src")[0] == 20)
+    new.run("mirror", "promote", "old", "--yes")
+    new.apply(config, sum=SUM)
+    new.send_ones(20)
+    new.check_sums(40)
