@@ -141,7 +141,28 @@ static void round_judge(struct round *round, struct round_topic *it)
     }
 }
 
-/* A broker that does not answer is not asked again in this round. */
+/* Gives the problem to the copies that depend on this leader, and keeps the
+ * round from waiting for it again. Returns whether there are any. */
+static bool round_drop_leader(struct round *round, int32_t node,
+                              struct str problem)
+{
+    bool is_reported = false;
+
+    for (size_t i = 0; i < round->topics_count; i++) {
+        struct round_topic *it = &round->topics[i];
+
+        for (int32_t p = 0;
+             it->copy && it->source && p < it->source->partitions_count; p++) {
+            if (it->source->partitions[p].leader_id == node) {
+                it->source->partitions[p].leader_id = -1;
+                it->problem = problem;
+                is_reported |= it->copy->config.state == MIRROR_COPYING;
+            }
+        }
+    }
+    return is_reported;
+}
+
 static void round_list_groups(struct round *round, int32_t node,
                               struct list_groups_response *out)
 {
@@ -150,21 +171,14 @@ static void round_list_groups(struct round *round, int32_t node,
         group_state_list(round->source, node, &round->arena, out, &why);
 
     if (err) {
-        out->groups_count = 0;
-        round->groups_problem = arena_printf(
-            &round->arena,
-            "could not list the groups of the source's broker %d: %s", node,
-            why.text);
-    }
-    for (size_t i = 0;
-         (err == ERR_TIMEOUT || err == ERR_CLOSED) && i < round->topics_count;
-         i++) {
-        const struct metadata_response_topic *topic = round->topics[i].source;
+        struct str problem = arena_printf(
+            &round->arena, "the source's broker %d: %s", node, why.text);
+        bool is_reported = (err == ERR_TIMEOUT || err == ERR_CLOSED) &&
+                           round_drop_leader(round, node, problem);
 
-        for (int32_t p = 0; topic != NULL && p < topic->partitions_count; p++) {
-            if (topic->partitions[p].leader_id == node) {
-                topic->partitions[p].leader_id = -1;
-            }
+        out->groups_count = 0;
+        if (round->is_check || !is_reported) {
+            round->groups_problem = problem;
         }
     }
 }
@@ -175,7 +189,7 @@ static void round_compare(struct round *round)
     struct list_groups_response *lists = arena_array(
         &round->arena, (size_t)source.brokers_count, sizeof(*lists));
 
-    for (int32_t i = 0; i < source.topics_count; i++) {
+    for (int32_t i = 0; round->is_check && i < source.topics_count; i++) {
         const struct metadata_response_topic *topic = &source.topics[i];
 
         for (int32_t p = 0; p < topic->partitions_count; p++) {

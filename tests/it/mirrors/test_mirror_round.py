@@ -1,5 +1,6 @@
 """A mirror's round: group offsets, lag, and the check before a promotion."""
 import os
+import shutil
 import signal
 
 import pytest
@@ -233,10 +234,24 @@ def test_a_pipeline_continues_only_behind_copied_output(old, follow, topics):
     old.apply(config, sum=SUM)
     old.send_ones(20)
     old.check_sums(20)
-    old.apply(config.replace("from", 'state = "paused", from'))
+    old.apply(config.replace("from", "paused = true, from"))
     new = follow(old, topics)
     until(lambda: stored(new, "tidemark.pipeline.p", "src")[0] == 20)
     new.run("mirror", "promote", "old", "--yes")
     new.apply(config, sum=SUM)
     new.send_ones(20)
     new.check_sums(40)
+
+
+@pytest.mark.slow
+def test_copied_offsets_follow_after_a_restore(old, follow):
+    commit(old, "g", "t", 4)
+    new = follow(old)
+    until(lambda: stored(new, "g", "t")[0] == 4)
+    new.run("backup", "saved")
+    new.broker.stop()
+    shutil.rmtree(new.data)
+    new.run("restore", "saved")
+    commit(old, "g", "t", 6)
+    new.broker.restart()
+    until(lambda: stored(new, "g", "t")[0] == 6)
