@@ -261,7 +261,8 @@ static const char *check_state(const struct check *check, struct str name)
     return check_fits_state(&topic)
                ? NULL
                : "cannot hold the state, which needs " CHECK_STATE_NEEDS
-                 ": delete that topic, or rename the pipeline";
+                 ": set these configs if a mirror has copied the state; "
+                 "otherwise delete that topic, or rename the pipeline";
 }
 
 static enum err check_refuse(const struct check *check, const char *noun,

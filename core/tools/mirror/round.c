@@ -12,11 +12,11 @@
 
 enum { ROUND_MS = 2000, ROUND_CONFIGS_MS = 30000, ROUND_POLL_MS = 100 };
 
-/* Reveals writes at the source after a promotion. It is not stored. */
+/* The source's ends at a promotion, which reveal later writes: those of its
+ * check, or after --force the first that a round sees. They are not stored. */
 struct round_mark {
-    int64_t level_round; /* the last round in which the copy had no lag */
-    bool is_promoted;
-    int64_t ends; /* the sum of the source's ends at the promotion */
+    int64_t ends;        /* their sum */
+    int64_t valid_until; /* the number of a round */
 };
 
 /* Fills at[place] of each topic that both sides have. */
@@ -98,46 +98,36 @@ static struct str round_measure(struct round *round, struct round_topic *it)
     return STR_NULL;
 }
 
-/* Returns the problem of a promoted topic. Records that we lack at first sight
- * count as new only if the round before has found no lag. */
-static struct str round_watch(const struct round *round,
-                              const struct round_topic *it,
-                              struct round_mark *mark)
-{
-    int64_t ends = round_sum(it, ROUND_END);
-    int64_t ours = round_sum(it, ROUND_OURS);
-
-    if (ends >= 0 && !mark->is_promoted) {
-        mark->is_promoted = true;
-        mark->ends = ours >= 0 && mark->level_round == round->number - 1
-                         ? MIN(ends, ours)
-                         : ends;
-    }
-    return ends <= mark->ends
-               ? STR_NULL
-               : STR_LIT(
-                     "the source got writes after the promotion, which are not "
-                     "copied; move its producers, and then remove the mirror");
-}
-
 static void round_judge(struct round *round, struct round_topic *it)
 {
     struct str key = str_sub(&it->copy->id, sizeof(it->copy->id));
     struct round_mark *mark = map_find(&round->marks, key);
+    int64_t ends = round_sum(it, ROUND_END);
 
     if (mark == NULL) {
         mark = MEM_NEW(struct round_mark);
-        mark->level_round = -1;
         (void)map_put(&round->marks, key, mark);
     }
     if (it->copy->config.state == MIRROR_PROMOTED) {
-        it->problem = round_watch(round, it, mark);
+        if (ends >= 0) {
+            mark->ends = mark->valid_until < round->number ? ends : mark->ends;
+            mark->valid_until = INT64_MAX;
+        }
+        it->problem = ends <= mark->ends
+                          ? STR_NULL
+                          : STR_LIT("the source got writes after the "
+                                    "promotion, which are not copied; move its "
+                                    "producers, and then remove the mirror");
     } else if (it->at[ROUND_END] != NULL) {
         struct str problem = round_measure(round, it);
 
         problem = str_is_null(problem) ? round->groups_problem : problem;
         it->problem = str_is_null(it->problem) ? problem : it->problem;
-        mark->level_round = it->lag == 0 ? round->number : -1;
+        if (it->lag == 0 &&
+            (round->is_check ||
+             (mark->valid_until == round->number && mark->ends == ends))) {
+            *mark = (struct round_mark){ends, round->number + 1};
+        }
     }
 }
 
@@ -262,7 +252,7 @@ static void round_run(struct round *round, int64_t asked)
     for (size_t i = 0; !err && i < round->topics_count; i++) {
         round_add_topic(round, &round->topics[i], &rows);
     }
-    for (int check = 0; check <= round->is_check; check++) {
+    for (int check = 0; check < (round->is_check ? 2 : 1); check++) {
         mirror_print(JSON_PRINT(
             &round->arena, JSON_NUMBER(check ? "check" : "round", asked),
             JSON_WORD("problem", err ? why.text : NULL),
@@ -296,7 +286,7 @@ void *round_main(void *arg)
 
         if (mirror_list(&round.listing, &why) || !round.listing.is_controller) {
             due_ms = 0;
-            round.number++; /* the marks are no longer of the round before */
+            round.number++; /* outdates the marks of checks */
         } else if (round.listing.asked_round != checked || now_ms >= due_ms) {
             round.is_check = round.listing.asked_round != checked;
             round.copies_configs = round.is_check || now_ms >= configs_ms;

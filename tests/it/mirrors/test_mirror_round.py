@@ -161,7 +161,6 @@ def test_a_check_finds_members_and_transactions(both, topic):
 
 def test_only_the_sources_writes_are_a_problem_after_a_promotion(both, topic):
     old, new = both
-    check(new, topic)
     new.run("mirror", "promote", "old", topic, "--force", "--yes")
     new.send(topic, 1, 2, 3)
     commit(old, "g.late", topic, 5)
@@ -238,6 +237,9 @@ def test_a_pipeline_continues_only_behind_copied_output(old, follow, topics):
     new = follow(old, topics)
     until(lambda: stored(new, "tidemark.pipeline.p", "src")[0] == 20)
     new.run("mirror", "promote", "old", "--yes")
+    if "*" in topics:
+        new.run("topic", "alter", "p.state", "--config",
+                "tidemark.flush=commit")
     new.apply(config, sum=SUM)
     new.send_ones(20)
     new.check_sums(40)
