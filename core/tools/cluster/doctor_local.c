@@ -30,7 +30,8 @@ static const char local_address[] =
 
 /* A consumer that finds no record may never commit: then its membership tells
  * what it reads, once it has had the time to fetch. A pipeline leaves out
- * records only if it is declared to start at the end. */
+ * records only if it is declared to start at the end. Groups may have read a
+ * mirrored topic at its source. */
 static const char groups_query[] =
     "with unread as ("
     "  select group_id, topic,"
@@ -53,6 +54,8 @@ static const char groups_query[] =
     "    and o.partition = p.value))"
     "select group_id, topic, sum(records) from unread where records > 0 "
     "and group_id not glob '" PIPELINE_ID_PREFIX "*' "
+    "and topic not in (select topic from topic_configs"
+    "  where name = 'tidemark.mirror') "
     "group by group_id, topic order by group_id, topic";
 
 static const char lost_query[] =

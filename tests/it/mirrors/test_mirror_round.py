@@ -109,6 +109,7 @@ def test_offsets_follow_the_source_up_to_our_end(both, topic):
     assert check(new, topic)[1] == groups
     assert new.rows("sql", query) == before
     assert not new.rows("sql", query.replace("offsets", "offsets_history", 1))
+    assert "began at the end" not in new.run("doctor")
 
 
 def test_a_group_keeps_its_own_offsets_over_a_restart(both, topic):
