@@ -48,7 +48,7 @@ bool mirror_copies_config(struct str name)
 {
     struct str patterns = STR_LIT(
         "min.cleanable.dirty.ratio segment.bytes segment.ms max.message.bytes "
-        "message.timestamp.* compression.*");
+        "message.timestamp.* compression.* " TOPIC_COMMITTED_ONLY);
     bool copies = topic_config_deletes_records(name);
 
     while (!copies && patterns.len > 0) {

@@ -294,12 +294,11 @@ static void copier_assign(struct copier_search *search, struct client *source)
         starts[t].offsets = arena_array(
             arena, (size_t)topics[t].partitions_count, sizeof(int64_t));
     }
-    err =
-        place_find_known_many(source, starts, count, PLACE_FIRST, arena, &why);
+    err = place_find_once(source, starts, count, PLACE_FIRST, arena, &why);
     for (size_t t = 0; t < count; t++) {
         for (int32_t i = 0; i < topics[t].partitions_count; i++) {
             chosen[t][i]->source_start = starts[t].offsets[i];
-            if (err && starts[t].offsets[i] < 0) {
+            if (err && !err_is_retriable(err) && starts[t].offsets[i] < 0) {
                 copier_note(search->copier, chosen[t][i], why.text);
             } else {
                 copier_hand(search, chosen[t][i],
