@@ -17,6 +17,7 @@ import console
 import group_join
 import growth
 import machine
+import nearest
 import one_test
 import operator_goals
 import options
@@ -48,6 +49,7 @@ CASES = {
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
     "read_committed": transactions.run_reads,
     "cluster_wide": wide_cluster.run,
+    "nearest": nearest.run,
     "plugins": plugins.run,
     "murmur2": partial(splitting.run, 1, 100),
     "cluster_murmur2": partial(splitting.run, 3, 100),

@@ -407,12 +407,15 @@ class Run:
 
 
 def run_cluster(seed, end):
-    """Even seeds have three brokers, and odd seeds five."""
+    """Even seeds have three brokers, and odd seeds five. Brokers have racks
+    unless 3 divides the seed."""
     middle = (time.monotonic() + end) / 2
     with PoweredCluster(5 if seed % 2 else 3, chaos_topics.config(),
                         network.cuttable,
                         **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
             contextlib.closing(Run(cluster, seed)) as run:
+        for node in cluster if seed % 3 else ():
+            node.settings["node.rack"] = f"r{node.id}"
         try:
             run.start()
             while True:

@@ -28,7 +28,8 @@ class Reader(FaultTarget):
         with open(cluster.folder / f"{self.name}.log", "ab") as log:
             self.process = self.client.start(
                 "group", cluster[1].bootstrap, GROUP_TOPIC.name, GROUP,
-                "protocol=consumer", stderr=log, preexec_fn=die_with_parent)
+                "protocol=consumer", "rack=r2", stderr=log,
+                preexec_fn=die_with_parent)
         threading.Thread(target=self.group.listen, args=(self.process,),
                          daemon=True).start()
 

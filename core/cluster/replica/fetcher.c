@@ -125,6 +125,7 @@ void fetcher_retry(struct copy *copy)
         return; /* no leader would ask for that cut again */
     }
     follower_core_end_session(&copy->replica->core);
+    replica_publish_serving(copy->replica);
     follower_keep_abandon(copy);
     list_remove(&copy->due);
     list_push(&fetcher->resting, &copy->due);
@@ -277,12 +278,11 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
     struct replica *replica = copy->replica;
     struct replica_ends ends = replica_ends(replica);
     int64_t epoch = controller_broker_epoch(copy->copies->controller);
+    int level = controller_image(copy->copies->controller)->feature_level;
 
     if (replica->core.session.number == 0 ||
         replica->core.session.broker_epoch != epoch) {
-        replica->core.defends =
-            controller_image(copy->copies->controller)->feature_level >=
-            STATE_SCHEMA_OF_FEATURES;
+        replica->core.defends = level >= STATE_SCHEMA_OF_FEATURES;
         *out = follower_core_begin(&replica->core, &ends, epoch,
                                    ++copy->copies->last_session);
         out->got_damage = copy->got_damage;
@@ -290,6 +290,9 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
     } else if (!follower_core_report(&replica->core, &ends, out)) {
         return false;
     }
+    /* The watermark waits for this report, so the leader knows in time. */
+    out->has_readers =
+        level >= STATE_SCHEMA_OF_AGREEMENTS && replica_has_readers(replica);
     out->topic = replica->topic_id;
     out->partition = replica->partition;
     return true;

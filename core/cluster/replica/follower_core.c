@@ -197,6 +197,7 @@ struct replica_step follower_core_take(struct replica_core *core,
     }
     if (update->kind == UPDATE_RECORDS &&
         update->offset == session->next_offset) {
+        session->is_accepted = true;
         session->next_offset = update->next_offset;
         session->leader_start =
             MAX(session->leader_start, update->start_offset);

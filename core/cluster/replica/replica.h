@@ -93,10 +93,12 @@ void replica_configure(struct replica *replica,
  * and when the leader epoch changes, the guest ends and waiters wake up. */
 void replica_assign(struct replica *replica, const struct topic *topic);
 
-/* Any loop. It is open and leads: only then may it serve clients. */
+/* Any loop. It is open and leads: only then may it serve all clients. */
 bool replica_leads(const struct replica *replica);
 /* Any loop. A mirror has stopped it before it took any append. */
 bool replica_is_sealed(const struct replica *replica);
+/* Any loop. It leads, or is an undamaged, in-sync and connected follower. */
+bool replica_serves(const struct replica *replica);
 /* Any loop. It leads, and all that its log held when it began to is committed.
  * Until then clients may have seen a higher watermark than it has (KIP-207).
  * This takes one round trip to the followers, but it does not happen while the
@@ -257,7 +259,7 @@ struct replica_waiter {
 };
 
 /* Wakes waiter once when the high watermark passes at_least - 1 or the replica
- * stops leading, on this loop; it may wake for less. False, and nothing queued,
+ * stops serving, on this loop; it may wake for less. False, and nothing queued,
  * when that is so already. */
 MUST_USE bool replica_wait(struct replica *replica,
                            struct replica_waiter *waiter, int64_t at_least);

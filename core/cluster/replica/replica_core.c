@@ -399,6 +399,7 @@ bool replica_core_hear(struct replica_core *core, int32_t from,
         follower->has_session = false;
         return false;
     }
+    follower->has_readers = report->has_readers;
     has_risen = report->durable_end > follower->durable;
     follower->awaits_repair = report->awaits_repair;
     follower->expired_end = report->expired_end;
@@ -414,7 +415,8 @@ bool replica_core_owes(const struct replica_core *core,
                        const struct replica_ends *log, bool with_watermark)
 {
     return follower->sent_end < log->end || follower->sent_start < log->start ||
-           (with_watermark && follower->sent_watermark < core->high_watermark);
+           ((with_watermark || follower->has_readers) &&
+            follower->sent_watermark < core->high_watermark);
 }
 
 struct copy_reply_update replica_core_send(const struct replica_core *core,

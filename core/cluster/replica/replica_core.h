@@ -120,6 +120,7 @@ struct replica_follower {
      * and it has sent nothing meanwhile. */
     bool is_silent;
     bool has_session;
+    bool has_readers; /* consumers, as of its last report */
     bool awaits_repair;
     bool has_matched;     /* it had a session in this leader epoch */
     int64_t unmatched_ms; /* so long it has kept the leader from reconciling */
@@ -151,6 +152,7 @@ struct replica_session {
     int64_t reported_expired;
     int64_t reported_durable;
     bool reported_repair;
+    bool is_accepted;     /* the leader has sent an UPDATE_RECORDS */
     int64_t defended_end; /* it refuses a cut below this offset */
 };
 
@@ -245,7 +247,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
 bool replica_core_hear(struct replica_core *core, int32_t from,
                        const struct copy_request_report *report);
 /* Whether the follower needs an update. A new high watermark alone can wait for
- * the next records or tick, and counts only with_watermark. */
+ * the next records or tick, and counts only with_watermark or with readers. */
 bool replica_core_owes(const struct replica_core *core,
                        const struct replica_follower *follower,
                        const struct replica_ends *log, bool with_watermark);

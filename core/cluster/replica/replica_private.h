@@ -60,6 +60,8 @@ struct replica {
     int32_t partition;
     _Atomic int32_t leader_epoch;
     _Atomic bool leads;
+    _Atomic bool serves_as_follower;
+    int64_t serves_until_ms; /* INT64_MAX while it has a session */
     _Atomic bool is_settled;
     _Atomic bool is_unconfirmed;
     _Atomic int32_t reconciled_epoch; /* -1: it is not a reconciled leader */
@@ -162,6 +164,10 @@ void replica_trims_answer(struct replica *replica);
 
 /* replica_read.c */
 void replica_deliver_news(struct mail *mail);
+/* Updates serves_as_follower. */
+void replica_publish_serving(struct replica *replica);
+/* Whether a consumer waits for records, or got some in the last second. */
+bool replica_has_readers(const struct replica *replica);
 /* Wakes the waiters of all loops. */
 void replica_tell(struct replica *replica);
 /* The high watermark has moved. Readers of committed records are woken only if

@@ -8,6 +8,10 @@
  * last stable offset and `stable_interest`. */
 #include "cluster/replica/replica_private.h"
 
+/* A follower without a session keeps its readers for this time. Otherwise it
+ * would send them to a dead leader, and kafkajs would stay there. */
+enum { REPLICA_FAILOVER_MS = 5000 };
+
 /* On the loop that waits: everybody looks again. */
 static void replica_wake(struct replica_news *news)
 {
@@ -61,6 +65,43 @@ void replica_tell_progress(struct replica *replica)
                        log_stable_end(replica->log) != replica->told_stable);
 }
 
+bool replica_serves(const struct replica *replica)
+{
+    return replica_leads(replica) || atomic_load(&replica->serves_as_follower);
+}
+
+void replica_publish_serving(struct replica *replica)
+{
+    const struct replica_core *core = &replica->core;
+    int64_t now_ms = env_now_ms(replica->env);
+    bool serves;
+
+    replica->serves_until_ms =
+        core->session.is_accepted
+            ? INT64_MAX
+            : MIN(replica->serves_until_ms, now_ms + REPLICA_FAILOVER_MS);
+    serves = core->role == REPLICA_FOLLOWER && core->is_in_sync &&
+             !replica->awaits_repair && now_ms < replica->serves_until_ms &&
+             atomic_load(&replica->open);
+    if (serves != atomic_load(&replica->serves_as_follower)) {
+        atomic_store(&replica->serves_as_follower, serves);
+        replica_tell(replica);
+    }
+}
+
+bool replica_has_readers(const struct replica *replica)
+{
+    for (unsigned i = 0; i < replica->loops_count; i++) {
+        int64_t read_at_ms = atomic_load(&replica->news[i].read_at_ms);
+
+        if (read_at_ms > 0 && env_wall_ms(replica->env) - read_at_ms < 1000) {
+            return true;
+        }
+    }
+    return atomic_load(&replica->interest) != 0 ||
+           atomic_load(&replica->stable_interest) != 0;
+}
+
 static void replica_queue_waiter(struct replica *replica,
                                  struct replica_waiter *waiter,
                                  _Atomic uint32_t *interest)
@@ -76,7 +117,7 @@ bool replica_wait(struct replica *replica, struct replica_waiter *waiter,
                   int64_t at_least)
 {
     replica_queue_waiter(replica, waiter, &replica->interest);
-    if (log_visible_end(replica->log) >= at_least || !replica_leads(replica)) {
+    if (log_visible_end(replica->log) >= at_least || !replica_serves(replica)) {
         list_remove(&waiter->node);
         return false;
     }
@@ -87,7 +128,7 @@ bool replica_wait_stable(struct replica *replica, struct replica_waiter *waiter,
                          int64_t at_least)
 {
     replica_queue_waiter(replica, waiter, &replica->stable_interest);
-    if (log_stable_end(replica->log) >= at_least || !replica_leads(replica)) {
+    if (log_stable_end(replica->log) >= at_least || !replica_serves(replica)) {
         list_remove(&waiter->node);
         return false;
     }

@@ -63,6 +63,7 @@ static void replica_publish(struct replica *replica)
         meter_start(&replica->rate, env_now_ms(replica->env));
         atomic_store(&replica->leads, true);
     }
+    replica_publish_serving(replica);
     if (is_news) {
         replica_tell(replica);
     } else if (has_moved) {
@@ -136,6 +137,7 @@ void replica_dismiss(struct replica *replica)
 {
     atomic_store(&replica->leads, false);
     atomic_store(&replica->is_settled, false);
+    replica_publish_serving(replica);
     replica_end_guest(replica, replica_refusal(replica));
     gate_end(replica, replica_refusal(replica));
     replica_appends_fail(replica, replica_refusal(replica));

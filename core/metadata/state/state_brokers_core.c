@@ -147,13 +147,23 @@ static void state_restart_partitions(struct draft *draft,
     }
 }
 
+/* Consumers may read from a follower with a rack. If it is fenced, only a new
+ * leader epoch (from level 9 on) brings franz-go back. broker: may be NULL. */
 static void state_settle_partitions(struct draft *draft,
-                                    const struct topic *topic)
+                                    const struct topic *topic,
+                                    const struct broker *broker)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct election e = draft_election(draft, i);
+        const struct topic_partition *p = e.partition;
 
-        election_settle(&e);
+        if (e.shares_start && broker != NULL && broker->rack.len > 0 &&
+            broker->state == BROKER_FENCED && p->leader >= 0 &&
+            broker_ids_have(p->replicas, p->replicas_count, broker->id)) {
+            election_renew(&e);
+        } else {
+            election_settle(&e);
+        }
     }
 }
 
@@ -162,6 +172,7 @@ static void state_settle_partitions(struct draft *draft,
 static void state_reelect(struct state_step *step, int32_t broker_id,
                           const struct state_restart *restart)
 {
+    const struct broker *broker = brokers_find(step->state->brokers, broker_id);
     struct arena arena = {0};
 
     for (struct topic **at = state_topics_on(step->state, broker_id);
@@ -169,7 +180,7 @@ static void state_reelect(struct state_step *step, int32_t broker_id,
         struct draft *draft = draft_new(step, *at, &arena);
 
         if (restart == NULL) {
-            state_settle_partitions(draft, *at);
+            state_settle_partitions(draft, *at, broker);
         } else {
             state_restart_partitions(draft, *at, broker_id, restart);
         }

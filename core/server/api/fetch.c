@@ -20,7 +20,8 @@
  * a wait during which ACLs or roles have changed.
  *
  * Followers never come here: they use the links between brokers. A request that
- * claims a replica id is refused.
+ * claims a replica id is refused. Consumers with a rack may read from a
+ * follower (fetch_nearest.c).
  *
  * Source: protocol guide, "Fetch"; KIP-74 (max_bytes), KIP-227 (sessions),
  *         KIP-320 (leader epochs), KIP-516 (topic ids). */
@@ -209,6 +210,9 @@ static enum flow_verdict fetch_begin(struct flow *flow)
         f->body.max_bytes =
             (int32_t)MIN(f->body.max_bytes, quota_burst_bytes(f->quota));
     }
+    if (f->body.rack_id.len > 0) {
+        fetch_nearest_begin(f);
+    }
     f->err = fetch_find_session(f);
     if (f->err == ERR_NONE && f->session == NULL) {
         fetch_add_items(f);
@@ -261,6 +265,7 @@ static void fetch_check_diverging(struct fetch_item *item)
     const struct fetch_session_partition *wish = item->wish;
     int32_t epoch;
     int64_t end;
+    bool diverges;
 
     item->diverging_epoch = -1;
     if (wish->last_fetched_epoch < 0) {
@@ -268,15 +273,16 @@ static void fetch_check_diverging(struct fetch_item *item)
     }
     log_epoch_end(replica_log(item->replica), wish->last_fetched_epoch, &epoch,
                   &end);
-    if (epoch == -1) {
-        item->err = ERR_OFFSET_OUT_OF_RANGE;
-    } else if (epoch < wish->last_fetched_epoch || end < wish->fetch_offset) {
+    diverges = epoch < wish->last_fetched_epoch || end < wish->fetch_offset;
+    if (epoch == -1 || (diverges && item->preferred >= 0)) {
+        item->err = ERR_OFFSET_OUT_OF_RANGE; /* a follower names the leader */
+    } else if (diverges) {
         item->diverging_epoch = epoch;
         item->diverging_end = end;
     }
 }
 
-/* Whether the client may read from this leader now. The high watermark of a new
+/* Whether the client may read here now. The high watermark of a new
  * leader may be lower than one that clients have seen, so they wait until it
  * has caught up. With too few in-sync replicas it cannot: then they read on. */
 static enum err fetch_check_leader(struct fetch_item *item,
@@ -291,7 +297,8 @@ static enum err fetch_check_leader(struct fetch_item *item,
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     item->is_unsettled =
-        err == ERR_NONE && !replica_is_settled(found->replica) &&
+        err == ERR_NONE && item->preferred < 0 &&
+        !replica_is_settled(found->replica) &&
         found->partition->isr_count >= found->partition->min_insync;
     return item->is_unsettled ? ERR_NOT_LEADER_OR_FOLLOWER : err;
 }
@@ -322,7 +329,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     struct fetch *f = item->fetch;
     const struct fetch_session_partition *wish = item->wish;
     struct lookup_topic named = fetch_topic(item);
-    struct lookup_partition found;
+    struct lookup_partition found = {0};
     struct log *log;
 
     item->high_watermark = -1;
@@ -330,9 +337,13 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->log_start = -1;
     item->diverging_epoch = -1;
     item->is_unsettled = false;
+    item->preferred = -1;
     item->err = item->denied != ERR_NONE
                     ? item->denied
                     : lookup_partition(f->r, &named, wish->partition, &found);
+    if (f->near != NULL && item->err == ERR_NOT_LEADER_OR_FOLLOWER) {
+        fetch_nearest_follow(item, &found);
+    }
     if (item->err != ERR_NONE) {
         return 0;
     }
@@ -363,7 +374,10 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     if (item->diverging_epoch != -1) {
         return 0;
     }
-    return fetch_count_bytes(item, log, limit);
+    if (f->near != NULL) {
+        fetch_nearest_lead(item, found.partition);
+    }
+    return item->err ? 0 : fetch_count_bytes(item, log, limit);
 }
 
 uint32_t fetch_limit(const struct fetch *f, int32_t bytes)
@@ -591,6 +605,9 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
     if (item->diverging_epoch != -1) {
         out->diverging_epoch.epoch = item->diverging_epoch;
         out->diverging_epoch.end_offset = item->diverging_end;
+    }
+    if (item->preferred >= 0) {
+        fetch_nearest_answer(item, out);
     }
     out->records = (struct wire_records){.ptr = (const uint8_t *)""};
     if (item->rendered != NULL) {

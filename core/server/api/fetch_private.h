@@ -27,6 +27,7 @@ struct fetch_item {
     struct uuid topic_id;    /* of the topic or view that the request names */
     enum err denied;         /* by fetch_authorize() */
     enum err err;
+    int32_t preferred; /* the answer names this broker instead of err; or -1 */
     bool is_unsettled; /* err is only given if the wait ends first */
     bool is_view;
     /* The client asks for uncommitted records, which the topic withholds. */
@@ -55,6 +56,9 @@ struct fetch {
     enum err err;     /* of the whole answer */
     struct fetch_item *items;
     uint32_t item_count;
+    int32_t *near; /* the brokers in the client's rack; NULL: racks are off */
+    int32_t near_count;
+    bool is_near;         /* this broker is among them */
     int64_t auth_version; /* that fetch_authorize() saw last */
     struct quota_limit quota;
     int32_t throttle_ms;
@@ -118,6 +122,19 @@ void fetch_note_ends(struct fetch_item *item);
 /* Sorts `aborted`, and fills `listed` for the item's range.
  * Errors: ERR_DAMAGED, ERR_DISK. */
 MUST_USE enum err fetch_aborted_order(struct fetch_item *item);
+
+/* fetch_nearest.c */
+/* Sets f->near, which the other three functions need. */
+void fetch_nearest_begin(struct fetch *f);
+/* After a look without an error: redirects to a nearer follower, if any. */
+void fetch_nearest_lead(struct fetch_item *item,
+                        const struct topic_partition *partition);
+/* Clears a lookup's ERR_NOT_LEADER_OR_FOLLOWER if this follower may serve. */
+void fetch_nearest_follow(struct fetch_item *item,
+                          const struct lookup_partition *found);
+/* Completes the answer for an item with a preferred broker. */
+void fetch_nearest_answer(struct fetch_item *item,
+                          struct fetch_response_partition *out);
 
 /* fetch_read.c */
 /* Reads the partitions from next_item on. After FLOW_AGAIN, call it again. */

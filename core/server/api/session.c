@@ -21,6 +21,7 @@ static void session_free(void *arg)
     struct session *session = arg;
 
     verb_answer_free(session->verb_answer);
+    nearest_client_fini(&session->nearest_client);
     session_drop_login(session);
     env_timer_stop(session_env(session), &session->timer);
     list_remove(&session->node);
@@ -142,6 +143,11 @@ const struct principal *api_principal(const struct api_request *r)
 struct skip_client *session_skip_client(const struct api_request *r)
 {
     return &session_of(r)->skip_client;
+}
+
+struct nearest_client *session_nearest_client(const struct api_request *r)
+{
+    return &session_of(r)->nearest_client;
 }
 
 static void session_close(struct env_timer *timer)

@@ -8,6 +8,7 @@
 #ifndef API_SESSION_PRIVATE_H
 #define API_SESSION_PRIVATE_H
 
+#include "server/api/nearest_core.h"
 #include "server/api/session.h"
 #include "io/net/conn_login.h"
 #include "security/sasl/delays_core.h"
@@ -59,6 +60,7 @@ struct session {
     struct list node;
     struct verb_answer *verb_answer; /* owned */
     struct skip_client skip_client;
+    struct nearest_client nearest_client;
     uint64_t unknown_member;
     struct env_timer timer; /* the end of its password, or of the connection */
 };

@@ -77,6 +77,7 @@ async def run_consume(bootstrap, topic, count, options):
 async def run_group(bootstrap, topic, group, options):
     names = {"session_ms": ("session_timeout_ms", int),
              "heartbeat_ms": ("heartbeat_interval_ms", int),
+             "rack": ("client_rack", str),
              "instance": ("group_instance_id", str)}
     consumer = aiokafka.AIOKafkaConsumer(
         topic, group_id=group, **connection(bootstrap),

@@ -102,6 +102,7 @@ def group(bootstrap, topic, group, options):
         **set_up(options, {
             "session_ms": ("session_timeout_ms", int),
             "heartbeat_ms": ("heartbeat_interval_ms", int),
+            "rack": ("client_rack", str),
             "instance": ("group_instance_id", str)}))
     state = lines.Group(options)
     while not state.ended:

@@ -95,8 +95,8 @@ async function consume (bootstrap, topic, count) {
 }
 
 async function group (bootstrap, topic, groupId, options) {
-  if (options.auto) return follow(bootstrap, topic, groupId)
-  const settings = { groupId }
+  if (options.auto) return follow(bootstrap, topic, groupId, options)
+  const settings = { groupId, rackId: options.rack }
   if (options.session_ms) settings.sessionTimeout = Number(options.session_ms)
   if (options.heartbeat_ms) {
     settings.heartbeatInterval = Number(options.heartbeat_ms)
@@ -136,10 +136,14 @@ async function group (bootstrap, topic, groupId, options) {
 }
 
 // A consumer with all defaults, which commits and restarts by itself.
-async function follow (bootstrap, topic, groupId) {
+async function follow (bootstrap, topic, groupId, options) {
   const consumer = new Kafka(
     { brokers: bootstrap.split(','), logLevel: logLevel.ERROR })
-    .consumer({ groupId })
+    .consumer({
+      groupId,
+      rackId: options.rack,
+      metadataMaxAge: options.age_ms && Number(options.age_ms)
+    })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   consumer.on(consumer.events.GROUP_JOIN, e => lines.say('assigned',

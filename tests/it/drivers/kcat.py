@@ -19,7 +19,7 @@ OPTIONS = {"codec": "compression.codec", "acks": "acks",
            "idempotent": "enable.idempotence", "linger_ms": "linger.ms",
            "session_ms": "session.timeout.ms",
            "heartbeat_ms": "heartbeat.interval.ms",
-           "instance": "group.instance.id"}
+           "instance": "group.instance.id", "rack": "client.rack"}
 
 
 def settings(options):

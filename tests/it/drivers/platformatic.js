@@ -67,7 +67,7 @@ async function consume (bootstrap, topic, count) {
 }
 
 async function group (bootstrap, topic, groupId, options) {
-  if (options.auto) return follow(bootstrap, topic, groupId)
+  if (options.auto) return follow(bootstrap, topic, groupId, options.rack)
   const { Consumer } = await library
   const settings = {}
   if (options.session_ms) {
@@ -78,6 +78,7 @@ async function group (bootstrap, topic, groupId, options) {
     settings.heartbeatInterval = Number(options.heartbeat_ms)
   }
   if (options.instance) settings.groupInstanceId = options.instance
+  if (options.rack) settings.clientRack = options.rack
   if (options.protocol) settings.groupProtocol = options.protocol
   if (options.remote) settings.groupRemoteAssignor = options.remote
   if (options.pattern) throw new Error('this client has no patterns')
@@ -121,10 +122,14 @@ async function group (bootstrap, topic, groupId, options) {
 }
 
 // A consumer with all defaults. The program must replace a stream that fails.
-async function follow (bootstrap, topic, groupId) {
+async function follow (bootstrap, topic, groupId, clientRack) {
   const { Consumer } = await library
-  const consumer = new Consumer(
-    { clientId: 'it', bootstrapBrokers: bootstrap.split(','), groupId })
+  const consumer = new Consumer({
+    clientId: 'it',
+    bootstrapBrokers: bootstrap.split(','),
+    groupId,
+    ...(clientRack && { clientRack })
+  })
   consumer.on('consumer:group:join', ({ assignments }) => lines.say('assigned',
     (assignments ?? []).flatMap(a => a.partitions).join(',')))
   for (;;) {

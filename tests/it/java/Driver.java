@@ -49,6 +49,7 @@ public final class Driver {
         "session_ms", "session.timeout.ms",
         "heartbeat_ms", "heartbeat.interval.ms",
         "instance", "group.instance.id",
+        "rack", "client.rack",
         "protocol", "group.protocol",
         "remote", "group.remote.assignor");
 

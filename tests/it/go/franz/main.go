@@ -137,6 +137,9 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 	if ms := options.Number("heartbeat_ms", 0); ms > 0 {
 		settings = append(settings, kgo.HeartbeatInterval(time.Duration(ms)*time.Millisecond))
 	}
+	if rack, found := options["rack"]; found {
+		settings = append(settings, kgo.Rack(rack))
+	}
 	if instance, found := options["instance"]; found {
 		settings = append(settings, kgo.InstanceID(instance))
 	}

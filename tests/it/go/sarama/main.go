@@ -155,6 +155,7 @@ func group(bootstrap, topic, name string, options lines.Options) error {
 		config.Consumer.Group.Heartbeat.Interval = time.Duration(ms) * time.Millisecond
 	}
 	config.Consumer.Group.InstanceId = options["instance"]
+	config.RackID = options["rack"]
 	consumer, err := sarama.NewConsumerGroup([]string{bootstrap}, name, config)
 	if err != nil {
 		return err

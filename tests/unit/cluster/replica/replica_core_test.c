@@ -101,6 +101,28 @@ static int proposal_after(int64_t ms)
     return digits;
 }
 
+static void only_a_follower_with_readers_gets_watermarks_at_once(void **state)
+{
+    struct copy_request_report progress = {
+        .kind = REPORT_PROGRESS, .durable_end = 30, .has_readers = true};
+    const struct replica_follower *follower;
+
+    start_caught_up(3);
+    grow(30, 30);
+    report(2, 30);
+    report(3, 30);
+    follower = replica_core_follower(&core, 2);
+    assert_false(replica_core_owes(&core, follower, &ends, false));
+    progress.session = follower->session;
+    replica_core_hear(&core, 2, &progress);
+    assert_true(replica_core_owes(&core, follower, &ends, false));
+    replica_core_hear(
+        &core, 2,
+        &(struct copy_request_report){.kind = REPORT_PROGRESS,
+                                      .session = follower->session});
+    assert_false(replica_core_owes(&core, follower, &ends, false));
+}
+
 static void the_watermark_waits_for_every_disk_of_the_isr(void **state)
 {
     start_caught_up(3);
@@ -351,6 +373,7 @@ static void a_silent_follower_of_an_idle_log_leaves_on_demand(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_follower_with_readers_gets_watermarks_at_once),
         cmocka_unit_test(the_watermark_waits_for_every_disk_of_the_isr),
         cmocka_unit_test(a_follower_joins_only_after_it_trims_its_first_batch),
         cmocka_unit_test(a_new_leader_settles_and_then_needs_no_tick),
