@@ -1,4 +1,6 @@
-"""Fetches Apache Kafka with Maven, and prepares its nodes on loopback."""
+"""Fetches Apache Kafka with Maven, and prepares its nodes on loopback.
+
+As a program it only fetches, for tests/cluster."""
 import base64
 import functools
 import pathlib
@@ -27,22 +29,22 @@ def call(what: str, *command: str) -> None:
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True,
                           stderr=subprocess.STDOUT, timeout=900, check=False)
     if done.returncode:
-        raise RuntimeError(f"cannot {what} (KAFKA=0 runs without it): "
-                           + done.stdout.strip()[:600])
+        raise RuntimeError(f"cannot {what} (make bench KAFKA=0 runs without "
+                           f"it): {done.stdout.strip()[:600]}")
 
 
-def fetch() -> None:
-    """Downloads the jars, unless those of this pom.xml are there."""
-    made = HOME / "made"
-    if made.exists() and made.read_text() == POM.read_text():
+def fetch(pom: pathlib.Path = POM, home: pathlib.Path = HOME) -> None:
+    """Downloads the jars, unless those of this pom are there."""
+    made = home / "made"
+    if made.exists() and made.read_text() == pom.read_text():
         return
-    progress(f"fetching Apache Kafka {version()} with Maven")
-    shutil.rmtree(HOME, ignore_errors=True)
-    HOME.mkdir(parents=True)
-    call("fetch Kafka", "mvn", "-q", "-B", "-f", shutil.copy(POM, HOME),
+    progress(f"fetching {home.name} with Maven")
+    shutil.rmtree(home, ignore_errors=True)
+    home.mkdir(parents=True)
+    call("fetch Kafka", "mvn", "-q", "-B", "-f", shutil.copy(pom, home),
          "dependency:copy-dependencies", "-DincludeScope=runtime",
-         f"-DoutputDirectory={HOME}/libs")
-    shutil.copy(POM, made)
+         f"-DoutputDirectory={home}/libs")
+    shutil.copy(pom, made)
 
 
 def prepare(folder: str, node: int, port: int,
@@ -89,3 +91,7 @@ def load_program(name: str) -> tuple[str, ...]:
     call("compile the Java load", "javac", "-proc:none", "-cp", jars, "-d",
          str(OUT), str(pathlib.Path(__file__).with_name(f"{name}.java")))
     return ("java", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}:{OUT}", name)
+
+
+if __name__ == "__main__":
+    fetch()

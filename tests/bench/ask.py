@@ -6,7 +6,7 @@ import time
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
-CREATE_ACLS, INCREMENTAL_ALTER_CONFIGS = 30, 44
+FETCH, DELETE_RECORDS, CREATE_ACLS, INCREMENTAL_ALTER_CONFIGS = 1, 21, 30, 44
 TOPIC_RESOURCE = 2
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
@@ -163,6 +163,20 @@ def commit_to_all(port, group, topic, partitions, offset):
     for index, code in struct.iter_unpack(">ih", answer[8 + len(text(topic)):]):
         if code:
             raise RuntimeError(f"partition {index}: error {code}")
+
+
+def fetch(port, topic, offset):
+    """Waits for this offset of partition 0, and returns the raw answer."""
+    body = struct.pack(">iiiibi", -1, 60000, 1, 1 << 20, 0, 1) + text(topic)
+    body += struct.pack(">iiqi", 1, 0, offset, 1 << 20)
+    return ask(port, FETCH, 4, body)
+
+
+def delete_records(port, topic, partitions):
+    """Deletes all records, unless the broker refuses."""
+    body = struct.pack(">i", 1) + text(topic) + struct.pack(">i", partitions)
+    body += b"".join(struct.pack(">iq", i, -1) for i in range(partitions))
+    ask(port, DELETE_RECORDS, 1, body + struct.pack(">i", 30000))
 
 
 def delete_topic(port, topic):

@@ -17,6 +17,7 @@ import console
 import group_join
 import growth
 import machine
+import mirror
 import nearest
 import one_test
 import operator_goals
@@ -62,6 +63,7 @@ CASES = {
     "view_source": views.run_source,
     "view_beside": views.run_beside,
     "pipelines": pipelines.run,
+    "mirror": mirror.run,
     "schemas": schemas.run,
     "assignors": assignors.run,
     "group_join": group_join.run,
