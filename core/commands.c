@@ -384,8 +384,8 @@ static const struct args_command cli_table[] = {
          "It has the latest version of each schema. A new cluster would give "
          "them other\nids, so run `tidemark schema import` there first.\n\n"
          "From Apache Kafka, or from a broker on another machine, it "
-         "reads only topics\nand configs. Configs that Tidemark does not "
-         "support become comments.",
+         "reads only topics,\nconfigs, ACLs and quotas. Unsupported items "
+         "become comments.",
      .example = "tidemark export --server kafka1:9092 > topics.lua",
      OPTIONS(cli_export_options),
      .run = export_verb},
