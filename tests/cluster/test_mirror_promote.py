@@ -76,3 +76,15 @@ def test_a_promotion_outlasts_the_controller(pair):
         *PROMOTE, "--data", node.data, status=None).returncode)
     await_state(copy, "promoted")
     copy.produce("a", [b"new"])
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+def test_two_of_three_brokers_can_promote(pair, fault):
+    _, copy = pair
+    lost, asked = copy.others(copy.controller())
+    getattr(lost, fault)()
+    until("the fencing", lambda: len(asked.metadata()["Brokers"]) == 2)
+    await_state(copy, "copying", 0)
+    asked.cli(*PROMOTE, "--data", asked.data)
+    await_state(copy, "promoted")
+    lost.kill()

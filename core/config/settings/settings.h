@@ -218,7 +218,6 @@ enum { SETTINGS_MIRRORS_MAX = 16 };
 
 struct settings_mirror {
     struct str name;
-    const char *servers;
     struct str input; /* of its worker: JSON that contains the password */
 };
 

@@ -7,6 +7,9 @@
 #include "base/jsonwrite.h"
 #include "security/sasl/credentials.h"
 
+#include <errno.h>
+#include <unistd.h>
+
 #define MIRRORS_EXAMPLE "{ servers = \"kafka1:9092\", topics = { \"*\" } }"
 #define MIRRORS_NAME_BYTES                                                     \
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -51,7 +54,15 @@ static const char *mirrors_take_text(struct policy_taken *p,
     if (settings_store(p->work, &settings_of_mirror[field], &slots[field],
                        (void *)&text) &&
         field >= MIRROR_FIELD_TOKEN_FILE) {
-        return settings_path_of(p->work, &slots[field], text);
+        text = settings_path_of(p->work, &slots[field], text);
+        /* Not an error, because the file is read for each connection. */
+        if (p->work->input->reads_secrets && access(text, R_OK) != 0) {
+            complaint_add(&p->work->warnings, slots[field].value->place,
+                          slots[field].path,
+                          "cannot read \"%s\" (%s), so the mirror will wait; "
+                          "correct the path or the file's permissions",
+                          text, strerror(errno));
+        }
     }
     return text;
 }
@@ -122,6 +133,7 @@ static void mirrors_take_one(struct policy_taken *p,
     struct setting_given slots[MIRROR_FIELDS] = {0};
     struct wanted_item secret = {.change.name = out->name};
     struct credentials c;
+    const char *servers;
     const char *misuse;
 
     if (!settings_policy_take_fields(p, entry, MIRRORS_EXAMPLE,
@@ -129,8 +141,8 @@ static void mirrors_take_one(struct policy_taken *p,
                                      slots)) {
         return;
     }
-    out->servers = mirrors_take_text(p, slots, MIRROR_FIELD_SERVERS);
-    c = mirrors_take_login(p, slots, out->servers);
+    servers = mirrors_take_text(p, slots, MIRROR_FIELD_SERVERS);
+    c = mirrors_take_login(p, slots, servers);
     misuse = mirrors_find_misuse(slots, &c);
     if (misuse != NULL) {
         settings_policy_refuse(p, entry, "%s", misuse);
@@ -138,7 +150,7 @@ static void mirrors_take_one(struct policy_taken *p,
         settings_users_take_password(p, &slots[MIRROR_FIELD_PASSWORD], &secret);
     }
     out->input = JSON_PRINT(&p->work->out->arena, JSON_TEXT("name", out->name),
-                            JSON_WORD("servers", out->servers),
+                            JSON_WORD("servers", servers),
                             mirrors_take_names(p, slots, MIRROR_FIELD_TOPICS),
                             mirrors_take_names(p, slots, MIRROR_FIELD_EXCEPT),
                             mirrors_take_names(p, slots, MIRROR_FIELD_GROUPS),

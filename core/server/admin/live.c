@@ -204,7 +204,7 @@ const struct admin_verb admin_live_verbs[] = {
     {"mirror.topics",
      "Lists a mirror's topics for its worker, if changed since \"index\".",
      mirror_topics_list, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
-    {"live.mirrors", "Lists each broker's view of the mirrored topics.",
+    {"live.mirrors", "Lists each broker's status of the mirrored topics.",
      live_mirrors, ADMIN_CAPABLE,
      ADMIN_DESCRIBE_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"mirror.check",

@@ -1,7 +1,8 @@
 /* live_mirrors.c - the verbs live.mirrors and mirror.check. */
 #include "server/admin/live.h"
 
-#include "server/workers/mirror_view.h"
+#include "server/workers/mirror_status.h"
+#include "server/workers/mirror_workers.h"
 
 /* A caller who may promote sees all topics, or "all" would leave some out. */
 static bool mirrors_shows(const struct admin_call *call, struct str topic)
@@ -15,14 +16,13 @@ static bool mirrors_shows(const struct admin_call *call, struct str topic)
 
 static bool mirrors_write_row(struct admin_call *call)
 {
-    const struct mirror_view *view = call->own;
+    const struct mirror_status *status = mirror_status_next(call->own);
 
-    if (view == NULL) {
+    if (status == NULL) {
         return false;
     }
-    call->own = view->next;
-    if (mirrors_shows(call, view->topic)) {
-        struct json row = mirror_view_begin_row(view, call->out);
+    if (mirrors_shows(call, status->topic)) {
+        struct json row = mirror_status_begin_row(status, call->out);
 
         admin_end_row(call, &row);
     }
@@ -31,7 +31,7 @@ static bool mirrors_write_row(struct admin_call *call)
 
 void live_mirrors(struct admin_call *call)
 {
-    call->own = mirror_view_list(call->options->workers, &call->arena);
+    call->own = mirror_status_walk(call->options->workers, &call->arena);
     admin_rows(call, mirrors_write_row, admin_done);
 }
 
@@ -43,24 +43,22 @@ void live_check_mirror(struct admin_call *call)
     struct str name = admin_text(call, "mirror");
     int64_t round = jsontree_number(call->request, "round");
     int32_t term = controller_term(call->options->controller);
-    struct mirror_worker *worker = workers_find_mirror(workers, name);
-    const struct jsontree *check;
+    struct mirror_worker *worker = mirror_workers_find(workers, name);
+    struct str failure = mirror_workers_failure(workers, name, &call->arena);
 
-    if (worker == NULL || worker->failure != NULL) {
-        ADMIN_ROW(call, JSON_OBJECT("check",
-                                    JSON_TEXT("problem", mirror_view_failure(
-                                                             workers, name,
-                                                             &call->arena))));
+    if (!str_is_null(failure)) {
+        ADMIN_ROW(call, JSON_OBJECT("check", JSON_TEXT("problem", failure)));
         admin_done(call);
         return;
     }
-    if (jsontree_number(call->request, "term") != term ||
-        round > worker->status.asked_round) {
-        round = ++worker->status.asked_round;
+    if (jsontree_number(call->request, "term") != term || round < 1 ||
+        round > worker->asked_round) {
+        round = ++worker->asked_round;
     }
-    check = worker->status.check.row;
-    ADMIN_ROW(call, JSON_NUMBER("round", round), JSON_NUMBER("term", term),
-              JSON_IF(check != NULL && jsontree_number(check, "check") >= round,
-                      JSON_TREE("check", check)));
+    ADMIN_ROW(
+        call, JSON_NUMBER("round", round), JSON_NUMBER("term", term),
+        JSON_NUMBER("worker", worker->start_ms),
+        JSON_IF(worker->checked_round >= round,
+                JSON_OBJECT("check", JSON_SPLICE(str_of(worker->check)))));
     admin_done(call);
 }

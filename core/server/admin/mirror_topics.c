@@ -2,7 +2,7 @@
 #include "server/admin/live.h"
 
 #include "metadata/model/mirror_core.h"
-#include "server/workers/workers.h"
+#include "server/workers/mirror_workers.h"
 
 static bool mirror_topics_next(struct admin_call *call)
 {
@@ -46,7 +46,7 @@ void mirror_topics_list(struct admin_call *call)
 {
     const struct image *image = controller_image(call->options->controller);
     int32_t self = controller_node_id(call->options->controller);
-    const struct mirror_worker *worker = workers_find_mirror(
+    const struct mirror_worker *worker = mirror_workers_find(
         call->options->workers, principal_mirror(call->principal));
 
     if (worker == NULL) {
@@ -55,7 +55,7 @@ void mirror_topics_list(struct admin_call *call)
     }
     ADMIN_ROW(call, JSON_NUMBER("index", image->index),
               JSON_BOOL("is_controller", image->controller_id == self),
-              JSON_NUMBER("asked_round", worker->status.asked_round));
+              JSON_NUMBER("asked_round", worker->asked_round));
     if (jsontree_number(call->request, "index") == (int64_t)image->index) {
         admin_done(call);
     } else {

@@ -16,7 +16,7 @@
 #include "config/plan/declared_file.h"
 #include "config/apply/reconcile.h"
 #include "cluster/rpc/mesh.h"
-#include "server/workers/workers.h"
+#include "server/workers/mirror_workers.h"
 
 #include <stdio.h>
 
@@ -73,7 +73,7 @@ const struct settings *reload_applied(const struct reload *reload)
 static void reload_set_mirrors(const struct reload *reload)
 {
     if (!*reload->options.is_stopping) {
-        workers_set_mirrors(reload->options.workers, reload_applied(reload));
+        mirror_workers_set(reload->options.workers, reload_applied(reload));
     }
 }
 

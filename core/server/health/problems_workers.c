@@ -2,6 +2,7 @@
 #include "server/health/problems.h"
 
 #include "server/workers/mirror_problems.h"
+#include "server/workers/workers.h"
 
 void problems_find_pipelines(struct problems *problems)
 {
@@ -31,7 +32,7 @@ void problems_find_pipelines(struct problems *problems)
 void problems_find_mirrors(struct problems *problems)
 {
     const struct mirror_problem *p =
-        mirror_problems_review(problems->options->workers);
+        mirror_problems_first(problems->options->workers);
 
     for (; p != NULL; p = p->next) {
         struct problem problem = {.kind = PROBLEM_MIRROR,

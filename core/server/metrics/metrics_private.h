@@ -145,6 +145,7 @@ struct metrics {
     int32_t partition;
     double sums[TOPIC_VALUES];
     int32_t pipeline; /* that is gathered next */
+    struct mirror_walk *mirrors;
     /* What is written next. */
     size_t set;
     size_t metric;

@@ -5,10 +5,11 @@
  * `tidemark group describe` tell of each. */
 #include "server/metrics/metrics_private.h"
 
-#include "server/workers/mirror_view.h"
-#include <math.h>
 #include "base/must.h"
 #include "plugin/view/view_read.h"
+#include "server/workers/mirror_status.h"
+
+#include <math.h>
 
 /* Each costs some misses of the processor's cache. */
 enum { METRICS_PARTITIONS_A_TURN = 2000 };
@@ -145,22 +146,26 @@ bool metrics_gather_groups(struct metrics *m)
 
 bool metrics_gather_mirrors(struct metrics *m)
 {
-    const struct mirror_view *at =
-        mirror_view_list(m->options->workers, &m->arena);
+    if (m->mirrors == NULL) {
+        m->mirrors = mirror_status_walk(m->options->workers, &m->arena);
+    }
+    for (int i = 0; i < MIRROR_TOPICS_A_TURN; i++) {
+        const struct mirror_status *at = mirror_status_next(m->mirrors);
+        double *values;
 
-    for (; at != NULL; at = at->next) {
-        double *values =
-            metrics_add(m, METRICS_MIRRORS,
-                        METRICS_LABELS(m, NULL, {"mirror", at->mirror},
-                                       {"topic", at->topic}));
-
+        if (at == NULL) {
+            return false;
+        }
+        values = metrics_add(m, METRICS_MIRRORS,
+                             METRICS_LABELS(m, NULL, {"mirror", at->mirror},
+                                            {"topic", at->topic}));
         if (values != NULL) {
             values[0] =
-                at->state == MIRROR_COPYING ? (double)at->lag : (double)NAN;
-            values[1] = at->state == MIRROR_WAITING && at->problem.len > 0;
-            values[2] = at->state == MIRROR_STOPPED;
-            values[3] = at->state == MIRROR_PROMOTED;
+                at->state == MIRROR_IS_COPYING ? (double)at->lag : (double)NAN;
+            values[1] = at->state == MIRROR_IS_WAITING && at->problem.len > 0;
+            values[2] = at->state == MIRROR_IS_STOPPED;
+            values[3] = at->state == MIRROR_IS_PROMOTED;
         }
     }
-    return false;
+    return true;
 }

@@ -6,74 +6,97 @@
 
 #include <ctype.h>
 
-enum { MIRROR_GRACE_MS = 10000, MIRROR_REVIEW_MS = 1000 };
+enum {
+    MIRROR_GRACE_MS = 10000,
+    MIRROR_REVIEW_MS = 1000,
+    MIRROR_TOPICS_A_MS = 4, /* more topics make the pause longer */
+};
 
 /* The problem as one line, without a leading "partition 3: ". So all brokers
  * have the same words for a source that is away. */
-static const char *mirror_problems_cause(const struct mirror_view *view,
-                                         struct arena *arena)
+static char *mirror_problems_cause(const struct mirror_status *status,
+                                   struct arena *arena)
 {
-    char *text = arena_alloc(arena, view->problem.len + 1);
+    char *text = arena_alloc(arena, status->problem.len + 1);
     int skipped = 0;
 
-    for (size_t i = 0; i < view->problem.len; i++) {
-        text[i] = view->problem.ptr[i] == '\n' ? ' ' : view->problem.ptr[i];
+    for (size_t i = 0; i < status->problem.len; i++) {
+        text[i] = status->problem.ptr[i] == '\n' ? ' ' : status->problem.ptr[i];
     }
-    if (view->state == MIRROR_WAITING) {
+    if (status->state == MIRROR_IS_WAITING) {
         (void)sscanf(text, "partition %*[0-9]: %n", &skipped);
     }
     return text + skipped;
 }
 
 /* Reasons to wait that differ only in numbers, such as offsets, are equal. */
-static struct str mirror_problems_key(const struct mirror_view *view,
+static struct str mirror_problems_key(const struct mirror_status *status,
                                       const char *text, struct arena *arena)
 {
     char *words = arena_alloc(arena, strlen(text) + 1);
 
     for (size_t len = 0; *text != '\0'; text++) {
-        if (view->state != MIRROR_WAITING || !isdigit((unsigned char)*text)) {
+        if (status->state != MIRROR_IS_WAITING ||
+            !isdigit((unsigned char)*text)) {
             words[len++] = *text;
         }
     }
-    return arena_printf(arena, "%s %s", view->mirror.ptr, words);
+    return arena_printf(arena, "%s %d %s", status->mirror.ptr,
+                        (int)status->state, words);
 }
 
 void mirror_problems_add(struct mirror_problems *all,
-                         const struct mirror_view *view)
+                         const struct mirror_status *status)
 {
-    const char *text = mirror_problems_cause(view, &all->arena);
-    struct str key = mirror_problems_key(view, text, &all->arena);
-    struct mirror_problem *problem = map_find(&all->by_key, key);
-    const char *end = strrchr(text, ';');
-    const char *subject = view->topic.len == 0 ? " is" : ": several topics are";
+    struct arena scratch = {0};
+    char *text = mirror_problems_cause(status, &scratch);
+    char *end = strrchr(text, ';');
+    const char *remedy = "the mirror retries automatically";
+    const char *subject = " is";
+    struct mirror_problem *problem;
+    struct str key;
 
+    if (end != NULL) {
+        remedy = end + strspn(end, "; ");
+        *end = '\0';
+    }
+    key = mirror_problems_key(status, text, &scratch);
+    problem = map_find(&all->by_key, key);
     if (problem == NULL) {
         problem = ARENA_NEW(&all->arena, struct mirror_problem);
-        *problem = (struct mirror_problem){.key = key, .next = all->first};
+        problem->key = arena_str(&all->arena, key);
+        problem->next = all->first;
         (void)map_put(&all->by_key, key, all->first = problem);
-        if (view->topic.len > 0) {
-            subject =
-                arena_printf(&all->arena, ": topic \"%s\" is", view->topic.ptr)
-                    .ptr;
-        }
     }
-    problem->text =
-        arena_printf(&all->arena, "mirror \"%s\"%s %s: %.*s", view->mirror.ptr,
-                     subject, mirror_view_state_name(view),
-                     end == NULL ? -1 : (int)(end - text), text);
-    problem->remedy = str_of(end == NULL ? "the mirror retries automatically"
-                                         : end + strspn(end, "; "));
+    problem->stops += status->state == MIRROR_IS_STOPPED;
+    if (++problem->topics > 1) {
+        subject = ": several topics are";
+    } else if (status->topic.len > 0) {
+        subject =
+            arena_printf(&scratch, ": topic \"%s\" is", status->topic.ptr).ptr;
+    }
+    if (problem->topics <= 2) {
+        problem->text = arena_printf(&all->arena, "mirror \"%s\"%s %s: %s",
+                                     status->mirror.ptr, subject,
+                                     mirror_status_names[status->state], text);
+        problem->remedy = problem->stops > 1
+                              ? arena_printf(&all->arena, MIRROR_STOP_REMEDY,
+                                             status->mirror.ptr, "TOPIC")
+                              : arena_str(&all->arena, str_of(remedy));
+    }
+    arena_reset(&scratch);
 }
 
-/* Logs the problems that `others` lacks. */
+/* Logs the problems that `others` lacks, and further stops. */
 static void mirror_problems_log(const struct mirror_problems *these,
                                 const struct mirror_problems *others,
                                 bool are_new)
 {
     for (const struct mirror_problem *p = these->first; p != NULL;
          p = p->next) {
-        if (map_find(&others->by_key, p->key) == NULL) {
+        const struct mirror_problem *other = map_find(&others->by_key, p->key);
+
+        if (other == NULL || (are_new && p->stops > other->stops)) {
             trace(are_new ? TRACE_WARN : TRACE_INFO, "%s%s%s%s",
                   are_new ? "" : "this problem has ended: ", p->text.ptr,
                   are_new ? "; " : "", are_new ? p->remedy.ptr : "");
@@ -81,48 +104,69 @@ static void mirror_problems_log(const struct mirror_problems *these,
     }
 }
 
-const struct mirror_problem *mirror_problems_review(struct workers *workers)
+const struct mirror_problem *mirror_problems_first(struct workers *workers)
 {
-    int64_t now_ms = env_now_ms(workers->task.env);
-    struct mirror_problems *old = &workers->mirror_problems;
-    struct mirror_problems all = {.due_ms = now_ms + MIRROR_REVIEW_MS};
-    struct mirror_view *view = mirror_view_list(workers, &all.arena);
-
-    all.is_idle = view == NULL;
-    for (; view != NULL; view = view->next) {
-        if (view->problem.len > 0) {
-            struct str name = view->topic.len > 0 ? view->topic : view->mirror;
-            const struct mirror_view *before = map_find(&old->by_topic, name);
-
-            view->since_ms = before == NULL ? now_ms : before->since_ms;
-            (void)map_put(&all.by_topic, name, view);
-            if (view->state != MIRROR_WAITING ||
-                now_ms - view->since_ms >= MIRROR_GRACE_MS) {
-                mirror_problems_add(&all, view);
-            }
-        }
-    }
-    mirror_problems_log(old, &all, false);
-    mirror_problems_log(&all, old, true);
-    mirror_problems_fini(old);
-    *old = all;
-    return all.first;
+    return workers->review.last.first;
 }
 
-void mirror_problems_follow(struct workers *workers)
+static void mirror_problems_note(struct mirror_review *review,
+                                 const struct mirror_status *status,
+                                 int64_t now_ms)
 {
-    if (workers->mirror_problems.is_idle && workers->mirrors[0] == NULL) {
+    struct str name = status->topic.len > 0 ? status->topic : status->mirror;
+    const int64_t *before = map_find(&review->last.since, name);
+    int64_t *since_ms = ARENA_NEW(&review->next.arena, int64_t);
+
+    *since_ms = before == NULL ? now_ms : *before;
+    (void)map_put(&review->next.since, name, since_ms);
+    if (status->state != MIRROR_IS_WAITING ||
+        now_ms - *since_ms >= MIRROR_GRACE_MS) {
+        mirror_problems_add(&review->next, status);
+    }
+}
+
+void mirror_problems_review(struct workers *workers)
+{
+    struct mirror_review *review = &workers->review;
+    int64_t now_ms = env_now_ms(workers->task.env);
+    int64_t left_ms = review->ended_ms + review->topics / MIRROR_TOPICS_A_MS +
+                      (review->has_news ? 0 : MIRROR_REVIEW_MS) - now_ms;
+    const struct mirror_status *status;
+
+    if (review->topics == 0 && !review->has_news) {
+        return; /* there is no mirror and no copy */
+    }
+    if (review->walk == NULL && left_ms > 0) {
+        controller_task_schedule(&workers->task, left_ms);
         return;
     }
-    if (env_now_ms(workers->task.env) >= workers->mirror_problems.due_ms) {
-        (void)mirror_problems_review(workers);
+    if (review->walk == NULL) {
+        review->walk = mirror_status_walk(workers, &review->arena);
+        review->topics = 0;
+        review->has_news = false;
     }
-    controller_task_schedule(&workers->task, MIRROR_REVIEW_MS);
+    controller_task_schedule(&workers->task, 1);
+    while ((status = mirror_status_next(review->walk)) != NULL) {
+        if (status->problem.len > 0) {
+            mirror_problems_note(review, status, now_ms);
+        }
+        if (++review->topics % MIRROR_TOPICS_A_TURN == 0) {
+            return;
+        }
+    }
+    mirror_problems_log(&review->last, &review->next, false);
+    mirror_problems_log(&review->next, &review->last, true);
+    mirror_problems_fini(&review->last);
+    review->last = review->next;
+    review->next = (struct mirror_problems){0};
+    arena_reset(&review->arena);
+    review->walk = NULL;
+    review->ended_ms = now_ms;
 }
 
 void mirror_problems_fini(struct mirror_problems *all)
 {
     map_fini(&all->by_key);
-    map_fini(&all->by_topic);
+    map_fini(&all->since);
     arena_reset(&all->arena);
 }

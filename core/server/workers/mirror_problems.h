@@ -3,12 +3,15 @@
 #ifndef WORKERS_MIRROR_PROBLEMS_H
 #define WORKERS_MIRROR_PROBLEMS_H
 
-#include "server/workers/mirror_view.h"
+#include "base/map.h"
+#include "server/workers/mirror_status.h"
 
 struct mirror_problem {
     struct str text;
     struct str remedy;
     struct str key; /* the same as long as the problem lasts */
+    size_t topics;
+    size_t stops; /* the stopped ones among them */
     struct mirror_problem *next;
 };
 
@@ -17,18 +20,27 @@ struct mirror_problems {
     struct mirror_problem *first;
     struct map by_key;
     struct arena arena;
-    struct map by_topic; /* the last review's views that had a problem */
-    int64_t due_ms;      /* of the next review */
-    bool is_idle;        /* it found no mirror and no copy */
+    struct map since; /* by topic: when a review first saw it with a problem */
 };
 
-/* Adds a view's problem, or joins it to an equal one. view: borrowed. */
+/* Zero is valid. */
+struct mirror_review {
+    struct mirror_problems last;
+    struct mirror_problems next;
+    struct mirror_walk *walk; /* NULL: no review is running */
+    struct arena arena;       /* of the walk */
+    int64_t topics;           /* that it has seen */
+    int64_t ended_ms;
+    bool has_news; /* the setting or a copy has changed since it began */
+};
+
+/* Adds a status's problem, or joins it to an equal one. status: borrowed. */
 void mirror_problems_add(struct mirror_problems *all,
-                         const struct mirror_view *view);
+                         const struct mirror_status *status);
 void mirror_problems_fini(struct mirror_problems *all);
 /* This broker's problems that outlast a failover; valid in this turn. */
-const struct mirror_problem *mirror_problems_review(struct workers *workers);
-/* For the workers' task: reviews once a second, unless it is idle. */
-void mirror_problems_follow(struct workers *workers);
+const struct mirror_problem *mirror_problems_first(struct workers *workers);
+/* For the workers' task: finds those problems, a few topics in each turn. */
+void mirror_problems_review(struct workers *workers);
 
 #endif

@@ -1,71 +1,208 @@
 /* mirror_status.c - see mirror_status.h. */
-#include "server/workers/mirror_status.h"
+#include "server/workers/workers_private.h"
 
-#include "base/trace.h"
+#include "base/array.h"
+#include "metadata/model/mirror_core.h"
 
-static void mirror_status_drop(struct mirror_report *report)
+const char *const mirror_status_names[] = {"waiting", "copying", "stopped",
+                                           "promoted"};
+
+struct mirror_walk {
+    struct workers *workers;
+    struct arena *arena;
+    struct arena_cleanup cleanup;
+    const struct image *image; /* a reference */
+    int32_t self;
+    bool is_controller;
+    const struct topic **copies; /* that are still to come */
+    size_t count;
+    struct mirror_status *rest; /* those without a copy */
+};
+
+struct json mirror_status_begin_row(const struct mirror_status *it, FILE *out)
 {
-    map_fini(&report->topics);
-    arena_reset(&report->arena);
-    *report = (struct mirror_report){0};
+    return JSON_BEGIN(out, JSON_TEXT("mirror", it->mirror),
+                      JSON_TEXT("topic", it->topic),
+                      JSON_WORD("state", mirror_status_names[it->state]),
+                      JSON_NULL_IF(it->state != MIRROR_IS_COPYING,
+                                   JSON_NUMBER("lag", it->lag)),
+                      JSON_NUMBER_OR_NULL("seen_at", it->seen_at_ms),
+                      JSON_TEXT("problem", it->problem),
+                      JSON_NUMBER_OR_NULL("last_lag", it->lag),
+                      JSON_NUMBER_OR_NULL("offsets", it->offsets),
+                      JSON_BOOL("has_copy", it->has_copy));
 }
 
-static void mirror_status_add(struct mirror_report *report,
-                              const struct jsontree *row,
-                              const struct mirror_report *old)
+/* The problem that all topics of a mirror share on this broker. */
+static struct str walk_shared_problem(const struct mirror_walk *walk,
+                                      struct str mirror)
 {
-    struct str topic = jsontree_member(row, "topic")->text;
-    struct str problem = jsontree_member(row, "problem")->text;
-    const struct mirror_finding *before = map_find(&old->topics, topic);
-    struct mirror_finding *it =
-        ARENA_NEW(&report->arena, struct mirror_finding);
+    struct mirror_worker *worker = mirror_workers_find(walk->workers, mirror);
+    const struct mirror_row *row;
 
-    it->lag = jsontree_number(row, "lag");
-    it->offsets = jsontree_number(row, "offsets");
-    it->seen_at_ms = it->lag < 0 ? -1 : report->at_ms;
-    if (it->lag < 0 && problem.len > 0 && before != NULL) {
-        *it = *before;
+    if (worker == NULL || worker->failure.text[0] != '\0') {
+        return mirror_workers_failure(walk->workers, mirror, walk->arena);
     }
-    it->problem = problem;
-    (void)map_put(&report->topics, topic, it);
+    row = walk->is_controller ? &worker->round.last : &worker->waiting.last;
+    if (str_is_null(row->problem) &&
+        row->fresh_until_ms <= env_now_ms(walk->workers->task.env)) {
+        return arena_printf(walk->arena,
+                            "broker %d has no recent report from its worker; "
+                            "if this lasts, check that the source answers",
+                            walk->self);
+    }
+    return arena_str(walk->arena, row->problem);
 }
 
-void mirror_status_take(struct mirror_status *status, struct str name,
-                        struct str line, int64_t wall_ms)
+/* A waiting topic with the results of the last round. */
+static struct mirror_status *walk_new(const struct mirror_walk *walk,
+                                      struct str mirror, struct str topic)
 {
-    struct mirror_report report = {.at_ms = wall_ms};
-    struct mirror_report *place = &status->check;
-    const char *list = "topics";
-    struct jsontree *row;
-    struct why why;
+    static const struct mirror_report none;
+    struct mirror_worker *worker = mirror_workers_find(walk->workers, mirror);
+    struct mirror_finding found =
+        mirror_report_find(worker == NULL ? &none : &worker->round, topic);
+    struct mirror_status *it = ARENA_NEW(walk->arena, struct mirror_status);
 
-    if (jsontree_parse(line, &report.arena, &row, &why)) {
-        trace(TRACE_WARN, "mirror \"%.*s\": cannot read its worker's row: %s",
-              STR_ARG(name), why.text);
-        mirror_status_drop(&report);
-        return;
+    *it = (struct mirror_status){.mirror = arena_str(walk->arena, mirror),
+                                 .topic = arena_str(walk->arena, topic),
+                                 .lag = found.lag,
+                                 .offsets = found.offsets,
+                                 .seen_at_ms = found.seen_at_ms,
+                                 .next = walk->rest};
+    if (walk->is_controller) {
+        it->problem = arena_str(walk->arena, found.problem);
     }
-    if (jsontree_number(row, "round") >= 0) {
-        mirror_status_drop(&status->failed);
-        place = jsontree_member(row, "problem")->text.len > 0 ? &status->failed
-                                                              : &status->round;
-    } else if (jsontree_number(row, "check") < 0) {
-        place = &status->waiting;
-        list = "waiting";
-    }
-    report.row = row;
-    for (struct jsontree *at = jsontree_member(row, list)->first; at != NULL;
-         at = at->next) {
-        mirror_status_add(&report, at, place);
-    }
-    mirror_status_drop(place);
-    *place = report;
+    return it;
 }
 
-void mirror_status_fini(struct mirror_status *status)
+static bool walk_is_involved(const struct mirror_walk *walk,
+                             const struct topic *topic)
 {
-    mirror_status_drop(&status->waiting);
-    mirror_status_drop(&status->round);
-    mirror_status_drop(&status->failed);
-    mirror_status_drop(&status->check);
+    bool is_involved = walk->is_controller;
+
+    for (int32_t i = 0; i < topic->partitions_count && !is_involved; i++) {
+        is_involved = topic->partitions[i].leader == walk->self;
+    }
+    return is_involved;
+}
+
+static struct mirror_status *walk_judge(const struct mirror_walk *walk,
+                                        const struct topic *topic)
+{
+    struct mirror_config config = topic_mirror(topic);
+    struct mirror_status *it = walk_new(walk, config.name, topic->name);
+    struct str shared = walk_shared_problem(walk, config.name);
+
+    it->has_copy = true;
+    if (config.state == MIRROR_PROMOTED) { /* it needs no source */
+        it->state = MIRROR_IS_PROMOTED;
+        it->problem = str_is_null(shared) ? it->problem : STR_NULL;
+    } else if (config.state == MIRROR_STOPPED && !mirror_is_adopting(&config)) {
+        it->state = MIRROR_IS_STOPPED;
+        it->problem =
+            arena_printf(walk->arena, "%.*s; " MIRROR_STOP_REMEDY,
+                         STR_ARG(config.reason), it->mirror.ptr, it->topic.ptr);
+    } else if (walk_is_involved(walk, topic)) {
+        it->problem = str_is_null(shared) ? it->problem : shared;
+        if (str_is_null(it->problem)) {
+            const struct mirror_report *waiting =
+                &mirror_workers_find(walk->workers, config.name)->waiting;
+
+            it->problem = arena_str(
+                walk->arena, mirror_report_find(waiting, topic->name).problem);
+        }
+        if (walk->is_controller && str_is_null(it->problem) && it->lag >= 0 &&
+            config.state == MIRROR_COPYING) {
+            it->state = MIRROR_IS_COPYING;
+        }
+    }
+    return it;
+}
+
+/* Adds the chosen topics that have no copy, or else the mirror itself. */
+static void walk_add_rest(struct mirror_walk *walk,
+                          const struct mirror_worker *worker)
+{
+    struct str mirror = str_of(worker->name);
+    struct str problem = walk_shared_problem(walk, mirror);
+    bool has_round = walk->is_controller && str_is_null(problem);
+    const struct map *chosen = &worker->round.last.topics;
+    bool has_topic = false;
+    struct str name;
+    void *value;
+
+    for (size_t at = 0; has_round && map_next(chosen, &at, &name, &value);) {
+        const struct mirror_finding *found = value;
+        const struct topic *topic;
+
+        if (found->seen_at_ms == 0) {
+            continue; /* the round has measured its copy */
+        }
+        topic = image_find_topic(walk->image, name);
+        if (topic == NULL || !str_eq(topic_mirror(topic).name, mirror)) {
+            walk->rest = walk_new(walk, mirror, name);
+            has_topic = true;
+        }
+    }
+    for (size_t i = 0; i < walk->count && !has_topic; i++) {
+        has_topic = str_eq(topic_mirror(walk->copies[i]).name, mirror);
+    }
+    if (!has_topic) {
+        walk->rest = walk_new(walk, mirror, STR_NULL);
+        walk->rest->problem =
+            has_round && map_count(chosen) == 0
+                ? STR_LIT("no topic of the source matches; check `topics` and "
+                          "`except`, and the rights of the mirror's user")
+                : problem;
+    }
+}
+
+static void walk_add_copy(struct topic *topic, void *arg)
+{
+    struct mirror_walk *walk = arg;
+
+    if (topic->settings.mirror != MIRROR_NONE) {
+        *ARRAY_PUSH_LEAN(walk->arena, walk->copies, walk->count) = topic;
+    }
+}
+
+static void walk_end(struct arena_cleanup *cleanup)
+{
+    image_unref(container_of(cleanup, struct mirror_walk, cleanup)->image);
+}
+
+struct mirror_walk *mirror_status_walk(struct workers *workers,
+                                       struct arena *arena)
+{
+    const struct controller *controller = workers->task.controller;
+    struct mirror_walk *walk = ARENA_NEW(arena, struct mirror_walk);
+
+    *walk =
+        (struct mirror_walk){.workers = workers,
+                             .arena = arena,
+                             .cleanup.run = walk_end,
+                             .image = image_ref(controller_image(controller)),
+                             .self = controller_node_id(controller),
+                             .is_controller = controller_term(controller) > 0};
+    arena_on_reset(arena, &walk->cleanup);
+    image_each_topic(walk->image, walk_add_copy, walk);
+    for (struct mirror_worker *it = workers->mirrors; it; it = it->next) {
+        if (it->is_wanted) {
+            walk_add_rest(walk, it);
+        }
+    }
+    return walk;
+}
+
+struct mirror_status *mirror_status_next(struct mirror_walk *walk)
+{
+    struct mirror_status *it = walk->rest;
+
+    if (it != NULL) {
+        walk->rest = it->next;
+    } else if (walk->count > 0) {
+        it = walk_judge(walk, walk->copies[--walk->count]);
+    }
+    return it;
 }

@@ -1,37 +1,53 @@
-/* mirror_status.h - the last rows that the worker of a mirror has printed.
- * Control loop. */
+/* mirror_status.h - the status of each mirrored topic, as this broker knows it.
+ * It feeds SQL, `mirror status`, problems and metrics. Control loop. */
 #ifndef WORKERS_MIRROR_STATUS_H
 #define WORKERS_MIRROR_STATUS_H
 
-#include "base/jsontree.h"
-#include "base/map.h"
+#include "base/jsonwrite.h"
 
-struct mirror_finding {
-    struct str problem; /* null: none */
-    int64_t lag;        /* the last known one, as the next two; -1: unknown */
+/* Only the controller knows the lag. On another broker, a sound copy is waiting
+ * without a problem. A merged row that is still like that gets this problem. */
+#define MIRROR_UNREPORTED                                                      \
+    "the controller has not reported on it; if this lasts, check that all "    \
+    "brokers have the same setting `mirrors`"
+
+/* A format; it takes the names of the mirror and the topic. */
+#define MIRROR_STOP_REMEDY                                                     \
+    "keep the copy with `tidemark mirror promote %s %s --force`, or delete "   \
+    "the topic here to copy it anew"
+
+enum { MIRROR_TOPICS_A_TURN = 200 };
+
+struct workers;
+
+enum mirror_status_state {
+    MIRROR_IS_WAITING,
+    MIRROR_IS_COPYING,
+    MIRROR_IS_STOPPED,
+    MIRROR_IS_PROMOTED,
+    MIRROR_STATUS_STATES,
+};
+
+extern const char *const mirror_status_names[MIRROR_STATUS_STATES];
+
+struct mirror_status {
+    struct str mirror;
+    struct str topic; /* null: the mirror has no topic yet */
+    bool has_copy;
+    enum mirror_status_state state;
+    struct str problem; /* "text; remedy"; null: none */
+    int64_t lag;        /* these three are the last known ones; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms;
+    struct mirror_status *next;
 };
 
-struct mirror_report {
-    const struct jsontree *row; /* NULL: none has come */
-    struct map topics;          /* a finding for each topic */
-    int64_t at_ms;              /* wall time */
-    struct arena arena;
-};
-
-/* Zero is valid. */
-struct mirror_status {
-    int64_t asked_round; /* raised to ask the worker for a check */
-    struct mirror_report waiting;
-    struct mirror_report round;  /* the last one that succeeded */
-    struct mirror_report failed; /* a later round that failed */
-    struct mirror_report check;
-};
-
-/* line: any row but a log line; copied. name: of the mirror. */
-void mirror_status_take(struct mirror_status *status, struct str name,
-                        struct str line, int64_t wall_ms);
-void mirror_status_fini(struct mirror_status *status);
+/* Begins a walk, which may take many turns. It ends with the arena. */
+struct mirror_walk *mirror_status_walk(struct workers *workers,
+                                       struct arena *arena);
+/* In no order; in the walk's arena, with its texts. NULL: there is no more. */
+struct mirror_status *mirror_status_next(struct mirror_walk *walk);
+/* The row of live.mirrors and of `mirror status --json`. */
+struct json mirror_status_begin_row(const struct mirror_status *it, FILE *out);
 
 #endif

@@ -9,14 +9,12 @@
 #include "metadata/model/pipeline_core.h"
 #include "plugin/host/plugin.h"
 #include "security/acl/principal_core.h"
-#include "server/workers/mirror_status.h"
 
 #define WORKER_ARGUMENT "--pipeline" /* the name follows, for `ps` */
 
 /* Of a worker's group session and transactions, if the settings allow it. */
 enum { WORKER_TIMEOUT_MS = 10000 };
 
-struct settings;
 struct workers;
 
 /* A record of the source. */
@@ -91,21 +89,5 @@ const char *worker_state_name(enum worker_state state);
  * workers: NULL is accepted. */
 const struct worker_status *workers_find(const struct workers *workers,
                                          struct str pipeline);
-
-struct mirror_worker {
-    struct str name;
-    const char *servers;
-    const char *failure; /* why no worker runs, with the remedy; or NULL */
-    struct mirror_status status; /* lasts across restarts of the worker */
-};
-
-/* Copies `mirrors` and puts it in force. Not after workers_stop(). */
-void workers_set_mirrors(struct workers *workers,
-                         const struct settings *settings);
-/* Valid in this turn. NULL: there is none. workers: NULL is accepted. */
-struct mirror_worker *workers_mirror_at(const struct workers *workers,
-                                        size_t i);
-struct mirror_worker *workers_find_mirror(const struct workers *workers,
-                                          struct str name);
 
 #endif

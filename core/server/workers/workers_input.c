@@ -30,7 +30,7 @@ static void workers_input_processor(struct workers_entry *entry,
                                     struct json *input)
 {
     const struct workers_options *options = &entry->workers->options;
-    const struct attachment *attached = &entry->process.processor;
+    const struct attachment *attached = &entry->processor;
     const struct plugin_source *source =
         image_find_plugin(image, attached->plugin, attached->generation);
     struct json processor = jsonwrite_object(input, "processor");

@@ -2,7 +2,6 @@
  * tools/pipeline/worker_report.c prints. A row's first member is its kind. */
 #include "server/workers/workers_private.h"
 
-#include "base/mem.h"
 #include "base/members.h"
 #include "base/trace.h"
 #include "plugin/attach/plugin_errors.h"
@@ -19,11 +18,6 @@ const char *worker_state_name(enum worker_state state)
     return names[state];
 }
 
-static const char *workers_status_noun(const struct workers_entry *entry)
-{
-    return entry->is_mirror ? "mirror" : "pipeline";
-}
-
 /* Returns whether the state has changed. */
 static bool workers_status_enter(struct workers_entry *entry,
                                  enum worker_state state)
@@ -32,8 +26,6 @@ static bool workers_status_enter(struct workers_entry *entry,
         return false;
     }
     entry->status.state = state;
-    entry->mirror.failure =
-        state == WORKER_FAILING ? entry->status.error.text : NULL;
     entry->status.since_ms = env_wall_ms(entry->workers->task.env);
     return true;
 }
@@ -42,20 +34,24 @@ void workers_status_set(struct workers_entry *entry, enum worker_state state)
 {
     entry->status.error.text[0] = '\0';
     if (workers_status_enter(entry, state) && state != WORKER_STARTING) {
-        trace(TRACE_INFO, "%s \"%s\" is %s", workers_status_noun(entry),
-              entry->name, worker_state_name(state));
+        trace(TRACE_INFO, "pipeline \"%s\" is %s", entry->name,
+              worker_state_name(state));
     }
 }
 
-void workers_status_fail(struct workers_entry *entry, struct str reason)
+/* Makes the pipeline failing, and logs a new reason. */
+static void workers_status_fail(struct worker_process *process,
+                                struct str reason)
 {
+    struct workers_entry *entry =
+        container_of(process, struct workers_entry, process);
     struct why *error = &entry->status.error;
 
     if (workers_status_enter(entry, WORKER_FAILING) ||
         !str_eq(reason, str_of(error->text))) {
         (void)why_set(error, ERR_INVALID, "%.*s", STR_ARG(reason));
-        trace(TRACE_WARN, "%s \"%s\" is failing, and will be retried: %s",
-              workers_status_noun(entry), entry->name, error->text);
+        trace(TRACE_WARN, "pipeline \"%s\" is failing, and will be retried: %s",
+              entry->name, error->text);
     }
 }
 
@@ -95,7 +91,7 @@ static void workers_status_passed(struct workers_entry *entry,
                                   const struct jsontree *row)
 {
     (void)row;
-    entry->backoff_ms = 0;
+    entry->process.backoff_ms = 0;
     entry->failed_at = WORKER_NOWHERE;
     workers_status_set(entry, WORKER_RUNNING);
 }
@@ -110,7 +106,7 @@ static void workers_status_failure(struct workers_entry *entry,
     entry->failed_at =
         (struct worker_place){(int32_t)jsontree_number(row, "partition"),
                               jsontree_number(row, "offset")};
-    workers_status_fail(entry, row->first->text);
+    workers_status_fail(&entry->process, row->first->text);
 }
 
 static void workers_status_script_error(struct workers_entry *entry,
@@ -126,8 +122,8 @@ static void workers_status_script_error(struct workers_entry *entry,
             .record = -1,
             .key = jsontree_bytes(row, "key", &arena),
             .offset = jsontree_number(row, "offset"),
-            .plugin = entry->process.processor.plugin,
-            .generation = entry->process.processor.generation,
+            .plugin = entry->processor.plugin,
+            .generation = entry->processor.generation,
             .message = row->first->text,
             .count = (int32_t)jsontree_number(row, "count")});
     arena_reset(&arena);
@@ -137,14 +133,13 @@ static void workers_status_log(struct workers_entry *entry,
                                const struct jsontree *row)
 {
     trace((enum trace_level)jsontree_member(row, "level")->whole,
-          "%s \"%s\": %.*s", workers_status_noun(entry), entry->name,
-          STR_ARG(row->first->text));
+          "pipeline \"%s\": %.*s", entry->name, STR_ARG(row->first->text));
 }
 
 static void workers_status_metrics(struct workers_entry *entry,
                                    const struct jsontree *row)
 {
-    struct arena *arena = &entry->arena;
+    struct arena *arena = &entry->metrics_arena;
     struct plugin_metric *metric;
 
     arena_reset(arena);
@@ -162,7 +157,7 @@ static void workers_status_metrics(struct workers_entry *entry,
     }
 }
 
-static void workers_status_row(struct workers_entry *entry, struct str line)
+static void workers_status_row(struct worker_process *process, struct str line)
 {
     static const struct {
         const char *name;
@@ -176,18 +171,13 @@ static void workers_status_row(struct workers_entry *entry, struct str line)
         {"log", workers_status_log},
         {"metrics", workers_status_metrics},
     };
-    const struct str log = STR_LIT("{\"log\"");
+    struct workers_entry *entry =
+        container_of(process, struct workers_entry, process);
     struct arena arena = {0};
     struct jsontree *row;
 
-    if (entry->is_mirror &&
-        !str_eq(str_sub(line.ptr, MIN(line.len, log.len)), log)) {
-        workers_status_set(entry, WORKER_RUNNING);
-        mirror_status_take(&entry->mirror.status, entry->mirror.name, line,
-                           env_wall_ms(entry->workers->task.env));
-    } else if (jsontree_parse_row(line, &arena, &row, &(struct why){""}) ==
-                   ERR_NONE &&
-               row->first != NULL) {
+    if (jsontree_parse_row(line, &arena, &row, &(struct why){""}) == ERR_NONE &&
+        row->first != NULL) {
         for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
             if (str_eq(row->first->name, str_of(kinds[i].name))) {
                 kinds[i].take(entry, row);
@@ -197,22 +187,6 @@ static void workers_status_row(struct workers_entry *entry, struct str line)
     arena_reset(&arena);
 }
 
-void workers_status_read(struct workers_entry *entry, struct str bytes)
-{
-    struct workers_process *process = &entry->process;
-
-    while (bytes.len > 0) {
-        const char *end = memchr(bytes.ptr, '\n', bytes.len);
-        size_t count = end == NULL ? bytes.len : (size_t)(end - bytes.ptr) + 1;
-
-        process->row = mem_realloc(process->row, process->row_bytes + count);
-        memcpy(process->row + process->row_bytes, bytes.ptr, count);
-        process->row_bytes += count;
-        bytes = str_sub(bytes.ptr + count, bytes.len - count);
-        if (end != NULL) {
-            workers_status_row(entry,
-                               str_sub(process->row, process->row_bytes - 1));
-            process->row_bytes = 0;
-        }
-    }
-}
+const struct worker_type workers_status_type = {
+    WORKER_ARGUMENT, PIPELINE_ID_PREFIX, workers_status_row,
+    workers_status_fail};

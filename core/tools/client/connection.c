@@ -119,7 +119,7 @@ static enum err connection_refused(struct connection *connection, int error,
             why, ERR_CLOSED,
             CREDENTIALS_SAY(
                 connection->credentials,
-                "nothing answers at %s: start that broker, or check "
+                "nothing answers at %s; start that broker, or check "
                 "mirrors.%s.servers",
                 "nothing answers at %s (profile \"%s\"): start that broker, or "
                 "check the address with `tidemark profile list`"),
@@ -131,8 +131,10 @@ static enum err connection_refused(struct connection *connection, int error,
                        "serve` or name one with --server",
                        connection->address);
     }
-    return why_set(why, ERR_CLOSED, "could not connect to %s: %s",
-                   connection->address, strerror(error));
+    return why_set(why, ERR_CLOSED, "could not connect to %s: %s%s",
+                   connection->address, strerror(error),
+                   CREDENTIALS_SAY(connection->credentials,
+                                   "; check the network to the source", ""));
 }
 
 /* Waits until a connect() has ended, and says how. */

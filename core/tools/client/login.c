@@ -92,7 +92,7 @@ static enum err login_switch(struct login *login,
         has_other ? ERR_UNSUPPORTED_SASL_MECHANISM
                   : ERR_SASL_AUTHENTICATION_FAILED,
         CREDENTIALS_SAY(login->credentials,
-                        "%s does not offer %s, only %s: change mirrors.%s%s",
+                        "%s does not offer %s, only %s; change mirrors.%s%s",
                         "%s does not offer %s, only %s: change the login of "
                         "profile \"%s\"%s"),
         connection->address, mechanism_name(login->mechanism), list.ptr,
@@ -116,7 +116,7 @@ static enum err login_begin(struct login *login)
             login->why, ERR_SASL_AUTHENTICATION_FAILED,
             CREDENTIALS_SAY(
                 login->credentials,
-                "%s has no login: check the port, or remove the login from "
+                "%s has no login; check the port, or remove the login from "
                 "mirrors.%s",
                 "the listener at %s has no login: is the port right? "
                 "Otherwise add profile \"%s\" again without --user and "
@@ -138,7 +138,7 @@ static enum err login_refused(const struct login *login, struct str reason)
             login->why, ERR_SASL_AUTHENTICATION_FAILED,
             CREDENTIALS_SAY(
                 credentials,
-                "%s refused the token of mirrors.%s (%.*s): renew \"%s\"",
+                "%s refused the token of mirrors.%s (%.*s); renew \"%s\"",
                 "%s refused the token of profile \"%s\" (%.*s): put a "
                 "valid token into \"%s\""),
             login->connection->address, credentials->profile, STR_ARG(reason),
@@ -148,7 +148,7 @@ static enum err login_refused(const struct login *login, struct str reason)
         login->why, ERR_SASL_AUTHENTICATION_FAILED,
         CREDENTIALS_SAY(
             credentials,
-            "%s refused the login of user \"%s\" (%.*s): correct the user, "
+            "%s refused the login of user \"%s\" (%.*s); correct the user, "
             "password or mechanism (%s) of mirrors.%s, and reload",
             "%s refused the login of user \"%s\" (%.*s): check the user, "
             "the password and the mechanism (%s), and save them with "

@@ -34,7 +34,7 @@ static enum err mismatch_remedy(const struct connection *connection,
         return why_set(
             why, ERR_DENIED,
             CREDENTIALS_SAY(connection->credentials,
-                            "%s needs %s: in mirrors.%s, set %s",
+                            "%s needs %s; in mirrors.%s, set %s",
                             "%s needs %s: add profile \"%s\" again, with %s"),
             connection->address, needs, connection->credentials->profile,
             options);
@@ -59,7 +59,7 @@ static enum err mismatch_probe(const struct connection *connection,
             why, ERR_DENIED,
             CREDENTIALS_SAY(
                 credentials,
-                "%s does not use TLS: check the port, or set mirrors.%s.tls = "
+                "%s does not use TLS; check the port, or set mirrors.%s.tls = "
                 "false",
                 "%s does not use TLS: is the port right? Otherwise add "
                 "profile \"%s\" again, with --no-tls"),

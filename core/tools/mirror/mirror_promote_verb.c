@@ -3,6 +3,7 @@
  * The question comes before the checks, so that a slow answer cannot make them
  * stale. */
 #include "base/array.h"
+#include "base/map.h"
 #include "tools/cli/print.h"
 #include "tools/client/ask.h"
 #include "tools/client/client.h"
@@ -17,7 +18,8 @@ struct promote {
     struct arena *arena;
     const char *mirror;
     bool is_forced;
-    struct map chosen;  /* views, by topic */
+    struct map all;     /* statuses, by topic */
+    struct map chosen;  /* some of them */
     struct str *topics; /* their names */
     size_t count;
     struct jsontree *answer; /* the last one of mirror.check */
@@ -54,28 +56,28 @@ static void promote_refuse(struct promote *p, struct str topic,
     }
 }
 
-static void promote_add(struct promote *p, struct mirror_view *view)
+static void promote_add(struct promote *p, struct mirror_status *status)
 {
-    if (view->state == MIRROR_PROMOTED ||
-        map_put(&p->chosen, view->topic, view) != NULL) {
+    if (status->state == MIRROR_IS_PROMOTED ||
+        map_put(&p->chosen, status->topic, status) != NULL) {
         return;
     }
-    if (p->is_forced && !view->has_copy) {
-        promote_refuse(p, view->topic, "no copy", view->problem);
+    if (p->is_forced && !status->has_copy) {
+        promote_refuse(p, status->topic, "no copy", status->problem);
     }
-    *ARRAY_PUSH_LEAN(p->arena, p->topics, p->count) = view->topic;
+    *ARRAY_PUSH_LEAN(p->arena, p->topics, p->count) = status->topic;
 }
 
 static void promote_choose(struct promote *p)
 {
     const struct args *args = p->cli.args;
-    struct mirror_view *first = mirror_verb_read(&p->cli);
-    struct map all = {0};
+    struct mirror_status *first = mirror_verb_read(&p->cli);
 
+    map_fini(&p->all);
     map_fini(&p->chosen);
     p->count = 0;
-    for (struct mirror_view *at = first; at != NULL; at = at->next) {
-        (void)map_put(&all, at->topic, at);
+    for (struct mirror_status *at = first; at != NULL; at = at->next) {
+        (void)map_put(&p->all, at->topic, at);
         if (args->operand_count == 1 && p->is_forced && !at->has_copy &&
             at->topic.len > 0) {
             printf("%s: skipped, because it has no copy\n", at->topic.ptr);
@@ -84,10 +86,11 @@ static void promote_choose(struct promote *p)
         }
     }
     for (size_t i = 1; i < args->operand_count && cli_is_ok(&p->cli); i++) {
-        struct mirror_view *view = map_find(&all, str_of(args->operands[i]));
+        struct mirror_status *status =
+            map_find(&p->all, str_of(args->operands[i]));
 
-        if (view != NULL) {
-            promote_add(p, view);
+        if (status != NULL) {
+            promote_add(p, status);
         } else {
             cli_fail(&p->cli,
                      "mirror \"%s\" has no topic \"%s\"; `tidemark mirror "
@@ -95,7 +98,6 @@ static void promote_choose(struct promote *p)
                      p->mirror, args->operands[i]);
         }
     }
-    map_fini(&all);
 }
 
 static void promote_take(void *arg, const struct jsontree *row, struct str line)
@@ -120,9 +122,11 @@ static const struct jsontree *promote_ask(struct promote *p)
             JSON_WORD("mirror", p->mirror),
             JSON_NUMBER("round", jsontree_number(p->answer, "round")),
             JSON_NUMBER("term", jsontree_number(p->answer, "term")));
-        enum err err = ask(p->cli.place, request, promote_take, p, &p->cli.why);
         struct str problem;
+        enum err err;
 
+        (void)poll(NULL, 0, PROMOTE_POLL_MS);
+        err = ask(p->cli.place, request, promote_take, p, &p->cli.why);
         check = jsontree_member(p->answer, "check");
         problem = promote_text(p, check, "problem");
         if (problem.len > 0 || client_now_ms() > deadline_ms) {
@@ -135,7 +139,6 @@ static const struct jsontree *promote_ask(struct promote *p)
         } else if (err != ERR_INVALID) {
             cli_check(&p->cli, err);
         }
-        (void)poll(NULL, 0, PROMOTE_POLL_MS);
     }
     return check;
 }
@@ -210,6 +213,27 @@ static void promote_judge_group(struct promote *p, const struct jsontree *row)
                                 promote_text(p, row, "group").ptr, reason));
 }
 
+/* While a coordinator moves, the source omits its groups without an error. */
+static void promote_judge_lost_groups(struct promote *p,
+                                      const struct map *after)
+{
+    struct str key;
+    void *row;
+
+    for (size_t at = 0; map_next(&p->before, &at, &key, &row);) {
+        struct str group = promote_text(p, row, "group");
+
+        if (!str_is_null(group) && map_find(after, key) == NULL) {
+            promote_refuse(
+                p, promote_text(p, row, "topic"), "group",
+                arena_printf(
+                    p->arena,
+                    "\"%s\" is no longer listed at the source; try again",
+                    group.ptr));
+        }
+    }
+}
+
 /* Notes the topics and groups of a check by their keys. */
 static void promote_index(struct promote *p, const struct jsontree *check,
                           struct map *index)
@@ -222,29 +246,69 @@ static void promote_index(struct promote *p, const struct jsontree *check,
     }
 }
 
+/* Fills `before`, and returns the second check. Both are by one process, so
+ * they have the same source. The second check is the last step before the
+ * promotion, because a silent broker can delay the reading of the states. */
+static const struct jsontree *promote_watch(struct promote *p)
+{
+    const struct jsontree *check = promote_ask(p);
+    int64_t worker;
+
+    for (int i = 0; cli_is_ok(&p->cli); i++) {
+        fputs("Watching the source for 5 s ...\n", stderr);
+        worker = jsontree_number(p->answer, "worker");
+        map_fini(&p->before);
+        promote_index(p, check, &p->before);
+        (void)poll(NULL, 0, PROMOTE_QUIET_MS);
+        promote_choose(p);
+        check = promote_ask(p);
+        if (worker == jsontree_number(p->answer, "worker")) {
+            break;
+        }
+        if (i > 0) {
+            cli_fail(&p->cli, "nothing was promoted, because the mirror keeps "
+                              "restarting; see the controller's log");
+        }
+    }
+    return check;
+}
+
 /* Fails the command with all reasons. Returns the first of the groups. */
 static const struct jsontree *promote_check(struct promote *p)
 {
-    const struct jsontree *check;
+    const struct jsontree *check = promote_watch(p);
     const struct jsontree *groups;
     struct map after = {0};
 
-    fputs("Watching the source for 5 s ...\n", stderr);
-    promote_index(p, promote_ask(p), &p->before);
-    (void)poll(NULL, 0, cli_is_ok(&p->cli) ? PROMOTE_QUIET_MS : 0);
-    check = promote_ask(p);
+    if (!cli_is_ok(&p->cli)) {
+        return NULL;
+    }
     promote_index(p, check, &after);
-    promote_choose(p); /* the states may have changed meanwhile */
-    for (size_t i = 0; i < p->count; i++) {
-        const struct mirror_view *view = map_find(&p->chosen, p->topics[i]);
+    for (struct jsontree *at = jsontree_member(check, "topics")->first;
+         at != NULL && p->cli.args->operand_count == 1; at = at->next) {
+        struct str topic = promote_key(p, at);
 
-        if (view->state != MIRROR_COPYING) {
-            promote_refuse(p, view->topic, mirror_view_state_name(view),
-                           view->problem);
-        } else {
-            promote_judge_topic(p, view->topic, map_find(&after, view->topic));
+        if (map_find(&p->all, topic) == NULL) {
+            struct mirror_status *added =
+                ARENA_NEW(p->arena, struct mirror_status);
+
+            added->topic = topic;
+            added->problem = STR_LIT("the topic is new; try again");
+            promote_add(p, added);
         }
     }
+    for (size_t i = 0; i < p->count; i++) {
+        const struct mirror_status *status = map_find(&p->chosen, p->topics[i]);
+
+        if (status->state != MIRROR_IS_COPYING) {
+            promote_refuse(p, status->topic, mirror_status_names[status->state],
+                           status->problem);
+        } else {
+            promote_judge_topic(p, status->topic,
+                                map_find(&after, status->topic));
+        }
+    }
+    promote_judge_lost_groups(p, &after);
     map_fini(&after);
     groups = jsontree_member(check, "groups")->first;
     for (const struct jsontree *at = groups; at != NULL; at = at->next) {
@@ -256,14 +320,15 @@ static const struct jsontree *promote_check(struct promote *p)
 static bool promote_agree(struct promote *p)
 {
     for (size_t i = 0; i < p->count && p->is_forced; i++) {
-        const struct mirror_view *view = map_find(&p->chosen, p->topics[i]);
+        const struct mirror_status *status = map_find(&p->chosen, p->topics[i]);
         char time[PRINT_TIME_BYTES];
 
-        if (view->lag < 0) {
-            printf("%s: the lag is unknown\n", view->topic.ptr);
+        if (status->lag < 0) {
+            printf("%s: the lag is unknown\n", status->topic.ptr);
         } else {
-            printf("%s: the last known lag is %lld, at %s\n", view->topic.ptr,
-                   (long long)view->lag, print_time(view->seen_at_ms, time));
+            printf("%s: the last known lag is %lld, at %s\n", status->topic.ptr,
+                   (long long)status->lag,
+                   print_time(status->seen_at_ms, time));
         }
     }
     if (p->is_forced) {
@@ -279,19 +344,12 @@ static bool promote_agree(struct promote *p)
                          .ptr);
 }
 
-static void promote_store(struct promote *p, const struct jsontree *groups)
+static void promote_print_groups(struct promote *p,
+                                 const struct jsontree *groups)
 {
     struct print_table table = {
         p->arena, {"GROUP", "TOPIC", "OFFSETS"}, .columns = 3};
-    struct json_member request = JSON_GROUP(
-        JSON_WORD("verb", "mirror.promote"), JSON_WORD("mirror", p->mirror),
-        JSON_TEXTS("topics", p->topics, p->count),
-        JSON_BOOL("force", p->is_forced));
 
-    if (!cli_check(&p->cli, ask_change(p->cli.place, request, NULL, NULL,
-                                       &p->cli.why))) {
-        return;
-    }
     for (const struct jsontree *at = groups; at != NULL; at = at->next) {
         struct str cells[] = {
             promote_text(p, at, "group"), promote_text(p, at, "topic"),
@@ -305,6 +363,20 @@ static void promote_store(struct promote *p, const struct jsontree *groups)
     if (table.first != NULL) {
         print_table_out(&table, stdout);
     }
+}
+
+static void promote_store(struct promote *p, const struct jsontree *groups)
+{
+    struct json_member request = JSON_GROUP(
+        JSON_WORD("verb", "mirror.promote"), JSON_WORD("mirror", p->mirror),
+        JSON_TEXTS("topics", p->topics, p->count),
+        JSON_BOOL("force", p->is_forced));
+
+    if (!cli_check(&p->cli, ask_change(p->cli.place, request, NULL, NULL,
+                                       &p->cli.why))) {
+        return;
+    }
+    promote_print_groups(p, groups);
     printf("Promoted %zu topic%s. Revoke the right to write at the source, and "
            "start the clients\nwith this cluster's address. When all topics "
            "have moved, remove \"%s\" from `mirrors`.\n",
@@ -324,12 +396,14 @@ int mirror_verb_promote(const struct args *args)
         groups = promote_check(&p);
     }
     if (cli_is_ok(&p.cli) && p.count == 0) {
-        puts("Nothing to do: the copies are promoted already.");
+        puts("Nothing to do: there is no copy, or it is promoted already.");
     } else if (cli_is_ok(&p.cli) && args_has(args, "dry-run")) {
+        promote_print_groups(&p, groups);
         puts("The topics can be promoted. Nothing was changed.");
     } else if (cli_is_ok(&p.cli)) {
         promote_store(&p, groups);
     }
+    map_fini(&p.all);
     map_fini(&p.chosen);
     map_fini(&p.before);
     return cli_end(&p.cli);

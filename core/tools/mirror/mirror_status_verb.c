@@ -10,36 +10,41 @@
 struct status_rows {
     struct arena *arena;
     struct args_guess name;
-    struct mirror_view *items;
+    struct mirror_status *items;
     size_t count;
 };
 
 static void status_take(void *arg, const struct jsontree *row, struct str line)
 {
     struct status_rows *rows = arg;
-    struct mirror_view view = {
+    struct mirror_status status = {
         .mirror = jsontree_bytes(row, "mirror", rows->arena),
         .topic = jsontree_bytes(row, "topic", rows->arena),
         .has_copy = jsontree_member(row, "has_copy")->whole != 0,
-        .state = mirror_state_of(jsontree_member(row, "state")->text),
         .problem = jsontree_bytes(row, "problem", rows->arena),
         .lag = jsontree_number(row, "last_lag"),
         .offsets = jsontree_number(row, "offsets"),
         .seen_at_ms = jsontree_number(row, "seen_at")};
 
     (void)line;
+    for (enum mirror_status_state i = 0; i < MIRROR_STATUS_STATES; i++) {
+        if (str_eq(jsontree_member(row, "state")->text,
+                   str_of(mirror_status_names[i]))) {
+            status.state = i;
+        }
+    }
     if (str_is_null(rows->name.typed) ||
-        str_eq(view.mirror, rows->name.typed)) {
-        *ARRAY_PUSH_LEAN(rows->arena, rows->items, rows->count) = view;
+        str_eq(status.mirror, rows->name.typed)) {
+        *ARRAY_PUSH_LEAN(rows->arena, rows->items, rows->count) = status;
     } else {
-        args_guess(&rows->name, view.mirror, view.mirror);
+        args_guess(&rows->name, status.mirror, status.mirror);
     }
 }
 
-/* By name; a topic's view with the newest round comes last. */
+/* By name; a topic's status with the newest round comes last. */
 static int status_compare(const void *left, const void *right)
 {
-    const struct mirror_view *a = left, *b = right;
+    const struct mirror_status *a = left, *b = right;
     int order = str_cmp(a->mirror, b->mirror);
 
     order = order ? order : str_cmp(a->topic, b->topic);
@@ -48,11 +53,11 @@ static int status_compare(const void *left, const void *right)
                        (a->seen_at_ms < b->seen_at_ms);
 }
 
-struct mirror_view *mirror_verb_read(struct cli *cli)
+struct mirror_status *mirror_verb_read(struct cli *cli)
 {
     const char *name = cli->args->operand_count ? cli->args->operands[0] : NULL;
     struct status_rows rows = {cli->args->arena, .name.typed = str_of(name)};
-    struct mirror_view *first = NULL;
+    struct mirror_status *first = NULL;
 
     if (!cli_find_place(cli) ||
         !cli_check(cli, ask(cli->place, STR_LIT("{\"verb\":\"live.mirrors\"}"),
@@ -71,38 +76,39 @@ struct mirror_view *mirror_verb_read(struct cli *cli)
             name);
     }
     while (rows.count > 0) { /* merges as the SQL table does */
-        struct mirror_view *at = &rows.items[--rows.count];
+        struct mirror_status *at = &rows.items[--rows.count];
 
         if (first == NULL || !str_eq(at->mirror, first->mirror) ||
             (at->topic.len > 0 && !str_eq(at->topic, first->topic))) {
             at->next = first;
             first = at;
         } else if (str_eq(at->topic, first->topic) && first->problem.len == 0 &&
-                   (at->problem.len > 0 || at->state == MIRROR_COPYING)) {
+                   (at->problem.len > 0 || at->state == MIRROR_IS_COPYING)) {
             first->state = at->state;
             first->problem = at->problem;
         }
     }
-    for (struct mirror_view *at = first; at != NULL; at = at->next) {
-        if (at->state == MIRROR_WAITING && str_is_null(at->problem)) {
+    for (struct mirror_status *at = first; at != NULL; at = at->next) {
+        if (at->state == MIRROR_IS_WAITING && str_is_null(at->problem)) {
             at->problem = STR_LIT(MIRROR_UNREPORTED);
         }
     }
     return first;
 }
 
-static void status_print(struct mirror_view *first, struct arena *arena)
+static void status_print(struct mirror_status *first, struct arena *arena)
 {
     struct mirror_problems problems = {0};
     struct print_table table = {
         arena, {"MIRROR", "TOPIC", "STATE", "LAG", "COPIED"}, .columns = 5};
 
-    for (const struct mirror_view *at = first; at != NULL; at = at->next) {
+    for (const struct mirror_status *at = first; at != NULL; at = at->next) {
         struct str none = STR_LIT("-");
         struct str cells[] = {at->mirror, at->topic.len > 0 ? at->topic : none,
-                              str_of(mirror_view_state_name(at)), none, none};
+                              str_of(mirror_status_names[at->state]), none,
+                              none};
 
-        if (at->state == MIRROR_COPYING) {
+        if (at->state == MIRROR_IS_COPYING) {
             double left = (double)at->lag / (double)MAX(at->offsets, 1);
             int percent = (int)(100 - 100 * MIN(left, 1.0));
 
@@ -131,7 +137,7 @@ static void status_print(struct mirror_view *first, struct arena *arena)
 int mirror_verb_status(const struct args *args)
 {
     struct cli cli = {.args = args};
-    struct mirror_view *first = mirror_verb_read(&cli);
+    struct mirror_status *first = mirror_verb_read(&cli);
     bool is_json = args_has(args, "json");
 
     if (!is_json && first != NULL) {
@@ -142,9 +148,9 @@ int mirror_verb_status(const struct args *args)
              "send the brokers SIGHUP:\n\n  mirrors = { old = { servers = "
              "\"kafka1:9092\", topics = { \"*\" } } }");
     }
-    for (const struct mirror_view *at = first; at != NULL; at = at->next) {
+    for (const struct mirror_status *at = first; at != NULL; at = at->next) {
         if (is_json) {
-            struct json row = mirror_view_begin_row(at, stdout);
+            struct json row = mirror_status_begin_row(at, stdout);
 
             jsonwrite_end_row(&row);
         }

@@ -10,7 +10,7 @@
 #include "security/audit/audit_event.h"
 #include "base/jsonwrite.h"
 #include "base/must.h"
-#include "server/workers/mirror_view.h"
+#include "server/workers/mirror_status.h"
 #include "tools/sql/audit_scope.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/tokens.h"

@@ -1,8 +1,10 @@
 """`mirror status` and `mirror promote`; the problems and metrics of mirrors."""
 import concurrent.futures
+import contextlib
 import os
 import pty
 import signal
+import socket
 import struct
 import subprocess
 import time
@@ -11,7 +13,7 @@ import pytest
 
 import calls
 import clients
-from mirrors import Site, setting
+from mirrors import Site, await_same, setting
 from records import batch
 from secure import running
 from test_http import LISTENER, Pages, value
@@ -124,7 +126,7 @@ def test_force_needs_neither_source_nor_setting(source, copy_of):
     assert "b: the lag is unknown" in copy.run(*PROMOTE, "--force")
     assert copy.run("mirror", "status").count("promoted") == 2
     assert value(pages.metrics(), "mirror_promoted", **labels) == 1
-    assert problems(copy) == []
+    until(lambda: not problems(copy))
 
 
 @pytest.mark.slow
@@ -228,3 +230,74 @@ def test_the_rights_of_a_remote_user(source, tmp_path):
             assert "alter" in ann.run(*PROMOTE, *flags, code=1)[2]
         copy.run("acl", "allow", "ann", "alter", "--cluster")
         assert "Promoted 2 topics" in ann.run(*PROMOTE, code=0)[1]
+
+
+@contextlib.contextmanager
+def watching(copy):
+    """A promotion that is frozen between its two checks."""
+    with subprocess.Popen([clients.PROGRAM, *PROMOTE, "--data", copy.data],
+                          stderr=subprocess.PIPE, text=True) as command:
+        assert "Watching" in command.stderr.readline()
+        time.sleep(2) #OLD
+        command.send_signal(signal.SIGSTOP)
+        try:
+            yield command
+        finally:
+            command.send_signal(signal.SIGCONT)
+            command.told = command.stderr.read()
+
+
+@pytest.mark.slow
+def test_a_group_that_vanishes_is_refused(source, copy_of):
+    copy = copy_of("t")
+    with source.connect() as raw:
+        assert calls.commit(raw, "g", "t", 1) == 0
+        listed = copy.run(*PROMOTE, "--dry-run")
+        with watching(copy) as command:
+            raw.call("DeleteGroups", 1, GroupsNames=["g"])
+    assert '"g" is no longer listed' in command.told
+    assert states(copy) == {"t": "copying"} and "copied" in listed
+
+
+@pytest.mark.slow
+def test_both_checks_have_the_same_setting(source, copy_of):
+    copy = copy_of("t")
+    with watching(copy) as command:
+        copy.reload(setting(source.bootstrap, '"t"'))
+        until(lambda: "config.lua again" in copy.broker.log())
+    assert "Watching" in command.told and command.returncode == 0
+
+
+@pytest.mark.slow
+def test_a_copy_that_is_deleted_meanwhile_is_not_left_out(source, copy_of):
+    copy = copy_of("a", "b")
+    with watching(copy) as command:
+        copy.run("topic", "delete", "b", "--yes")
+    if command.returncode:
+        assert "promoted" not in states(copy).values()
+    else:
+        assert states(copy) == {"a": "promoted", "b": "promoted"}
+        await_same(source.bootstrap, copy.bootstrap, "b")
+
+
+@pytest.mark.slow
+def test_another_source_is_one_problem(copy_of, tmp_path, start_broker):
+    copy = copy_of(*"abc")
+    other = Site(tmp_path / "other", start_broker,
+                 "topics = { a = {}, b = {}, c = {} }")
+    copy.reload(setting(other.bootstrap))
+    until(lambda: set(states(copy).values()) == {"stopped"})
+    told = copy.run("mirror", "status", code=1)
+    assert told.count("->") < 3 and "promote old TOPIC --force" in told
+
+
+@pytest.mark.slow
+def test_a_silent_source_has_no_lag_and_needs_force(copy_of):
+    copy = copy_of("t")
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        copy.reload(setting(f"127.0.0.1:{silent.getsockname()[1]}"))
+        until(lambda: "config.lua again" in copy.broker.log())
+        assert states(copy) == {"t": "waiting"}
+        assert "does not answer" in copy.run(*PROMOTE, code=1)
+        assert "the lag is unknown" in copy.run(*PROMOTE, "--force")
+        copy.send("t", "new")

@@ -104,6 +104,15 @@ def test_a_check_names_each_mistake(site):
     assert "cannot be given with --set" in line and "hush" not in line
 
 
+def test_a_check_warns_of_absent_files(site):
+    site.write("mirrors = { a = { servers = 'a', topics = '*', "
+               "tls = { ca = 'no.crt' }, token_file = 'no.jwt' } }")
+    done = run(site.path, "config", "check")
+    assert done.returncode == 0
+    for key in "tls.ca", "token_file":
+        assert f"mirrors.a.{key}: cannot read" in done.stdout + done.stderr
+
+
 def test_a_config_may_use_the_name_for_its_own_data(site):
     site.write("local mirrors = { 'a' }\ntopics = { [mirrors[1]] = {} }")
     assert run(site.path, "config", "check").returncode == 0
@@ -153,6 +162,7 @@ def test_sighup_adds_changes_and_pauses_a_mirror(site, source, start_broker):
     hang_up(site, config)
     assert "not in force" not in site.run("plan")
     await_problem(site, "old", "refused the login", "mirrors.old")
+    assert "-> correct the user" in site.run("mirror", "status", code=1)
     (site.path / "source.pw").write_text(PASSWORD)
     hang_up(site, config)
     await_copy(site, "old")

@@ -1,0 +1,44 @@
+/* mirror_report.h - the last row "round" or "waiting" of a mirror's worker.
+ *
+ * Such a row may name 10,000 topics, so another thread parses it. Control
+ * loop. */
+#ifndef WORKERS_MIRROR_REPORT_H
+#define WORKERS_MIRROR_REPORT_H
+
+#include "base/map.h"
+#include "cluster/controller/controller_task.h"
+
+struct mirror_finding {
+    struct str problem; /* null: none */
+    int64_t lag;        /* the last known one, as `offsets`; -1: unknown */
+    int64_t offsets;
+    int64_t seen_at_ms; /* wall time of the lag; 0: that of the row */
+};
+
+struct mirror_row {
+    struct str line;
+    struct str problem; /* of the whole round; null: none */
+    struct map topics;  /* a finding for each topic */
+    int64_t wall_ms;
+    int64_t fresh_until_ms;
+    struct arena arena;
+};
+
+/* Zero is valid. */
+struct mirror_report {
+    struct mirror_row last;
+    struct mirror_row next;
+    struct work work;
+    struct controller_task *task; /* runs after the parsing; NULL: idle */
+};
+
+/* line: copied. It is dropped while its predecessor is being parsed. */
+void mirror_report_take(struct mirror_report *report, struct str line,
+                        struct controller_task *task);
+/* For an unknown topic, all numbers are -1. */
+struct mirror_finding mirror_report_find(const struct mirror_report *report,
+                                         struct str topic);
+/* Only while it is idle. */
+void mirror_report_fini(struct mirror_report *report);
+
+#endif
