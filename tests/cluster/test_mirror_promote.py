@@ -1,12 +1,16 @@
 """The status and the promotion of a mirror, from any of three brokers."""
 import concurrent.futures
 import json
+import re
+import subprocess
 import time
 
 import pytest
 
 from cluster import until
 from mirrors import setting
+from secure import PASSWORD
+from test_sealed_keys import start_secure
 
 pytestmark = pytest.mark.slow
 
@@ -69,8 +73,10 @@ def test_a_promotion_outlasts_the_controller(pair):
                             status=None) for node in copy.others(controller)]
         time.sleep(1)
         controller.kill()
-    for run in runs:  # it may meet a partition without a leader
-        assert run.result().returncode == 0 or "waiting" in run.result().stderr
+    for run in runs:  # it may meet a leaderless partition, or come second
+        done = run.result()
+        assert done.returncode == 0 or re.search(
+            "waiting|is stopped, promoted", done.stderr)
     node = copy.running()[0]
     until("the promotion", lambda: not node.cli(
         *PROMOTE, "--data", node.data, status=None).returncode)
@@ -88,3 +94,31 @@ def test_two_of_three_brokers_can_promote(pair, fault):
     asked.cli(*PROMOTE, "--data", asked.data)
     await_state(copy, "promoted")
     lost.kill()
+
+
+def test_both_clusters_have_logins(new_cluster, monkeypatch, tmp_path):
+    source = start_secure(new_cluster)
+    for topic in "a", "b":
+        source.create(topic, 3)
+        source.produce(topic, [b"v"])
+    monkeypatch.setenv("SOURCE_PASSWORD", PASSWORD)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    copy = start_secure(new_cluster)
+    copy.configure(setting(source[1].secure, more=f"""user = "shop",
+        password = secret("env:SOURCE_PASSWORD"),
+        tls = {{ ca = "{source[1].data}/ca.crt" }}"""))
+    for node in copy:
+        node.reload()
+    await_state(copy, "copying", 0)
+    asked = copy.others(copy.controller())[0]
+    asked.cli("acl", "allow", "shop", "alter", "--cluster")
+    for args in (("profile", "add", "p", "--server", asked.secure, "--user",
+                  "shop", "--ca", asked.data / "ca.crt", "--password-file",
+                  "-"), (*PROMOTE, "--profile", "p")):
+        subprocess.run([asked.program, *args], input=PASSWORD.encode(),
+                       check=True)
+    await_state(copy, "promoted")
+    for node in copy:
+        node.stop()
+    for path in copy.folder.rglob("*"):
+        assert not path.is_file() or PASSWORD.encode() not in path.read_bytes()

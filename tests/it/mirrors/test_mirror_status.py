@@ -238,7 +238,6 @@ def watching(copy):
     with subprocess.Popen([clients.PROGRAM, *PROMOTE, "--data", copy.data],
                           stderr=subprocess.PIPE, text=True) as command:
         assert "Watching" in command.stderr.readline()
-        time.sleep(2) #OLD
         command.send_signal(signal.SIGSTOP)
         try:
             yield command
