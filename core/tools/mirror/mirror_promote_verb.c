@@ -149,7 +149,7 @@ static void promote_judge_topic(struct promote *p, struct str topic,
     const struct jsontree *before = map_find(&p->before, topic);
     long long lag, partition;
 
-    if (before == NULL || row == NULL ||
+    if (before == NULL || row == NULL || jsontree_number(row, "lag") < 0 ||
         promote_text(p, before, "problem").len > 0 ||
         promote_text(p, row, "problem").len > 0) {
         struct str problem =
