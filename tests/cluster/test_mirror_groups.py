@@ -52,3 +52,14 @@ def test_a_silent_broker_of_the_source_does_not_hide_the_others(
     commit(cluster, "g", 5)
     await_offsets(new, g=5)
     until("one problem", lambda: lags() == {"t": 0, "spread": None})
+
+
+def test_a_copy_gets_a_replica_on_a_broker_that_is_down(new_cluster):
+    old = new_cluster(1).start()
+    old.create("first")
+    new = new_cluster(3, setting(old.bootstrap)).start()
+    new[3].kill()
+    new.wait_brokers()
+    old.create("t")
+    until("the copies", lambda: len(new[1].metadata()["Topics"]) == 2)
+    new.start().wait_in_sync(copies=3)

@@ -132,6 +132,17 @@ static size_t plan_find_differences(struct plan_work *work,
     return count;
 }
 
+/* A mirror stores even the source's defaults. Ours are not worth a line. */
+static bool plan_is_copied_default(struct plan_work *work,
+                                   const struct topic *topic,
+                                   const struct topic_override *has)
+{
+    return topic->settings.mirror == MIRROR_PROMOTED &&
+           mirror_copies_config(has->name) &&
+           str_eq(has->value, topic_config_text(topic_config_find(has->name),
+                                                &work->defaults, work->arena));
+}
+
 static void plan_find_undeclared(struct plan_work *work,
                                  const struct settings_topic *wanted,
                                  const struct topic *topic)
@@ -145,7 +156,8 @@ static void plan_find_undeclared(struct plan_work *work,
 
         if (settings_mentions_config(wanted, has->name) ||
             plan_is_set_by_pipeline(work, topic->name, has->name) ||
-            plan_is_set_by_mirror(topic, has->name)) {
+            plan_is_set_by_mirror(topic, has->name) ||
+            plan_is_copied_default(work, topic, has)) {
             continue;
         }
         if (configs == NULL) {

@@ -68,7 +68,8 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     }
     if (!work->input->is_for_broker &&
         (state_allows_pipelines(state, &why) ||
-         pipeline_check(&work->graph, pipeline, &why))) {
+         pipeline_check(&work->graph, pipeline, &why) ||
+         state_check_moved_pipeline(state, pipeline, &why))) {
         plan_refuse(work, item, &why);
         return true;
     }

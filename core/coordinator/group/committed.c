@@ -555,10 +555,8 @@ static enum err committed_check_partition(
         return named->by_id ? ERR_UNKNOWN_TOPIC_ID
                             : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    if (partition->index < 0 ||
-        partition->index >=
-            topics_resolve(&committed_state(coordinator)->topics, topic)
-                ->partitions_count) {
+    topic = topics_resolve(&committed_state(coordinator)->topics, topic);
+    if (partition->index < 0 || partition->index >= topic->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     if (!str_is_null(commit->mirror) &&
@@ -765,30 +763,13 @@ static bool committed_read(struct committed_fetch *fetch,
     return there;
 }
 
-/* A pipeline continues at a copied offset only if its earlier output was copied
- * too. Otherwise its targets would lack that output. */
-static bool committed_lacks_output(const struct state *state,
-                                   struct str group_id)
-{
-    const struct pipeline *pipeline =
-        pipelines_find(state->topics.pipelines, pipeline_of_group(group_id));
-
-    for (int32_t i = 0; pipeline != NULL && i < pipeline->targets_count; i++) {
-        const struct topic *target =
-            topics_find(&state->topics, pipeline->targets[i]);
-
-        if (target != NULL && target->settings.mirror != MIRROR_NONE) {
-            return false;
-        }
-    }
-    return pipeline != NULL;
-}
-
 /* The topics that were asked for. */
 static void committed_fetch_named(struct committed_fetch *fetch,
                                   struct committed_group *group)
 {
     const struct state *state = committed_state(fetch->ask.coordinator);
+    const struct pipeline *pipeline = pipelines_find(
+        state->topics.pipelines, pipeline_of_group(group->group_id));
 
     for (int32_t i = 0; i < group->topics_count; i++) {
         struct committed_topic *named = &group->topics[i];
@@ -804,7 +785,7 @@ static void committed_fetch_named(struct committed_fetch *fetch,
                                              topic->id, out->index);
 
             if (offset != NULL && offset->leader_epoch == MIRROR_OFFSET_EPOCH &&
-                committed_lacks_output(state, group->group_id)) {
+                pipeline != NULL && !state_has_copied_output(state, pipeline)) {
                 offset = NULL;
             }
             if (!committed_read(fetch, offset, out) && topic == NULL &&

@@ -9,9 +9,7 @@
 
 #define TOPIC_MIRROR "tidemark.mirror"
 
-#define MIRROR_ARGUMENT                                                        \
-    "--mirror" /* of a worker; the name follows, for `ps`                      \
-                */
+#define MIRROR_ARGUMENT "--mirror" /* of a worker; its name follows */
 
 /* With the mirror's name, this is its worker's client id and user. */
 #define MIRROR_ID_PREFIX "tidemark.mirror."

@@ -163,6 +163,15 @@ MUST_USE enum err state_guard_mirrors(const struct state *state,
 MUST_USE enum err state_allows_plugins(const struct state *state,
                                        struct str name, bool has_dead_letters,
                                        struct why *why);
+/* Whether a mirror has copied a target. Only then does the pipeline continue at
+ * copied offsets; otherwise its targets would lack the earlier output. */
+bool state_has_copied_output(const struct state *state,
+                             const struct pipeline *pipeline);
+/* Refuses a new pipeline that would continue with an empty state, or start anew
+ * with a copied one. Errors: ERR_POLICY_VIOLATION. */
+MUST_USE enum err state_check_moved_pipeline(const struct state *state,
+                                             const struct pipeline *pipeline,
+                                             struct why *why);
 /* Whether the feature level allows pipelines.
  * Errors: ERR_UNSUPPORTED_VERSION. */
 MUST_USE enum err state_allows_pipelines(const struct state *state,

@@ -151,7 +151,8 @@ static void correct_offset(struct state_step *step, struct correcting *c,
     state_supersede(step, &place);
     if (p->offset == p->committed &&
         !state_is_copied(
-            topic, offsets_find(offsets, c->group_id, topic->id, p->index))) {
+            step->state, topic,
+            offsets_find(offsets, c->group_id, topic->id, p->index))) {
         return;
     }
     correcting_note(c, topic, p->index, p->committed, p->offset);

@@ -57,13 +57,6 @@ struct pace state_pace(const struct state *state,
     return pace;
 }
 
-/* Before mirrors existed, a client could store this epoch in any topic. */
-bool state_is_copied(const struct topic *topic, const struct offset *offset)
-{
-    return offset != NULL && offset->leader_epoch == MIRROR_OFFSET_EPOCH &&
-           topic->settings.mirror != MIRROR_NONE;
-}
-
 static enum err
 state_commit_offset(struct state_commit *commit, const struct topic *topic,
                     const struct command_commit_offsets_partition *p)
@@ -78,26 +71,28 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
                            .leader_epoch = p->leader_epoch,
                            .committed_at_ms = c->at_ms,
                            .expire_at_ms = c->expire_at_ms};
-    bool is_copied = state_is_copied(topic, &value);
+    const struct state *state = commit->step->state;
+    bool is_copied = state_is_copied(state, topic, &value);
 
-    if (is_copied && topic->settings.mirror != MIRROR_COPYING) {
+    if (is_copied && topics_resolve(&state->topics, topic)->settings.mirror !=
+                         MIRROR_COPYING) {
         return ERR_POLICY_VIOLATION;
     }
-    if (is_copied && state_committed(commit->step->state, &place) >= 0 &&
+    if (is_copied && state_committed(state, &place) >= 0 &&
         !state_is_copied(
-            topic, offsets_find(offsets, c->group_id, topic->id, p->index))) {
+            state, topic,
+            offsets_find(offsets, c->group_id, topic->id, p->index))) {
         return ERR_POLICY_VIOLATION; /* the group keeps its own offset */
     }
     if (commit->correcting.rows != NULL) {
         correcting_note(&commit->correcting, topic, p->index,
-                        state_committed(commit->step->state, &place),
-                        p->offset);
+                        state_committed(state, &place), p->offset);
     }
     if (!commit->is_reset) {
-        value.pace = state_pace(commit->step->state, &place, &value);
+        value.pace = state_pace(state, &place, &value);
     }
     offsets_put(offsets, &place, &value, p->metadata, commit->step->rows);
-    if (topic_is_view(topic) && !commit->is_reset) {
+    if (topic_is_view(topic) && !commit->is_reset && !is_copied) {
         offsets_set_reader(offsets, &place, (uint64_t)c->reader);
     }
     if (!is_copied) { /* an open transaction's offset will replace a copy */

@@ -29,8 +29,8 @@ static enum err mirrors_check_new(const struct state *state, struct str name,
     }
     return mirrors_has_writer(&state->topics, name)
                ? why_set(why, ERR_POLICY_VIOLATION,
-                         "plugins or a pipeline write to it; remove them until "
-                         "the promotion, and delete the topic")
+                         "plugins or a pipeline write to it, which they may do "
+                         "only after the promotion")
                : ERR_NONE;
 }
 
@@ -122,4 +122,62 @@ enum err state_guard_mirrors(const struct state *state, const struct command *c,
                ? state_allows_plugins(state, name,
                                       c->set_lineup.has_dead_letters, why)
                : ERR_NONE;
+}
+
+static bool mirrors_is_copy(const struct topic *topic)
+{
+    return topic != NULL && topic->settings.mirror != MIRROR_NONE;
+}
+
+/* Before mirrors existed, a client could store this epoch in any topic. */
+bool state_is_copied(const struct state *state, const struct topic *topic,
+                     const struct offset *offset)
+{
+    return offset != NULL && offset->leader_epoch == MIRROR_OFFSET_EPOCH &&
+           mirrors_is_copy(topics_resolve(&state->topics, topic));
+}
+
+bool state_has_copied_output(const struct state *state,
+                             const struct pipeline *pipeline)
+{
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        if (mirrors_is_copy(
+                topics_find(&state->topics, pipeline->targets[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err state_check_moved_pipeline(const struct state *state,
+                                    const struct pipeline *pipeline,
+                                    struct why *why)
+{
+    struct arena arena = {0};
+    struct str name = pipeline->name;
+    const struct offsets_group *group = offsets_find_group(
+        &state->offsets,
+        arena_printf(&arena, PIPELINE_ID_PREFIX "%.*s", STR_ARG(name)));
+    bool has_copied_state = mirrors_is_copy(topics_find(
+        &state->topics,
+        arena_printf(&arena, "%.*s" PIPELINE_STATE_SUFFIX, STR_ARG(name))));
+    bool continues = group != NULL && state_has_copied_output(state, pipeline);
+
+    arena_reset(&arena);
+    for (int32_t t = 0; group != NULL && t < group->count; t++) {
+        for (int32_t p = 0; p < group->topics[t].count; p++) {
+            if (group->topics[t].items[p].leader_epoch != MIRROR_OFFSET_EPOCH) {
+                return ERR_NONE; /* it has run here, or somebody has reset it */
+            }
+        }
+    }
+    if (continues == has_copied_state || !pipeline_has_state(pipeline) ||
+        pipelines_find(state->topics.pipelines, name) != NULL) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_POLICY_VIOLATION,
+                   "a mirror has copied only a part of its offsets, state and "
+                   "targets: mirror all three, or choose its start with "
+                   "`tidemark group reset " PIPELINE_ID_PREFIX "%.*s`",
+                   STR_ARG(name));
 }

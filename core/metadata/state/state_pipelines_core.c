@@ -39,6 +39,7 @@ enum err state_check_pipeline(const struct state *state, struct str name,
             pipeline.processor = *processor;
         }
         err = pipeline_check(&graph, &pipeline, why);
+        err = err ? err : state_check_moved_pipeline(state, &pipeline, why);
     } else {
         err = why_set(why, ERR_INVALID_CONFIG,
                       "the definition of pipeline \"%.*s\" is malformed",

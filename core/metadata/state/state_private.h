@@ -73,9 +73,12 @@ enum err state_report_defaults(struct state_step *step,
 /* After the broker was unregistered. */
 void state_forget_report(struct state_step *step, int32_t broker_id);
 
-/* state_groups_core.c */
+/* state_mirrors_core.c */
 /* Whether a mirror has committed this offset. offset: may be NULL. */
-bool state_is_copied(const struct topic *topic, const struct offset *offset);
+bool state_is_copied(const struct state *state, const struct topic *topic,
+                     const struct offset *offset);
+
+/* state_groups_core.c */
 enum err state_commit_offsets(struct state_step *step,
                               const struct command_commit_offsets *c);
 enum err state_save_group(struct state_step *step,

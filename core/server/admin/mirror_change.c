@@ -39,14 +39,14 @@ static void change_count_down(struct changes *all)
 
 static void change_done(struct controller_change *change)
 {
-    struct change *it = container_of(change, struct change, change);
+    struct change *one = container_of(change, struct change, change);
 
     if (change->err) {
-        why_set(&it->all->why, change->err, "topic \"%.*s\": %s",
-                STR_ARG(it->topic), change->why.text);
+        why_set(&one->all->why, change->err, "topic \"%.*s\": %s",
+                STR_ARG(one->topic), change->why.text);
     }
     controller_change_end(change);
-    change_count_down(it->all);
+    change_count_down(one->all);
 }
 
 /* Prepares the command for a topic. id: zero fits any topic of this name. */
@@ -56,7 +56,7 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
     struct controller *controller = call->options->controller;
     const struct state *state = controller_state(controller);
     const struct topic *topic = topics_find(&state->topics, name);
-    struct change *it = ARENA_NEW(&call->arena, struct change);
+    struct change *one = ARENA_NEW(&call->arena, struct change);
     struct author by = admin_author(call);
 
     if (topic == NULL || !(uuid_is_zero(id) || uuid_eq(id, topic->id)) ||
@@ -68,24 +68,24 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
         return;
     }
     all->next.source_id = topic_mirror(topic).source_id;
-    *it = (struct change){
+    *one = (struct change){
         .change = {.controller = controller, .done = change_done},
         .config = {STR_LIT(TOPIC_MIRROR),
                    mirror_config_text(&all->next, &call->arena)},
         .topic = name,
         .all = all,
         .next = all->first};
-    it->change.command = (struct command){
+    one->change.command = (struct command){
         .type = COMMAND_ALTER_TOPIC,
         .alter_topic = {
             .topic_id = topic->id,
-            .configs = &it->config,
+            .configs = &one->config,
             .configs_count = 1,
             .source = all->source,
             .at_ms = env_wall_ms(loop_env(controller_loop(controller)))}};
-    AUTHOR_COPY(&it->change.command.alter_topic.by, &by);
-    all->first = it;
-    if (state_guard_mirrors(state, &it->change.command, &all->why)) {
+    AUTHOR_COPY(&one->change.command.alter_topic.by, &by);
+    all->first = one;
+    if (state_guard_mirrors(state, &one->change.command, &all->why)) {
         why_wrap(&all->why, ERR_INVALID, "topic \"%.*s\"", STR_ARG(name));
     }
 }
@@ -93,10 +93,10 @@ static void change_add(struct changes *all, struct str name, struct uuid id)
 static void change_start(struct changes *all)
 {
     all->pending = 1;
-    for (struct change *it = all->first; it != NULL && all->why.text[0] == '\0';
-         it = it->next) {
+    for (struct change *one = all->first;
+         one != NULL && all->why.text[0] == '\0'; one = one->next) {
         all->pending++;
-        controller_change(&it->change);
+        controller_change(&one->change);
     }
     change_count_down(all);
 }
@@ -135,9 +135,9 @@ static void change_promote(struct admin_call *call)
     all->next.state = MIRROR_PROMOTED;
     all->source = str_of(members_bool(&members, "force") ? MIRROR_BY_FORCE
                                                          : MIRROR_BY_PROMOTE);
-    for (const struct jsontree *it = members.err ? NULL : topics->first;
-         it != NULL && all->why.text[0] == '\0'; it = it->next) {
-        change_add(all, it->text, (struct uuid){0});
+    for (const struct jsontree *name = members.err ? NULL : topics->first;
+         name != NULL && all->why.text[0] == '\0'; name = name->next) {
+        change_add(all, name->text, (struct uuid){0});
     }
     change_start(all);
 }

@@ -4,9 +4,9 @@
  * is answered is on disk (coord/committed.h).
  *
  * Source: KIP-211, KIP-320, KIP-345, KIP-848 (topic ids). */
-#include "server/api/session.h"
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
+#include "server/api/session.h"
 #include "coordinator/group/committed.h"
 #include "wire/offset_commit.h"
 

@@ -6,9 +6,9 @@
  *
  * Source: KIP-88 (all topics), KIP-447 (stable), KIP-709 (many groups),
  * KIP-848. */
-#include "server/api/session.h"
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
+#include "server/api/session.h"
 #include "server/api/handover.h"
 #include "coordinator/group/committed.h"
 #include "wire/offset_fetch.h"

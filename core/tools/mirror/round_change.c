@@ -1,5 +1,5 @@
 /* round_change.c - creates and adopts topics, copies their configs and adds
- * partitions, with batched Kafka requests.
+ * partitions, with Kafka requests for many topics each.
  *
  * An adoption first makes the empty topic read-only. If it is still empty after
  * that, copying begins. Otherwise a producer was faster, and keeps the topic.
@@ -15,62 +15,68 @@
 #include "wire/incremental_alter_configs.h"
 #include "wire/records_end.h"
 
-enum { BATCH_TOPICS = 250 };
+enum { CHANGES_TOPICS_MAX = 250 };
 
-struct batch {
+/* Some topics of a round, and the requests that change them. */
+struct changes {
     struct round *round;
     struct arena arena;
-    struct str names[BATCH_TOPICS];
+    struct str names[CHANGES_TOPICS_MAX];
+    struct round_topic *topics[CHANGES_TOPICS_MAX];
     size_t count;
-    struct create_topics_request create_topics;
-    struct incremental_alter_configs_request incremental_alter_configs;
-    struct create_partitions_request create_partitions;
+    struct create_topics_request create;
+    struct incremental_alter_configs_request alter;
+    struct create_partitions_request grow;
     bool has_changed;
 };
 
-#define BATCH_PUSH(batch, list)                                                \
-    ARRAY_PUSH_LEAN(&(batch)->arena, list, list##_count)
+#define CHANGES_PUSH(changes, list)                                            \
+    ARRAY_PUSH_LEAN(&(changes)->arena, list, list##_count)
 
 /* Sets a config in the topic's creation or change. value: null removes it. */
-static void batch_set(struct batch *batch, const struct round_topic *it,
-                      struct str name, struct str value)
+static void changes_set(struct changes *changes,
+                        const struct round_topic *topic, struct str name,
+                        struct str value)
 {
-    struct create_topics_request *create = &batch->create_topics;
-    struct incremental_alter_configs_request *alter =
-        &batch->incremental_alter_configs;
+    struct create_topics_request *create = &changes->create;
+    struct incremental_alter_configs_request *alter = &changes->alter;
     int32_t last = alter->resources_count - 1;
 
-    if (it->local == NULL) {
-        *BATCH_PUSH(batch, create->topics[create->topics_count - 1].configs) =
+    if (topic->local == NULL) {
+        *CHANGES_PUSH(changes,
+                      create->topics[create->topics_count - 1].configs) =
             (struct create_topics_request_config){name, value};
         return;
     }
-    if (last < 0 || !str_eq(alter->resources[last].resource_name, it->name)) {
-        BATCH_PUSH(batch, alter->resources)->resource_name = it->name;
+    if (last < 0 ||
+        !str_eq(alter->resources[last].resource_name, topic->name)) {
+        CHANGES_PUSH(changes, alter->resources)->resource_name = topic->name;
         alter->resources[++last].resource_type = CONFIGS_RESOURCE_TOPIC;
     }
-    *BATCH_PUSH(batch, alter->resources[last].configs) =
+    *CHANGES_PUSH(changes, alter->resources[last].configs) =
         (struct incremental_alter_configs_request_alterable_config){
             name, str_is_null(value) ? TOPIC_ALTER_DELETE : TOPIC_ALTER_SET,
             value};
 }
 
-static void batch_set_state(struct batch *batch, const struct round_topic *it,
-                            enum mirror_state state, const char *reason)
+static void changes_set_state(struct changes *changes,
+                              const struct round_topic *topic,
+                              enum mirror_state state, const char *reason)
 {
-    struct mirror_config config = {batch->round->mirror->name,
-                                   it->source->topic_id, state, str_of(reason)};
+    struct mirror_config config = {changes->round->mirror->name,
+                                   topic->source->topic_id, state,
+                                   str_of(reason)};
 
-    batch_set(batch, it, STR_LIT(TOPIC_MIRROR),
-              mirror_config_text(&config, &batch->arena));
+    changes_set(changes, topic, STR_LIT(TOPIC_MIRROR),
+                mirror_config_text(&config, &changes->arena));
 }
 
 static void
-batch_copy_configs(struct batch *batch, const struct round_topic *it,
-                   const struct describe_configs_response_result *there,
-                   const struct describe_configs_response_result *here)
+changes_copy_configs(struct changes *changes, struct round_topic *topic,
+                     const struct describe_configs_response_result *there,
+                     const struct describe_configs_response_result *here)
 {
-    const struct topic_config_change how = {.arena = &batch->arena};
+    const struct topic_config_change how = {.arena = &changes->arena};
     struct why why;
 
     for (int32_t i = 0; i < there->configs_count; i++) {
@@ -82,92 +88,97 @@ batch_copy_configs(struct batch *batch, const struct round_topic *it,
             continue;
         }
         if (!topic_config_admit(&how, name, &value, &why)) {
-            batch_set(batch, it, name, value);
-        } else if (!map_put(&batch->round->skipped,
-                            arena_printf(&batch->arena, "%s %.*s", it->name.ptr,
-                                         STR_ARG(name)),
-                            batch->round)) {
+            changes_set(changes, topic, name, value);
+        } else if (topic_config_deletes_records(name)) {
+            /* With our value, a promotion could delete records. */
+            topic->problem =
+                arena_printf(&changes->round->arena,
+                             "%s; change that config at the source", why.text);
+        } else if (!map_put(&changes->round->skipped,
+                            arena_printf(&changes->arena, "%s %.*s",
+                                         topic->name.ptr, STR_ARG(name)),
+                            changes->round)) {
             mirror_log(TRACE_WARN,
                        "topic \"%s\": skipped a config of the source: %s",
-                       it->name.ptr, why.text);
+                       topic->name.ptr, why.text);
         }
     }
 }
 
-static void batch_plan(struct batch *batch, struct round_topic *it,
-                       const struct describe_configs_response_result *there,
-                       const struct describe_configs_response_result *here)
+static void changes_plan(struct changes *changes, struct round_topic *topic,
+                         const struct describe_configs_response_result *there,
+                         const struct describe_configs_response_result *here)
 {
-    int32_t partitions = it->source->partitions_count;
+    int32_t partitions = topic->source->partitions_count;
 
-    if (it->local != NULL && it->copy == NULL) {
-        batch_set_state(batch, it, MIRROR_STOPPED, MIRROR_ADOPTING);
+    if (topic->local != NULL && topic->copy == NULL) {
+        changes_set_state(changes, topic, MIRROR_STOPPED, MIRROR_ADOPTING);
         return;
     }
-    if (it->local == NULL) {
-        *BATCH_PUSH(batch, batch->create_topics.topics) =
-            (struct create_topics_request_topic){.name = it->name,
+    if (topic->local == NULL) {
+        *CHANGES_PUSH(changes, changes->create.topics) =
+            (struct create_topics_request_topic){.name = topic->name,
                                                  .num_partitions = partitions,
                                                  .replication_factor = -1};
-    } else if (it->local->partitions_count < partitions) {
-        *BATCH_PUSH(batch, batch->create_partitions.topics) =
-            (struct create_partitions_request_topic){
-                .name = it->name, .count = partitions, .assignments_count = -1};
+    } else if (topic->local->partitions_count < partitions) {
+        *CHANGES_PUSH(changes, changes->grow.topics) =
+            (struct create_partitions_request_topic){.name = topic->name,
+                                                     .count = partitions,
+                                                     .assignments_count = -1};
     }
-    if (it->copy == NULL || mirror_is_adopting(&it->copy->config)) {
-        batch_set_state(batch, it, MIRROR_COPYING, "");
+    if (topic->copy == NULL || mirror_is_adopting(&topic->copy->config)) {
+        changes_set_state(changes, topic, MIRROR_COPYING, "");
     }
-    batch_copy_configs(batch, it, there, here);
+    changes_copy_configs(changes, topic, there, here);
 }
 
 /* Gives a problem to each topic that would be adopted and may have records. */
-static enum err batch_check_empty(struct batch *batch, struct why *why)
+static void changes_check_empty(struct changes *changes)
 {
-    struct round *round = batch->round;
-    struct place_topic ends[BATCH_TOPICS];
+    struct round *round = changes->round;
+    struct place_topic ends[CHANGES_TOPICS_MAX];
     size_t count = 0;
-    enum err err;
 
-    for (size_t i = 0; i < batch->count; i++) {
-        const struct round_topic *it =
-            map_find(&round->by_name, batch->names[i]);
+    for (size_t i = 0; i < changes->count; i++) {
+        const struct round_topic *topic = changes->topics[i];
 
-        if (it->copy == NULL ? it->local != NULL
-                             : mirror_is_adopting(&it->copy->config)) {
-            ends[count].topic = it->local;
-            ends[count++].offsets =
-                arena_array(&batch->arena, (size_t)it->local->partitions_count,
-                            sizeof(int64_t));
+        if (topic->copy == NULL ? topic->local != NULL
+                                : mirror_is_adopting(&topic->copy->config)) {
+            ends[count].topic = topic->local;
+            ends[count++].offsets = arena_array(
+                &changes->arena, (size_t)topic->local->partitions_count,
+                sizeof(int64_t));
         }
     }
-    err = place_find_known_many(round->local, ends, count, USAGE_TIMESTAMP,
-                                &batch->arena, why);
-    for (size_t i = 0; !err && i < count; i++) {
-        struct round_topic *it = map_find(&round->by_name, ends[i].topic->name);
-        int64_t wanted = it->copy == NULL ? USAGE_EMPTY : USAGE_SEALED;
+    (void)place_find_once(round->local, ends, count, USAGE_TIMESTAMP,
+                          &changes->arena, NULL);
+    for (size_t i = 0; i < count; i++) {
+        struct round_topic *topic =
+            map_find(&round->by_name, ends[i].topic->name);
+        int64_t wanted = topic->copy == NULL ? USAGE_EMPTY : USAGE_SEALED;
         int64_t usage = wanted;
 
-        for (int32_t p = 0; usage == wanted && p < it->local->partitions_count;
-             p++) {
+        for (int32_t p = 0;
+             usage == wanted && p < topic->local->partitions_count; p++) {
             usage = ends[i].offsets[p];
         }
         if (usage != wanted) {
-            it->problem = str_of(
+            topic->problem = str_of(
                 usage == USAGE_WRITTEN
                     ? "a topic of this name has had records here" ROUND_TAKEN
                     : "a leader here is not ready; see `tidemark cluster "
                       "status`");
         }
-        if (usage == USAGE_WRITTEN && it->copy != NULL) {
-            batch_set(batch, it, STR_LIT(TOPIC_MIRROR), STR_NULL);
+        if (usage == USAGE_WRITTEN && topic->copy != NULL) {
+            changes_set(changes, topic, STR_LIT(TOPIC_MIRROR), STR_NULL);
         }
     }
-    return err;
 }
 
 /* The topic's part of an answer, which may have any order. */
 static struct describe_configs_response_result
-batch_find(const struct describe_configs_response *all, struct str topic)
+changes_find_configs(const struct describe_configs_response *all,
+                     struct str topic)
 {
     for (int32_t i = 0; i < all->results_count; i++) {
         if (str_eq(all->results[i].resource_name, topic)) {
@@ -177,95 +188,163 @@ batch_find(const struct describe_configs_response *all, struct str topic)
     return (struct describe_configs_response_result){0};
 }
 
-static enum err batch_compare(struct batch *batch, struct why *why)
+/* The topic that a view shows. Null: it is not a view, or hides its topic. */
+static struct str
+changes_view_source(const struct describe_configs_response_result *configs,
+                    struct arena *arena)
 {
-    struct round *round = batch->round;
+    struct str text = configs_value(configs, CONFIGS_VIEW);
+    struct jsontree *view;
+
+    return text.len == 0 || jsontree_parse(text, arena, &view, NULL)
+               ? STR_NULL
+               : jsontree_bytes(view, "from", arena);
+}
+
+/* Ignores the topic or gives it a problem, if its configs forbid a copy. */
+static void changes_check(struct round *round, struct round_topic *topic,
+                          const struct describe_configs_response_result *there,
+                          const struct describe_configs_response_result *here)
+{
+    struct arena *arena = &round->arena;
+    struct uuid id = topic->local ? topic->local->topic_id : (struct uuid){0};
+    struct mirror_config theirs =
+        mirror_config_parse(configs_value(there, STR_LIT(TOPIC_MIRROR)));
+    struct mirror_config ours =
+        mirror_config_parse(configs_value(here, STR_LIT(TOPIC_MIRROR)));
+
+    if (there->error_code != 0 || there->configs_count < 1) {
+        topic->problem = arena_printf(
+            arena,
+            "the source does not tell the topic's configs (%s); allow the "
+            "mirror's login describe_configs on it",
+            err_name(client_error(there->error_code)));
+    } else if (!str_is_null(configs_value(there, CONFIGS_VIEW))) {
+        struct round_view *view = ARENA_NEW(arena, struct round_view);
+
+        view->from = changes_view_source(there, arena);
+        if (str_eq(view->from, changes_view_source(here, arena))) {
+            view->id = id;
+        }
+        (void)map_put(&round->views, topic->name, view);
+        topic->is_ignored = true;
+    } else if (topic->local != NULL && mirror_is_read_only(theirs.state) &&
+               uuid_eq(theirs.source_id, id)) {
+        topic->is_ignored = true;
+    } else if (topic->copy == NULL && ours.state != MIRROR_NONE) {
+        topic->problem = arena_printf(
+            arena,
+            "it belongs to the mirror \"%.*s\"; add it to this mirror's "
+            "`except`, or use that name if you have renamed the mirror",
+            STR_ARG(ours.name));
+    }
+}
+
+static enum err changes_compare(struct changes *changes, struct why *why)
+{
+    struct round *round = changes->round;
     struct describe_configs_response source;
     struct describe_configs_response local;
-    enum err err = configs_ask_all(round->source, batch->names, batch->count,
-                                   &batch->arena, &source, why);
+    enum err err =
+        configs_ask_all(round->source, changes->names, changes->count,
+                        &changes->arena, &source, why);
 
     err = err ? err
-              : configs_ask_all(round->local, batch->names, batch->count,
-                                &batch->arena, &local, why);
-    err = err ? err : batch_check_empty(batch, why);
-    for (size_t i = 0; !err && i < batch->count; i++) {
-        struct round_topic *it = map_find(&round->by_name, batch->names[i]);
+              : configs_ask_all(round->local, changes->names, changes->count,
+                                &changes->arena, &local, why);
+    changes_check_empty(changes);
+    for (size_t i = 0; !err && i < changes->count; i++) {
+        struct round_topic *topic = changes->topics[i];
         struct describe_configs_response_result there =
-            batch_find(&source, it->name);
+            changes_find_configs(&source, topic->name);
         struct describe_configs_response_result here =
-            batch_find(&local, it->name);
+            changes_find_configs(&local, topic->name);
 
-        it->is_view = !str_is_null(configs_value(&there, CONFIGS_VIEW));
-        if (there.error_code != 0 || there.configs_count < 1) {
-            it->problem = arena_printf(
-                &round->arena,
-                "the source does not tell the topic's configs (%s); allow the "
-                "mirror's login describe_configs on it",
-                err_name(client_error(there.error_code)));
-        } else if (!it->is_view && str_is_null(it->problem)) {
-            batch_plan(batch, it, &there, &here);
+        changes_check(round, topic, &there, &here);
+        if (!topic->is_ignored && str_is_null(topic->problem)) {
+            changes_plan(changes, topic, &there, &here);
         }
-        (void)(str_is_null(it->problem)
-                   ? map_remove(&round->failed, it->name)
-                   : map_put(&round->failed, it->name, round));
+        (void)(str_is_null(topic->problem)
+                   ? map_remove(&round->failed, topic->name)
+                   : map_put(&round->failed, topic->name, round));
     }
     return err;
 }
 
-static void batch_take(struct batch *batch, struct str topic, int16_t code,
-                       struct str message)
+static void changes_take_result(struct changes *changes, struct str name,
+                                int16_t code, struct str message)
 {
-    struct round *round = batch->round;
-    struct round_topic *it = map_find(&round->by_name, topic);
+    struct round *round = changes->round;
+    struct round_topic *topic = map_find(&round->by_name, name);
 
-    batch->has_changed |= code == 0;
-    if (code != 0 && str_is_null(it->problem)) {
-        it->problem = arena_printf(
-            &round->arena, "the topic cannot be created or changed here: %.*s",
+    changes->has_changed |= code == 0;
+    if (code != 0 && str_is_null(topic->problem)) {
+        topic->problem = arena_printf(
+            &round->arena,
+            "the topic cannot be created or changed here: %.*s; correct that, "
+            "or add it to the mirror's `except`",
             STR_ARG(message));
-        (void)map_put(&round->failed, topic, round);
+        (void)map_put(&round->failed, name, round);
     }
 }
 
-/* Sends one of the batch's requests, unless its list is empty. */
-#define BATCH_SEND(NAME, KEY, VERSION, list, results, name)                    \
-    if (!err && batch->NAME.list##_count > 0) {                                \
-        struct exchange x = {.arena = &batch->arena};                          \
-        struct NAME##_response out;                                            \
-                                                                               \
-        err = client_exchange(local, CLIENT_ANY, &x, KEY, VERSION, why);       \
-        err = err ? err : EXCHANGE_ASK(NAME, &x, &batch->NAME, &out, why);     \
-        for (int32_t i = 0; !err && i < out.results##_count; i++) {            \
-            batch_take(batch, out.results[i].name, out.results[i].error_code,  \
-                       out.results[i].error_message);                          \
-        }                                                                      \
-    }
-
-static enum err batch_run(struct batch *batch, struct why *why)
+static enum err changes_send(struct changes *changes, struct why *why)
 {
-    struct client *local = batch->round->local;
-    enum err err = batch_compare(batch, why);
+    struct client *local = changes->round->local;
+    struct exchange x = {.arena = &changes->arena};
+    struct create_topics_response created = {0};
+    struct incremental_alter_configs_response altered = {0};
+    struct create_partitions_response grown = {0};
+    enum err err = ERR_NONE;
 
-    BATCH_SEND(create_topics, API_CREATE_TOPICS, 4, topics, topics, name)
-    BATCH_SEND(incremental_alter_configs, API_INCREMENTAL_ALTER_CONFIGS, 1,
-               resources, responses, resource_name)
-    BATCH_SEND(create_partitions, API_CREATE_PARTITIONS, 3, topics, results,
-               name)
-    arena_reset(&batch->arena);
+    if (changes->create.topics_count > 0) {
+        err = client_exchange(local, CLIENT_ANY, &x, API_CREATE_TOPICS, 4, why);
+        err = err ? err
+                  : EXCHANGE_ASK(create_topics, &x, &changes->create, &created,
+                                 why);
+    }
+    for (int32_t i = 0; !err && i < created.topics_count; i++) {
+        changes_take_result(changes, created.topics[i].name,
+                            created.topics[i].error_code,
+                            created.topics[i].error_message);
+    }
+    if (!err && changes->alter.resources_count > 0) {
+        err = client_exchange(local, CLIENT_ANY, &x,
+                              API_INCREMENTAL_ALTER_CONFIGS, 1, why);
+        err = err ? err
+                  : EXCHANGE_ASK(incremental_alter_configs, &x, &changes->alter,
+                                 &altered, why);
+    }
+    for (int32_t i = 0; !err && i < altered.responses_count; i++) {
+        changes_take_result(changes, altered.responses[i].resource_name,
+                            altered.responses[i].error_code,
+                            altered.responses[i].error_message);
+    }
+    if (!err && changes->grow.topics_count > 0) {
+        err = client_exchange(local, CLIENT_ANY, &x, API_CREATE_PARTITIONS, 3,
+                              why);
+        err = err ? err
+                  : EXCHANGE_ASK(create_partitions, &x, &changes->grow, &grown,
+                                 why);
+    }
+    for (int32_t i = 0; !err && i < grown.results_count; i++) {
+        changes_take_result(changes, grown.results[i].name,
+                            grown.results[i].error_code,
+                            grown.results[i].error_message);
+    }
     return err;
 }
 
-static bool batch_needs(const struct round *round, const struct round_topic *it,
-                        bool is_first)
+static bool changes_are_due(const struct round *round,
+                            const struct round_topic *topic, bool is_first)
 {
-    if (it->copy == NULL || it->copy->config.state != MIRROR_COPYING) {
-        return it->copy == NULL ? is_first
-                                : mirror_is_adopting(&it->copy->config);
+    if (topic->copy == NULL || topic->copy->config.state != MIRROR_COPYING) {
+        return topic->copy == NULL ? is_first
+                                   : mirror_is_adopting(&topic->copy->config);
     }
     return is_first &&
-           (round->copies_configs || map_find(&round->failed, it->name) ||
-            it->local->partitions_count < it->source->partitions_count);
+           (round->copies_configs || map_find(&round->failed, topic->name) ||
+            topic->local->partitions_count < topic->source->partitions_count);
 }
 
 enum err round_change_topics(struct round *round, bool is_first,
@@ -274,17 +353,22 @@ enum err round_change_topics(struct round *round, bool is_first,
     enum err err = ERR_NONE;
 
     for (size_t i = 0; !err && i < round->topics_count;) {
-        struct batch batch = {.round = round};
+        struct changes changes = {.round = round};
 
-        for (; i < round->topics_count && batch.count < BATCH_TOPICS; i++) {
-            const struct round_topic *it = &round->topics[i];
+        for (; i < round->topics_count && changes.count < CHANGES_TOPICS_MAX;
+             i++) {
+            struct round_topic *topic = &round->topics[i];
 
-            if (str_is_null(it->problem) && batch_needs(round, it, is_first)) {
-                batch.names[batch.count++] = it->name;
+            if (str_is_null(topic->problem) &&
+                changes_are_due(round, topic, is_first)) {
+                changes.topics[changes.count] = topic;
+                changes.names[changes.count++] = topic->name;
             }
         }
-        err = batch.count == 0 ? ERR_NONE : batch_run(&batch, why);
-        *has_changed |= batch.has_changed;
+        err = changes.count == 0 ? ERR_NONE : changes_compare(&changes, why);
+        err = err ? err : changes_send(&changes, why);
+        arena_reset(&changes.arena);
+        *has_changed |= changes.has_changed;
     }
     return err;
 }

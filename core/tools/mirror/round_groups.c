@@ -20,6 +20,91 @@ struct round_group {
     struct exchange x;
 };
 
+/* Gives the problem to the copies that depend on this leader, and keeps the
+ * round from waiting for it again. Returns whether there are any. */
+static bool round_drop_leader(struct round *round, int32_t node,
+                              struct str problem)
+{
+    bool is_reported = false;
+
+    for (size_t i = 0; i < round->topics_count; i++) {
+        struct round_topic *topic = &round->topics[i];
+
+        for (int32_t p = 0; topic->copy && topic->source &&
+                            p < topic->source->partitions_count;
+             p++) {
+            if (topic->source->partitions[p].leader_id == node) {
+                topic->source->partitions[p].leader_id = -1;
+                topic->problem = problem;
+                is_reported |= topic->copy->config.state == MIRROR_COPYING;
+            }
+        }
+    }
+    return is_reported;
+}
+
+static void round_list_broker(struct round *round, int32_t node,
+                              struct list_groups_response *out)
+{
+    struct why why;
+    enum err err =
+        group_state_list(round->source, node, &round->arena, out, &why);
+
+    if (err) {
+        struct str problem = arena_printf(
+            &round->arena, "the source's broker %d: %s", node, why.text);
+        bool is_reported = (err == ERR_TIMEOUT || err == ERR_CLOSED) &&
+                           round_drop_leader(round, node, problem);
+
+        out->groups_count = 0;
+        if (round->is_check || !is_reported) {
+            round->groups_problem = problem;
+        }
+    }
+}
+
+/* ListGroups silently leaves out the groups that have no coordinator. In
+ * Tidemark, the controller coordinates all groups. */
+static bool round_lacks_coordinator(const struct metadata_response *source)
+{
+    for (int32_t i = 0; i < source->topics_count; i++) {
+        const struct metadata_response_topic *topic = &source->topics[i];
+
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
+            if (topic->partitions[p].leader_id < 0 &&
+                str_eq(topic->name, STR_LIT("__consumer_offsets"))) {
+                return true;
+            }
+        }
+    }
+    return source->controller_id < 0 || source->brokers_count == 0;
+}
+
+struct list_groups_response *round_list_groups(struct round *round)
+{
+    const struct metadata_response *source = &round->metadata;
+    struct list_groups_response *lists = arena_array(
+        &round->arena, (size_t)source->brokers_count, sizeof(*lists));
+
+    if (round->is_check && round_lacks_coordinator(source)) {
+        round->groups_problem = STR_LIT(
+            "some groups have no coordinator at the source; start its brokers");
+    }
+    for (int32_t i = 0; i < source->brokers_count; i++) {
+        round_list_broker(round, source->brokers[i].node_id, &lists[i]);
+    }
+    return lists;
+}
+
+/* The topic with this name, or the one that this view shows; or NULL. */
+static struct round_topic *round_resolve(const struct round *round,
+                                         struct str name)
+{
+    const struct round_view *view = map_find(&round->views, name);
+
+    return map_find(&round->by_name, view == NULL ? name : view->from);
+}
+
 /* topic: NULL if it is not known which topics the group reads. */
 static void round_fail_group(struct round *round, struct round_topic *topic,
                              struct str group, const char *action, enum err err)
@@ -29,9 +114,12 @@ static void round_fail_group(struct round *round, struct round_topic *topic,
     if (err && err != ERR_GROUP_ID_NOT_FOUND && str_is_null(*problem)) {
         *problem = arena_printf(
             &round->arena,
-            "could not %s offsets of group \"%.*s\": %s; if that lasts, see "
-            "the coordinator's log, or leave the group out of `groups`",
-            action, STR_ARG(group), err_text(err));
+            "could not %s offsets of group \"%.*s\": %s; %s, or leave the "
+            "group out of `groups`",
+            action, STR_ARG(group), err_text(err),
+            err == ERR_GROUP_AUTHORIZATION_FAILED
+                ? "allow the mirror's login to describe it"
+                : "if that lasts, see the coordinator's log");
     }
 }
 
@@ -84,7 +172,7 @@ round_copy_offset(struct round *round, const struct group_state *here,
     if (part->committed < 0) {
         return ROUND_COPIED;
     }
-    if (our_end < 0 || (end >= 0 && end < our_end)) {
+    if (our_end < 0 || (end >= 0 && end < our_end)) { /* it may have diverged */
         return ROUND_BEHIND;
     }
     if (ours == NULL || ours->committed != offset ||
@@ -101,21 +189,35 @@ round_copy_offset(struct round *round, const struct group_state *here,
     return offset == MIN(part->committed, end) ? ROUND_COPIED : ROUND_BEHIND;
 }
 
-/* part: the group's first partition in the topic. */
+/* part: the group's first partition in the topic, or in a view of it. */
 static void round_copy_topic(struct round *round, struct round_group *group,
                              struct round_topic *topic,
                              const struct group_partition *part)
 {
     const struct group_state *state = &group->theirs->state;
-    struct offset_commit_request_topic commit = {.topic_id = topic->copy->id};
+    const struct round_view *view = map_find(&round->views, part->topic);
+    struct offset_commit_request_topic commit = {
+        .name = part->topic, .topic_id = view ? view->id : topic->copy->id};
     struct str name = group->theirs->name;
     struct str member = STR_NULL;
     bool has[ROUND_VERDICTS] = {false};
     bool is_pending = false;
     uint64_t hash = 0;
 
+    if (uuid_is_zero(commit.topic_id)) {
+        topic->problem = arena_printf(
+            &round->arena,
+            "a group reads it through the view \"%.*s\"; declare the same view "
+            "here, or add the view to the mirror's `except`",
+            STR_ARG(commit.name));
+        return;
+    }
+    if (view != NULL) { /* the group may also read the topic itself */
+        name = arena_printf(&round->arena, "%.*s (view %.*s)", STR_ARG(name),
+                            STR_ARG(commit.name));
+    }
     for (; part < state->partitions + state->partitions_count &&
-           str_eq(part->topic, topic->name);
+           str_eq(part->topic, commit.name);
          part++) {
         if (part->err == ERR_UNSTABLE_OFFSET_COMMIT) {
             is_pending = true;
@@ -133,7 +235,6 @@ static void round_copy_topic(struct round *round, struct round_group *group,
         fingerprint_int(&hash, part->committed);
     }
     if (commit.partitions_count > 0) {
-        commit.name = topic->name;
         *ARRAY_PUSH_LEAN(&round->arena, group->commit.topics,
                          group->commit.topics_count) = commit;
     }
@@ -166,7 +267,7 @@ static bool round_send_commit(struct round *round, struct round_group *group,
     group->commit.group_id = name;
     for (size_t i = 0; !err && i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
-        struct round_topic *topic = map_find(&round->by_name, part->topic);
+        struct round_topic *topic = round_resolve(round, part->topic);
 
         if (topic != NULL && topic->at[ROUND_END] != NULL &&
             topic->copy->config.state == MIRROR_COPYING &&
@@ -206,11 +307,9 @@ static void round_await_commit(struct round *round, struct round_group *group)
     for (int32_t t = 0; t < answer.topics_count; t++) {
         for (int32_t p = 0; p < answer.topics[t].partitions_count; p++) {
             err = client_error(answer.topics[t].partitions[p].error_code);
-            if (err !=
-                ERR_POLICY_VIOLATION) { /* the group or topic has moved */
+            if (err != ERR_POLICY_VIOLATION) { /* else it has moved here */
                 round_fail_group(
-                    round,
-                    map_find(&round->by_name, group->commit.topics[t].name),
+                    round, round_resolve(round, group->commit.topics[t].name),
                     group->commit.group_id, "store the", err);
             }
         }
@@ -228,16 +327,17 @@ void round_copy_groups(struct round *round, int32_t node,
     size_t count = 0;
 
     for (size_t i = 0; i < most; i++) {
-        const struct list_groups_response_listed_group *it = &listed->groups[i];
+        const struct list_groups_response_listed_group *one =
+            &listed->groups[i];
 
-        if (mirror_matches(round->mirror->groups, it->group_id) &&
-            !str_eq(it->protocol_type, STR_LIT("share"))) {
-            theirs[count].name = ours[count].name = it->group_id;
+        if (mirror_matches(round->mirror->groups, one->group_id) &&
+            !str_eq(one->protocol_type, STR_LIT("share"))) {
+            theirs[count].name = ours[count].name = one->group_id;
             groups[count].theirs = &theirs[count];
             groups[count].ours = &ours[count];
             groups[count++].is_active =
-                it->group_state.len > 0 &&
-                !str_eq(it->group_state, STR_LIT("Empty"));
+                one->group_state.len > 0 &&
+                !str_eq(one->group_state, STR_LIT("Empty"));
         }
     }
     group_state_ask_node(round->source, node, round->is_check, theirs, count,

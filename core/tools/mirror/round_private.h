@@ -28,7 +28,13 @@ struct round_topic {
     struct str problem; /* why it is not copied now, with a remedy; or null */
     int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
     int64_t lag;               /* -1: unknown */
-    bool is_view; /* at the source; round_follow_topics() removes these */
+    bool is_ignored; /* the source's is a view, or a copy of our topic */
+};
+
+/* A chosen view of the source. Only the offsets of its groups are copied. */
+struct round_view {
+    struct str from;
+    struct uuid id; /* of our view with this name and `from`; zero: none */
 };
 
 struct round {
@@ -37,10 +43,10 @@ struct round {
     struct client *local;
     struct mirror_listing listing;
     struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
-    struct map marks;   /* topic id -> struct round_mark */
-    int64_t number;     /* counts the rounds */
-    struct map failed;  /* topics whose configs each round tries again */
-    struct map skipped; /* "TOPIC CONFIG" of the refused values in the log */
+    struct map final_ends; /* by topic id; see round_ends.c */
+    int64_t number;        /* counts the rounds */
+    struct map failed;     /* topics whose configs each round tries again */
+    struct map skipped;    /* "TOPIC CONFIG" of the refused values in the log */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */
@@ -51,6 +57,7 @@ struct round {
     struct round_topic *topics;
     size_t topics_count;
     struct map by_name;
+    struct map views; /* struct round_view, by name */
 };
 
 /* Creates and adopts topics, adds partitions and copies configs. Then it
@@ -63,8 +70,15 @@ MUST_USE enum err round_change_topics(struct round *round, bool is_first,
 
 #define ROUND_TAKEN "; delete it here, or add it to the mirror's `except`"
 
-/* Copies the offsets of the groups that this broker of the source has listed.
- */
+/* Fills `at` of each topic that both sides have. */
+void round_find_ends(struct round *round);
+/* Finds the topic's lag and its final problem, and adds its row. */
+void round_report_topic(struct round *round, struct round_topic *topic,
+                        struct json *rows);
+
+/* The groups of each broker of the source, in the order of `metadata`. */
+struct list_groups_response *round_list_groups(struct round *round);
+/* Copies the offsets of one broker's groups. It needs the ends. */
 void round_copy_groups(struct round *round, int32_t node,
                        const struct list_groups_response *listed);
 

@@ -53,14 +53,14 @@ static void topics_add(struct round *round, struct str name,
 
 /* Removes a source that does not fit the copy. Returns the problem, or NULL. */
 static const char *topics_check(const struct round *round,
-                                struct round_topic *it)
+                                struct round_topic *topic)
 {
-    const struct metadata_response_topic *source = it->source;
-    const struct mirror_topic *copy = it->copy;
+    const struct metadata_response_topic *source = topic->source;
+    const struct mirror_topic *copy = topic->copy;
     const char *anew = "the source has created the topic anew";
     struct why why;
 
-    it->source = NULL;
+    topic->source = NULL;
     if (source == NULL) {
         return "the source lacks or hides the topic; create it there, or allow "
                "the mirror's login to read it";
@@ -69,30 +69,33 @@ static const char *topics_check(const struct round *round,
         return "the source does not list all partitions; check the topic there";
     }
     if (copy != NULL && !uuid_is_zero(copy->config.source_id) &&
-        !uuid_is_zero(source->topic_id) &&
+        !mirror_is_adopting(&copy->config) &&
         !uuid_eq(copy->config.source_id, source->topic_id)) {
+        if (uuid_is_zero(source->topic_id)) {
+            return "the source's topic has no id any more; check that "
+                   "`servers` names the same cluster";
+        }
         if (copy->config.state == MIRROR_COPYING) {
             /* After a failure, the next round tries again. */
-            (void)!mirror_stop(it->name, copy->id, anew, &why);
+            (void)!mirror_stop(topic->name, copy->id, anew, &why);
         }
         return anew;
     }
-    if (it->local != NULL &&
-        it->local->partitions_count > source->partitions_count &&
+    if (topic->local != NULL &&
+        topic->local->partitions_count > source->partitions_count &&
         (copy == NULL || copy->config.state != MIRROR_PROMOTED)) {
         return "the topic has more partitions here than at the "
                "source" ROUND_TAKEN;
     }
-    it->source = source;
-    return mirror_chooses(round->mirror, it->name)
+    topic->source = source;
+    return mirror_chooses(round->mirror, topic->name)
                ? NULL
                : "it is paused, because the mirror no longer chooses it; name "
                  "it in `topics`, promote it with --force, or delete it";
 }
 
 /* Reads this cluster's topics, and gives each topic its copy and problem. */
-static enum err topics_link(struct round *round, struct str source_id,
-                            struct why *why)
+static enum err topics_link(struct round *round, struct why *why)
 {
     struct metadata_response here;
     struct map locals = {0};
@@ -101,49 +104,50 @@ static enum err topics_link(struct round *round, struct str source_id,
     err = err ? err
               : client_metadata(round->local, &topics_all, &round->arena, &here,
                                 why);
-    if (err || str_eq(here.cluster_id, source_id)) {
-        return err ? err
-                   : why_set(why, ERR_INVALID,
-                             "the source has this cluster's id; name another "
-                             "cluster in the mirror's `servers`");
+    if (err) {
+        return err;
+    }
+    if (str_eq(here.cluster_id, round->metadata.cluster_id)) {
+        return why_set(why, ERR_INVALID,
+                       "the source has this cluster's id; name another "
+                       "cluster in the mirror's `servers`");
     }
     for (int32_t i = 0; i < here.topics_count; i++) {
         (void)map_put(&locals, here.topics[i].name, &here.topics[i]);
     }
     for (size_t i = 0; i < round->topics_count; i++) {
-        struct round_topic *it = &round->topics[i];
+        struct round_topic *topic = &round->topics[i];
         const char *problem;
 
-        it->local = map_find(&locals, it->name);
-        it->copy = map_find(&round->listing.by_name, it->name);
-        if (it->copy != NULL && (it->local == NULL ||
-                                 !uuid_eq(it->local->topic_id, it->copy->id))) {
-            it->copy = NULL; /* it was deleted between the two answers */
+        topic->local = map_find(&locals, topic->name);
+        topic->copy = map_find(&round->listing.by_name, topic->name);
+        if (topic->copy != NULL &&
+            (topic->local == NULL ||
+             !uuid_eq(topic->local->topic_id, topic->copy->id))) {
+            topic->copy = NULL; /* it was deleted between the two answers */
         }
-        problem = topics_check(round, it);
-        if (problem != NULL && str_is_null(it->problem) &&
-            (it->copy == NULL || it->copy->config.state != MIRROR_PROMOTED)) {
-            it->problem = str_of(problem);
-        }
-        (void)map_put(&round->by_name, it->name, it);
+        problem = topics_check(round, topic);
+        topic->problem =
+            str_is_null(topic->problem) ? str_of(problem) : topic->problem;
+        (void)map_put(&round->by_name, topic->name, topic);
     }
     map_fini(&locals);
     return ERR_NONE;
 }
 
-/* Leaves out the source's views, and the local topics that are not copies. */
+/* Leaves out the ignored topics, and the local topics that are not copies. */
 static void topics_finish(struct round *round)
 {
     size_t kept = 0;
 
     map_fini(&round->by_name);
     for (size_t i = 0; i < round->topics_count; i++) {
-        struct round_topic it = round->topics[i];
+        struct round_topic topic = round->topics[i];
 
-        if (!it.is_view) {
-            it.local = it.copy == NULL ? NULL : it.local;
-            round->topics[kept] = it;
-            (void)map_put(&round->by_name, it.name, &round->topics[kept++]);
+        if (!topic.is_ignored) {
+            topic.local = topic.copy == NULL ? NULL : topic.local;
+            round->topics[kept] = topic;
+            (void)map_put(&round->by_name, topic.name, &round->topics[kept++]);
         }
     }
     round->topics_count = kept;
@@ -151,30 +155,29 @@ static void topics_finish(struct round *round)
 
 enum err round_follow_topics(struct round *round, struct why *why)
 {
-    struct metadata_response there;
+    struct metadata_response *there = &round->metadata;
     bool has_changed = true;
     enum err err =
-        client_metadata(round->source, &topics_all, &round->arena, &there, why);
+        client_metadata(round->source, &topics_all, &round->arena, there, why);
 
     if (err) {
         return err;
     }
-    round->metadata = there;
-    for (int32_t i = 0; i < there.topics_count; i++) {
-        if (!there.topics[i].is_internal) {
-            topics_add(round, there.topics[i].name, &there.topics[i]);
+    for (int32_t i = 0; i < there->topics_count; i++) {
+        if (!there->topics[i].is_internal) {
+            topics_add(round, there->topics[i].name, &there->topics[i]);
         }
     }
     for (size_t i = 0; i < round->listing.topics_count; i++) {
         topics_add(round, round->listing.topics[i].name, NULL);
     }
-    for (const struct jsontree *it = round->mirror->topics->first; it != NULL;
-         it = it->next) {
-        topics_add(round, it->text, NULL); /* a pattern is not a valid name */
+    for (const struct jsontree *at = round->mirror->topics->first; at != NULL;
+         at = at->next) {
+        topics_add(round, at->text, NULL); /* a pattern is not a valid name */
     }
     for (int pass = 0; !err && has_changed; pass++) {
         has_changed = false;
-        err = topics_link(round, there.cluster_id, why);
+        err = topics_link(round, why);
         if (!err && pass < TOPICS_PASSES) {
             err = round_change_topics(round, pass == 0, &has_changed, why);
         }

@@ -5,15 +5,17 @@ import signal
 
 import pytest
 
-import calls
-import records
 from conftest import Broker
+from mirror_round import check, commit, fill, stored
 from mirrors import Site, await_same, setting, starter
 from pipelines import SUM
 from proxy import Proxy
 from txn import Producer, until
 
 pytestmark = pytest.mark.ours
+
+PIPELINE = """topics = { src = {}, out = {} }
+    pipelines = { p = { from = "src", to = "out", processor = "sum" } }"""
 
 
 @pytest.fixture(scope="module")
@@ -44,47 +46,6 @@ def both(pair, topic):
     check(pair[1], topic)
     await_same(pair[0].bootstrap, pair[1].bootstrap, topic)
     return pair
-
-
-def fill(site, topic):
-    with site.connect() as raw:
-        calls.create(raw, topic)
-        calls.append(raw, topic, records.batch([b"1"] * 10))
-
-
-def check(site, topic):
-    """Runs a round. Returns the topic's row, and its groups' rows by name."""
-    asked = {}
-
-    def poll():
-        row = calls.ask(f"{site.data}/admin.sock", {
-            "verb": "mirror.check", "mirror": "old", **asked})[0]
-        asked.update({k: row[k] for k in ("round", "term") if k in row})
-        return asked and row.get("check")
-
-    row = until(poll)
-    assert row["problem"] is None
-    return (next(t for t in row["topics"] if t["topic"] == topic),
-            {g["group"]: g for g in row["groups"] if g["topic"] == topic})
-
-
-def commit(site, group, topic, offset, epoch=0, note=""):
-    with site.connect() as raw:
-        answer = raw.call("OffsetCommit", 7, GroupId=group, Topics=[{
-            "Name": topic, "Partitions": [{
-                "PartitionIndex": 0, "CommittedOffset": offset,
-                "CommittedLeaderEpoch": epoch, "CommittedMetadata": note}]}])
-    assert answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
-
-
-def stored(site, group, topic):
-    """Offset, leader epoch and metadata."""
-    with site.connect() as raw:
-        part = raw.call("OffsetFetch", 7, GroupId=group, Topics=[{
-            "Name": topic, "PartitionIndexes": [0]}]
-        )["Topics"][0]["Partitions"][0]
-    return (part["CommittedOffset"], part["CommittedLeaderEpoch"],
-            part["Metadata"])
 
 
 def join(site, group, topic):
@@ -226,24 +187,62 @@ def test_wrong_answers_and_silence_are_problems(old, follow):
         new.mirrored("t", lag=0)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("topics", ['"*"', '"src"'])
-def test_a_pipeline_continues_only_behind_copied_output(old, follow, topics):
-    config = """topics = { src = {}, out = {} }
-        pipelines = { p = { from = "src", to = "out", processor = "sum" } }"""
-    old.apply(config, sum=SUM)
+def move_pipeline(old, follow, topics):
+    old.apply(PIPELINE, sum=SUM)
     old.send_ones(20)
     old.check_sums(20)
-    old.apply(config.replace("from", "paused = true, from"))
+    old.apply(PIPELINE.replace("from", "paused = true, from"))
     new = follow(old, topics)
     until(lambda: stored(new, "tidemark.pipeline.p", "src")[0] == 20)
     new.run("mirror", "promote", "old", "--yes")
     if "*" in topics:
         new.run("topic", "alter", "p.state", "--config",
                 "tidemark.flush=commit")
-    new.apply(config, sum=SUM)
+    return new
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("topics", ['"*"', '"src"'])
+def test_a_pipeline_continues_only_behind_copied_output(old, follow, topics):
+    new = move_pipeline(old, follow, topics)
+    new.apply(PIPELINE, sum=SUM)
     new.send_ones(20)
     new.check_sums(40)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("topics", ['"src", "out"', '"src", "p.*"'])
+def test_a_pipeline_needs_both_state_and_output(old, follow, topics):
+    new = move_pipeline(old, follow, topics)
+    (new.path / "plugins/sum.lua").write_text(SUM)
+    (new.path / "config.lua").write_text(PIPELINE)
+    assert "only a part" in new.run("apply", "--yes", code=1)
+    new.run("group", "reset", "tidemark.pipeline.p", "--to", "first", "--yes")
+    new.apply(PIPELINE)
+
+
+@pytest.mark.slow
+def test_offsets_of_a_view_follow_into_the_same_view(old, follow):
+    view = 'views = { v = { from = "%s" } }'
+    fill(old, "other")
+    old.apply(view % "t")
+    commit(old, "g", "t", 2)
+    commit(old, "g", "v", 4)
+    commit(old, "moved", "v", 4)
+    new = follow(old)
+    new.mirrored("t", 'view "v"')
+    new.apply(view % "other")
+    assert 'view "v"' in check(new, "t")[0]["problem"]
+    assert stored(new, "g", "v")[0] == -1
+    new.apply('views = { v = { state = "absent" } }')
+    new.apply(view % "t")
+    until(lambda: stored(new, "moved", "v") == (4, -1, ""))
+    commit(new, "moved", "v", 5)
+    for group in "g", "moved":
+        commit(old, group, "v", 7)
+    new.run("mirror", "promote", "old", "--yes")
+    assert [stored(new, group, topic)[0] for group, topic in (
+        ("g", "t"), ("g", "v"), ("moved", "v"))] == [2, 7, 5]
 
 
 @pytest.mark.slow

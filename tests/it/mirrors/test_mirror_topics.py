@@ -3,6 +3,7 @@ import calls
 import pytest
 import records
 from conftest import Broker
+from mirror_round import configs
 from mirrors import Site, await_same, log_of, setting, starter
 from txn import Producer, until
 
@@ -22,14 +23,6 @@ PASS = "return { api = 1, on_produce = function() end }"
 
 def batch(value=b"v"):
     return records.batch([value])
-
-
-def configs(site, topic):
-    with site.connect() as raw:
-        result, = raw.call("DescribeConfigs", 4, Resources=[{
-            "ResourceType": 2, "ResourceName": topic,
-            "ConfigurationKeys": None}])["Results"]
-    return {c["Name"]: c["Value"] for c in result["Configs"]}
 
 
 def promote(site, *topics, mirror="old", force=False):

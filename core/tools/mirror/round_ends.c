@@ -1,0 +1,169 @@
+/* round_ends.c - compares the ends of both sides, for the lag of each topic. */
+#include "tools/mirror/round_private.h"
+
+#include "base/mem.h"
+#include "tools/client/place.h"
+#include <inttypes.h>
+
+/* The source's ends at a promotion, which reveal later writes: those of its
+ * check, or after --force the first that a round sees. They are not stored. */
+struct final_ends {
+    int64_t sum;
+    int64_t valid_until; /* the number of a round */
+};
+
+static void round_find(struct round *round, enum round_place place)
+{
+    static const int64_t times[] = {PLACE_END, PLACE_END, PLACE_STABLE_END,
+                                    PLACE_FIRST};
+    struct arena *arena = &round->arena;
+    struct place_topic *asked =
+        arena_array(arena, round->topics_count, sizeof(*asked));
+    size_t count = 0;
+
+    for (size_t i = 0; i < round->topics_count; i++) {
+        struct round_topic *topic = &round->topics[i];
+
+        if (topic->source != NULL && topic->local != NULL) {
+            size_t size = (size_t)MAX(topic->source->partitions_count,
+                                      topic->local->partitions_count);
+
+            topic->at[place] = arena_array(arena, size, sizeof(int64_t));
+            memset(topic->at[place], -1, size * sizeof(int64_t));
+            asked[count].topic =
+                place == ROUND_OURS ? topic->local : topic->source;
+            asked[count++].offsets = topic->at[place];
+        }
+    }
+    (void)place_find_once(place == ROUND_OURS ? round->local : round->source,
+                          asked, count, times[place], arena, NULL);
+}
+
+/* In this order, a write between two questions never looks like a loss or like
+ * an open transaction. */
+void round_find_ends(struct round *round)
+{
+    round_find(round, ROUND_OURS);
+    round_find(round, ROUND_END);
+    if (round->is_check) {
+        round_find(round, ROUND_STABLE);
+    }
+    round_find(round, ROUND_FIRST);
+}
+
+/* -1: an offset is unknown, or absurdly large. */
+static int64_t round_sum(const struct round_topic *topic,
+                         enum round_place place)
+{
+    int64_t sum = topic->at[place] == NULL ? -1 : 0;
+
+    for (int32_t p = 0; sum >= 0 && p < topic->source->partitions_count; p++) {
+        if (topic->at[place][p] < 0 ||
+            __builtin_add_overflow(sum, topic->at[place][p], &sum)) {
+            return -1;
+        }
+    }
+    return sum;
+}
+
+/* Sets the lag, or returns why it is unknown. */
+static struct str round_measure(struct round *round, struct round_topic *topic)
+{
+    int64_t lag = 0;
+
+    for (int32_t p = 0; p < topic->source->partitions_count; p++) {
+        int64_t ours = topic->at[ROUND_OURS][p];
+        int64_t end = topic->at[ROUND_END][p];
+        int64_t first = topic->at[ROUND_FIRST][p];
+
+        if (ours < 0) {
+            return arena_printf(&round->arena,
+                                "the leader of partition %d does not report "
+                                "its end; see `tidemark cluster status`",
+                                p);
+        }
+        if (end < 0 || first < 0 || end > INT64_MAX - lag ||
+            (round->is_check && topic->at[ROUND_STABLE][p] < 0)) {
+            return arena_printf(
+                &round->arena,
+                "the source does not report the end of partition %d; check "
+                "that its leader runs and can be reached",
+                p);
+        }
+        if (end < ours) {
+            return arena_printf(&round->arena,
+                                "partition %d ends at %" PRId64
+                                " at the source, but at %" PRId64
+                                " here; if the source has lost records, delete "
+                                "the copy or promote it with --force",
+                                p, end, ours);
+        }
+        lag += MAX(end - MAX(ours, first), (int64_t)(end > ours));
+    }
+    topic->lag = lag;
+    return STR_NULL;
+}
+
+/* Notes the ends at which the topic may be promoted. Returns whether it was
+ * promoted, and the source has grown since. */
+static bool round_has_late_writes(struct round *round,
+                                  const struct round_topic *topic, int64_t sum)
+{
+    struct str key = str_sub(&topic->copy->id, sizeof(topic->copy->id));
+    struct final_ends *ends = map_find(&round->final_ends, key);
+    bool is_valid = ends != NULL && ends->valid_until >= round->number;
+
+    if (ends == NULL) {
+        ends = MEM_NEW(struct final_ends);
+        (void)map_put(&round->final_ends, key, ends);
+    }
+    if (topic->copy->config.state == MIRROR_PROMOTED) {
+        *ends = (struct final_ends){is_valid ? ends->sum : sum, INT64_MAX};
+        return sum > ends->sum;
+    }
+    if (topic->lag == 0 &&
+        (round->is_check || (is_valid && ends->sum == sum))) {
+        *ends = (struct final_ends){sum, round->number + 1};
+    }
+    return false;
+}
+
+void round_report_topic(struct round *round, struct round_topic *topic,
+                        struct json *rows)
+{
+    int64_t ends = round_sum(topic, ROUND_END);
+    int64_t offsets = -1;
+    int32_t open = -1;
+
+    topic->lag = -1;
+    if (topic->copy != NULL && topic->copy->config.state == MIRROR_PROMOTED) {
+        topic->problem = STR_NULL; /* it needs no source */
+    } else if (topic->at[ROUND_END] != NULL) {
+        struct str problem = round_measure(round, topic);
+
+        problem = str_is_null(problem) ? round->groups_problem : problem;
+        topic->problem = str_is_null(topic->problem) ? problem : topic->problem;
+    }
+    if (topic->copy != NULL && ends >= 0 &&
+        round_has_late_writes(round, topic, ends)) {
+        topic->problem =
+            STR_LIT("the source got writes after the promotion, which are not "
+                    "copied; move its producers, and then remove the mirror");
+    }
+    if (topic->lag >= 0) {
+        offsets = MAX(ends - MAX(round_sum(topic, ROUND_FIRST), 0), topic->lag);
+        for (int32_t p = 0;
+             round->is_check && p < topic->source->partitions_count; p++) {
+            open =
+                topic->at[ROUND_STABLE][p] < topic->at[ROUND_END][p] ? p : open;
+        }
+    }
+    JSON_ADD(
+        rows,
+        JSON_OBJECT(NULL, JSON_TEXT("topic", topic->name),
+                    JSON_NUMBER_OR_NULL("lag", topic->lag),
+                    JSON_NUMBER_OR_NULL("offsets", offsets),
+                    JSON_TEXT("problem", topic->problem),
+                    JSON_IF(round->is_check, JSON_NUMBER_OR_NULL("ends", ends),
+                            JSON_NUMBER_OR_NULL("open_transaction", open))));
+}
