@@ -64,6 +64,7 @@ def site(tmp_path_factory, source):
         site.send("t.taken", "local")
         site.reload(DECLARED % "" + setting(source.bootstrap, CHOSEN))
         site.mirrored("t.adopted", state="copying")
+        await_same(source.bootstrap, site.bootstrap, "t.new")
         yield site
 
 
