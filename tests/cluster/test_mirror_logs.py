@@ -51,9 +51,14 @@ def wait_copied(source, copy, topic="t", index=0):
 
 
 def committed(cluster, count, topic="t", index=0):
-    part_of(cluster, topic, index)
-    with cluster.leader(topic, index).connect() as connection:
-        return txn.read(connection, topic, index, until=count)
+    """A new leader may refuse any fetch while its followers catch up."""
+    def read():
+        part = cluster.at_leader(
+            topic, index, lambda raw: txn.fetch(raw, topic, partition=index))
+        values = [value for _, _, value in txn.visible(part)]
+        return len(values) >= count and values
+
+    return until(f"{count} committed records", read)
 
 
 def open_transactions(copy):
@@ -106,6 +111,7 @@ def test_only_a_promotion_aborts_a_transaction_of_the_source(
     commit_and_check(writer, source, copy)
     writer.send("t", b"never committed")
     wait_copied(source, copy.start())
+    copied_epoch = copy.partition("t")["LeaderEpoch"]
     promote(copy[1])
     copy.produce("t", [b"idempotent"], producer=(first.producer_id, 0, 0))
     with txn.Producer(copy[1].bootstrap, "id") as local:
@@ -115,6 +121,9 @@ def test_only_a_promotion_aborts_a_transaction_of_the_source(
         local.commit()
     assert committed(copy, 4)[2:] == [b"idempotent", b"local"]
     wait_equal(copy, "t")
+    # So a backup with the earlier metadata leaves out all local batches.
+    assert [b.base for b in records.on_disk(copy[1].data / "log", "t")
+            if b.epoch > copied_epoch] == [7, 8, 9, 10]
     assert verify(copy[1])[0] == []
 
 
@@ -144,6 +153,25 @@ def test_a_restored_cluster_goes_on_copying(new_cluster, source, writer,
     run("restore", tmp_path / "backup", "--data", copy[1].data)
     copy.configure(setting(source), peers=[])
     commit_and_check(writer, source, copy.start())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("side", [0, 1])
+def test_a_restore_of_either_side_is_no_truncation(new_cluster, source,
+                                                   tmp_path, side):
+    """A restore removes the ids of idempotent producers."""
+    source.create("t")
+    source.produce("t", [b"a"], producer=(7, 0, 0))
+    copy = new_cluster(1, setting(source)).start()
+    until("it is copied", lambda: part_of(copy)["HighWatermark"] == 1)
+    lost, config = [(source, ""), (copy, setting(source))][side]
+    backup(lost[1], tmp_path / "backup")
+    lost[1].lose_disk()
+    run("restore", tmp_path / "backup", "--data", lost[1].data)
+    lost.configure(config, peers=[])
+    lost.start()
+    source.produce("t", [b"b"])
+    wait_copied(source, copy)
 
 
 @pytest.mark.slow
@@ -278,6 +306,28 @@ def test_huge_gaps_are_replicated_compacted_and_restored(
     new.start()
     until("it goes on", lambda: new.read("t") == kept)
     assert verify(new[1])[0] == []
+
+
+@pytest.mark.slow
+def test_a_full_disk_is_named_until_it_has_room(new_cluster, source, tmp_path):
+    source.create("t", 12)
+    for index in range(12):
+        write(source[1], "t", *[bytes(900000)] * 4, partition=index)
+    copy = new_cluster(1, setting(source))
+    filler = copy[1].disk / "filler"
+    filler.parent.mkdir(exist_ok=True)
+    filler.write_bytes(bytes(90 << 20))
+    copy[1].start(FULL_FOLDER=copy[1].disk, FULL_BYTES=128 << 20)
+    operator = Operator(tmp_path, copy[1].data)
+
+    def problem():
+        return operator.run("sql", "select problem from mirrors", "--json")
+
+    until("it is named", lambda: "disk" in problem())
+    filler.unlink()
+    for index in range(12):
+        wait_copied(source, copy, index=index)
+    until("it is over", lambda: "disk" not in problem())
 
 
 def test_the_limits_of_clients_do_not_bind_a_worker(new_cluster, source):

@@ -241,8 +241,7 @@ static enum err replica_append_check(const struct replica_append *append)
         return ERR_NOT_ENOUGH_REPLICAS;
     }
     if (replica->copy != NULL && append->bytes > COPY_BATCH_BYTES_MAX) {
-        return append->is_mirrored ? ERR_RECORD_LIST_TOO_LARGE
-                                   : ERR_MESSAGE_TOO_LARGE;
+        return ERR_MESSAGE_TOO_LARGE;
     }
     if (!append->is_mirrored &&
         (((replica->guest != NULL || replica->needs_guest) &&

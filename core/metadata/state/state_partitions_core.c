@@ -1,6 +1,7 @@
 /* state_partitions_core.c - applies the commands that list partitions:
  * alter_isr, mark_damage, raise_start, elect_leaders and reassign.
  * election_core.c has their rules. */
+#include "metadata/model/mirror_core.h"
 #include "metadata/state/draft_core.h"
 
 /* One such command while it is applied. */
@@ -255,6 +256,11 @@ void state_settle_topic(struct state_step *step, int16_t replication_factor)
             draft->journals[i].damaged_count = 0;
         } else {
             election_settle(&e);
+        }
+        /* A backup with earlier metadata then leaves out all local batches. */
+        if (before != NULL && before->settings.mirror != MIRROR_PROMOTED &&
+            topic->settings.mirror == MIRROR_PROMOTED) {
+            election_renew(&e);
         }
         if (before == NULL || i >= before->partitions_count) {
             state_start_at_zero(topic->is_lanes ? NULL : e.partition);

@@ -42,6 +42,16 @@ static enum err render_one(struct render *render, struct str stored,
     }
     input.members_count = chain.count;
     err = render_batch(stored, &input, arena, out);
+    for (int32_t i = 0; render->is_for_mirror && i < chain.count; i++) {
+        struct chain_member *member = &chain.members[i];
+
+        if (!member->is_shadow &&
+            (member->plugin == NULL || member->tally.overruns.count > 0)) {
+            /* The mirror's retries must not disable it for all consumers. */
+            member->tally.overruns.runaways = 0;
+            err = ERR_POLICY_VIOLATION;
+        }
+    }
     render_chain_leave(&chain);
     return err;
 }
@@ -79,11 +89,14 @@ static bool render_next(struct render *render, struct str *rest,
     struct batch_header header;
     struct str batch;
     bool fits = false;
+    enum err err = batch_header_parse(rest->ptr, rest->len, &header);
 
-    if (batch_header_parse(rest->ptr, rest->len, &header) ||
-        render_one(render, str_sub(rest->ptr, (size_t)header.bytes), &header,
-                   &arena, &batch)) {
-        render->err = written == 0 ? ERR_DAMAGED : ERR_NONE;
+    err = err ? err
+              : render_one(render, str_sub(rest->ptr, (size_t)header.bytes),
+                           &header, &arena, &batch);
+    if (err) {
+        err = err == ERR_POLICY_VIOLATION ? err : ERR_DAMAGED;
+        render->err = written == 0 ? err : ERR_NONE;
     } else if (written + batch.len <= render->max_bytes ||
                (written == 0 && render->whole_first)) {
         fits = true;

@@ -21,6 +21,7 @@ struct render {
     struct aborted_list aborted;
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
+    bool is_for_mirror;  /* which would keep a null value for good */
     int64_t now_ms;      /* monotonic */
     struct arena *arena; /* for the result; it has a budget */
     /* Out. */
@@ -35,7 +36,8 @@ struct render {
  * that are slow to take their answers must leave room for other requests. */
 bool render_has_memory(struct budget *budget);
 /* On a plugin thread. Renders nothing unless render_has_memory().
- * Errors (in render->err): ERR_DAMAGED, ERR_DISK. */
+ * Errors (in render->err): ERR_DAMAGED, ERR_DISK; for a mirror also
+ * ERR_POLICY_VIOLATION (a plugin is absent, or ran out of time or memory). */
 void render_run(struct render *render);
 
 #endif

@@ -123,6 +123,7 @@ static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
         .max_bytes = MIN(fetch_read_room(f, item),
                          (uint32_t)(FETCH_RENDER_BYTES_MAX - state->bytes)),
         .whole_first = f->read_bytes == 0,
+        .is_for_mirror = lookup_is_by_mirror(f->r),
         .now_ms = env_now_ms(fetch_env(f)),
         .arena = &f->rendered};
     state->work = (struct work){.run = fetch_read_render_run,

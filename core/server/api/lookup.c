@@ -37,14 +37,18 @@ struct str lookup_refuse_write(struct arena *arena, const struct topic *topic)
     return arena_str(arena, str_of(why.text));
 }
 
-bool lookup_is_committed_only(const struct api_request *r,
-                              const struct topic *topic)
+bool lookup_is_by_mirror(const struct api_request *r)
 {
     struct str prefix = STR_LIT(MIRROR_ID_PREFIX);
 
-    return topic->settings.committed_only &&
-           (r->client_id.len < prefix.len ||
-            !str_eq(str_sub(r->client_id.ptr, prefix.len), prefix));
+    return r->client_id.len >= prefix.len &&
+           str_eq(str_sub(r->client_id.ptr, prefix.len), prefix);
+}
+
+bool lookup_is_committed_only(const struct api_request *r,
+                              const struct topic *topic)
+{
+    return topic->settings.committed_only && !lookup_is_by_mirror(r);
 }
 
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)

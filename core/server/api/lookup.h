@@ -28,6 +28,8 @@ enum err lookup_unknown(const struct lookup_topic *named);
 /* The message of ERR_POLICY_VIOLATION from topic_check_writable(). */
 struct str lookup_refuse_write(struct arena *arena, const struct topic *topic);
 
+/* Whether the client id is a mirror's. Any client can claim that. */
+bool lookup_is_by_mirror(const struct api_request *r);
 /* Whether tidemark.committed.only applies to this client. Another cluster's
  * mirror is exempt: without markers, its copy would never see a commit. */
 bool lookup_is_committed_only(const struct api_request *r,

@@ -76,7 +76,6 @@ static void mirror_append_done(struct replica_append *append)
 
     *item->out = (struct mirror_appended_partition){
         .error_code = err_wire(err),
-        .error_message = err ? str_of(err_text(err)) : STR_NULL,
         .log_start = err ? -1 : append->log_start_offset,
         .log_end = err ? -1 : append->copied_end};
     mirror_append_trim(item);

@@ -201,8 +201,8 @@ struct log_slice {
 /* Owner loop. log_copy() for the first batches of another cluster, about 1 MiB.
  * They get the leader epoch in place. out: set only after a success.
  * Errors: ERR_OFFSET_OUT_OF_RANGE (a batch does not begin at the log's end, or
- * an append is queued), ERR_RECORD_LIST_TOO_LARGE, ERR_CORRUPT, and
- * those of the disk. Some batches may be written even then. */
+ * an append is queued), ERR_CORRUPT, and those of the disk. Some batches may be
+ * written even then. */
 MUST_USE enum err log_mirror(struct log *log, uint8_t *batches, uint32_t bytes,
                              int32_t leader_epoch, struct log_slice *out);
 /* Owner loop. The next sync is a job of this client, as in struct work. */

@@ -86,9 +86,6 @@ enum err log_mirror(struct log *log, uint8_t *batches, uint32_t bytes,
         if (h.base_offset != end || !list_is_empty(&log->queue)) {
             return ERR_OFFSET_OUT_OF_RANGE;
         }
-        if (h.bytes > log->config.segment_bytes) {
-            return ERR_RECORD_LIST_TOO_LARGE;
-        }
         batch_set_leader_epoch(batches + slice.bytes, epoch);
         end = batch_last_offset(&h) + 1;
         slice.bytes += (uint32_t)h.bytes;

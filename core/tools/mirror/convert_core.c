@@ -37,12 +37,12 @@ convert_find(const void *batch, const struct batch_header *h, int64_t offset)
         record_iter_init(&iter, h, payload);
         while (record_iter_next(&iter, &record) &&
                record.offset_delta <= offset - h->base_offset) {
-            found = (struct convert_record){.offset = h->base_offset +
-                                                      record.offset_delta};
+            found = (struct convert_record){
+                .offset = h->base_offset + record.offset_delta,
+                .producer_id = convert_producer_id(h->producer_id)};
             fingerprint_int(&found.fingerprint, record_timestamp(h, &record));
             fingerprint_text(&found.fingerprint, record.key);
-            fingerprint_int(&found.fingerprint,
-                            convert_producer_id(h->producer_id));
+            fingerprint_int(&found.fingerprint, h->base_offset);
         }
     }
     arena_reset(&arena);
@@ -66,11 +66,14 @@ static enum err convert_compare(const struct convert *convert,
                                 const void *batch, const struct batch_header *h,
                                 struct why *why)
 {
-    struct convert_record found = convert_find(batch, h, convert->last.offset);
+    struct convert_record ours = convert->last;
+    struct convert_record found = convert_find(batch, h, ours.offset);
+    bool differs = found.fingerprint != ours.fingerprint ||
+                   (found.producer_id != ours.producer_id &&
+                    found.producer_id >= 0 && ours.producer_id >= 0);
 
     if ((h->record_count > 0 && batch_last_offset(h) >= convert->end) ||
-        (found.offset >= 0 && found.offset == convert->last.offset &&
-         found.fingerprint != convert->last.fingerprint)) {
+        (found.offset >= 0 && found.offset == ours.offset && differs)) {
         return why_set(why, ERR_INVALID,
                        "the source was truncated or replaced: at offset "
                        "%" PRId64 ", it has other records than the copy",
@@ -204,10 +207,10 @@ enum err convert_answer(struct convert *convert, struct str fetched,
     enum err bad = convert_parse(rest, high_watermark, &h);
     enum err err = ERR_NONE;
 
-    if (bad && fetched.len > 0 && (bad != ERR_TORN || convert->is_stalled)) {
+    if (bad && fetched.len > 0 && (bad != ERR_TORN || convert->was_cut)) {
         return convert_refuse(convert, bad, why);
     }
-    convert->is_stalled = bad && fetched.len > 0;
+    convert->was_cut = bad && fetched.len > 0;
     writer_init(&output.writer, arena, MARKER_BYTES);
     if (high_watermark == convert->fetch_offset) {
         err = convert_fill(convert, high_watermark, &output, why);

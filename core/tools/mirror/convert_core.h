@@ -11,9 +11,11 @@
 /* Each 2^31 offsets of a gap take a segment, until the log start follows. */
 #define CONVERT_GAP_MAX (INT64_C(1) << 42)
 
+/* The value is left out, because a source's mask may change it. */
 struct convert_record {
     int64_t offset;       /* -1: there is none */
-    uint64_t fingerprint; /* of its timestamp, key and producer id */
+    uint64_t fingerprint; /* of its timestamp, its key and its batch's base */
+    int64_t producer_id;  /* -1: none, or a restore has removed it */
 };
 
 struct convert {
@@ -25,7 +27,7 @@ struct convert {
     /* The copy's producers; needed only for such deleted offsets. */
     const struct describe_producers_response_producer_state *producers;
     int32_t producers_count;
-    bool is_stalled; /* the last answer had only a cut batch */
+    bool was_cut; /* the last answer had only a part of a batch */
 };
 
 /* Notes the copy's last batch, which the source must then confirm.

@@ -36,6 +36,7 @@ struct copied_partition {
     int64_t source_start;
     int64_t refused_offset; /* it was out of range in that epoch; or -1 */
     enum { COPIED_NEW, COPIED_RUNNING, COPIED_FAILED } phase;
+    bool is_stuck; /* at its next batch, so only progress ends its problem */
     struct convert convert;
     struct arena arena; /* of convert.producers */
     int64_t local_start;
@@ -58,7 +59,7 @@ struct source_reader {
     struct map by_key; /* the session's partitions, as answers name them */
     int32_t session_id;
     int32_t session_epoch; /* 0: the next fetch names all partitions */
-    size_t turn;           /* the partition that such a fetch names first */
+    size_t first;          /* the partition that such a fetch begins with */
     int64_t trim_due_ms;
 };
 

@@ -38,18 +38,12 @@ static enum err local_log_ask(struct client *local,
     return exchange_finish(&x, why);
 }
 
-/* message: the broker's; may be null. */
-static enum err local_log_error(int16_t code, struct str message,
-                                struct why *why)
+static enum err local_log_error(int16_t code, struct why *why)
 {
     enum err err = client_error(code);
 
-    if (err && message.len > 0) {
-        return why_set(why, err, "%.*s", STR_ARG(message));
-    }
     return err ? why_set(why, err,
-                         "this cluster answers: %s; see `tidemark cluster "
-                         "status`",
+                         "this cluster answers: %s; run `tidemark doctor`",
                          err_text(err))
                : ERR_NONE;
 }
@@ -80,7 +74,7 @@ static enum err local_log_read_last(struct client *local,
     }
     must(response.responses_count == 1);
     in = response.responses->partitions;
-    err = local_log_error(in->error_code, STR_NULL, why);
+    err = local_log_error(in->error_code, why);
     if (!err && convert_expect(&p->convert,
                                str_sub(in->records.ptr,
                                        (size_t)MAX(in->records.bytes, 0)))) {
@@ -116,7 +110,7 @@ static enum err local_log_read_producers(struct client *local,
     in = response.topics->partitions;
     p->convert.producers = in->active_producers;
     p->convert.producers_count = in->active_producers_count;
-    return local_log_error(in->error_code, in->error_message, why);
+    return local_log_error(in->error_code, why);
 }
 
 enum err local_log_begin(struct client *local, struct copied_partition *p,
@@ -131,9 +125,7 @@ enum err local_log_begin(struct client *local, struct copied_partition *p,
 
     arena_reset(&p->arena);
     p->batches = STR_NULL;
-    err = err ? err
-              : local_log_error(answer.partitions->error_code,
-                                answer.partitions->error_message, why);
+    err = err ? err : local_log_error(answer.partitions->error_code, why);
     if (!err) {
         int64_t end = answer.partitions->log_end;
 
@@ -156,10 +148,13 @@ static void local_log_take(struct copier *copier, struct copied_partition *p,
                            const struct mirror_appended_partition *result)
 {
     struct why why;
-    enum err err =
-        local_log_error(result->error_code, result->error_message, &why);
+    enum err err = local_log_error(result->error_code, &why);
 
-    if (err == ERR_RECORD_LIST_TOO_LARGE) {
+    if (p->batches.len > 0) {
+        p->is_stuck = err != ERR_NONE;
+    }
+    if (err == ERR_MESSAGE_TOO_LARGE) {
+        why = (struct why){"a batch exceeds 120 MiB, the limit with replicas"};
         copier_stop(copier, p, &why);
     } else if (err) {
         copier_fail(copier, p, why.text);

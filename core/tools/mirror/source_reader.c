@@ -21,7 +21,7 @@ enum {
 
 /* Hands back failed and unwanted partitions, and takes new ones.
  * False: none is left, and the copier no longer knows this reader. */
-static bool source_trade(struct source_reader *reader)
+static bool source_update_partitions(struct source_reader *reader)
 {
     struct copier *copier = reader->copier;
 
@@ -103,6 +103,19 @@ static void source_request_add(struct source_reader *reader,
                   source_key(reader, p->topic, p->source_id, p->index), p);
 }
 
+/* The source fills an answer in the request's order. So without a session, the
+ * next request must begin behind the last partition that got batches. */
+static void source_rotate(struct source_reader *reader)
+{
+    size_t end = reader->first + reader->count;
+
+    for (size_t i = reader->first; i < end; i++) {
+        if (reader->partitions[i % reader->count]->batches.len > 0) {
+            reader->first = (i + 1) % reader->count;
+        }
+    }
+}
+
 static enum err source_send(struct source_reader *reader, struct why *why)
 {
     bool is_full = reader->session_epoch == 0;
@@ -116,17 +129,17 @@ static enum err source_send(struct source_reader *reader, struct why *why)
     request.session_epoch = reader->session_epoch;
     if (is_full) {
         map_fini(&reader->by_key);
+        source_rotate(reader);
     }
     for (size_t i = 0; i < reader->count; i++) {
         struct copied_partition *p =
-            reader->partitions[(reader->turn + i) % reader->count];
+            reader->partitions[(reader->first + i) % reader->count];
 
         if (p->phase == COPIED_RUNNING &&
             (is_full || p->session_offset != p->convert.fetch_offset)) {
             source_request_add(reader, &request, p);
         }
     }
-    reader->turn++;
     fetch_request_encode(&reader->fetch.writer, reader->fetch.version,
                          &request);
     reader->fetch.timeout_ms = SOURCE_ANSWER_MS;
@@ -151,10 +164,15 @@ static void source_take_error(struct source_reader *reader,
         }
         p->refused_offset = p->session_offset;
     }
+    p->is_stuck |= err == ERR_POLICY_VIOLATION || err == ERR_CORRUPT_MESSAGE ||
+                   err == ERR_KAFKA_STORAGE_ERROR;
     (void)why_set(&why, err, "the source %s answers: %s (%s); %s",
                   reader->source.address, err_text(err), err_name(err),
                   err == ERR_TOPIC_AUTHORIZATION_FAILED
                       ? "allow the mirror's login to read the topic"
+                  : err == ERR_POLICY_VIOLATION
+                      ? "run `tidemark plugin list` there to find a mask or "
+                        "decoder that is disabled or too slow"
                       : "if this lasts, check that broker");
     copier_fail(reader->copier, p, why.text);
 }
@@ -172,6 +190,7 @@ static void source_take_batches(struct source_reader *reader,
 
     p->source_start = in->log_start_offset;
     p->refused_offset = -1;
+    p->is_stuck = err || (p->is_stuck && in->high_watermark > before.end);
     if (err == ERR_INVALID) {
         copier_stop(reader->copier, p, &why);
     } else if (err) {
@@ -182,9 +201,10 @@ static void source_take_batches(struct source_reader *reader,
                       "%" PRId64 "; if this lasts, the source has lost records",
                       in->high_watermark, p->convert.end);
         copier_note(reader->copier, p, why.text);
-    } else if (p->batches.len == 0 && !p->convert.is_stalled) {
+    } else if (p->batches.len == 0 && !p->is_stuck) {
         copier_note(reader->copier, p, NULL);
-    } else if (before.end > 0 && before.fetch_offset > before.end) {
+    } else if (p->batches.len > 0 && before.end > 0 &&
+               before.fetch_offset > before.end) {
         mirror_log(TRACE_WARN,
                    "the source has deleted offsets %" PRId64 " to %" PRId64
                    " of \"%.*s-%d\" before they were copied",
@@ -269,7 +289,7 @@ void *source_reader_main(void *arg)
     reader->source.silence_ms = SOURCE_SILENCE_MS;
     reader->local = mirror_open_local(reader->copier->mirror);
     reader->fetch.arena = &reader->arena;
-    while (source_trade(reader)) {
+    while (source_update_partitions(reader)) {
         source_turn(reader);
     }
     connection_fini(&reader->source);

@@ -221,3 +221,104 @@ def test_offsets_beyond_32_bits_stay(source, mirror_of):
     assert [r["offset"] for r in copy.read("t")] == [far, far + 1]
     with copy.connect() as raw:
         assert txn.last_stable_offset(raw, "t") == far + 2
+
+
+@pytest.mark.slow
+def test_damage_behind_the_last_copied_batch_is_named(source, mirror_of):
+    """Each attempt first gets that good batch."""
+    def spoil(answer):
+        for part in partitions(answer):
+            part["Records"] = (part["Records"] or b"").replace(b"good", b"evil")
+
+    write(source, "a")
+    write(source, "good")
+    with Proxy(source.bootstrap, answers={"Fetch": spoil}) as proxy:
+        copy = mirror_of(proxy.bootstrap)
+        copy.mirrored("t", "damaged batch at offset 1", state="waiting")
+        del proxy.answers["Fetch"]
+        copy.mirrored("t", state="copying", lag=0, problem=None)
+
+
+@pytest.mark.slow
+def test_a_batch_may_exceed_a_lowered_segment_size(source, mirror_of):
+    source.run("topic", "alter", "t", "--config", "max.message.bytes=3000000")
+    for value in "a", "b" * 2000000, "c":
+        write(source, value)
+    source.run("topic", "alter", "t", "--config", "max.message.bytes=1000000",
+               "--config", "segment.bytes=1048576")
+    copy = mirror_of(source.bootstrap)
+    same(source, copy)
+    with away(copy):
+        write(source, "d")
+    same(source, copy)
+
+
+@pytest.mark.slow
+def test_a_mask_that_times_out_at_the_source_loses_no_value(source, mirror_of):
+    config = 'topics = { t = { partitions = 1, serializers = { "mask" } } }'
+    mask = """return { api = 1, on_fetch = function(r)
+      while r.value == "%s" do end
+      return r.value:upper() end }"""
+    source.apply(config, mask=mask % "slow")
+    write(source, "a")
+    write(source, "slow", "slow", "slow", "b")
+    copy = mirror_of(source.bootstrap)
+    copy.mirrored("t", "a mask or decoder", state="waiting")
+    assert "is disabled" not in source.broker.log()
+    source.apply(config, mask=mask % "never")
+    assert copy.values("t", 5) == ["A", "SLOW", "SLOW", "SLOW", "B"]
+
+
+@pytest.mark.slow
+def test_backlogs_take_turns_without_a_session(source, mirror_of):
+    """The proxy's answers have room for one batch."""
+    served = []
+
+    def age(answer):
+        for api in answer["ApiKeys"]:
+            if api["ApiKey"] == 1:
+                api["MaxVersion"] = 6
+
+    def narrow(answer):
+        filled = [part for part in partitions(answer) if part["Records"]]
+        for part in filled:
+            first = next(records.batches(part["Records"]))
+            part["Records"] = part["Records"][:first.size * (part is filled[0])]
+        served.extend(part["PartitionIndex"] for part in filled[:1])
+
+    source.run("topic", "create", "wide", "--partitions", 100)
+    with source.connect() as raw:
+        for index in 0, 1:
+            calls.append(raw, "wide", *[records.batch([b"x"])] * 100,
+                         partition=index)
+    with Proxy(source.bootstrap,
+               answers={"ApiVersions": age, "Fetch": narrow}) as proxy:
+        mirror_of(proxy.bootstrap)
+        until(lambda: len(served) >= 200)
+    assert "01" * 5 in "".join(map(str, served))
+
+
+@pytest.mark.slow
+def test_a_promoted_copy_has_a_standby(source, mirror_of, tmp_path,
+                                       start_broker):
+    """There, a copied and a later producer have one id, and its epoch falls."""
+    def transact(site, epochs):
+        with Producer(site.bootstrap, "id") as producer:
+            for _ in range(epochs):
+                producer.init()
+            for end in producer.abort, producer.commit:
+                producer.send("t", end.__name__.encode())
+                end()
+            producer.send("t", b"open")
+            return producer.id
+
+    copy = mirror_of(source.bootstrap)
+    standby = Site(tmp_path / "standby", start_broker, setting(copy.bootstrap))
+    first = transact(source, 5)
+    same(source, standby)
+    copy.run("mirror", "promote", "old", "--force", "--yes")
+    assert transact(copy, 1) == first
+    same(copy, standby)
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    write(standby, "local")
+    assert standby.values("t", 3) == ["commit", "commit", "local"]

@@ -989,11 +989,7 @@ static void wrong_batches_of_a_mirror_are_refused(void **state)
     struct source s;
 
     partition_open(&p, 1, true);
-    partition_close(&p);
-    p.segment_bytes = BATCH_HEADER_BYTES;
-    loops_world_do(&p.world, p.owner, partition_do_open, &p);
     set_mirror(&p, MIRROR_COPYING);
-    assert_int_equal(copy_at(&p, 0), ERR_RECORD_LIST_TOO_LARGE);
     for (int i = 0; i < BATCH_HEADER_BYTES; i++) {
         if (i < BATCH_LEADER_EPOCH_AT || i >= BATCH_MAGIC_AT) {
             source_init(&s, 0);

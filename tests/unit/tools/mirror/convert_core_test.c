@@ -128,7 +128,7 @@ static void deleted_offsets_abort_the_open_transactions_once(void **state)
         {.current_txn_start_offset = 0},
         {.current_txn_start_offset = -1},
         {.current_txn_start_offset = 3}};
-    struct convert convert = {5, 9, {-1, 0}, producers, 3, false};
+    struct convert convert = {5, 9, {-1, 0, 0}, producers, 3, false};
 
     (void)state;
     add(9, 1, "k", 1);
@@ -146,9 +146,10 @@ static void the_source_must_have_the_last_record(void **state)
         const char *key;
         int time;
         const char *result;
-    } cases[] = {{7, 3, "k", 1, "20-20"}, {7, 3, "other", 1, "stop"},
-                 {7, 3, NULL, 1, "stop"}, {9, 1, "k", 2, "stop"},
-                 {7, 4, "k", 1, "stop"},  {12, 8, "k", 2, "12-19 20-20"}};
+    } cases[] = {{7, 3, "k", 1, "20-20"},       {7, 3, "other", 1, "stop"},
+                 {7, 3, NULL, 1, "stop"},       {7, 3, "k", 2, "stop"},
+                 {9, 1, "k", 1, "stop"},        {7, 4, "k", 1, "stop"},
+                 {12, 8, "k", 2, "12-19 20-20"}};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
@@ -157,6 +158,19 @@ static void the_source_must_have_the_last_record(void **state)
         add(cases[i].base, cases[i].count, cases[i].key, cases[i].time);
         add(20, 1, "k", 1);
         assert_non_null(strstr(converted(&convert, 21), cases[i].result));
+    }
+}
+
+static void only_two_known_producers_can_differ(void **state)
+{
+    (void)state;
+    for (int id = -1; id <= 0; id++) {
+        struct convert convert = resumed();
+        uint8_t *batch = add(7, 3, "k", 1);
+
+        bytes_put_i64(batch + BATCH_PRODUCER_ID_AT, id);
+        batch_seal(batch);
+        assert_string_equal(converted(&convert, 10), id < 0 ? "" : "stop");
     }
 }
 
@@ -205,6 +219,7 @@ int main(void)
         TEST(a_log_start_may_be_far_or_inside_a_batch),
         TEST(deleted_offsets_abort_the_open_transactions_once),
         TEST(the_source_must_have_the_last_record),
+        TEST(only_two_known_producers_can_differ),
         TEST(a_low_watermark_or_an_emptied_batch_proves_nothing),
         TEST(wrong_batches_are_never_copied),
     };
