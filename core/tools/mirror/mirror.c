@@ -8,7 +8,6 @@
 #include "tools/mirror/copier_private.h"
 
 #include <poll.h>
-#include <pthread.h>
 
 enum { MIRROR_REPORT_MS = 500 };
 
@@ -22,9 +21,8 @@ struct client *mirror_open_source(const struct mirror *mirror)
     return client;
 }
 
-struct client *mirror_open_local(const struct mirror *mirror)
+struct client *mirror_open_local(void)
 {
-    (void)mirror;
     return client_open_route(&(struct connection_route){ask_dial, mem_dupz("")},
                              STR_LIT("the worker's broker"));
 }

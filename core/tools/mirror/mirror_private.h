@@ -44,7 +44,7 @@ struct mirror_listing {
 
 /* New clients, each for one thread. */
 struct client *mirror_open_source(const struct mirror *mirror);
-struct client *mirror_open_local(const struct mirror *mirror);
+struct client *mirror_open_local(void);
 
 /* Whether a pattern of the array is this name, or its start and a "*". */
 bool mirror_matches(const struct jsontree *patterns, struct str name);

@@ -58,14 +58,14 @@ void *round_main(void *arg)
 {
     struct round round = {.mirror = arg,
                           .source = mirror_open_source(arg),
-                          .local = mirror_open_local(arg)};
+                          .local = mirror_open_local()};
     int64_t checked = 0;
     int64_t due_ms = 0;
     int64_t configs_ms = 0;
     struct why why;
 
     for (size_t i = 0; i < ROUND_COMMITTERS; i++) {
-        round.committers[i] = mirror_open_local(arg);
+        round.committers[i] = mirror_open_local();
     }
     for (;; client_sleep(round.local, ROUND_POLL_MS)) {
         int64_t now_ms = client_now_ms();

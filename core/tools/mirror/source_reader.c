@@ -287,7 +287,7 @@ void *source_reader_main(void *arg)
 
     reader->source.credentials = &reader->copier->mirror->credentials;
     reader->source.silence_ms = SOURCE_SILENCE_MS;
-    reader->local = mirror_open_local(reader->copier->mirror);
+    reader->local = mirror_open_local();
     reader->fetch.arena = &reader->arena;
     while (source_update_partitions(reader)) {
         source_turn(reader);
