@@ -59,6 +59,17 @@ def aborted(cluster, index, start):
         "LastStableOffset"]
 
 
+def await_same(source, copy, index):
+    """Returns the log start. Preferred leaders may take over at any time."""
+    def same():
+        wanted, found = (
+            mirrors.log_of(side.leader("t", index).bootstrap, "t", index, bits)
+            for side, bits in ((source, mirrors.PRODUCER_BITS), (copy, 0)))
+        return wanted == found and found
+
+    return until(f"t-{index} is the same on both sides", same)[0]
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(1800)
 def test_the_copy_is_exact_after_faults_on_both_sides(new_cluster):
@@ -84,10 +95,7 @@ def test_the_copy_is_exact_after_faults_on_both_sides(new_cluster):
     load.await_more()
     load.finish()
     for index in range(PARTITIONS):
-        ours = copy.leader("t", index).bootstrap
-        mirrors.await_same(source.leader("t", index).bootstrap, ours, "t",
-                           index)
-        start = mirrors.log_of(ours, "t", index)[0]
+        start = await_same(source, copy, index)
         assert aborted(copy, index, start) == aborted(source, index, start)
     copy[1].cli("cluster", "verify")
     copy[1].cli("mirror", "promote", "old", "--yes")
