@@ -100,3 +100,20 @@ def test_the_copy_is_exact_after_faults_on_both_sides(new_cluster):
     copy[1].cli("cluster", "verify")
     copy[1].cli("mirror", "promote", "old", "--yes")
     assert "worker has ended" not in copy.told()
+
+
+@pytest.mark.slow
+def test_a_mirror_that_the_controller_lacks_is_a_problem(new_cluster):
+    source, copy = new_cluster(1).start(), new_cluster().start()
+    source.create("t")
+    node = copy.others(copy.controller())[0]
+    copy.configure(mirrors.setting(source.bootstrap))
+    node.reload()
+    until("a problem", lambda: "it has no copy yet" in node.cli(
+        "cluster", "status", status=None).stdout)
+    for other in copy.others(node):
+        other.reload()
+    until("a copy", lambda: not node.cli("mirror", "status",
+                                         status=None).returncode)
+    assert "shows no consumer" in node.cli("mirror", "promote", "old",
+                                           "--dry-run").stdout

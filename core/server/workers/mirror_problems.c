@@ -131,7 +131,7 @@ void mirror_problems_review(struct workers *workers)
     int64_t now_ms = env_now_ms(workers->task.env);
     int64_t left_ms = review->ended_ms + review->topics / MIRROR_TOPICS_A_MS +
                       (review->has_news ? 0 : MIRROR_REVIEW_MS) - now_ms;
-    const struct mirror_status *status;
+    struct mirror_status *status;
 
     if (review->topics == 0 && !review->has_news) {
         return; /* there is no mirror and no copy */
@@ -147,6 +147,11 @@ void mirror_problems_review(struct workers *workers)
     }
     controller_task_schedule(&workers->task, 1);
     while ((status = mirror_status_next(review->walk)) != NULL) {
+        if (status->topic.len == 0 && status->problem.len == 0) {
+            /* The controller may lack the setting, and so report nothing. */
+            status->problem = STR_LIT(
+                "it has no copy yet; `tidemark mirror status` has the reason");
+        }
         if (status->problem.len > 0) {
             mirror_problems_note(review, status, now_ms);
         }

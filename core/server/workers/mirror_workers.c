@@ -163,7 +163,8 @@ struct str mirror_workers_failure(const struct workers *workers,
     if (it == NULL) {
         return arena_printf(arena,
                             "broker %d lacks this mirror; add it to `mirrors` "
-                            "in that broker's config and send it SIGHUP, or "
+                            "on every broker and send SIGHUP, or, if the "
+                            "source is gone for good, "
                             "run `tidemark mirror promote %.*s --force`",
                             self, STR_ARG(name));
     }

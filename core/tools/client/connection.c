@@ -120,7 +120,7 @@ static enum err connection_refused(struct connection *connection, int error,
             CREDENTIALS_SAY(
                 connection->credentials,
                 "nothing answers at %s; start that broker, or check "
-                "mirrors.%s.servers",
+                "mirrors.%s.servers on each broker here",
                 "nothing answers at %s (profile \"%s\"): start that broker, or "
                 "check the address with `tidemark profile list`"),
             connection->address, connection->credentials->profile);

@@ -132,7 +132,7 @@ static const struct jsontree *promote_ask(struct promote *p)
         if (problem.len > 0 || client_now_ms() > deadline_ms) {
             cli_fail(&p->cli,
                      "nothing was promoted, because the mirror is waiting: "
-                     "%s\nIf the source is gone for good, use --force.",
+                     "%s; if the source is gone for good, use --force",
                      problem.len > 0 ? problem.ptr
                      : err           ? p->cli.why.text
                                      : "no round has ended within 60 s");
@@ -362,6 +362,9 @@ static void promote_print_groups(struct promote *p,
     }
     if (table.first != NULL) {
         print_table_out(&table, stdout);
+    } else if (!p->is_forced) {
+        puts("The source shows no consumer of these topics. If there are some, "
+             "check\n`groups`, and that the mirror's login may describe them.");
     }
 }
 

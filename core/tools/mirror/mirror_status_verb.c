@@ -146,7 +146,9 @@ int mirror_verb_status(const struct args *args)
         puts("There is no mirror, or you may not describe its topics. To copy "
              "topics from Kafka,\nadd this to each broker's config.lua, and "
              "send the brokers SIGHUP:\n\n  mirrors = { old = { servers = "
-             "\"kafka1:9092\", topics = { \"*\" } } }");
+             "\"kafka1:9092\", topics = { \"*\" } } }\n\n"
+             "If you have done that, `tidemark config check` or the broker's "
+             "log has the mistake.");
     }
     for (const struct mirror_status *at = first; at != NULL; at = at->next) {
         if (is_json) {

@@ -68,7 +68,9 @@ MUST_USE enum err round_follow_topics(struct round *round, struct why *why);
 MUST_USE enum err round_change_topics(struct round *round, bool is_first,
                                       bool *has_changed, struct why *why);
 
-#define ROUND_TAKEN "; delete it here, or add it to the mirror's `except`"
+#define ROUND_TAKEN                                                            \
+    "; add it to the mirror's `except`, or delete it here if you do not need " \
+    "its records"
 
 /* Fills `at` of each topic that both sides have. */
 void round_find_ends(struct round *round);
