@@ -138,7 +138,8 @@ class Copy:
         warmup.set_cores(warmup.threads([self.copier]), brokers.CPUS)
         ask.produce_to_all(self.source.port, self.source.topic, PARTITIONS)
         wait_copied(self.target, self.source.topic, PARTITIONS, PARTITIONS)
-        warmup.repeat(name, self.backlog, warm_s)
+        if not warmup.repeat(name, self.backlog, warm_s) and warm_s:
+            progress(f"{name} was still warming up: raise WARM")
         warmup.set_cores(warmup.threads([self.copier]),
                          {int(brokers.CLIENT_CPU)})
         progress(f"measuring {name}")

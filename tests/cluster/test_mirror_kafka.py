@@ -98,11 +98,12 @@ def committed_values(copy, topic):
         return txn.read(connection, topic, offset=offset(copy, topic, 0, START))
 
 
-def wait_state(copies, topic, state):
+def wait_state(copies, topic, state, says=""):
     """Returns the topic's row of the table `mirrors` in each copy."""
     def row(copy):
         return copy[1].cli("sql", "--json", f"""select * from mirrors where
-            topic = '{topic}' and state = '{state}'""", status=None).stdout
+            topic = '{topic}' and state = '{state}' and
+            ifnull(problem, '') like '%{says}%'""", status=None).stdout
 
     return [json.loads(until(f"{topic} is {state}", lambda c=copy: row(c),
                              pause=0.3)) for copy in copies]
@@ -343,8 +344,8 @@ def test_a_member_without_commits_prevents_promotion(kafka, copies, protocol):
 def test_a_topic_waits_while_kafka_denies_reading(kafka, copies):
     topic = kafka.create("denied")
     acls.create(kafka, acls.acl("*", acls.READ, topic, permission=acls.DENY))
-    row, = wait_state(copies[1:], topic, "waiting")
-    assert row["lag"] is None and "read" in row["problem"]
+    row, = wait_state(copies[1:], topic, "waiting", "read the topic")
+    assert row["lag"] is None
     kafka.produce(topic, [b"a"])
     acls.revoke(kafka, "*")
     assert_copied(kafka, copies, topic)
@@ -377,7 +378,7 @@ def test_a_failover_is_followed_and_a_lost_tail_stops(kafka, copies):
         second.kill()
         kafka.produce("replicated", [b"at the new leader"])
         assert_copied(kafka, copies, "replicated")
-        wait_state(copies, "intact", "waiting")
+        wait_state(copies, "intact", "waiting", "leader")
         wait_state(copies, "replicated", "copying")
         for topic in cut:
             log, = second.data.glob(f"{topic}-0/*.log")
@@ -402,8 +403,8 @@ def test_copying_goes_on_after_kafka_was_away(kafka, copies):
     kafka.produce(topic, [b"before"])
     assert_copied(kafka, copies, topic)
     kafka.kill()
-    for row in wait_state(copies, topic, "waiting"):
-        assert row["lag"] is None and row["problem"]
+    for row in wait_state(copies, topic, "waiting", "nothing answers"):
+        assert row["lag"] is None
     for copy in copies:
         assert copy.read(topic) == [(0, b"before")]
     kafka.start()
