@@ -94,9 +94,9 @@ static void mirror_append_start(struct mirror_item *item)
     item->append = (struct replica_append){
         .replica = found.replica,
         .batch = (uint8_t *)(uintptr_t)item->in->batches.ptr,
-        .bytes = (uint32_t)item->in->batches.len,
+        .bytes = (uint32_t)item->in->batches.bytes,
         .client = (uintptr_t)item->r->request->conn,
-        .acks = item->in->batches.len > 0 ? -1 : 0,
+        .acks = item->in->batches.bytes > 0 ? -1 : 0,
         .timeout_ms = MIRROR_APPEND_WAIT_MS,
         .is_mirrored = true,
         .done = mirror_append_done};

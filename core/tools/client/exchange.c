@@ -42,6 +42,31 @@ static void exchange_await_throttle(const struct connection *connection)
 
 enum { EXCHANGE_TLS_ALERT = 21 }; /* the first byte of that record */
 
+/* Each splice of the writer points to its bytes in memory. */
+static enum err exchange_write(struct exchange *x, int64_t deadline_ms,
+                               struct why *why)
+{
+    struct str block = writer_output(&x->writer);
+    enum err err = ERR_NONE;
+    size_t sent = 0;
+
+    for (const struct writer_splice *at = x->writer.splices; !err && at != NULL;
+         at = at->next) {
+        err = connection_write(x->connection,
+                               str_sub(block.ptr + sent, at->position - sent),
+                               deadline_ms, why);
+        err = err ? err
+                  : connection_write(x->connection,
+                                     str_sub(at->what, (size_t)at->bytes),
+                                     deadline_ms, why);
+        sent = at->position;
+    }
+    return err ? err
+               : connection_write(x->connection,
+                                  str_sub(block.ptr + sent, block.len - sent),
+                                  deadline_ms, why);
+}
+
 enum err exchange_send(struct exchange *x, struct why *why)
 {
     enum err err = writer_frame_close(&x->writer);
@@ -52,8 +77,7 @@ enum err exchange_send(struct exchange *x, struct why *why)
                        x->api->name);
     }
     exchange_await_throttle(x->connection);
-    return connection_write(x->connection, writer_output(&x->writer),
-                            connection_now_ms() + x->timeout_ms, why);
+    return exchange_write(x, connection_now_ms() + x->timeout_ms, why);
 }
 
 enum err exchange_receive(struct exchange *x, struct why *why)

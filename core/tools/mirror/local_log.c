@@ -6,7 +6,7 @@
 #include "wire/mirror_append.h"
 #include "wire/verb_request.h"
 
-enum { LOCAL_TRIM_MS = 1000, LOCAL_PARTITION_BYTES = 64 };
+enum { LOCAL_TRIM_MS = 1000, LOCAL_SPLICE_BYTES_MIN = 4096 };
 
 /* out: has a result for each partition of the request. */
 static enum err local_log_ask(struct client *local,
@@ -16,17 +16,12 @@ static enum err local_log_ask(struct client *local,
 {
     struct exchange x = {.arena = arena};
     struct connection *connection;
-    size_t bytes = 0;
     enum err err = client_connect(local, CLIENT_ANY, &connection, why);
 
     if (err) {
         return err;
     }
-    for (int32_t i = 0; i < request->partitions_count; i++) {
-        bytes += LOCAL_PARTITION_BYTES + request->partitions[i].batches.len;
-    }
     exchange_begin_own(&x, connection, &mirror_append_info);
-    writer_grow(&x.writer, bytes);
     mirror_append_encode(&x.writer, 0, request);
     err = exchange_run(&x, why);
     if (err) {
@@ -165,6 +160,17 @@ static void local_log_take(struct copier *copier, struct copied_partition *p,
     p->batches = STR_NULL;
 }
 
+/* Large batches are sent from the answer in which they came. */
+static struct wire_records local_log_records(struct str batches)
+{
+    void *bytes = (void *)(uintptr_t)batches.ptr;
+
+    return (struct wire_records){
+        .ptr = bytes,
+        .bytes = (int32_t)batches.len,
+        .splice = batches.len < LOCAL_SPLICE_BYTES_MIN ? NULL : bytes};
+}
+
 /* A log start counts only once the source has confirmed the copy's end. */
 enum err local_log_append(struct source_reader *reader, struct why *why)
 {
@@ -191,7 +197,7 @@ enum err local_log_append(struct source_reader *reader, struct why *why)
                          request.partitions_count) =
             (struct mirror_append_partition){p->topic_id, p->index,
                                              trims ? p->source_start : -1,
-                                             p->batches};
+                                             local_log_records(p->batches)};
     }
     if (count > 0) {
         err = local_log_ask(reader->local, &request, &reader->arena, &answer,

@@ -15,6 +15,7 @@ enum {
     SOURCE_SILENCE_MS = 8000,
     SOURCE_ANSWER_MS = 300000, /* a full answer on a slow line */
     SOURCE_BYTES_MAX = 8 << 20,
+    SOURCE_BUFFER_BYTES = SOURCE_BYTES_MAX + (1 << 20),
     SOURCE_PARTITION_BYTES_MAX = 4 << 20,
     SOURCE_BY_ID = 13, /* from this version of Fetch on, ids name the topics */
 };
@@ -264,7 +265,8 @@ static enum err source_receive(struct source_reader *reader, struct why *why)
     return ERR_NONE;
 }
 
-static void source_turn(struct source_reader *reader)
+/* Answers reuse one buffer, because new pages would double the CPU time. */
+static void source_turn(struct source_reader *reader, void *buffer)
 {
     struct why why;
     enum err err = source_prepare(reader, &why);
@@ -272,6 +274,7 @@ static void source_turn(struct source_reader *reader)
     err = err ? err : source_send(reader, &why);
     err = err ? err : local_log_append(reader, &why);
     arena_reset(&reader->arena);
+    arena_lend(&reader->arena, buffer, SOURCE_BUFFER_BYTES);
     err = err ? err : source_receive(reader, &why);
     if (err) {
         connection_close(&reader->source);
@@ -284,13 +287,14 @@ static void source_turn(struct source_reader *reader)
 void *source_reader_main(void *arg)
 {
     struct source_reader *reader = arg;
+    void *buffer = mem_alloc(SOURCE_BUFFER_BYTES);
 
     reader->source.credentials = &reader->copier->mirror->credentials;
     reader->source.silence_ms = SOURCE_SILENCE_MS;
     reader->local = mirror_open_local();
     reader->fetch.arena = &reader->arena;
     while (source_update_partitions(reader)) {
-        source_turn(reader);
+        source_turn(reader, buffer);
     }
     connection_fini(&reader->source);
     client_close(reader->local);
@@ -298,5 +302,6 @@ void *source_reader_main(void *arg)
     map_fini(&reader->by_key);
     mem_free(reader->partitions);
     mem_free(reader);
+    mem_free(buffer);
     return NULL;
 }
