@@ -8,6 +8,7 @@
 #include "security/sasl/credentials.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define MIRRORS_EXAMPLE "{ servers = \"kafka1:9092\", topics = { \"*\" } }"
@@ -149,19 +150,23 @@ static void mirrors_take_one(struct policy_taken *p,
     } else if (c.user != NULL) {
         settings_users_take_password(p, &slots[MIRROR_FIELD_PASSWORD], &secret);
     }
-    out->input = JSON_PRINT(&p->work->out->arena, JSON_TEXT("name", out->name),
-                            JSON_WORD("servers", servers),
-                            mirrors_take_names(p, slots, MIRROR_FIELD_TOPICS),
-                            mirrors_take_names(p, slots, MIRROR_FIELD_EXCEPT),
-                            mirrors_take_names(p, slots, MIRROR_FIELD_GROUPS),
-                            JSON_BOOL("uses_tls", c.uses_tls),
-                            JSON_BYTES("ca_file", str_of(c.ca_file)),
-                            JSON_BYTES("cert_file", str_of(c.cert_file)),
-                            JSON_BYTES("key_file", str_of(c.key_file)),
-                            JSON_BYTES("user", str_of(c.user)),
-                            JSON_BYTES("password", secret.password),
-                            JSON_BYTES("mechanism", str_of(c.mechanism)),
-                            JSON_BYTES("token_file", str_of(c.token_file)));
+    out->input = JSON_PRINT(
+        &p->work->out->arena, JSON_TEXT("name", out->name),
+        JSON_WORD("servers", servers),
+        mirrors_take_names(p, slots, MIRROR_FIELD_TOPICS),
+        mirrors_take_names(p, slots, MIRROR_FIELD_EXCEPT),
+        mirrors_take_names(p, slots, MIRROR_FIELD_GROUPS),
+        JSON_BOOL("uses_tls", c.uses_tls),
+        JSON_OBJECT("variables",
+                    JSON_WORD("SSL_CERT_FILE", getenv("SSL_CERT_FILE")),
+                    JSON_WORD("SSL_CERT_DIR", getenv("SSL_CERT_DIR"))),
+        JSON_BYTES("ca_file", str_of(c.ca_file)),
+        JSON_BYTES("cert_file", str_of(c.cert_file)),
+        JSON_BYTES("key_file", str_of(c.key_file)),
+        JSON_BYTES("user", str_of(c.user)),
+        JSON_BYTES("password", secret.password),
+        JSON_BYTES("mechanism", str_of(c.mechanism)),
+        JSON_BYTES("token_file", str_of(c.token_file)));
 }
 
 /* Hashes paths and secret() as they are written, so the result is the same on

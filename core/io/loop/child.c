@@ -78,15 +78,13 @@ static int child_open_input(struct str text)
     return fd;
 }
 
-/* out: has room for five entries. Secrets are often in the other variables. */
+/* out: has room for three entries. Secrets are often in the other variables. */
 static void child_select_environment(char **out)
 {
     size_t count = 0;
 
-    for (char **at = environ; *at != NULL && count < 4; at++) {
+    for (char **at = environ; *at != NULL && count < 2; at++) {
         if (strncmp(*at, "TZ=", strlen("TZ=")) == 0 ||
-            strncmp(*at, "SSL_CERT_FILE=", strlen("SSL_CERT_FILE=")) == 0 ||
-            strncmp(*at, "SSL_CERT_DIR=", strlen("SSL_CERT_DIR=")) == 0 ||
             strncmp(*at, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH=")) == 0) {
             out[count++] = *at;
         }
@@ -234,7 +232,7 @@ static int child_spawn(struct child *child, int input, int lifeline)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
-    char *environment[5];
+    char *environment[3];
     sigset_t signals;
     int error;
 

@@ -3,9 +3,8 @@
  * The child runs the same code as this process, also after an upgrade has
  * replaced the file. It has five descriptors: its input, its output, /dev/null
  * for errors, a socket for child_connect(), and a pipe by which it dies with
- * this process. Of the environment it gets only TZ, LD_LIBRARY_PATH,
- * SSL_CERT_FILE and SSL_CERT_DIR. All calls and callbacks happen on one loop.
- */
+ * this process. Of the environment it gets only TZ and LD_LIBRARY_PATH. All
+ * calls and callbacks happen on one loop. */
 #ifndef RUN_CHILD_H
 #define RUN_CHILD_H
 

@@ -8,6 +8,7 @@
 #include "tools/mirror/copier_private.h"
 
 #include <poll.h>
+#include <stdlib.h>
 
 enum { MIRROR_REPORT_MS = 500 };
 
@@ -59,11 +60,24 @@ void mirror_start_thread(void *(*run)(void *arg), void *arg)
     (void)pthread_detach(thread);
 }
 
+/* A child inherits no variables, but OpenSSL finds the system's CAs by some. */
+static void mirror_set_variables(const struct jsontree *all,
+                                 struct arena *arena)
+{
+    for (const struct jsontree *at = all->first; at != NULL; at = at->next) {
+        if (at->kind == JSONTREE_TEXT) {
+            (void)setenv(arena_str(arena, at->name).ptr,
+                         arena_str(arena, at->text).ptr, 1);
+        }
+    }
+}
+
 static struct mirror mirror_read_input(struct arena *arena)
 {
     const struct jsontree *input = child_enter("tidemark-mirror", arena);
     struct str name = jsontree_member(input, "name")->text;
 
+    mirror_set_variables(jsontree_member(input, "variables"), arena);
     return (struct mirror){
         .name = name,
         .client_id =

@@ -199,7 +199,9 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     on_error, = examples.pop("Processors")
     *subject, gone = examples.pop("Schemas")
     mirror = examples.pop("Mirrors")
-    (tmp_path / "kafka.pw").write_text("a password\n")
+    for name in ("kafka.pw", "kafka.jwt", "kafka-ca.crt", "mirror.crt",
+                 "mirror.key"):
+        (tmp_path / name).write_text("a password\n")
     (tmp_path / "order.proto").write_text("message Order {}")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join

@@ -14,6 +14,7 @@ import pytest
 import clients
 from calls import append, ask, commit, create, delete, producer_id
 from consumers import Consumer, assignment, rebalance
+from mirrors import setting
 from records import batch
 from secure import wait_for
 from serving import serving
@@ -26,8 +27,24 @@ QUERIES_OF_A_TABLE = 25
 TYPES = {int: "integer", float: "real", str: "text", bytes: "blob"}
 
 
+def promote_a_copy(site):
+    """Leaves no worker, whose connections would come and go."""
+    (site.path / "source").mkdir()
+    with serving(site.path / "source", {}) as source:
+        source.run("topic", "create", "9")
+        site.config(setting(source.broker.bootstrap))
+        site.hang_up('mirror "old"')
+        wait_for(lambda: site.rows("sql", "select 1 from mirrors where lag=0"))
+        site.run("mirror", "promote", "old", "--force", "--yes")
+        site.config("")
+        site.hang_up("")
+        wait_for(lambda: site.rows(
+            "sql", "select * from mirrors where seen_at is null"))
+
+
 def fill(site, raw):
     """Gives the tables rows. Some names look like numbers."""
+    promote_a_copy(site)
     site.declare("masked", "{ 'redact', mask = { 'email' } }",
                  "partitions = 2, partitioner = 'murmur2'")
     site.run("produce", "masked", '{"email":"a"}')

@@ -179,7 +179,8 @@ static const char *complete(const char *line, const char *typed)
 static void words_fit_their_place(void **state)
 {
     assert_string_equal(complete("", "SEL"), "select ");
-    assert_string_equal(complete("select * from ", "m"), "members migrations ");
+    assert_string_equal(complete("select * from ", "m"),
+                        "members migrations mirrors ");
     assert_string_equal(complete("select * from lag where ", "beh"),
                         "behind_ms ");
     assert_string_equal(complete("select * from lag where ", "client"), "");
