@@ -153,7 +153,8 @@ def test_a_group_fails_only_the_topics_that_it_may_read(old, start):
         new = start("new", setting(proxy.bootstrap))
         new.mirrored("t", 'group "g"')
         new.mirrored("unread", state="copying")
-        for code, words in (14, "loading"), (30, "allow the mirror's login"):
+        for case in (14, "loading"), (30, "allow the mirror's login"):
+            code, words = case
             assert words in check(new, "unread")[0]["problem"]
 
 
@@ -203,8 +204,8 @@ def test_no_wrong_field_ends_the_worker(old, start, api):
         new = start("new", setting(proxy.bootstrap))
         new.mirrored("t", lag=0)
         ask_round(new)
-        for kind in range(3):
-            for wrong in sorted(names):
+        for kind in range(3):  # noqa: B007 - the hook reads it
+            for wrong in sorted(names):  # noqa: B007 - the hook reads it
                 ask_round(new)
         wrong = None
         new.mirrored("t", lag=0)
