@@ -95,7 +95,7 @@ static void out_float(struct json_out *out, const struct format_scalar *scalar)
 {
     double size = fabs(scalar->number);
     bool is_single = scalar->is_single && size < 0x1p23;
-    char text[OUT_NUMBER_BYTES];
+    char text[40];
     double power = 10;
 
     /* Most numbers have few digits, and need no snprintf(). */
