@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { OUT_NUMBER_BYTES = 32 };
+enum { OUT_NUMBER_BYTES = 40 };
 
 struct json_out_key {
     struct str name; /* gets its pointer when the output no longer moves */
@@ -95,7 +95,7 @@ static void out_float(struct json_out *out, const struct format_scalar *scalar)
 {
     double size = fabs(scalar->number);
     bool is_single = scalar->is_single && size < 0x1p23;
-    char text[40];
+    char text[OUT_NUMBER_BYTES];
     double power = 10;
 
     /* Most numbers have few digits, and need no snprintf(). */
