@@ -129,11 +129,12 @@ void mirror_workers_set(struct workers *workers,
 
         if (it == NULL) {
             it = MEM_NEW(struct mirror_worker);
-            *it = (struct mirror_worker){.name = str_dup(wanted->name),
-                                         .input = str_dup(wanted->input),
-                                         .is_wanted = true,
-                                         .process = {&type, workers},
-                                         .next = workers->mirrors};
+            *it = (struct mirror_worker){
+                .name = str_dup(wanted->name),
+                .input = str_dup(wanted->input),
+                .is_wanted = true,
+                .process = {.type = &type, .workers = workers},
+                .next = workers->mirrors};
             workers->mirrors = it;
         } else if (it->process.child == NULL) {
             it->process.due_ms = 0;
