@@ -13,7 +13,7 @@ const char *mirror_state_name(enum mirror_state state)
     return names[state];
 }
 
-enum mirror_state mirror_state_of(struct str name)
+static enum mirror_state mirror_state_of(struct str name)
 {
     for (enum mirror_state i = MIRROR_COPYING; i <= MIRROR_PROMOTED; i++) {
         if (str_eq(name, str_of(mirror_state_name(i)))) {

@@ -64,7 +64,6 @@ bool mirror_is_adopting(const struct mirror_config *config);
 
 /* "copying" */
 const char *mirror_state_name(enum mirror_state state);
-enum mirror_state mirror_state_of(struct str name);
 /* Borrows from the text. Null and any wrong text give MIRROR_NONE. */
 struct mirror_config mirror_config_parse(struct str text);
 struct str mirror_config_text(const struct mirror_config *config,

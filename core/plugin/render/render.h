@@ -21,7 +21,7 @@ struct render {
     struct aborted_list aborted;
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
-    bool is_for_mirror;  /* which would keep a null value for good */
+    bool is_for_mirror;  /* a mirror would keep a null value for good */
     int64_t now_ms;      /* monotonic */
     struct arena *arena; /* for the result; it has a budget */
     /* Out. */

@@ -9,7 +9,6 @@ static bool mirror_topics_next(struct admin_call *call)
     struct live_topics *left = call->own;
     int32_t self = controller_node_id(call->options->controller);
     const struct topic *topic;
-    struct mirror_config config;
     struct json row;
     struct json leads;
 
@@ -19,11 +18,11 @@ static bool mirror_topics_next(struct admin_call *call)
         }
         left->count--;
         topic = *left->items++;
-        config = topic_mirror(topic);
-    } while (!str_eq(config.name, principal_mirror(call->principal)));
+    } while (
+        !str_eq(topic_mirror(topic).name, principal_mirror(call->principal)));
     row = JSON_BEGIN(
         call->out, JSON_TEXT("topic", topic->name), JSON_UUID("id", topic->id),
-        JSON_TEXT("config", mirror_config_text(&config, &call->arena)),
+        JSON_TEXT("config", topic_find_override(topic, STR_LIT(TOPIC_MIRROR))),
         JSON_NUMBER("partitions", topic->partitions_count));
     leads = jsonwrite_array(&row, "leads");
     for (int32_t i = 0; i < topic->partitions_count; i++) {

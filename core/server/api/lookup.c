@@ -39,10 +39,7 @@ struct str lookup_refuse_write(struct arena *arena, const struct topic *topic)
 
 bool lookup_is_by_mirror(const struct api_request *r)
 {
-    struct str prefix = STR_LIT(MIRROR_ID_PREFIX);
-
-    return r->client_id.len >= prefix.len &&
-           str_eq(str_sub(r->client_id.ptr, prefix.len), prefix);
+    return attachment_matches(STR_LIT(MIRROR_ID_PREFIX "*"), r->client_id);
 }
 
 bool lookup_is_committed_only(const struct api_request *r,

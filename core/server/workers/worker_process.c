@@ -23,7 +23,7 @@ static void process_started(void *arg)
     child_read(process->child);
 }
 
-/* The worker needs no ACL, because a script reaches only declared topics. */
+/* A worker needs no ACL: it reaches only the topics that a config names. */
 static void process_connected(void *arg, int socket)
 {
     const struct worker_process *process = arg;

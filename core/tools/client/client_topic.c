@@ -85,7 +85,7 @@ static int client_compare_partitions(const void *a, const void *b)
     return x->partition_index < y->partition_index ? -1 : 1;
 }
 
-static void client_sort_partitions(struct metadata_response_topic *topic)
+void client_sort_partitions(const struct metadata_response_topic *topic)
 {
     qsort(topic->partitions, (size_t)topic->partitions_count,
           sizeof(*topic->partitions), client_compare_partitions);

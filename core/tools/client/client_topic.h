@@ -43,6 +43,9 @@ MUST_USE enum err client_topic_many(struct client *client,
                                     struct metadata_response_topic **out,
                                     struct why *why);
 
+/* Puts the partitions in the order of their numbers. */
+void client_sort_partitions(const struct metadata_response_topic *topic);
+
 /* Leaves only this partition in the topic.
  * Errors: ERR_INVALID (the topic does not have it). */
 MUST_USE enum err client_choose_partition(struct metadata_response_topic *topic,

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "io/loop/child.h"
+#include "metadata/model/attachment_core.h"
 #include "tools/client/ask.h"
 #include "tools/mirror/copier_private.h"
 
@@ -32,14 +33,7 @@ bool mirror_matches(const struct jsontree *patterns, struct str name)
 {
     for (const struct jsontree *at = patterns->first; at != NULL;
          at = at->next) {
-        struct str wanted = at->text;
-        struct str start = name;
-
-        if (wanted.len > 0 && wanted.ptr[wanted.len - 1] == '*') {
-            wanted.len--;
-            start.len = MIN(start.len, wanted.len);
-        }
-        if (str_eq(start, wanted)) {
+        if (attachment_matches(at->text, name)) {
             return true;
         }
     }

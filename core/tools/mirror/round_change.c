@@ -216,7 +216,7 @@ static void changes_check(struct round *round, struct round_topic *topic,
     if (there->error_code != 0 || there->configs_count < 1) {
         topic->problem = arena_printf(
             arena,
-            "the source does not tell the topic's configs (%s); allow the "
+            "the source does not report the topic's configs (%s); allow the "
             "mirror's login describe_configs on it",
             err_name(client_error(there->error_code)));
     } else if (!str_is_null(configs_value(there, CONFIGS_VIEW))) {

@@ -307,7 +307,8 @@ static void round_await_commit(struct round *round, struct round_group *group)
     for (int32_t t = 0; t < answer.topics_count; t++) {
         for (int32_t p = 0; p < answer.topics[t].partitions_count; p++) {
             err = client_error(answer.topics[t].partitions[p].error_code);
-            if (err != ERR_POLICY_VIOLATION) { /* else it has moved here */
+            /* That error means that the group or topic has moved here. */
+            if (err != ERR_POLICY_VIOLATION) {
                 round_fail_group(
                     round, round_resolve(round, group->commit.topics[t].name),
                     group->commit.group_id, "store the", err);

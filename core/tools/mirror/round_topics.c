@@ -6,19 +6,11 @@
 
 #include "base/array.h"
 #include "metadata/model/topic_config_core.h"
-#include <stdlib.h>
+#include "tools/client/client_topic.h"
 
 enum { TOPICS_PASSES = 2 }; /* an adoption has two steps */
 
 static const struct client_topics topics_all = {.count = -1};
-
-static int topics_order(const void *a, const void *b)
-{
-    const struct metadata_response_partition *x = a;
-    const struct metadata_response_partition *y = b;
-
-    return x->partition_index < y->partition_index ? -1 : 1;
-}
 
 /* Sorts the partitions. False: there are none, or their numbers have gaps. */
 static bool topics_sort(const struct metadata_response_topic *topic)
@@ -26,8 +18,7 @@ static bool topics_sort(const struct metadata_response_topic *topic)
     bool is_whole = topic->partitions_count > 0;
 
     if (is_whole) {
-        qsort(topic->partitions, (size_t)topic->partitions_count,
-              sizeof(*topic->partitions), topics_order);
+        client_sort_partitions(topic);
     }
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         is_whole = is_whole && topic->partitions[i].partition_index == i;
