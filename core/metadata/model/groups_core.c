@@ -11,7 +11,11 @@ enum { STORED_RECORD_VERSION = 0 };
 
 const char *group_type_name(enum group_type type)
 {
-    return type == GROUP_TYPE_CONSUMER ? "consumer" : "classic";
+    static const char *const names[] = {[GROUP_TYPE_CLASSIC] = "classic",
+                                        [GROUP_TYPE_CONSUMER] = "consumer",
+                                        [GROUP_TYPE_SHARE] = "share"};
+
+    return names[type];
 }
 
 struct str stored_record_write(const struct command_member_record *record,
@@ -254,6 +258,13 @@ const struct stored_group *groups_find(const struct groups *groups,
                                        struct str group_id)
 {
     return map_find(&groups->by_id, group_id);
+}
+
+bool groups_is_share(const struct groups *groups, struct str group_id)
+{
+    const struct stored_group *group = groups_find(groups, group_id);
+
+    return group != NULL && group->type == GROUP_TYPE_SHARE;
 }
 
 bool groups_next(const struct groups *groups, size_t *at,

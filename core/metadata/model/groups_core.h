@@ -14,6 +14,7 @@
 enum group_type {
     GROUP_TYPE_CLASSIC,
     GROUP_TYPE_CONSUMER,
+    GROUP_TYPE_SHARE, /* KIP-932; stored like a consumer group */
 };
 
 struct stored_member {
@@ -65,7 +66,7 @@ struct groups {
     struct map by_id; /* private */
 };
 
-/* "classic" or "consumer". */
+/* "classic", "consumer" or "share". */
 const char *group_type_name(enum group_type type);
 
 /* A group without members, for groups_put(). head: copied. */
@@ -89,6 +90,8 @@ size_t groups_count(const struct groups *groups);
 /* Borrowed until the next command; NULL when there is none. */
 const struct stored_group *groups_find(const struct groups *groups,
                                        struct str group_id);
+/* Whether a share group has this id, with or without members. */
+bool groups_is_share(const struct groups *groups, struct str group_id);
 MUST_USE bool groups_next(const struct groups *groups, size_t *at,
                           const struct stored_group **out);
 
