@@ -55,6 +55,11 @@ static const struct stage {
                                                 "dead_letter",
                                             [ATTACHMENT_STOP] = "stop",
                                             [ATTACHMENT_SKIP] = "skip"}}},
+    [ATTACHMENT_ROUTER] = {.name = "router",
+                           .mode = {"mode", {"live"}},
+                           .on_error = {"on_error",
+                                        {[ATTACHMENT_DEAD_LETTER] =
+                                             "dead_letter"}}},
 };
 
 /* The number of the word. Sets *err unless an earlier word has done so. */
@@ -149,7 +154,8 @@ bool attachment_is_same(const struct attachment *a, const struct attachment *b)
            a->mode == b->mode && a->on_error == b->on_error &&
            a->on_fetch_error == b->on_fetch_error &&
            a->apply_to == b->apply_to && a->flags == b->flags &&
-           str_eq(a->options, b->options) && str_eq(a->keep, b->keep);
+           str_eq(a->options, b->options) && str_eq(a->keep, b->keep) &&
+           str_eq(a->queue, b->queue);
 }
 
 struct attachment attachment_copy(const struct attachment *from,
@@ -158,6 +164,7 @@ struct attachment attachment_copy(const struct attachment *from,
     struct attachment copy = *from;
 
     copy.pattern = arena_str(arena, from->pattern);
+    copy.queue = arena_str(arena, from->queue);
     copy.plugin = arena_str(arena, from->plugin);
     copy.options = arena_str(arena, from->options);
     copy.keep = arena_str(arena, from->keep);

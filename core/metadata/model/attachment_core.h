@@ -18,6 +18,7 @@ enum attachment_stage {
     /* Runs beside the partitioner, and is only compared with it. */
     ATTACHMENT_SHADOW_PARTITIONER,
     ATTACHMENT_PROCESSOR, /* of a pipeline */
+    ATTACHMENT_ROUTER,    /* of queues; see queue_settings_core.h */
 };
 
 /* Whether it is a topic's partitioner, or the shadow beside it. */
@@ -67,7 +68,8 @@ enum attachment_flag {
 
 struct attachment {
     enum attachment_stage stage;
-    struct str pattern; /* assignors: "billing*"; null otherwise */
+    struct str pattern; /* assignors and routers: "billing*"; else null */
+    struct str queue;   /* routers: see queue_settings_core.h; else null */
     struct str plugin;  /* null: none; then all below but index is empty */
     int32_t generation;
     enum attachment_mode mode;

@@ -13,7 +13,8 @@
 /* All texts are borrowed. Settings that the stage does not have are null. */
 struct attachment_spec {
     enum attachment_stage stage;
-    struct str pattern; /* assignors: "billing*" */
+    struct str pattern; /* assignors and routers: "billing*" */
+    struct str queue;   /* routers: as in struct attachment */
     struct str plugin;  /* its name; null: no plugin is wanted */
     struct str version; /* as the plugin declares it; may be empty */
     const struct plugin_source_file *files; /* the plugin, then its libraries */

@@ -21,6 +21,7 @@ struct queue_settings {
     int32_t per_member;            /* 0: no limit */
     int32_t session_timeout_ms;    /* 0: the coordinator's */
     int32_t heartbeat_interval_ms; /* likewise */
+    bool is_pending; /* config.lua is not applied yet: the queue must wait */
     bool reads_committed;
     bool may_renew;
     bool has_dead_letters;   /* in letter_topic, or else in TOPIC.dlq */

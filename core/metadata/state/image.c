@@ -80,6 +80,18 @@ void image_each_topic(const struct image *image,
     topic_trie_each(image->topics_by_name, each, arg);
 }
 
+struct queue_settings image_queue_settings(const struct image *image,
+                                           struct str group_id)
+{
+    (void)image;
+    (void)group_id;
+    return (struct queue_settings){.start_ms = QUEUE_START_LATEST,
+                                   .lock_ms = 30000,
+                                   .deliveries = 5,
+                                   .window = 100000,
+                                   .may_renew = true};
+}
+
 static struct image *image_own(const struct image *image)
 {
     return (struct image *)(uintptr_t)image;

@@ -9,6 +9,7 @@
 #ifndef META_IMAGE_H
 #define META_IMAGE_H
 
+#include "metadata/model/queue_settings_core.h"
 #include "metadata/model/seal_key.h"
 #include "metadata/state/state_core.h"
 #include "metadata/model/topic_trie.h"
@@ -56,6 +57,9 @@ static inline struct plugin_source *image_find_plugin(const struct image *image,
 {
     return plugin_sources_find(image->plugins, name, generation);
 }
+/* The settings of a share group, which need not exist. */
+struct queue_settings image_queue_settings(const struct image *image,
+                                           struct str group_id);
 /* Kept beyond the turn; given back on any loop. A topic or a list of brokers
  * can be kept by itself: topic_ref(), brokers_ref(). */
 const struct image *image_ref(const struct image *image);
