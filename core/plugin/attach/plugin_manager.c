@@ -436,6 +436,22 @@ struct plugin_set *plugin_manager_find(const struct plugin_manager *manager,
     return row == NULL ? NULL : plugin_set_ref(row->set);
 }
 
+struct runner *plugin_manager_find_router(const struct plugin_manager *manager,
+                                          const struct attachment *router)
+{
+    struct plugin_set *set = plugin_manager_find(manager, PLUGIN_SET_OF_GROUPS);
+    struct runner *runner;
+    int32_t at = 0;
+
+    do {
+        runner = plugin_set_next(set, &at);
+    } while (runner != NULL &&
+             !attachment_is_same(runner_attachment(runner), router));
+    runner = runner == NULL ? NULL : runner_ref(runner);
+    plugin_set_unref(set);
+    return runner;
+}
+
 bool plugin_manager_partitions_by_key(const struct plugin_manager *manager,
                                       struct uuid topic_id)
 {

@@ -49,6 +49,10 @@ plugin_manager_options(const struct plugin_manager *manager);
 /* Any loop. Gives a reference; NULL: the topic has no loaded plugins. */
 struct plugin_set *plugin_manager_find(const struct plugin_manager *manager,
                                        struct uuid topic_id);
+/* Any loop. Gives a reference to the runner of a queue's router. NULL: it is
+ * still being loaded. */
+struct runner *plugin_manager_find_router(const struct plugin_manager *manager,
+                                          const struct attachment *router);
 /* Any loop. Whether the topic's partitioner keeps equal keys together. */
 bool plugin_manager_partitions_by_key(const struct plugin_manager *manager,
                                       struct uuid topic_id);

@@ -159,6 +159,7 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
         [ATTACHMENT_PARTITIONER] = "records go where its on_error says",
         [ATTACHMENT_SERIALIZER] = "no record passes its check",
         [ATTACHMENT_ASSIGNOR] = "the members assign partitions themselves",
+        [ATTACHMENT_ROUTER] = "its queues wait",
         [ATTACHMENT_CODEC] = "its records cannot be decoded",
         [ATTACHMENT_SHADOW_PARTITIONER] = "it fails for every record"};
     struct runner *before = plugin_set_find_before(load, set, a);

@@ -10,6 +10,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "io/loop/view_work.h"
+#include "plugin/host/router.h"
 #include "plugin/lua/watchdog.h"
 
 #include <pthread.h>
@@ -33,8 +34,9 @@ struct runner {
     uint32_t keep_clients_count;
     struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
     _Atomic uint64_t counters[RUNNER_COUNTERS];
-    struct work work;     /* the end */
-    pthread_mutex_t lock; /* guards all below */
+    _Atomic int32_t runaways; /* of a router, since its last good record */
+    struct work work;         /* the end */
+    pthread_mutex_t lock;     /* guards all below */
     struct breaker breaker;
     struct splits splits;
     struct why last_failure;
@@ -58,6 +60,7 @@ void runner_specify(enum attachment_stage stage, size_t memory_bytes,
         [ATTACHMENT_ASSIGNOR] = PLUGIN_ASSIGNOR,
         [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER,
         [ATTACHMENT_SHADOW_PARTITIONER] = PLUGIN_PARTITIONER,
+        [ATTACHMENT_ROUTER] = PLUGIN_ROUTER,
         [ATTACHMENT_PROCESSOR] = PLUGIN_PROCESSOR};
     size_t unit = plugin_kind_limits(PLUGIN_PARTITIONER).memory_bytes;
 
@@ -312,8 +315,9 @@ static void runner_tell(struct runner *runner, const struct runner_call *call)
                     call->message);
     } else {
         trace_gated(&runner->gate, call->now_ms, 1,
-                    "group \"%.*s\": assignor %s failed: %s",
-                    STR_ARG(call->group_id), a->plugin.ptr, call->message);
+                    "group \"%.*s\": %s %s failed: %s", STR_ARG(call->group_id),
+                    attachment_stage_name(a->stage), a->plugin.ptr,
+                    call->message);
     }
 }
 
@@ -377,6 +381,52 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
               runner->attachment.plugin.ptr, BREAKER_PAUSE_MS / 1000);
     }
     must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+/* A disabled router stops its queues, and a few bad records must not do that.
+ * So the breaker sees only a long series of new records that ran away. */
+static bool runner_count_runaway(struct runner *runner,
+                                 const struct router_batch *batch)
+{
+    enum { FREE_RUNAWAYS = 7 };
+
+    if (batch->count > batch->tally.failures) {
+        atomic_store(&runner->runaways, 0);
+        return false;
+    }
+    return batch->history.count == 0 && batch->tally.failures > 0 &&
+           batch->tally.overruns.runaways > 0 &&
+           atomic_fetch_add(&runner->runaways, 1) >= FREE_RUNAWAYS;
+}
+
+void runner_route(struct runner *runner, struct router_batch *batch,
+                  int64_t now_ms, struct arena *arena)
+{
+    const struct chain_tally *tally = &batch->tally;
+    struct runner_call call = {.now_ms = now_ms,
+                               .thread = view_work_thread(),
+                               .group_id = batch->group,
+                               .partition = batch->partition};
+    struct why why;
+    struct plugin *plugin = runner_enter(runner, &call, &why);
+
+    if (plugin == NULL) {
+        batch->halt = CHAIN_HALT_ABSENT;
+        batch->end_offset = batch->header->base_offset;
+    } else {
+        router_run(plugin, batch, arena);
+    }
+    call.records = batch->count;
+    call.failures = tally->failures;
+    call.reasons = tally->reasons;
+    call.message = tally->failure.ptr;
+    call.timed_out = tally->overruns.count > 0;
+    call.ran_away = runner_count_runaway(runner, batch);
+    runner_leave(runner, &call);
+    runner_add(runner, RUNNER_BATCHES, plugin != NULL);
+    runner_add(runner, RUNNER_RECORDS, batch->count);
+    runner_add(runner, RUNNER_DROPPED, tally->fates[CHAIN_DROP]);
+    runner_add(runner, RUNNER_DEAD_LETTERS, tally->fates[CHAIN_DEAD_LETTER]);
 }
 
 void runner_report(struct runner *runner, const struct runner_call *call)

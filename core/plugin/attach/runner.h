@@ -14,6 +14,7 @@
 enum { RUNNER_KEEP_MAX = 100 }; /* patterns in keep.client_ids */
 
 struct runner;
+struct router_batch; /* plugin/host/router.h */
 
 /* Sets the kind and the limits. memory_bytes: of a partitioner; the other kinds
  * get more, in the proportion of their defaults. */
@@ -55,7 +56,7 @@ struct runner_call {
     int64_t now_ms;  /* monotonic, above 0 */
     unsigned thread; /* env_compute_thread() or view_work_thread() */
     /* For runner_leave(). */
-    struct str group_id;                  /* assignors only */
+    struct str group_id;                  /* assignors and routers only */
     int32_t partition;                    /* -1: none */
     const struct plugin_context *context; /* may be NULL */
     int32_t records;                      /* 1 for a rebalance */
@@ -77,6 +78,11 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                             struct why *why);
 /* Counts RUNNER_FAILED, RUNNER_TIMEOUTS and RUNNER_TRIPS, and reports. */
 void runner_leave(struct runner *runner, const struct runner_call *call);
+/* A view thread. Calls router_run(), counts and reports. If the router is
+ * disabled or not loaded, the batch halts at its start with CHAIN_HALT_ABSENT.
+ * now_ms: monotonic. */
+void runner_route(struct runner *runner, struct router_batch *batch,
+                  int64_t now_ms, struct arena *arena);
 /* Any thread. Counts and reports a failure outside of the script. It does not
  * count for the breaker. */
 void runner_report(struct runner *runner, const struct runner_call *call);

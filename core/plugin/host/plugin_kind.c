@@ -40,6 +40,7 @@ static const struct {
                            .input_byte_ns = 1000,
                            .batch_ns_max = 2000 * MS,
                            .load_ms = 500}},
+    [PLUGIN_ROUTER] = {.name = "router", .phrase = "a router"},
     [PLUGIN_ANY_KIND] = {"plugin",
                          "a plugin",
                          {.memory_bytes = 32 << 20,
@@ -49,7 +50,8 @@ static const struct {
 
 struct plugin_limits plugin_kind_limits(enum plugin_kind kind)
 {
-    return plugin_kinds[kind].limits;
+    return plugin_kinds[kind == PLUGIN_ROUTER ? PLUGIN_SERIALIZER : kind]
+        .limits;
 }
 
 const char *plugin_kind_name(enum plugin_kind kind)
@@ -68,7 +70,8 @@ const char *plugin_hook_name(enum plugin_hook hook)
         [PLUGIN_PARTITION] = "partition", [PLUGIN_ON_PRODUCE] = "on_produce",
         [PLUGIN_ON_FETCH] = "on_fetch",   [PLUGIN_ENCODE] = "encode",
         [PLUGIN_DECODE] = "decode",       [PLUGIN_ASSIGN] = "assign",
-        [PLUGIN_ON_RECORD] = "on_record", [PLUGIN_ON_DUE] = "on_due"};
+        [PLUGIN_ON_RECORD] = "on_record", [PLUGIN_ON_DUE] = "on_due",
+        [PLUGIN_ROUTE] = "route"};
 
     return names[hook];
 }

@@ -10,6 +10,7 @@ enum plugin_kind {
     PLUGIN_SERIALIZER,
     PLUGIN_ASSIGNOR,
     PLUGIN_PROCESSOR,
+    PLUGIN_ROUTER,
     PLUGIN_ANY_KIND, /* only in a plugin_spec */
 };
 
@@ -22,6 +23,7 @@ enum plugin_hook {
     PLUGIN_ASSIGN,
     PLUGIN_ON_RECORD,
     PLUGIN_ON_DUE,
+    PLUGIN_ROUTE,
     PLUGIN_HOOKS,
 };
 

@@ -16,7 +16,7 @@
 const struct manifest_key manifest_keys[] = {
     {"api", "number", "1", "The version of this interface.", PLUGIN_ANY_KIND},
     {"kind", "string",
-     "\"partitioner\"|\"serializer\"|\"assignor\"|\"processor\"|nil",
+     "\"partitioner\"|\"serializer\"|\"assignor\"|\"processor\"|\"router\"|nil",
      "Without it, the plugin's functions decide.", PLUGIN_ANY_KIND},
     {"name", "string", "string?",
      "Small letters, digits and \"-\"; else the file's name.", PLUGIN_ANY_KIND},
@@ -63,6 +63,9 @@ const struct manifest_key manifest_keys[] = {
     {"on_due", "function", "fun(key: string, value: any)?",
      "Called when an entry of the state is due and was deleted.",
      PLUGIN_PROCESSOR},
+    {"route", "function", "tidemark.Route",
+     "Called for each record of a queue, and after each failed delivery.",
+     PLUGIN_ROUTER},
     {NULL, NULL, NULL, NULL, PLUGIN_ANY_KIND},
 };
 
@@ -105,22 +108,19 @@ static void manifest_api(struct manifest *m)
 
 static void manifest_kind(struct manifest *m)
 {
-    static const char *const later[] = {"view", "route"};
     const char *kind = lua_tostring(m->lua, -1);
 
     if (strcmp(kind, m->out->kind.ptr) == 0) {
         return;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(later); i++) {
-        if (strcmp(kind, later[i]) == 0) {
-            manifest_complain(m, "kind", "is not supported yet: ", kind);
-            return;
-        }
+    if (strcmp(kind, "view") == 0) {
+        manifest_complain(m, "kind", "is not supported yet: ", kind);
+        return;
     }
-    manifest_expect(
-        m, "kind",
-        "\"partitioner\", \"serializer\", \"assignor\" or \"processor\"",
-        str_of(kind));
+    manifest_expect(m, "kind",
+                    "\"partitioner\", \"serializer\", \"assignor\", "
+                    "\"processor\" or \"router\"",
+                    str_of(kind));
 }
 
 static void manifest_name(struct manifest *m)
@@ -340,7 +340,7 @@ static void manifest_unknown(struct manifest *m, struct str name)
     name = arena_str(arena, name);
     if (lua_getfield(m->lua, -1, name.ptr) == LUA_TFUNCTION) {
         hint = "the hooks are partition, on_produce, on_fetch, encode, decode, "
-               "assign, on_record and on_due";
+               "assign, on_record, on_due and route";
     }
     lua_pop(m->lua, 1);
     manifest_complain(
@@ -428,9 +428,10 @@ void plugin_manifest_read_hooks(lua_State *lua, struct options *options,
         manifest_need_key(
             &m, "assign",
             "is missing: the function that is called at each rebalance");
-    } else if (out->kind_id == PLUGIN_PROCESSOR) {
+    } else if (out->kind_id == PLUGIN_PROCESSOR ||
+               out->kind_id == PLUGIN_ROUTER) {
         manifest_need_key(
-            &m, "on_record",
+            &m, out->kind_id == PLUGIN_ROUTER ? "route" : "on_record",
             "is missing: the function that is called for each record");
     } else if ((out->hooks & codec) != 0) {
         manifest_need_key(&m, "encode", "is missing: decode needs it");

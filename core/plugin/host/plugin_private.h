@@ -77,6 +77,9 @@ void plugin_check_verdict(struct plugin *plugin, bool is_returned);
 #define PLUGIN_NO_ROUTING   "sending a record to another topic needs a pipeline"
 #define PLUGIN_NO_SPLITTING "splitting a record into several needs a pipeline"
 
+#define PLUGIN_ROUTER_VERDICTS                                                 \
+    "a router cannot return tm.%s(): return tm.drop() or tm.dead_letter()"
+
 #define PLUGIN_ZERO_INDEX                                                      \
     "a list of partitions has no index 0, because Lua counts from 1: add 1, "  \
     "as in all[hash % #all + 1]"

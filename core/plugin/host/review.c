@@ -7,7 +7,7 @@
 
 #include "plugin/host/names.h"
 #include "plugin/host/plugin_globals.h"
-#include "plugin/host/plugin_record.h"
+#include "plugin/host/plugin_private.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm_modules.h"
 
@@ -133,6 +133,10 @@ static void review_verdict(const struct review *r)
                           "a processor cannot return tm.%s(): return nothing, "
                           "or tm.dead_letter()",
                           r->parts[1]);
+        } else if (r->manifest->kind_id == PLUGIN_ROUTER &&
+                   (review_is(r, 1, "mark") || review_is(r, 1, "reject"))) {
+            complaint_add(r->is_library ? r->warnings : r->errors, r->place,
+                          NULL, PLUGIN_ROUTER_VERDICTS, r->parts[1]);
         } else if (r->access == NAMES_DISCARDED) {
             complaint_add(r->warnings, r->place, NULL,
                           "tm.%s() has no effect unless it is returned; write "
