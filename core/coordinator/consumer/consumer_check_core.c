@@ -44,8 +44,9 @@ static void consumer_check_member(const struct consumer_group *group,
     must(consumer_timer_runs(&member->session));
     must(consumer_is_classic(member) ||
          is_revoking == consumer_timer_runs(&member->rebalance)); /* 3 */
-    must(!member->is_stable || (!is_revoking && !record->is_waiting &&
-                                record->epoch >= group->target_epoch));
+    must(!member->is_stable || group->is_share ||
+         (!is_revoking && !record->is_waiting &&
+          record->epoch >= group->target_epoch));
 }
 
 void consumer_group_check(const struct consumer_group *group)

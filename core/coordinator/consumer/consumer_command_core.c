@@ -49,6 +49,7 @@ size_t consumer_command_from_delta(struct str group_id,
 
     *out = (struct command_change_groups_group){
         .group_id = arena_str(arena, group_id),
+        .is_share = delta->is_share,
         .epoch = delta->epoch,
         .assignor = delta->assignor,
         .topics_digest = (int64_t)delta->topics_digest,
@@ -110,6 +111,7 @@ consumer_command_to_delta(const struct stored_group *stored,
                           struct arena *arena)
 {
     struct consumer_delta delta = {
+        .is_share = stored->type == GROUP_TYPE_SHARE,
         .epoch = stored->generation,
         .assignor = stored->protocol,
         .topics_digest = (uint64_t)stored->topics_digest,

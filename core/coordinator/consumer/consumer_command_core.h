@@ -13,7 +13,7 @@ size_t consumer_command_from_delta(struct str group_id,
                                    const struct consumer_delta *delta,
                                    struct arena *arena,
                                    struct command_change_groups_group *out);
-/* For consumer_store_load(). stored: of GROUP_TYPE_CONSUMER. The result lies in
+/* For consumer_store_load(). stored: not a classic group. The result lies in
  * the arena and in stored, so it is valid until the next command. */
 struct consumer_delta
 consumer_command_to_delta(const struct stored_group *stored,

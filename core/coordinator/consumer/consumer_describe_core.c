@@ -14,8 +14,9 @@ enum consumer_state consumer_describe_state(const struct consumer_group *group)
     if (group->target_epoch < group->epoch) {
         return CONSUMER_ASSIGNING;
     }
-    return group->stable_count < group->members_count ? CONSUMER_RECONCILING
-                                                      : CONSUMER_STABLE;
+    return !group->is_share && group->stable_count < group->members_count
+               ? CONSUMER_RECONCILING
+               : CONSUMER_STABLE;
 }
 
 const char *consumer_describe_state_name(enum consumer_state state)
@@ -91,6 +92,26 @@ consumer_describe_owned(const struct consumer_group *group,
     return consumer_describe_partitions(group, &set, arena);
 }
 
+static struct consumer_group_describe_response_assignment
+consumer_describe_shared(const struct consumer_member *member,
+                         struct arena *arena)
+{
+    struct consumer_group_describe_response_assignment list = {
+        arena_array(arena, (size_t)member->topics_count,
+                    sizeof(*list.topic_partitions)),
+        member->topics_count};
+
+    for (int32_t i = 0; i < member->topics_count; i++) {
+        struct consumer_run run = consumer_topics_list(member, i, arena);
+
+        list.topic_partitions[i] =
+            (struct consumer_group_describe_response_topic_partitions){
+                run.topic_id, arena_str(arena, member->topics[i]->topic.name),
+                run.indexes, run.count};
+    }
+    return list;
+}
+
 static struct str consumer_describe_text(struct str text)
 {
     return str_is_null(text) ? STR_LIT("") : text;
@@ -116,7 +137,9 @@ consumer_describe_member(const struct consumer_group *group,
         .subscribed_topic_names = (struct str *)profile.names,
         .subscribed_topic_names_count = profile.names_count,
         .subscribed_topic_regex = profile.expression,
-        .assignment = consumer_describe_owned(group, &record->owned, arena),
+        .assignment = group->is_share ? consumer_describe_shared(member, arena)
+                                      : consumer_describe_owned(
+                                            group, &record->owned, arena),
         .target_assignment =
             consumer_describe_partitions(group, &member->target, arena),
         .member_type = consumer_is_classic(member) ? CONSUMER_TYPE_CLASSIC

@@ -73,7 +73,7 @@ static void consumer_group_compare(struct consumer_group *group)
         group->topics_digest = group->members_digest;
         found = CONSUMER_REASON_TOPICS;
     }
-    if (group->assignor_digest != assignor_digest) {
+    if (!group->is_share && group->assignor_digest != assignor_digest) {
         group->assignor_digest = assignor_digest;
         found = CONSUMER_REASON_ASSIGNOR;
     }

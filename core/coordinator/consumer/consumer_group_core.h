@@ -16,6 +16,9 @@
  *   4. a target that is behind the group's epoch has a plan or a match coming;
  *   5. the group's counts are those that a walk over the members finds.
  *
+ * A share group (KIP-932) has no plans and no owners: each member gets all
+ * partitions of its topics, and a new epoch when they change.
+ *
  * Pure: an event in, effects out. README.md says what the shell must do.
  * Source: KIP-848, KIP-1082. */
 #ifndef CONSUMER_CONSUMER_GROUP_CORE_H
@@ -68,6 +71,9 @@ struct consumer_context {
                          const struct consumer_client *client,
                          struct str topic);
     struct consumer_plugin (*find_plugin)(
+        const struct consumer_context *context, struct str group_id);
+    /* The limits with a share group's own session and interval. */
+    struct consumer_limits (*find_share_limits)(
         const struct consumer_context *context, struct str group_id);
 };
 
@@ -195,6 +201,7 @@ struct consumer_planning {
 
 struct consumer_group {
     struct str id;
+    bool is_share; /* set it before the first event */
     int32_t epoch;
     int32_t target_epoch;
     enum consumer_reason reason;

@@ -15,6 +15,7 @@ struct consumer_beat {
     struct str member_id;
     struct consumer_member *member; /* NULL: a new one */
     struct consumer_report report;
+    struct consumer_effects *effects;
 };
 
 /* Like Kafka, it takes white space for nothing. Null is not blank. */
@@ -298,6 +299,49 @@ consumer_heartbeat_list(const struct consumer_partitions *owned,
     return list;
 }
 
+static struct consumer_group_heartbeat_response_assignment *
+consumer_heartbeat_list_all(const struct consumer_member *member,
+                            struct arena *arena)
+{
+    struct consumer_group_heartbeat_response_assignment *list =
+        ARENA_NEW(arena, struct consumer_group_heartbeat_response_assignment);
+
+    list->topic_partitions = arena_array(arena, (size_t)member->topics_count,
+                                         sizeof(*list->topic_partitions));
+    for (int32_t i = 0; i < member->topics_count; i++) {
+        struct consumer_run run = consumer_topics_list(member, i, arena);
+
+        list->topic_partitions[list->topic_partitions_count++] =
+            (struct consumer_group_heartbeat_response_topic_partitions){
+                run.topic_id, run.indexes, run.count};
+    }
+    return list;
+}
+
+/* A share member reports no partitions, so its epoch confirms its assignment.
+ * It keeps that epoch while other members come and go. */
+static void consumer_heartbeat_answer_share(const struct consumer_beat *beat)
+{
+    struct consumer_group *group = beat->group;
+    struct consumer_member *member = beat->member;
+    int32_t epoch = beat->request->member_epoch;
+
+    consumer_group_settle(group, beat->call->now_ms, beat->effects);
+    if (epoch == CONSUMER_EPOCH_JOIN || epoch == member->record.epoch) {
+        (void)consumer_owner_reconcile(group, member, &beat->report,
+                                       beat->call->now_ms);
+    }
+    beat->response->member_epoch = member->record.epoch;
+    beat->response->heartbeat_interval_ms =
+        consumer_limits_of(group).interval_ms;
+    if (epoch != member->record.epoch ||
+        consumer_heartbeat_is_full(beat->request)) {
+        beat->response->assignment =
+            consumer_heartbeat_list_all(member, beat->call->arena);
+    }
+    consumer_changes_hold(group, member->store, beat->call);
+}
+
 /* A member in its previous epoch only gets the lost answer again. If it moved
  * on, a second lost answer would fence it.
  *
@@ -308,6 +352,10 @@ static void consumer_heartbeat_answer(const struct consumer_beat *beat)
     struct consumer_member *member = beat->member;
     int32_t epoch = beat->request->member_epoch;
 
+    if (beat->group->is_share) {
+        consumer_heartbeat_answer_share(beat);
+        return;
+    }
     consumer_heartbeat_note_confirmed(beat);
     if ((epoch == CONSUMER_EPOCH_JOIN || epoch == member->record.epoch) &&
         consumer_owner_reconcile(beat->group, member, &beat->report,
@@ -394,6 +442,7 @@ consumer_heartbeat(struct consumer_group *group, struct consumer_call *call,
                                  .call = call,
                                  .request = request,
                                  .response = response,
+                                 .effects = out,
                                  .member_id = request->member_id};
     enum err err = consumer_heartbeat_check_rights(&beat);
 

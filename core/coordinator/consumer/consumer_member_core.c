@@ -265,7 +265,7 @@ void consumer_member_touch(struct consumer_group *group,
 {
     int32_t session_ms = consumer_is_classic(member)
                              ? member->record.profile.session_timeout_ms
-                             : group->context->limits.session_ms;
+                             : consumer_limits_of(group).session_ms;
 
     heap_put(&group->timers, &member->session.node, now_ms + session_ms);
 }

@@ -46,6 +46,9 @@ struct str consumer_planning_name(const struct consumer_group *group)
 {
     enum consumer_assignor assignor = consumer_planning_choose(group);
 
+    if (group->is_share) {
+        return STR_LIT("simple"); /* Kafka's name */
+    }
     return assignor == CONSUMER_PLUGIN
                ? consumer_planning_plugin(group).name
                : str_of(consumer_assignor_names[assignor]);
@@ -91,7 +94,7 @@ void consumer_planning_start(struct consumer_group *group, int64_t now_ms,
     struct consumer_planning *planning = &group->planning;
     enum consumer_assignor assignor;
 
-    if (group->members_count == 0) {
+    if (group->members_count == 0 || group->is_share) {
         group->target_epoch = group->epoch;
         consumer_planning_fall_back(group, NULL);
     }

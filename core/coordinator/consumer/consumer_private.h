@@ -28,6 +28,15 @@ static inline bool consumer_is_classic(const struct consumer_member *member)
     return !str_is_null(member->record.profile.protocol);
 }
 
+static inline struct consumer_limits
+consumer_limits_of(const struct consumer_group *group)
+{
+    const struct consumer_context *context = group->context;
+
+    return group->is_share ? context->find_share_limits(context, group->id)
+                           : context->limits;
+}
+
 /* Whether it is in the heap of its group. */
 static inline bool consumer_timer_runs(const struct consumer_timer *timer)
 {
@@ -117,6 +126,9 @@ void consumer_topics_unsubscribe(struct consumer_group *group,
 /* Whether it may keep or get partitions of the topic. */
 bool consumer_topics_allow(const struct consumer_member *member,
                            struct uuid topic_id);
+/* All partitions of its topic at this place, in the arena. */
+struct consumer_run consumer_topics_list(const struct consumer_member *member,
+                                         int32_t at, struct arena *arena);
 /* NULL: no member may read this topic. */
 struct consumer_followed *
 consumer_topics_find(const struct consumer_group *group, struct uuid id);

@@ -57,12 +57,20 @@ static void consumer_store_add_changes(const struct consumer_storing *storing,
     }
 }
 
+void consumer_store_create(struct consumer_group *group, int64_t now_ms,
+                           struct consumer_effects *out)
+{
+    group->storing.is_due = true;
+    consumer_group_settle(group, now_ms, out);
+}
+
 struct consumer_delta consumer_store_begin(struct consumer_group *group,
                                            struct arena *arena)
 {
     struct consumer_storing *storing = &group->storing;
     struct consumer_tokens none = storing->running;
-    struct consumer_delta delta = {.epoch = group->epoch,
+    struct consumer_delta delta = {.is_share = group->is_share,
+                                   .epoch = group->epoch,
                                    .topics_digest = group->topics_digest,
                                    .assignor_digest = group->assignor_digest,
                                    .is_whole = storing->is_whole};
@@ -148,6 +156,7 @@ consumer_store_load(struct str id, const struct consumer_delta *stored,
     struct consumer_group *group =
         consumer_group_open(id, stored->epoch, context);
 
+    group->is_share = stored->is_share;
     group->storing.is_whole = false;
     group->topics_digest = stored->topics_digest;
     group->assignor_digest = stored->assignor_digest;
@@ -156,7 +165,10 @@ consumer_store_load(struct str id, const struct consumer_delta *stored,
             group->cause = CONSUMER_REASON_INTERRUPTED;
         }
     }
-    if (group->cause == CONSUMER_REASON_NONE) {
+    if (group->is_share) { /* its members may stay in older epochs */
+        group->cause = CONSUMER_REASON_NONE;
+        group->target_epoch = group->epoch;
+    } else if (group->cause == CONSUMER_REASON_NONE) {
         for (uint32_t i = 0; i < group->members_count; i++) {
             consumer_owner_set_stable(group, group->members[i],
                                       !group->members[i]->record.is_away);

@@ -11,6 +11,7 @@
 
 /* Apply it in this order: is_whole, left, members. */
 struct consumer_delta {
+    bool is_share;
     int32_t epoch;
     struct str assignor;    /* its name, for SQL; null without members */
     uint64_t topics_digest; /* both tell the next coordinator of changes */
@@ -22,6 +23,9 @@ struct consumer_delta {
     int32_t members_count;
 };
 
+/* Asks to store a group that no member has joined. */
+void consumer_store_create(struct consumer_group *group, int64_t now_ms,
+                           struct consumer_effects *out);
 /* Takes all changes so far. Call it once for each effects->store, as late as
  * possible, and later consumer_store_end(). The delta lies in the arena. */
 struct consumer_delta consumer_store_begin(struct consumer_group *group,

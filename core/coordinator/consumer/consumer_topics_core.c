@@ -266,6 +266,19 @@ bool consumer_topics_allow(const struct consumer_member *member,
                    sizeof(key), consumer_topics_compare) != NULL;
 }
 
+struct consumer_run consumer_topics_list(const struct consumer_member *member,
+                                         int32_t at, struct arena *arena)
+{
+    const struct consumer_topic *topic = &member->topics[at]->topic;
+    int32_t *indexes =
+        arena_array(arena, (size_t)topic->partitions_count, sizeof(*indexes));
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        indexes[i] = i;
+    }
+    return (struct consumer_run){topic->id, indexes, topic->partitions_count};
+}
+
 struct str consumer_group_take_expression(struct consumer_group *group)
 {
     struct list *node = list_pop(&group->unasked);

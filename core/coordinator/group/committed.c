@@ -526,6 +526,17 @@ static enum err committed_check(const struct committed_commit *commit,
     if (err != ERR_NONE) {
         return err;
     }
+    if (commit->is_share) {
+        err = committed_check_absent(commit);
+        return err ? err
+                   : coordinator_prepare_share(coordinator,
+                                               commit->ask.group_id);
+    }
+    if (coordinator_type(coordinator, commit->ask.group_id) ==
+        GROUP_TYPE_SHARE) {
+        return str_is_null(commit->mirror) ? ERR_GROUP_ID_NOT_FOUND
+                                           : ERR_POLICY_VIOLATION;
+    }
     hosted = map_find(&coordinator->groups, commit->ask.group_id);
     if (hosted == NULL || !str_is_null(commit->mirror)) {
         return committed_check_absent(commit);
@@ -657,8 +668,9 @@ static void committed_tell_reset(struct committed_commit *commit)
     commit->is_reset = commit->in.generation < 0 &&
                        str_is_null(commit->mirror) &&
                        commit->in.member_id.len == 0 &&
-                       reset_is_one(committed_state(commit->ask.coordinator),
-                                    by->client_id, &commit->command);
+                       (commit->is_share ||
+                        reset_is_one(committed_state(commit->ask.coordinator),
+                                     by->client_id, &commit->command));
     if (commit->is_reset) {
         commit->item.bytes += RESET_BYTES + by->principal.len +
                               by->client_id.len + by->address.len;

@@ -44,6 +44,7 @@ struct committed_commit {
     int64_t retention_ms; /* -1: never expires */
     struct author by;
     struct str mirror; /* whose worker commits; null for a client */
+    bool is_share; /* a reset; has the errors of coordinator_prepare_share() */
     struct committed_topic *topics;
     int32_t topics_count;
 

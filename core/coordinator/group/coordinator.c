@@ -143,6 +143,22 @@ struct hosted *coordinator_make(struct coordinator *coordinator,
                        NULL);
 }
 
+enum group_type coordinator_type(const struct coordinator *coordinator,
+                                 struct str group_id)
+{
+    const struct hosted *hosted = map_find(&coordinator->groups, group_id);
+    const struct stored_group *stored;
+
+    if (hosted != NULL) { /* it is newer than the stored group */
+        return hosted->consumer == NULL     ? GROUP_TYPE_CLASSIC
+               : hosted->consumer->is_share ? GROUP_TYPE_SHARE
+                                            : GROUP_TYPE_CONSUMER;
+    }
+    stored = groups_find(
+        &controller_state(coordinator->options.controller)->groups, group_id);
+    return stored == NULL ? GROUP_TYPE_CLASSIC : stored->type;
+}
+
 struct str coordinator_new_member_id(struct coordinator *coordinator,
                                      struct str name, struct arena *arena)
 {
@@ -243,6 +259,14 @@ static struct hosted *coordinator_open_door(const struct coordinator_join *join,
     if (*err != ERR_NONE) {
         return NULL;
     }
+    if (coordinator_type(coordinator, join->ask.group_id) == GROUP_TYPE_SHARE) {
+        trace_gated(
+            &coordinator->refusals, env_now_ms(coordinator->env), 1,
+            "group \"%.*s\" refuses a classic member: " COORDINATOR_IS_SHARE,
+            STR_ARG(join->ask.group_id));
+        *err = ERR_INCONSISTENT_GROUP_PROTOCOL;
+        return NULL;
+    }
     hosted = map_find(&coordinator->groups, join->ask.group_id);
     if (hosted == NULL && in->member_id.len > 0) {
         *err = ERR_UNKNOWN_MEMBER_ID;
@@ -306,6 +330,10 @@ coordinator_find_members(const struct coordinator_ask *ask, enum err *err)
         return NULL;
     }
     hosted = map_find(&ask->coordinator->groups, ask->group_id);
+    if (hosted != NULL && hosted->consumer != NULL &&
+        hosted->consumer->is_share) {
+        hosted = NULL;
+    }
     *err = hosted == NULL ? ERR_UNKNOWN_MEMBER_ID : ERR_NONE;
     return hosted;
 }

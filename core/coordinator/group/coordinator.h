@@ -141,6 +141,7 @@ void coordinator_leave(struct coordinator_leave *leave);
 
 struct coordinator_consumer_heartbeat {
     struct coordinator_ask ask;
+    bool is_share; /* then the request always reports no partitions */
     /* It has passed consumer_heartbeat_check(), and its expression compiles. */
     struct consumer_group_heartbeat_request request;
     struct str client_id;
@@ -152,7 +153,8 @@ struct coordinator_consumer_heartbeat {
 
 /* Any loop. A join creates the group, or converts a classic one.
  * Errors: those of consumer_heartbeat(), ERR_NOT_COORDINATOR,
- *         ERR_GROUP_ID_NOT_FOUND (the classic group cannot be converted). */
+ *         ERR_GROUP_ID_NOT_FOUND (the group cannot take this type),
+ *         ERR_COORDINATOR_LOAD_IN_PROGRESS (it cannot yet). */
 void coordinator_consumer_heartbeat(
     struct coordinator_consumer_heartbeat *beat);
 

@@ -6,6 +6,8 @@
 #include "coordinator/consumer/consumer_classic_core.h"
 #include "coordinator/consumer/consumer_describe_core.h"
 #include "coordinator/consumer/consumer_heartbeat_core.h"
+#include "coordinator/consumer/consumer_store_core.h"
+#include "metadata/model/pipeline_core.h"
 #include "security/acl/principal_core.h"
 
 static struct consumer_call coordinator_call(struct coordinator_ask *ask)
@@ -42,7 +44,7 @@ static void coordinator_end_call(struct hosted *hosted,
     coordinator_send(coordinator, ready);
 }
 
-/* --- ConsumerGroupHeartbeat --- */
+/* --- ConsumerGroupHeartbeat and ShareGroupHeartbeat --- */
 
 /* librdkafka does not show the message of an answer, so the log has it too. */
 static void
@@ -51,10 +53,11 @@ coordinator_log_refusal(const struct coordinator_consumer_heartbeat *beat)
     struct coordinator *coordinator = beat->ask.coordinator;
 
     trace_gated(&coordinator->refusals, env_now_ms(coordinator->env),
-                COORDINATOR_LINES_A_SECOND,
-                "group \"%.*s\" refuses a member with "
-                "group.protocol=consumer: %s",
-                STR_ARG(beat->ask.group_id), beat->why.text);
+                COORDINATOR_LINES_A_SECOND, "group \"%.*s\" refuses %s: %s",
+                STR_ARG(beat->ask.group_id),
+                beat->is_share ? "a share consumer"
+                               : "a member with group.protocol=consumer",
+                beat->why.text);
 }
 
 /* Refuses a member that may miss topics. It can still leave or change its
@@ -187,6 +190,7 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
     enum err err =
         coordinator_convert(classic->group, group, call.now_ms, &beat->why);
 
+    group->is_share = beat->is_share;
     if (err) {
         coordinator_log_refusal(beat);
     }
@@ -206,6 +210,65 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
                          &effects, &ready);
 }
 
+/* Whether the group is a share group, or may become one now. Offsets that are
+ * still on their way would later reset its queues, so it waits for them. */
+static enum err coordinator_check_share(const struct coordinator *coordinator,
+                                        struct str id, struct why *why)
+{
+    const struct state *state =
+        controller_state(coordinator->options.controller);
+    const struct hosted *hosted = map_find(&coordinator->groups, id);
+
+    if (coordinator_type(coordinator, id) == GROUP_TYPE_SHARE) {
+        return ERR_NONE;
+    }
+    if (!removal_is_empty(coordinator, id) ||
+        !str_is_null(pipeline_of_group(id))) {
+        return why_set(
+            why, ERR_GROUP_ID_NOT_FOUND,
+            "the group is in use as a consumer group: use another group.id");
+    }
+    if ((hosted != NULL && hosted->consumer != NULL) ||
+        transactions_has_group(&state->transactions, id) ||
+        committed_awaits(&coordinator->committed, id)) {
+        return why_set(why, ERR_COORDINATOR_LOAD_IN_PROGRESS,
+                       "the group becomes a share group when its commits and "
+                       "transactions have ended");
+    }
+    return ERR_NONE;
+}
+
+enum err coordinator_prepare_share(struct coordinator *coordinator,
+                                   struct str group_id)
+{
+    const struct state *state =
+        controller_state(coordinator->options.controller);
+    struct consumer_effects effects = {0};
+    struct consumer_group *group;
+    struct hosted *classic;
+    enum err err;
+
+    if (coordinator_type(coordinator, group_id) == GROUP_TYPE_SHARE) {
+        return removal_is_empty(coordinator, group_id) ? ERR_NONE
+                                                       : ERR_NON_EMPTY_GROUP;
+    }
+    if (map_find(&coordinator->groups, group_id) != NULL ||
+        groups_find(&state->groups, group_id) != NULL) {
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
+    err = coordinator_check_share(coordinator, group_id, NULL);
+    classic = err ? NULL : coordinator_make(coordinator, group_id);
+    if (classic == NULL) {
+        return err ? err : ERR_COORDINATOR_NOT_AVAILABLE;
+    }
+    hosted_close(classic);
+    group = consumer_group_open(group_id, 0, &coordinator->context);
+    group->is_share = true;
+    consumer_store_create(group, env_now_ms(coordinator->env), &effects);
+    hosted_consumer_perform(hosted_open(coordinator, NULL, group), &effects);
+    return ERR_NONE;
+}
+
 static enum err
 coordinator_admit_beat(struct coordinator_consumer_heartbeat *beat)
 {
@@ -215,6 +278,14 @@ coordinator_admit_beat(struct coordinator_consumer_heartbeat *beat)
 
     if (err) {
         return err;
+    }
+    if (beat->is_share) {
+        return coordinator_check_share(coordinator, beat->ask.group_id,
+                                       &beat->why);
+    }
+    if (coordinator_type(coordinator, beat->ask.group_id) == GROUP_TYPE_SHARE) {
+        return why_set(&beat->why, ERR_GROUP_ID_NOT_FOUND,
+                       COORDINATOR_IS_SHARE);
     }
     if (controller_state(coordinator->options.controller)->schema_version <
         STATE_SCHEMA_OF_FEATURES) {

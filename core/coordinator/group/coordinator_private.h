@@ -30,6 +30,9 @@ enum {
     COORDINATOR_ANSWERS_A_TURN = 256,
 };
 
+#define COORDINATOR_IS_SHARE                                                   \
+    "the group is a share group: use another group.id, or delete the group"
+
 /* The passes of group_refresh.c. */
 struct group_refresh {
     struct env_timer timer;
@@ -80,7 +83,7 @@ struct hosted {
     struct coordinator *coordinator;
     /* Exactly one of these two is set. */
     struct group *group;             /* of the classic protocol */
-    struct consumer_group *consumer; /* of KIP-848 */
+    struct consumer_group *consumer; /* of KIP-848, or a share group */
     struct heap_node deadline;
     uint64_t bytes;     /* as counted in coordinator->bytes */
     uint32_t saves;     /* commands under way */
@@ -124,6 +127,9 @@ struct hosted *coordinator_find(struct coordinator *coordinator,
 /* The same; where there is none, a new one. NULL: a limit is reached. */
 struct hosted *coordinator_make(struct coordinator *coordinator,
                                 struct str group_id);
+/* A group that does not exist counts as classic. */
+enum group_type coordinator_type(const struct coordinator *coordinator,
+                                 struct str group_id);
 /* The error that a client gets when a command failed: one that it retries at
  * this coordinator, or by looking for another one. */
 enum err coordinator_change_err(enum err err);
@@ -139,7 +145,13 @@ void coordinator_set_timer(struct coordinator *coordinator);
 struct str coordinator_new_member_id(struct coordinator *coordinator,
                                      struct str name, struct arena *arena);
 
-/* coordinator_consumer.c: these answer the requests of classic members whose
+/* coordinator_consumer.c */
+/* Prepares a reset: the share group must be empty, and is created if needed.
+ * Errors: ERR_NON_EMPTY_GROUP, ERR_GROUP_ID_NOT_FOUND (it has another type),
+ *         ERR_COORDINATOR_LOAD_IN_PROGRESS, ERR_COORDINATOR_NOT_AVAILABLE. */
+MUST_USE enum err coordinator_prepare_share(struct coordinator *coordinator,
+                                            struct str group_id);
+/* These answer the requests of classic members whose
  * group is a consumer group. */
 void coordinator_mixed_join(struct hosted *hosted,
                             struct coordinator_join *join);

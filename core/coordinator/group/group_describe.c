@@ -71,11 +71,14 @@ static struct group_describe_listed
 group_describe_listed_of(const struct hosted *hosted)
 {
     if (hosted->consumer != NULL) {
+        const char *type = group_type_name(
+            coordinator_type(hosted->coordinator, hosted_id(hosted)));
+
         return (struct group_describe_listed){
-            hosted->consumer->id, STR_LIT("consumer"),
+            hosted->consumer->id, str_of(type),
             consumer_describe_state_name(
                 consumer_describe_state(hosted->consumer)),
-            group_type_name(GROUP_TYPE_CONSUMER)};
+            type};
     }
     return (struct group_describe_listed){
         hosted->group->id, hosted->group->protocol_type,
@@ -177,15 +180,6 @@ static void group_describe_members(struct group_describe_groups *describe,
     }
 }
 
-/* The group in memory is newer than the stored one. Both may be NULL. */
-static bool group_describe_is_consumer(const struct hosted *hosted,
-                                       const struct stored_group *stored)
-{
-    return hosted != NULL
-               ? hosted->consumer != NULL
-               : stored != NULL && stored->type == GROUP_TYPE_CONSUMER;
-}
-
 static void group_describe_group(struct group_describe_groups *describe,
                                  struct group_describe_group *out)
 {
@@ -207,7 +201,7 @@ static void group_describe_group(struct group_describe_groups *describe,
     }
     out->assignor =
         arena_str(arena, assigning_name(coordinator, out->group_id));
-    if (group_describe_is_consumer(hosted, stored)) {
+    if (coordinator_type(coordinator, out->group_id) != GROUP_TYPE_CLASSIC) {
         out->err = ERR_GROUP_ID_NOT_FOUND;
         out->is_other_type = true;
     } else if (hosted != NULL) {
@@ -262,27 +256,39 @@ static enum err group_describe_consumer(
     const struct stored_group *stored =
         groups_find(&group_describe_state(&consumers->ask)->groups, id);
     enum err err = coordinator_admit(coordinator, id);
+    enum group_type type = coordinator_type(coordinator, id);
+    bool is_share = type == GROUP_TYPE_SHARE;
+    uint64_t bytes = arena_used_bytes(arena);
     struct str plugin;
 
     if (err) {
         return err;
     }
-    if (!group_describe_is_consumer(hosted, stored)) {
+    if (type == GROUP_TYPE_CLASSIC ||
+        (is_share != consumers->is_share && !consumers->has_details)) {
         return ERR_GROUP_ID_NOT_FOUND;
     }
-    if (arena_used_bytes(arena) > GROUP_DESCRIBE_ANSWER_BYTES) {
+    if (is_share && hosted != NULL) { /* each member lists all partitions */
+        bytes += sizeof(int32_t) * hosted->consumer->members_count *
+                 (uint64_t)hosted->consumer->partitions_count;
+    }
+    if (bytes > GROUP_DESCRIBE_ANSWER_BYTES) {
         return ERR_UNKNOWN_SERVER_ERROR;
     }
-    plugin = arena_str(arena, assigning_name(coordinator, id));
+    plugin =
+        is_share ? STR_NULL : arena_str(arena, assigning_name(coordinator, id));
     if (hosted == NULL) {
         out->group_state = str_of(consumer_describe_state_name(CONSUMER_EMPTY));
         out->group_epoch = out->assignment_epoch = stored->generation;
-        out->assignor_name = str_is_null(plugin) ? STR_LIT("uniform") : plugin;
+        out->assignor_name = str_is_null(plugin)
+                                 ? str_of(is_share ? "simple" : "uniform")
+                                 : plugin;
     } else {
         *out = consumer_describe(hosted->consumer, arena);
     }
     if (consumers->has_details) {
         out->plugin = plugin;
+        out->is_share = is_share;
     }
     if (consumers->has_details && hosted != NULL) {
         out->plugin_note = arena_str(arena, str_of(hosted->assigning.note));
@@ -312,8 +318,10 @@ static void group_describe_consumers_run(struct coordinator_ask *ask)
             group->error_message =
                 err == ERR_GROUP_ID_NOT_FOUND
                     ? arena_printf(ask->arena,
-                                   "there is no group \"%.*s\" with "
-                                   "group.protocol=consumer",
+                                   consumers->is_share
+                                       ? "there is no share group \"%.*s\""
+                                       : "there is no group \"%.*s\" with "
+                                         "group.protocol=consumer",
                                    STR_ARG(group->group_id))
                     : str_of(err_text(err));
         }

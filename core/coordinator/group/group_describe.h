@@ -78,13 +78,14 @@ void group_describe_groups(struct group_describe_groups *describe);
 
 struct group_describe_consumers {
     struct coordinator_ask ask; /* its group_id is not looked at */
+    bool is_share;              /* finds share groups instead */
     bool has_details;           /* see consumer_describe_details() */
     /* Each comes with its id. One that comes with an error is skipped. */
     struct consumer_group_describe_response_described_group *groups;
     int32_t groups_count;
 };
 
-/* Any loop. The same for consumer groups. */
+/* Any loop. The same for consumer groups; with details, also share groups. */
 void group_describe_consumers(struct group_describe_consumers *consumers);
 
 #endif

@@ -77,6 +77,26 @@ group_refresh_find_plugin(const struct consumer_context *context,
                : (struct consumer_plugin){wanted->plugin, wanted->index};
 }
 
+static struct consumer_limits
+group_refresh_find_share_limits(const struct consumer_context *context,
+                                struct str group_id)
+{
+    struct controller *controller =
+        container_of(context, struct coordinator, context)->options.controller;
+    struct queue_settings own =
+        image_queue_settings(controller_image(controller), group_id);
+    struct consumer_limits limits = context->limits;
+
+    if (own.session_timeout_ms > 0) {
+        limits.session_ms = own.session_timeout_ms;
+    }
+    if (own.heartbeat_interval_ms > 0) {
+        limits.interval_ms = own.heartbeat_interval_ms;
+    }
+    limits.interval_ms = MIN(limits.interval_ms, limits.session_ms / 2);
+    return limits;
+}
+
 static void group_refresh_end_pass(struct coordinator *coordinator)
 {
     struct group_refresh *refresh = &coordinator->refresh;
@@ -172,7 +192,8 @@ void group_refresh_init(struct coordinator *coordinator)
                    .partitions = GROUP_REFRESH_GROUP_PARTITIONS},
         .find_topic = group_refresh_find_topic,
         .may_describe = group_refresh_may_describe,
-        .find_plugin = group_refresh_find_plugin};
+        .find_plugin = group_refresh_find_plugin,
+        .find_share_limits = group_refresh_find_share_limits};
     coordinator->refresh.timer.fire = group_refresh_continue;
     coordinator->watch.applied = group_refresh_note;
 }

@@ -18,7 +18,7 @@ static void tenure_begin(struct coordinator *coordinator, int32_t term)
         if (stored->members_count == 0) {
             continue;
         }
-        if (stored->type == GROUP_TYPE_CONSUMER) {
+        if (stored->type != GROUP_TYPE_CLASSIC) {
             hosted_consumer_load(coordinator, stored);
         } else {
             hosted_perform(coordinator_find(coordinator, stored->group_id),

@@ -446,7 +446,7 @@ static enum err db_load_member(struct db_loader *loader, sqlite3_stmt *row)
                                    .subscription = db_blob(row, 7),
                                    .assignment = db_blob(row, 8)};
 
-    if (loader->group->type == GROUP_TYPE_CONSUMER) {
+    if (loader->group->type != GROUP_TYPE_CLASSIC) {
         member.epoch = db_i32(row, 10);
         member.record = db_blob(row, 11);
     }
@@ -465,8 +465,10 @@ static enum err db_load_group(struct db_loader *loader, sqlite3_stmt *row)
     enum err err;
 
     if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
-        str_eq(db_text(row, 6), str_of(group_type_name(GROUP_TYPE_CONSUMER)))) {
-        head.type = GROUP_TYPE_CONSUMER;
+        !str_eq(db_text(row, 6), STR_LIT("classic"))) {
+        head.type = str_eq(db_text(row, 6), STR_LIT("share"))
+                        ? GROUP_TYPE_SHARE
+                        : GROUP_TYPE_CONSUMER;
         head.topics_digest = sqlite3_column_int64(row, 7);
         head.assignor_digest = sqlite3_column_int64(row, 8);
     }
@@ -748,7 +750,7 @@ static const struct db_table db_tables[] = {
                  "values (?, ?, ?, ?, ?, ?)",
                  ROW_GROUP_PUT},
                 {"insert or replace into groups "
-                 "values (?, ?, ?, ?, ?, ?, 'consumer', ?, ?)",
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_GROUP_CHANGE},
                 {"delete from groups where group_id = ?", ROW_GROUP_DELETE}},
      .read = "select * from groups",

@@ -48,7 +48,7 @@
     COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)                 \
     COMMAND(29, CHANGE_TRANSACTIONS, change_transactions, 8, 0, false)         \
     COMMAND(30, SET_VIEW, set_view, 8, 0, false)                               \
-    COMMAND(31, CHANGE_GROUPS, change_groups, 8, 0, true)                      \
+    COMMAND(31, CHANGE_GROUPS, change_groups, 8, level >= 9, true)             \
     COMMAND(32, RAISE_START, raise_start, 9, 0, true)                          \
     COMMAND(33, ALTER_DEFAULTS, alter_defaults, 9, 0, true)                    \
     COMMAND(34, REPORT_DEFAULTS, report_defaults, 9, 0, true)                  \

@@ -55,7 +55,7 @@ static uint64_t stored_head_fingerprint(const struct stored_group *group)
     fingerprint_text(&h, group->protocol);
     fingerprint_text(&h, group->leader);
     fingerprint_int(&h, group->saved_at_ms);
-    if (group->type == GROUP_TYPE_CONSUMER) {
+    if (group->type != GROUP_TYPE_CLASSIC) {
         fingerprint_int(&h, group->topics_digest);
         fingerprint_int(&h, group->assignor_digest);
     }
@@ -92,7 +92,7 @@ static uint64_t stored_group_fingerprint(const struct stored_group *group)
     uint64_t h = stored_head_fingerprint(group);
 
     for (int32_t i = 0; i < group->members_count; i++) {
-        if (group->type == GROUP_TYPE_CONSUMER) {
+        if (group->type != GROUP_TYPE_CLASSIC) {
             h += stored_member_fingerprint(group, &group->members[i]);
         } else {
             stored_member_mix(&h, &group->members[i]);
@@ -187,7 +187,7 @@ void stored_group_add(struct stored_group *group,
 {
     *ARRAY_PUSH(NULL, group->members, group->members_count,
                 group->members_capacity) = stored_member_copy(*member);
-    if (group->type == GROUP_TYPE_CONSUMER) {
+    if (group->type != GROUP_TYPE_CLASSIC) {
         stored_group_note_place(group, group->members_count - 1);
     }
 }
@@ -197,16 +197,17 @@ void stored_group_add(struct stored_group *group,
 static void stored_group_row(const struct stored_group *group,
                              struct rows *rows)
 {
-    bool is_consumer = group->type == GROUP_TYPE_CONSUMER;
+    bool has_epochs = group->type != GROUP_TYPE_CLASSIC;
 
-    rows_add(rows, is_consumer ? ROW_GROUP_CHANGE : ROW_GROUP_PUT);
+    rows_add(rows, has_epochs ? ROW_GROUP_CHANGE : ROW_GROUP_PUT);
     rows_text(rows, group->group_id);
     rows_i64(rows, group->generation);
     rows_text(rows, group->protocol_type);
     rows_text(rows, group->protocol);
     rows_text(rows, group->leader);
     rows_i64(rows, group->saved_at_ms);
-    if (is_consumer) {
+    if (has_epochs) {
+        rows_text(rows, str_of(group_type_name(group->type)));
         rows_i64(rows, group->topics_digest);
         rows_i64(rows, group->assignor_digest);
     }
@@ -216,9 +217,9 @@ static void stored_member_row(const struct stored_group *group, int32_t place,
                               struct rows *rows)
 {
     const struct stored_member *m = &group->members[place];
-    bool is_consumer = group->type == GROUP_TYPE_CONSUMER;
+    bool has_epochs = group->type != GROUP_TYPE_CLASSIC;
 
-    rows_add(rows, is_consumer ? ROW_MEMBER_CHANGE : ROW_MEMBER_PUT);
+    rows_add(rows, has_epochs ? ROW_MEMBER_CHANGE : ROW_MEMBER_PUT);
     rows_text(rows, group->group_id);
     rows_text(rows, m->member_id);
     rows_text(rows, m->instance_id);
@@ -229,7 +230,7 @@ static void stored_member_row(const struct stored_group *group, int32_t place,
     rows_blob(rows, m->subscription);
     rows_blob(rows, m->assignment);
     rows_i64(rows, place);
-    if (is_consumer) {
+    if (has_epochs) {
         rows_i64(rows, m->epoch);
         rows_blob(rows, m->record);
     }
@@ -361,8 +362,7 @@ void groups_change(struct groups *groups, const struct stored_change *change,
     if (group == NULL && !change->is_whole && change->members_count == 0) {
         return;
     }
-    if (group == NULL || group->type != GROUP_TYPE_CONSUMER ||
-        change->is_whole) {
+    if (group == NULL || group->type != change->head.type || change->is_whole) {
         group = stored_group_new(&change->head);
         groups_put(groups, group, rows);
     } else {

@@ -34,6 +34,7 @@ enum {
     STATE_SCHEMA_OF_FEATURES = 8,
     STATE_SCHEMA_OF_AGREEMENTS = 9, /* on start offsets and defaults */
     STATE_SCHEMA_OF_PIPELINES = 9,
+    STATE_SCHEMA_OF_QUEUES = 9,
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,

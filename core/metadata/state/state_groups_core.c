@@ -273,11 +273,12 @@ static enum err state_change_group(struct state_step *step,
                                    const struct command_change_groups_group *c)
 {
     struct state *state = step->state;
+    enum group_type type = c->is_share ? GROUP_TYPE_SHARE : GROUP_TYPE_CONSUMER;
     struct stored_change change = {
         .head = {.group_id = c->group_id,
-                 .type = GROUP_TYPE_CONSUMER,
+                 .type = type,
                  .generation = c->epoch,
-                 .protocol_type = STR_LIT("consumer"),
+                 .protocol_type = str_of(group_type_name(type)),
                  .protocol = c->assignor,
                  .saved_at_ms = c->at_ms,
                  .topics_digest = c->topics_digest,

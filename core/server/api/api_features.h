@@ -8,7 +8,7 @@
 
 #include "base/str.h"
 
-enum { API_FEATURES_MAX = 3 };
+enum { API_FEATURES_MAX = 4 };
 
 struct api_feature {
     struct str name;
@@ -20,5 +20,7 @@ struct api_feature {
 /* Returns how many features a cluster has at this feature level. */
 size_t api_features_list(int32_t level,
                          struct api_feature out[API_FEATURES_MAX]);
+/* Whether the request is about share groups, and the level has none yet. */
+bool api_features_lack_share(int32_t level, int16_t key);
 
 #endif

@@ -35,10 +35,12 @@ static bool api_versions_is_name(struct str name)
  * the classic protocol, and it decides that by these keys. */
 static bool api_versions_hides(const struct api_request *r, int16_t key)
 {
-    return (key == API_CONSUMER_GROUP_HEARTBEAT ||
-            key == API_CONSUMER_GROUP_DESCRIBE) &&
-           controller_image(r->api->options.controller)->feature_level <
-               STATE_SCHEMA_OF_FEATURES;
+    int32_t level = controller_image(r->api->options.controller)->feature_level;
+
+    return key == API_CONSUMER_GROUP_HEARTBEAT ||
+                   key == API_CONSUMER_GROUP_DESCRIBE
+               ? level < STATE_SCHEMA_OF_FEATURES
+               : api_features_lack_share(level, key);
 }
 
 static void api_versions_list(struct api_request *r, int16_t only_key,

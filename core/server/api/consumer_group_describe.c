@@ -1,12 +1,14 @@
-/* consumer_group_describe.c - the ConsumerGroupDescribe request (api key 69).
+/* consumer_group_describe.c - the requests ConsumerGroupDescribe (api key 69)
+ * and ShareGroupDescribe (77), which has a part of its fields.
  *
  * A classic group is not found, and clients then ask DescribeGroups. A caller
  * must be allowed to describe every topic that the members have or will get.
  *
- * Source: KIP-848, KIP-1099. */
+ * Source: KIP-848, KIP-932, KIP-1099. */
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
 #include "coordinator/group/group_describe.h"
+#include "wire/share_group_describe.h"
 
 struct consumer_group_describe {
     struct api_request *r;
@@ -77,6 +79,67 @@ static void consumer_group_describe_finish(
     }
 }
 
+static struct share_group_describe_response_member
+consumer_group_describe_share_member(
+    const struct consumer_group_describe_response_member *m,
+    struct arena *arena)
+{
+    int32_t count = m->assignment.topic_partitions_count;
+    struct share_group_describe_response_topic_partitions *topics =
+        arena_array(arena, (size_t)count, sizeof(*topics));
+
+    for (int32_t i = 0; i < count; i++) {
+        const struct consumer_group_describe_response_topic_partitions *t =
+            &m->assignment.topic_partitions[i];
+
+        topics[i] = (struct share_group_describe_response_topic_partitions){
+            t->topic_id, t->topic_name, t->partitions, t->partitions_count};
+    }
+    return (struct share_group_describe_response_member){
+        .member_id = m->member_id,
+        .rack_id = m->rack_id,
+        .member_epoch = m->member_epoch,
+        .client_id = m->client_id,
+        .client_host = m->client_host,
+        .subscribed_topic_names = m->subscribed_topic_names,
+        .subscribed_topic_names_count = m->subscribed_topic_names_count,
+        .assignment = {topics, count}};
+}
+
+static void consumer_group_describe_answer_share(
+    struct api_request *r, const struct consumer_group_describe_response *from)
+{
+    struct share_group_describe_response response = {
+        .groups = arena_array(r->arena, (size_t)from->groups_count,
+                              sizeof(*response.groups)),
+        .groups_count = from->groups_count};
+
+    for (int32_t i = 0; i < from->groups_count; i++) {
+        const struct consumer_group_describe_response_described_group *g =
+            &from->groups[i];
+        struct share_group_describe_response_member *members =
+            arena_array(r->arena, (size_t)g->members_count, sizeof(*members));
+
+        for (int32_t j = 0; j < g->members_count; j++) {
+            members[j] =
+                consumer_group_describe_share_member(&g->members[j], r->arena);
+        }
+        response.groups[i] =
+            (struct share_group_describe_response_described_group){
+                .error_code = g->error_code,
+                .error_message = g->error_message,
+                .group_id = g->group_id,
+                .group_state = g->group_state,
+                .group_epoch = g->group_epoch,
+                .assignment_epoch = g->assignment_epoch,
+                .assignor_name = g->assignor_name,
+                .members = members,
+                .members_count = g->members_count,
+                .authorized_operations = g->authorized_operations};
+    }
+    API_ANSWER(r, share_group_describe, &response, 512);
+}
+
 static void consumer_group_describe_done(struct coordinator_ask *ask)
 {
     struct consumer_group_describe *d =
@@ -90,9 +153,14 @@ static void consumer_group_describe_done(struct coordinator_ask *ask)
         consumer_group_describe_finish(d, &response.groups[i]);
     }
     map_fini(&d->allowed);
-    API_ANSWER(d->r, consumer_group_describe, &response, 512);
+    if (d->consumers.is_share) {
+        consumer_group_describe_answer_share(d->r, &response);
+    } else {
+        API_ANSWER(d->r, consumer_group_describe, &response, 512);
+    }
 }
 
+/* Both requests have the same bytes in version 1. */
 void handle_consumer_group_describe(struct api_request *r)
 {
     struct consumer_group_describe *d =
@@ -104,7 +172,8 @@ void handle_consumer_group_describe(struct api_request *r)
     }
     d->r = r;
     consumers->ask = ask_make(r, STR_LIT(""), consumer_group_describe_done);
-    consumers->has_details = d->body.include_details;
+    consumers->is_share = r->key == API_SHARE_GROUP_DESCRIBE;
+    consumers->has_details = d->body.include_details && !consumers->is_share;
     consumers->groups_count = MAX(d->body.group_ids_count, 0);
     consumers->groups = arena_array(r->arena, (size_t)consumers->groups_count,
                                     sizeof(*consumers->groups));

@@ -1,10 +1,11 @@
-/* consumer_group_heartbeat.c - the ConsumerGroupHeartbeat request (api key 68).
+/* consumer_group_heartbeat.c - the requests ConsumerGroupHeartbeat (api key 68)
+ * and ShareGroupHeartbeat (76), which has a part of its fields.
  *
  * A member joins, reports its partitions, learns its assignment, or leaves. An
  * answer with a new epoch or assignment leaves when that is stored. The rules
  * are in coordinator/consumer/consumer_heartbeat_core.h.
  *
- * Source: KIP-848, KIP-1082. */
+ * Source: KIP-848, KIP-932, KIP-1082. */
 #include "server/api/ask.h"
 #include "server/api/authorize.h"
 #include "server/api/dispatch.h"
@@ -12,6 +13,7 @@
 #include "base/fingerprint.h"
 #include "coordinator/consumer/consumer_heartbeat_core.h"
 #include "base/regex.h"
+#include "wire/share_group_heartbeat.h"
 
 struct consumer_group_heartbeat {
     struct api_request *r;
@@ -29,7 +31,7 @@ consumer_group_heartbeat_fence_repeat(const struct consumer_group_heartbeat *h)
     uint64_t member = 0;
 
     if (h->beat.ask.err != ERR_UNKNOWN_MEMBER_ID || body->member_epoch <= 0 ||
-        body->topic_partitions_count < 0) {
+        body->topic_partitions_count < 0 || h->beat.is_share) {
         return h->beat.ask.err;
     }
     fingerprint_text(&member, body->group_id);
@@ -40,6 +42,35 @@ consumer_group_heartbeat_fence_repeat(const struct consumer_group_heartbeat *h)
     }
     *last = member;
     return ERR_UNKNOWN_MEMBER_ID;
+}
+
+static void consumer_group_heartbeat_answer_share(
+    struct api_request *r, const struct consumer_group_heartbeat_response *from)
+{
+    struct share_group_heartbeat_response_assignment list = {0};
+    struct share_group_heartbeat_response response = {
+        .error_code = from->error_code,
+        .error_message = from->error_message,
+        .member_id = from->member_id,
+        .member_epoch = from->member_epoch,
+        .heartbeat_interval_ms = from->heartbeat_interval_ms};
+
+    if (from->assignment != NULL) {
+        response.assignment = &list;
+        list.topic_partitions_count = from->assignment->topic_partitions_count;
+        list.topic_partitions =
+            arena_array(r->arena, (size_t)list.topic_partitions_count,
+                        sizeof(*list.topic_partitions));
+    }
+    for (int32_t i = 0; i < list.topic_partitions_count; i++) {
+        const struct consumer_group_heartbeat_response_topic_partitions *t =
+            &from->assignment->topic_partitions[i];
+
+        list.topic_partitions[i] =
+            (struct share_group_heartbeat_response_topic_partitions){
+                t->topic_id, t->partitions, t->partitions_count};
+    }
+    API_ANSWER(r, share_group_heartbeat, &response, 128);
 }
 
 static void consumer_group_heartbeat_done(struct coordinator_ask *ask)
@@ -56,7 +87,11 @@ static void consumer_group_heartbeat_done(struct coordinator_ask *ask)
         response->error_message =
             message[0] == '\0' ? STR_NULL : str_of(message);
     }
-    API_ANSWER(h->r, consumer_group_heartbeat, response, 128);
+    if (h->beat.is_share) {
+        consumer_group_heartbeat_answer_share(h->r, response);
+    } else {
+        API_ANSWER(h->r, consumer_group_heartbeat, response, 128);
+    }
 }
 
 /* A static member of franz-go leaves without its instance id. Kafka refuses
@@ -65,6 +100,12 @@ static enum err consumer_group_heartbeat_check_fields(
     const struct api_request *r, struct consumer_group_heartbeat_request body,
     struct why *why)
 {
+    if (r->key == API_SHARE_GROUP_HEARTBEAT &&
+        body.member_epoch == CONSUMER_EPOCH_JOIN &&
+        body.subscribed_topic_names_count <= 0) {
+        return why_set(why, ERR_INVALID_REQUEST,
+                       "a join must have SubscribedTopicNames");
+    }
     if (body.member_epoch == CONSUMER_EPOCH_AWAY &&
         conn_mark(r->request->conn) == API_CLIENT_KEEPS_NO_OFFSET) {
         body.member_epoch = CONSUMER_EPOCH_LEAVE;
@@ -95,15 +136,15 @@ static enum err consumer_group_heartbeat_check(
     return err;
 }
 
-void handle_consumer_group_heartbeat(struct api_request *r)
+static void consumer_group_heartbeat_start(
+    struct api_request *r, const struct consumer_group_heartbeat_request *body)
 {
     struct consumer_group_heartbeat *h =
         ARENA_NEW(r->arena, struct consumer_group_heartbeat);
     struct coordinator_consumer_heartbeat *beat = &h->beat;
 
-    if (!API_DECODE(r, consumer_group_heartbeat, &beat->request)) {
-        return;
-    }
+    beat->request = *body;
+    beat->is_share = r->key == API_SHARE_GROUP_HEARTBEAT;
     /* The member may have sent a newer heartbeat on another connection. The old
      * report could then free a partition that the member has got since. */
     if (beat->request.member_epoch >= 0 && conn_has_hung_up(r->request->conn)) {
@@ -124,4 +165,30 @@ void handle_consumer_group_heartbeat(struct api_request *r)
     beat->principal = api_principal(r);
     ask_may_park(r, &beat->ask);
     coordinator_consumer_heartbeat(beat);
+}
+
+void handle_consumer_group_heartbeat(struct api_request *r)
+{
+    struct consumer_group_heartbeat_request body;
+
+    if (API_DECODE(r, consumer_group_heartbeat, &body)) {
+        consumer_group_heartbeat_start(r, &body);
+    }
+}
+
+void handle_share_group_heartbeat(struct api_request *r)
+{
+    struct share_group_heartbeat_request in;
+
+    if (API_DECODE(r, share_group_heartbeat, &in)) {
+        struct consumer_group_heartbeat_request body = {
+            .group_id = in.group_id,
+            .member_id = in.member_id,
+            .member_epoch = in.member_epoch,
+            .rack_id = in.rack_id,
+            .subscribed_topic_names = in.subscribed_topic_names,
+            .subscribed_topic_names_count = in.subscribed_topic_names_count};
+
+        consumer_group_heartbeat_start(r, &body);
+    }
 }

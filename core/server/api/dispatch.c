@@ -5,6 +5,7 @@
 #include "server/api/dispatch.h"
 
 #include "server/api/admin_verb.h"
+#include "server/api/api_features.h"
 #include "server/api/session.h"
 #include "base/bytes.h"
 #include "wire/envelope.h"
@@ -141,6 +142,12 @@ static const struct dispatch_entry entries[] = {
     {API_DESCRIBE_TOPIC_PARTITIONS,
      handle_describe_topic_partitions,
      {.topic = ACL_DESCRIBE}},
+    {API_SHARE_GROUP_HEARTBEAT,
+     handle_share_group_heartbeat,
+     {.group = ACL_READ, .topic = ACL_DESCRIBE}},
+    {API_SHARE_GROUP_DESCRIBE,
+     handle_consumer_group_describe,
+     {.group = ACL_DESCRIBE, .topic = ACL_DESCRIBE}},
 };
 
 const struct dispatch_entry *dispatch_entries(size_t *count)
@@ -212,7 +219,9 @@ void dispatch_request(void *arg, struct request *request)
     }
     info = api_find(r->key);
     entry = dispatch_find(r->key);
-    if (info == NULL || entry == NULL) {
+    if (info == NULL || entry == NULL ||
+        api_features_lack_share(
+            controller_image(api->options.controller)->feature_level, r->key)) {
         dispatch_unserved(r, "is not served here");
         return;
     }

@@ -19,7 +19,7 @@ struct dispatch_entry {
 /* All of them, by key; for ApiVersions and for tests. */
 const struct dispatch_entry *dispatch_entries(size_t *count);
 
-/* The handlers, one file each. */
+/* The handlers, one file for each request or family of requests. */
 void handle_produce(struct api_request *r);
 void handle_fetch(struct api_request *r);
 void handle_list_offsets(struct api_request *r);
@@ -30,6 +30,7 @@ void handle_find_coordinator(struct api_request *r);
 void handle_join_group(struct api_request *r);
 void handle_heartbeat(struct api_request *r);
 void handle_consumer_group_heartbeat(struct api_request *r);
+void handle_share_group_heartbeat(struct api_request *r);
 void handle_leave_group(struct api_request *r);
 void handle_sync_group(struct api_request *r);
 void handle_describe_groups(struct api_request *r);
