@@ -33,6 +33,24 @@ struct queue_ranges {
     int32_t count;
 };
 
+/* The index of the first range that ends at or above the offset, or count. */
+static inline int32_t queue_ranges_find(struct queue_ranges ranges,
+                                        int64_t offset)
+{
+    int32_t low = 0;
+
+    for (int32_t high = ranges.count; low < high;) {
+        int32_t middle = low + (high - low) / 2;
+
+        if (ranges.items[middle].last < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 /* First the offsets from the stored `next` up to this one become open; a new
  * queue just starts there, and a lower `next` drops the ranges above it. Then
  * each range finishes or updates the open records in it. */

@@ -60,6 +60,7 @@ struct topic_settings {
     int64_t committed_only; /* every consumer reads as with read_committed */
     int64_t decode;         /* readers decode values by their schema id */
     int64_t mirror;         /* enum mirror_state */
+    int64_t takes_dead_letters; /* of share groups that name it */
 
     int64_t delete_retention_ms; /* these four: for compaction */
     int64_t compaction_lag_ms_min;

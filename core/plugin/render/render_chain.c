@@ -38,7 +38,7 @@ void render_chain_enter(struct render_chain *chain,
     for (int32_t i = 0; i < plugins->lineup->count; i++) {
         const struct attachment *a = &plugins->lineup->items[i];
 
-        if ((a->flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
+        if ((a->flags & ATTACHMENT_HAS_ON_FETCH) != 0 && !chain->only_decodes &&
             (chain->runs_shadows || a->mode != ATTACHMENT_SHADOW) &&
             !runner_skips(plugins->items[i], chain->now_ms,
                           header->record_count)) {

@@ -16,6 +16,7 @@ struct render_chain {
     int64_t now_ms;  /* monotonic */
     unsigned thread; /* as in struct runner_call */
     bool runs_shadows;
+    bool only_decodes;
     bool may_hide; /* they are the serializers of a view */
     /* Out. */
     struct chain_member members[RENDER_CHAIN_MAX];

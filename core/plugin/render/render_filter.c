@@ -4,6 +4,7 @@
  * index until the last stage builds the batch. */
 #include "plugin/render/render_filter.h"
 
+#include "base/array.h"
 #include "plugin/render/render_batch.h"
 #include "plugin/view/view_decoded.h"
 
@@ -23,6 +24,62 @@ struct filter_run {
     size_t selected_bytes;
     struct render_filtered *out;
 };
+
+/* Keeps only the wanted records, so that no stage pays for the others. */
+static enum err filter_cut(struct filter_run *run)
+{
+    struct queue_ranges wanted = run->filter->wanted;
+    int64_t base = run->header.base_offset;
+    int32_t at = queue_ranges_find(wanted, base);
+    int32_t count = 0;
+    struct record_iter iter;
+    struct record record;
+    struct writer kept;
+
+    if (at == wanted.count ||
+        (wanted.items[at].first <= base &&
+         wanted.items[at].last >= batch_last_offset(&run->header))) {
+        return ERR_NONE;
+    }
+    writer_init(&kept, run->arena, BATCH_HEADER_BYTES);
+    record_iter_init(&iter, &run->header, run->payload);
+    for (const uint8_t *from = iter.reader.at;
+         at < wanted.count && record_iter_next(&iter, &record);
+         from = iter.reader.at) {
+        int64_t offset = base + record.offset_delta;
+
+        while (at < wanted.count && wanted.items[at].last < offset) {
+            at++;
+        }
+        if (at < wanted.count && wanted.items[at].first <= offset) {
+            writer_raw(&kept, from, (size_t)(iter.reader.at - from));
+            count++;
+        }
+    }
+    run->is_changed = count < run->header.record_count;
+    run->state.end = run->header.record_count = count;
+    run->payload = writer_output(&kept);
+    return at < wanted.count ? record_iter_finish(&iter) : ERR_NONE;
+}
+
+static void filter_list_failures(struct filter_run *run,
+                                 const struct chain_verdict *verdicts)
+{
+    struct routed_list *failed = &run->out->failed;
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, &run->header, run->payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        int64_t offset = run->header.base_offset + record.offset_delta;
+
+        if (verdicts[i].is_failure) {
+            *ARRAY_PUSH_LEAN(run->arena, failed->items, failed->count) =
+                (struct routed){offset, offset, ROUTED_FAILED,
+                                .text = verdicts[i].reason};
+        }
+    }
+}
 
 static void filter_hide_early(struct filter_run *run)
 {
@@ -56,6 +113,9 @@ static enum err filter_run_chain(struct filter_run *run,
     input.record_bytes_max = limits->record_bytes_max;
     input.view = &run->state;
     err = chain_fetch(&input, run->arena, &result, NULL);
+    if (!err && run->filter->lists_failures && result.fates[CHAIN_DROP] > 0) {
+        filter_list_failures(run, result.verdicts);
+    }
     if (!err && !str_is_null(result.batch)) {
         run->header = result.header;
         run->payload = result.payload;
@@ -176,7 +236,13 @@ static enum err filter_build(struct filter_run *run, int codec)
     builder.last_offset_delta =
         (int32_t)(out->end_offset - 1 - run->header.base_offset);
     err = batch_builder_finish(&builder, &plain);
-    return err ? err : render_batch_pack(plain, codec, run->arena, &out->batch);
+    err = err ? err : batch_header_parse(plain.ptr, plain.len, &out->header);
+    err = err ? err
+              : batch_payload(plain.ptr, &out->header, plain.len, run->arena,
+                              &out->payload);
+    return err || run->filter->form == RENDER_VERDICTS
+               ? err
+               : render_batch_pack(plain, codec, run->arena, &out->batch);
 }
 
 /* Whether the reader gets all records as they are stored. */
@@ -201,8 +267,9 @@ static enum err filter_decide(struct filter_run *run, struct str stored)
     }
     run->payload = limits.payload;
     run->state.is_hidden = arena_array(run->arena, count, sizeof(bool));
+    err = filter_cut(run);
     filter_hide_early(run);
-    err = filter_run_chain(run, &run->filter->source, &limits);
+    err = err ? err : filter_run_chain(run, &run->filter->source, &limits);
     err = err ? err : filter_match(run);
     return err || run->match_count == 0
                ? err
@@ -223,7 +290,8 @@ enum err render_filter(const struct render_filter *filter, struct str stored,
         .header = *header,
         .out = out};
     int codec = header->attributes & BATCH_CODEC_MASK;
-    bool keeps_codec = codec != CODEC_ZSTD || filter->takes_zstd;
+    bool keeps_codec = filter->form != RENDER_UNMASKED &&
+                       (codec != CODEC_ZSTD || filter->takes_zstd);
     enum err err;
 
     *out =
@@ -233,7 +301,9 @@ enum err render_filter(const struct render_filter *filter, struct str stored,
         return err;
     }
     if (keeps_codec && filter_keeps_all(&run)) {
-        out->batch = stored;
+        out->batch = filter->form == RENDER_VERDICTS ? STR_NULL : stored;
+        out->header = *header;
+        out->payload = run.payload;
         out->shown_count = header->record_count;
         out->shown_end = header->last_offset_delta + 1 == header->record_count
                              ? out->end_offset

@@ -5,8 +5,16 @@
 #ifndef ROUTE_RENDER_FILTER_H
 #define ROUTE_RENDER_FILTER_H
 
+#include "metadata/model/queue_range_core.h"
 #include "plugin/host/chain.h"
+#include "plugin/render/routed_core.h"
 #include "plugin/view/topic_view_core.h"
+
+enum render_form {
+    RENDER_BATCHES,
+    RENDER_VERDICTS, /* the reader needs no batches */
+    RENDER_UNMASKED, /* for dead letters: only decoded, and not compressed */
+};
 
 struct render_filter {
     const struct topic_view *view;
@@ -19,6 +27,9 @@ struct render_filter {
     int64_t last_try_offset; /* as in struct chain_view */
     bool keeps_failures;     /* likewise */
     bool takes_zstd;
+    bool lists_failures;        /* of the source's plugins */
+    struct queue_ranges wanted; /* other records are left out; empty: none is */
+    enum render_form form;
 };
 
 /* Its texts are in the arena, or in the stored batch. */
@@ -28,7 +39,10 @@ struct render_filtered {
     enum chain_halt halt; /* why that is not the end of the batch */
     int32_t scanned_count;
     int32_t shown_count;
-    int64_t shown_end; /* behind the last shown record; 0: none */
+    int64_t shown_end;          /* behind the last shown record; 0: none */
+    struct batch_header header; /* of the shown records ... */
+    struct str payload;         /* ... which are not compressed here */
+    struct routed_list failed;  /* only with lists_failures */
     /* The records that `select` failed for, and the first of them. */
     int32_t failures;
     int32_t failed_record;

@@ -1,6 +1,7 @@
 /* render_view.c - see render_view.h. */
 #include "plugin/render/render_view.h"
 
+#include "storage/log/log_txn.h"
 #include "storage/producer/aborted_set_core.h"
 #include "base/trace.h"
 #include "plugin/render/render.h"
@@ -37,6 +38,62 @@ struct view_run {
     int64_t until_ns;
     size_t unclocked_bytes;
 };
+
+enum err render_view_pin(struct log *log, int64_t offset, uint32_t max_bytes,
+                         struct log_range *out, struct aborted_list *aborted)
+{
+    enum err err =
+        aborted != NULL
+            ? log_read_stable(log, offset, max_bytes, true, out, aborted)
+            : log_read(log, offset, max_bytes, true, out);
+
+    if (aborted != NULL && aborted->count > 0) {
+        aborted_set_sort(aborted);
+    }
+    return err;
+}
+
+/* Finds the plugins that change the topic's records for readers, as a reference
+ * or NULL. False: they are being loaded. */
+static bool view_find_plugins(const struct plugin_manager *manager,
+                              const struct topic *topic,
+                              struct plugin_set **out)
+{
+    if (!lineup_changes_reads(topic->serializers)) {
+        return true;
+    }
+    *out = plugin_manager_find(manager, topic->id);
+    return *out != NULL && plugin_set_fits(*out, topic);
+}
+
+bool render_view_prepare(struct render_view *render,
+                         const struct plugin_manager *manager,
+                         const struct topic *source)
+{
+    render->errors = plugin_manager_options(manager)->errors;
+    render->reader.decoder.is_off = !source->settings.decode;
+    return render_has_memory(render->arena->budget) &&
+           (render->view == source ||
+            (view_read_topic(render->view) != NULL &&
+             view_find_plugins(manager, render->view, &render->plugins))) &&
+           view_find_plugins(manager, source, &render->source_plugins);
+}
+
+void render_view_release(const struct render_view *render)
+{
+    plugin_set_unref(render->plugins);
+    plugin_set_unref(render->source_plugins);
+}
+
+bool render_view_leaves_out(const struct batch_header *header,
+                            const struct aborted_list *aborted)
+{
+    return (header->attributes & BATCH_CONTROL) != 0 ||
+           header->record_count == 0 ||
+           (aborted->count > 0 &&
+            aborted_set_find(aborted, header->producer_id,
+                             header->base_offset) != NULL);
+}
 
 static struct chain_input view_chain_input(struct render_chain *chain)
 {
@@ -78,6 +135,13 @@ static void view_begin(struct view_run *run)
         .first_offset = render->first_offset,
         .last_try_offset = render->is_last_try ? render->first_offset : -1,
         .takes_zstd = render->takes_zstd};
+    if (render->queue != NULL) {
+        run->filter.wanted = render->queue->wanted;
+        run->filter.form = render->queue->form;
+        run->source.only_decodes = run->filter.form == RENDER_UNMASKED;
+        run->filter.keeps_failures = run->source.only_decodes;
+        run->filter.lists_failures = !is_view && !run->source.only_decodes;
+    }
     run->until_ns = watchdog_cpu_ns() + VIEW_CPU_NS;
 }
 
@@ -135,11 +199,10 @@ static enum err view_filter(struct view_run *run, struct str stored,
     const struct render_view *render = run->render;
     enum err err = ERR_NONE;
 
-    if ((header->attributes & BATCH_CONTROL) != 0 ||
-        header->record_count == 0 ||
-        (render->aborted.count > 0 &&
-         aborted_set_find(&render->aborted, header->producer_id,
-                          header->base_offset) != NULL)) {
+    if (render_view_leaves_out(header, &render->aborted) ||
+        (render->queue != NULL &&
+         (batch_last_offset(header) < render->first_offset ||
+          render_queue_count(render->queue, header) == 0))) {
         *out = (struct render_filtered){.end_offset =
                                             batch_last_offset(header) + 1};
         return ERR_NONE;
@@ -178,7 +241,7 @@ static void view_append(struct view_run *run, struct str batch)
 
 /* Adds the result of a batch to the output, if it fits. */
 static void view_take(struct view_run *run, const struct batch_header *header,
-                      const struct render_filtered *filtered)
+                      struct render_filtered *filtered)
 {
     struct render_view *render = run->render;
 
@@ -190,6 +253,16 @@ static void view_take(struct view_run *run, const struct batch_header *header,
         return;
     }
     view_append(run, filtered->batch);
+    if (render->queue != NULL &&
+        !render_view_leaves_out(header, &render->aborted)) {
+        /* Later records were not looked at, and a gap has none. */
+        int64_t end = MAX(render_queue_end(render->queue), header->base_offset);
+
+        render_queue_take(render->queue, &run->filter, filtered,
+                          render->now_ms);
+        render->is_full = filtered->end_offset >= end;
+        filtered->end_offset = MIN(filtered->end_offset, end);
+    }
     if (filtered->shown_count > 0) {
         render->sent_end = filtered->end_offset;
         render->shown_end = filtered->shown_end;
@@ -218,6 +291,7 @@ static bool view_may_go_on(struct view_run *run,
     run->unclocked_bytes += (size_t)header->bytes;
     if (run->unclocked_bytes < VIEW_CLOCK_BYTES && render->plugins == NULL &&
         render->source_plugins == NULL &&
+        (render->queue == NULL || render->queue->router == NULL) &&
         (header->attributes & BATCH_CODEC_MASK) == CODEC_NONE) {
         return true;
     }
@@ -308,7 +382,9 @@ void render_view_run(struct render_view *render)
         render->batches = arena_str(render->arena, writer_output(&run.out)).ptr;
     }
     arena_reset(&arena);
-    if (run.counts != NULL) {
+    /* A queue's records have been counted before a member gets them. */
+    if (run.counts != NULL &&
+        (render->queue == NULL || render->queue->form == RENDER_VERDICTS)) {
         atomic_fetch_add(&run.counts->scanned, (uint64_t)run.scanned_count);
         atomic_fetch_add(&run.counts->shown, (uint64_t)render->shown_count);
     }

@@ -14,9 +14,11 @@
 #define ROUTE_RENDER_VIEW_H
 
 #include "storage/producer/aborted_core.h"
-#include "plugin/attach/plugin_set.h"
+#include "plugin/attach/plugin_manager.h"
 #include "storage/log/log.h"
-#include "plugin/host/chain.h"
+#include "plugin/render/render_queue.h"
+
+enum { RENDER_VIEW_TRIES = 3 }; /* for a record that overruns */
 
 struct render_view {
     const struct topic *view;          /* a topic, or a readable view */
@@ -24,6 +26,7 @@ struct render_view {
     struct plugin_set *source_plugins; /* likewise for its source */
     struct plugin_errors *errors;      /* gets the failures of `select` */
     struct plugin_context reader;      /* its topic is not used */
+    struct render_queue *queue;        /* NULL: the reader is a consumer */
     int32_t partition;
     const struct log_range *range; /* pinned, not empty */
     struct aborted_list aborted;   /* borrowed and sorted; may be empty */
@@ -40,7 +43,7 @@ struct render_view {
     /* Out. The offsets are 0 if there is no such record or batch. */
     enum err err;         /* of the batch behind the scanned ones */
     enum chain_halt halt; /* of the record at scanned_end */
-    bool is_full;         /* the next batch does not fit */
+    bool is_full;         /* the next batch does not fit, or is not wanted */
     uint32_t bytes;       /* of the batches that the reader gets */
     const char *batches;  /* NULL: none, or they are the start of the range */
     int64_t scanned_end;  /* it has decided about all records below it */
@@ -50,6 +53,21 @@ struct render_view {
     int32_t shown_count;
     size_t scanned_bytes; /* as they are stored */
 };
+
+/* Any loop. log_read() of at least one batch. With `aborted`, it stops at the
+ * last stable offset, and fills and sorts that list. */
+MUST_USE enum err render_view_pin(struct log *log, int64_t offset,
+                                  uint32_t max_bytes, struct log_range *out,
+                                  struct aborted_list *aborted);
+/* Any loop. Sets the plugins and `errors` for render->view. False: they are
+ * being loaded, or memory is short. render_view_release() always follows. */
+MUST_USE bool render_view_prepare(struct render_view *render,
+                                  const struct plugin_manager *manager,
+                                  const struct topic *source);
+void render_view_release(const struct render_view *render);
+/* Whether the batch is a marker, aborted or emptied. */
+bool render_view_leaves_out(const struct batch_header *header,
+                            const struct aborted_list *aborted);
 
 /* On a view thread (io/loop/view_work.h). Adds to the view's counters. It needs
  * no Lua state if neither the view nor its source has plugins.

@@ -146,23 +146,30 @@ enum err letter_build(const struct letter_batch *letters, struct arena *arena,
         }
     }
     builder->options.attributes = sent->header.attributes & BATCH_CODEC_MASK;
+    return letter_finish(builder, letters->plain_bytes_max, letters->bytes_max,
+                         out);
+}
+
+enum err letter_finish(struct batch_builder *builder, size_t plain_bytes_max,
+                       size_t bytes_max, struct str *out)
+{
     if (builder->options.attributes == CODEC_NONE &&
-        batch_builder_bytes(builder) >
-            MIN(letters->plain_bytes_max, letters->bytes_max)) {
+        batch_builder_bytes(builder) > MIN(plain_bytes_max, bytes_max)) {
         /* Every client reads gzip without an extra package. */
         builder->options.attributes = CODEC_GZIP;
         builder->options.level = 1;
     }
-    if (batch_builder_finish(builder, out) || out->len > letters->bytes_max) {
+    if (batch_builder_finish(builder, out) || out->len > bytes_max) {
         return ERR_TOO_LARGE;
     }
     return ERR_NONE;
 }
 
-struct batch_record letter_make(const struct letter_single *single,
-                                struct arena *arena)
+/* The record's headers, and the notes that every single letter has. */
+static struct letter_headers letter_begin(const struct letter_single *single,
+                                          const struct record *record,
+                                          struct arena *arena)
 {
-    const struct record *record = single->record;
     struct letter_headers headers = {.count = record->headers_count};
     struct validate_rules rules = {.now_ms = single->now_ms};
 
@@ -177,13 +184,63 @@ struct batch_record letter_make(const struct letter_single *single,
                       &single->cause);
     letter_note_number(&headers, "tidemark.dlq.timestamp",
                        single->timestamp_ms);
-    letter_note_number(&headers, "tidemark.dlq.offset", single->offset);
-    return (struct batch_record){.timestamp = single->now_ms,
+    return headers;
+}
+
+static struct batch_record letter_end(const struct letter_headers *headers,
+                                      const struct record *record,
+                                      int64_t now_ms)
+{
+    return (struct batch_record){.timestamp = now_ms,
                                  .key = record->key,
                                  .value = record->value,
-                                 .headers_count = headers.count,
+                                 .headers_count = headers->count,
                                  .headers_encoded =
-                                     writer_output(&headers.writer)};
+                                     writer_output(&headers->writer)};
+}
+
+struct batch_record letter_make(const struct letter_single *single,
+                                struct arena *arena)
+{
+    struct letter_headers headers = letter_begin(single, single->record, arena);
+
+    letter_note_number(&headers, "tidemark.dlq.offset", single->offset);
+    return letter_end(&headers, single->record, single->now_ms);
+}
+
+struct batch_record letter_of_queue(const struct letter_queue *dead,
+                                    struct record record, struct arena *arena)
+{
+    const struct letter_single *single = &dead->single;
+    struct letter_headers headers = {0};
+
+    if (!dead->has_record || dead->is_too_large) {
+        record = (struct record){0};
+    }
+    if (dead->has_notes) {
+        struct letter_batch place = {.moment.high_watermark =
+                                         single->offset + 1,
+                                     .keys_may_change = dead->keys_may_change};
+        struct letter_writing writing = {.letters = &place};
+
+        uuid_text(dead->topic_id, writing.topic_id);
+        headers = letter_begin(single, &record, arena);
+        letter_note_place(&headers, &writing);
+    } else {
+        writer_init(&headers.writer, arena, 256);
+    }
+    letter_note(&headers, "__dlq.errors.topic", dead->named);
+    letter_note_number(&headers, "__dlq.errors.partition", single->partition);
+    letter_note_number(&headers, "__dlq.errors.offset", single->offset);
+    letter_note(&headers, "__dlq.errors.group", dead->group);
+    letter_note_number(&headers, "__dlq.errors.delivery.count",
+                       dead->deliveries);
+    letter_note(&headers, "__dlq.errors.message", single->cause.reason);
+    if (dead->is_too_large) {
+        letter_note(&headers, "tidemark.mark",
+                    STR_LIT("the record is too large for a dead letter"));
+    }
+    return letter_end(&headers, &record, single->now_ms);
 }
 
 int64_t letter_producer_id(struct uuid topic_id, int64_t incarnation,

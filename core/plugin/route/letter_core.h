@@ -79,6 +79,28 @@ struct letter_single {
 struct batch_record letter_make(const struct letter_single *single,
                                 struct arena *arena);
 
+/* A dead record of a queue. */
+struct letter_queue {
+    struct letter_single single; /* its record is not used */
+    struct uuid topic_id;
+    struct str named; /* the topic or view that the group reads */
+    struct str group;
+    int32_t deliveries;
+    bool has_notes;  /* and the record's headers: it goes to TOPIC.dlq */
+    bool has_record; /* its key and value */
+    bool keys_may_change;
+    bool is_too_large; /* a mark stands for the record */
+};
+
+/* Its letter, which ends with Kafka's headers __dlq.errors.* (KIP-1191). */
+struct batch_record letter_of_queue(const struct letter_queue *dead,
+                                    struct record record, struct arena *arena);
+/* Seals a batch of letters. The limits are those of struct letter_batch.
+ * Errors: ERR_TOO_LARGE. */
+MUST_USE enum err letter_finish(struct batch_builder *builder,
+                                size_t plain_bytes_max, size_t bytes_max,
+                                struct str *out);
+
 /* The producer id of dead letters, from a client's id in a lane of this topic.
  *
  * TOPIC.dlq outlives its topic. A new topic of that name numbers its parts from

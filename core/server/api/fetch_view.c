@@ -21,25 +21,19 @@
  * next fetch repeats it. */
 #include "server/api/fetch_private.h"
 
-#include "storage/producer/aborted_set_core.h"
 #include "server/api/authorize.h"
 #include "server/api/session.h"
 #include "server/api/client_quota.h"
-#include "plugin/attach/plugin_manager.h"
-#include "storage/log/log_txn.h"
-#include "plugin/render/render.h"
 #include "plugin/render/render_view.h"
 #include "plugin/route/route.h"
 #include "io/loop/view_work.h"
 #include "plugin/view/skip_marker_core.h"
-#include "plugin/view/view_read.h"
 #include "plugin/view/view_skips.h"
 
 enum {
     /* The partitions of a request share its limit in ranges of this size. */
     FETCH_RANGE_BYTES_MIN = 64 << 10,
     FETCH_RANGE_BYTES_MAX = 1 << 20,
-    FETCH_OVERRUNS_MAX = 3, /* for one record; the last one is a failure */
     /* Nothing wakes a request when a halted view could go on. So it is answered
      * after this time, and the consumer asks again. */
     FETCH_HALT_MS = 500,
@@ -269,8 +263,7 @@ static void fetch_view_done(struct work *work)
     struct fetch *f = views->fetch;
     struct fetch_item *item = &f->items[f->next_item];
 
-    plugin_set_unref(render->plugins);
-    plugin_set_unref(render->source_plugins);
+    render_view_release(render);
     views->has_worked = true;
     if (render->halt == CHAIN_HALT_NONE || render->scanned_end > 0) {
         views->scanned_bytes += render->scanned_bytes;
@@ -285,21 +278,6 @@ static void fetch_view_done(struct work *work)
     /* A retry comes at once, before other partitions fill the answer. */
     f->next_item += !fetch_view_must_retry(item->scan);
     flow_resume(&f->r->flow, ERR_NONE);
-}
-
-/* Finds the plugins that change the topic's records for readers, as a reference
- * or NULL. False: they are being loaded. */
-static bool fetch_view_find_plugins(const struct fetch *f,
-                                    const struct topic *topic,
-                                    struct plugin_set **out)
-{
-    *out = NULL;
-    if (!lineup_changes_reads(topic->serializers)) {
-        return true;
-    }
-    *out =
-        plugin_manager_find(route_plugins(f->r->api->options.route), topic->id);
-    return *out != NULL && plugin_set_fits(*out, topic);
 }
 
 /* How many bytes of batches the scan may add. A marker may follow them. */
@@ -329,15 +307,12 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
     }
     return (struct render_view){
         .view = scan->view,
-        .errors =
-            plugin_manager_options(route_plugins(f->r->api->options.route))
-                ->errors,
         .reader = views->reader,
         .partition = item->wish->partition,
         .range = &item->range,
         .aborted = item->aborted,
         .first_offset = scan->covered.scanned_end,
-        .is_last_try = scan->overruns + 1 >= FETCH_OVERRUNS_MAX,
+        .is_last_try = scan->overruns + 1 >= RENDER_VIEW_TRIES,
         .waits_for_plugins =
             topic_is_view(scan->view) || fetch_read_is_by_worker(f),
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
@@ -354,7 +329,6 @@ static bool fetch_view_start(struct fetch_item *item)
     struct fetch *f = item->fetch;
     struct fetch_views *views = f->views;
     struct render_view *render = &views->render;
-    const struct topic *view = item->scan->view;
     /* The image is read after the log, so it has the codec of every batch. */
     const struct topic *source = fetch_view_source(item);
 
@@ -363,14 +337,9 @@ static bool fetch_view_start(struct fetch_item *item)
         return false;
     }
     *render = fetch_view_describe(item);
-    render->reader.decoder.is_off = !source->settings.decode;
-    if (!render_has_memory(views->pieces.budget) ||
-        (view != source &&
-         (view_read_topic(view) == NULL ||
-          !fetch_view_find_plugins(f, view, &render->plugins))) ||
-        !fetch_view_find_plugins(f, source, &render->source_plugins)) {
-        plugin_set_unref(render->plugins);
-        plugin_set_unref(render->source_plugins);
+    if (!render_view_prepare(render, route_plugins(f->r->api->options.route),
+                             source)) {
+        render_view_release(render);
         fetch_view_halt(item);
         return false;
     }
@@ -394,13 +363,8 @@ static bool fetch_view_pin(struct fetch_item *item)
                          (uint32_t)FETCH_RANGE_BYTES_MAX);
 
     f->views->log_end = fetch_view_log_end(item);
-    scan->err = fetch_is_stable(item)
-                    ? log_read_stable(log, offset, bytes, true, &item->range,
-                                      &item->aborted)
-                    : log_read(log, offset, bytes, true, &item->range);
-    if (item->aborted.count > 0) {
-        aborted_set_sort(&item->aborted);
-    }
+    scan->err = render_view_pin(log, offset, bytes, &item->range,
+                                fetch_is_stable(item) ? &item->aborted : NULL);
     scan->state = scan->err ? FETCH_SCAN_DONE : FETCH_SCAN_AT_END;
     return !scan->err && item->range.bytes > 0;
 }

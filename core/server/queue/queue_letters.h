@@ -18,6 +18,7 @@ struct queue_letters {
     int64_t end;
     enum err err; /* try again after a pause; `why` has the remedy */
     struct why why;
+    struct letters_run *run; /* private */
 };
 
 void queue_letters_start(struct queue_letters *letters);

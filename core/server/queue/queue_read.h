@@ -40,6 +40,7 @@ enum queue_read_kind {
     QUEUE_READ_NEW,     /* finds and routes the records from `from` on */
     QUEUE_READ_ROUTES,  /* routes the wanted records again */
     QUEUE_READ_RECORDS, /* the wanted records, for a member */
+    QUEUE_READ_DEAD,    /* the same, unmasked and not compressed */
 };
 
 /* Caller's memory, in use until it is done. */
@@ -54,12 +55,14 @@ struct queue_read {
     struct queue_ranges wanted;
     uint32_t max_bytes;  /* both only for a member */
     bool whole_first;    /* the first batch may exceed max_bytes */
-    struct arena *arena; /* for the results; it has a budget */
+    struct arena *arena; /* for the results; only the loop uses it */
     void (*done)(struct queue_read *read);
     /* Out. err: of queue_source_find(), or ERR_KAFKA_STORAGE_ERROR. */
     enum err err;
-    struct routed_list found; /* it may stop early; empty after an error */
-    const char *waits_for;    /* static; not NULL: try again after a pause */
+    /* It may stop early, and name more records than were asked for. It is empty
+     * with err or waits_for. */
+    struct routed_list found;
+    const char *waits_for; /* static; not NULL: try again after a pause */
     /* The batches with all open records of `found`; the caller unpins them. */
     struct log_range range;
     const char *rendered; /* not NULL: range.bytes are here, not in a file */
