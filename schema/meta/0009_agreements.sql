@@ -20,6 +20,40 @@ alter table quotas add column request_percentage real;
 -- The definition of a pipeline, as JSON. `topic` is then the pipeline's name.
 alter table plugin_lineups add column pipeline text;
 
+-- The queues of share groups. Each also has a row in `offsets`.
+create table queue_positions (
+    group_id         text not null,
+    topic            text not null,
+    partition        integer not null,
+    next_offset      integer not null,
+    next_epoch       integer not null,
+    open_records     integer not null,
+    first_partitions integer not null,
+    generation       integer not null,
+    number           integer not null,
+    primary key (group_id, topic, partition)
+) without rowid;
+
+-- Their open records.
+create table queue_ranges (
+    group_id      text not null,
+    topic         text not null,
+    partition     integer not null,
+    first_offset  integer not null,
+    last_offset   integer not null,
+    deliveries    integer not null,
+    failed_at     integer,
+    skips_backoff integer not null,
+    death         integer not null,
+    primary key (group_id, topic, partition, last_offset)
+) without rowid;
+
+-- The last command that deleted a share group or one of its offsets.
+create table queue_fence (
+    one       integer primary key check (one = 1),
+    log_index integer not null
+);
+
 -- The schema registry. This table has one row from its first change on.
 create table schema_registry (
     one      integer primary key check (one = 1),

@@ -100,7 +100,7 @@ static void intake_forget(struct intake *intake)
 static bool intake_is_frugal(enum command_type type)
 {
     return type == COMMAND_COMMIT_OFFSETS || type == COMMAND_CORRECT_GROUPS ||
-           type == COMMAND_CHANGE_TRANSACTIONS;
+           type == COMMAND_CHANGE_TRANSACTIONS || type == COMMAND_CHANGE_QUEUES;
 }
 
 /* An open transaction holds consumers back, so it can always end. */

@@ -783,6 +783,34 @@ static const struct db_table db_tables[] = {
              "metadata, committed_at, expire_at from offsets",
      .each = db_load_offset},
 
+    /* queue_positions and queue_ranges: after offsets. */
+    {.writes = {{"insert or replace into queue_positions "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_QUEUE_PUT},
+                {"delete from queue_positions "
+                 "where group_id = ? and topic = ? and partition = ?",
+                 ROW_QUEUE_DELETE},
+                {"insert or replace into queue_ranges "
+                 "values (?, ?, ?, ?5, ?4, ?6, nullif(?7, 0), ?8, ?9)",
+                 ROW_QUEUE_RANGE_PUT},
+                {"delete from queue_ranges where group_id = ? and topic = ? "
+                 "and partition = ? and last_offset = ?",
+                 ROW_QUEUE_RANGE_DELETE},
+                {"delete from queue_ranges "
+                 "where group_id = ? and topic = ? and partition = ?",
+                 ROW_QUEUE_RANGES_DELETE}},
+     .read = "select * from queue_positions "
+             "left join queue_ranges using (group_id, topic, partition)",
+     .each = db_load_queue,
+     .since = STATE_SCHEMA_OF_AGREEMENTS},
+
+    /* queue_fence */
+    {.writes = {{"insert or replace into queue_fence values (1, ?)",
+                 ROW_QUEUE_FENCE_PUT}},
+     .read = "select log_index from queue_fence",
+     .each = db_load_queue_fence,
+     .since = STATE_SCHEMA_OF_AGREEMENTS},
+
     /* config_history: of it only the next number is wanted back. */
     {.writes = {{"insert or replace into config_history "
                  "(change, at, log_index, topic, name, old_value, new_value, "

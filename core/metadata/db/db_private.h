@@ -101,6 +101,10 @@ enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_partition(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_txn_offset(struct db_loader *loader, sqlite3_stmt *row);
 
+/* db_load_queues.c */
+enum err db_load_queue(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_queue_fence(struct db_loader *loader, sqlite3_stmt *row);
+
 /* db_load_registry.c */
 enum err db_load_registry(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_schema(struct db_loader *loader, sqlite3_stmt *row);

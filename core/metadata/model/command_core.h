@@ -52,7 +52,8 @@
     COMMAND(32, RAISE_START, raise_start, 9, 0, true)                          \
     COMMAND(33, ALTER_DEFAULTS, alter_defaults, 9, 0, true)                    \
     COMMAND(34, REPORT_DEFAULTS, report_defaults, 9, 0, true)                  \
-    COMMAND(35, CHANGE_REGISTRY, change_registry, 9, 0, false)
+    COMMAND(35, CHANGE_REGISTRY, change_registry, 9, 0, false)                 \
+    COMMAND(36, CHANGE_QUEUES, change_queues, 9, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/fingerprint.h"
 #include "base/must.h"
+#include "metadata/model/stored_queue_core.h"
 #include <stdlib.h>
 
 static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
@@ -26,13 +27,25 @@ static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
     return h;
 }
 
-static void offset_row_delete(struct str group_id, struct str topic_name,
-                              int32_t partition, struct rows *rows)
+/* Deletes an offset and its queue. The caller takes it out of its array. */
+static void offset_delete(struct offsets *offsets,
+                          const struct offset_place *place,
+                          struct offset *offset, struct rows *rows)
 {
+    if (offset->queue != NULL) {
+        struct stored_queue_edit edit =
+            stored_queue_begin(offsets, place, offset, rows);
+
+        stored_queue_delete(&edit);
+    }
+    offsets->digest -=
+        offset_fingerprint(place->group_id, place->topic_id, offset);
+    offsets->count--;
+    mem_free(offset->metadata);
     rows_add(rows, ROW_OFFSET_DELETE);
-    rows_text(rows, group_id);
-    rows_text(rows, topic_name);
-    rows_i64(rows, partition);
+    rows_text(rows, place->group_id);
+    rows_text(rows, place->topic_name);
+    rows_i64(rows, place->partition);
 }
 
 static void offset_row_put(const struct offset_place *place,
@@ -138,6 +151,7 @@ static void offsets_topic_fini(struct offsets_topic *topic)
 {
     for (int32_t i = 0; i < topic->count; i++) {
         mem_free(topic->items[i].metadata);
+        stored_queue_free(topic->items[i].queue);
     }
     mem_free(topic->items);
 }
@@ -202,6 +216,27 @@ const struct offset *offsets_find(const struct offsets *offsets,
     return topic == NULL ? NULL : offsets_topic_find(topic, partition, &place);
 }
 
+struct offset *offsets_find_writable(struct offsets *offsets,
+                                     const struct offset_place *place)
+{
+    return (struct offset *)(uintptr_t)offsets_find(
+        offsets, place->group_id, place->topic_id, place->partition);
+}
+
+int32_t offsets_first_partitions(const struct offsets *offsets,
+                                 struct str group_id, struct uuid topic_id)
+{
+    const struct offsets_topic *topic =
+        offsets_find_topic(offsets, group_id, topic_id);
+
+    for (int32_t i = 0; topic != NULL && i < topic->count; i++) {
+        if (topic->items[i].queue != NULL) {
+            return topic->items[i].queue->partitions;
+        }
+    }
+    return INT32_MAX;
+}
+
 bool offsets_next(const struct offsets *offsets, size_t *at,
                   const struct offsets_group **out)
 {
@@ -260,9 +295,10 @@ static struct offset *offsets_make(struct offsets *offsets,
     return offset;
 }
 
-void offsets_put(struct offsets *offsets, const struct offset_place *place,
-                 const struct offset *value, struct str metadata,
-                 struct rows *rows)
+struct offset *offsets_put(struct offsets *offsets,
+                           const struct offset_place *place,
+                           const struct offset *value, struct str metadata,
+                           struct rows *rows)
 {
     struct offset *offset = offsets_make(offsets, place);
 
@@ -282,6 +318,7 @@ void offsets_put(struct offsets *offsets, const struct offset_place *place,
     if (rows != NULL) {
         offset_row_put(place, offset, rows);
     }
+    return offset;
 }
 
 uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
@@ -336,13 +373,8 @@ bool offsets_remove(struct offsets *offsets, const struct offset_place *place,
         (only_if_at_ms >= 0 && offset->committed_at_ms != only_if_at_ms)) {
         return false;
     }
-    offsets->digest -=
-        offset_fingerprint(place->group_id, place->topic_id, offset);
-    mem_free(offset->metadata);
+    offset_delete(offsets, place, offset, rows);
     offsets_shut(topic->items, &topic->count, at, sizeof(*offset));
-    offsets->count--;
-    offset_row_delete(place->group_id, place->topic_name, place->partition,
-                      rows);
     offsets_tidy(offsets, group, topic_at);
     return true;
 }
@@ -360,13 +392,11 @@ void offsets_remove_group_topic(struct offsets *offsets, struct str group_id,
         return;
     }
     for (int32_t i = 0; i < topic->count; i++) {
-        offsets->digest -=
-            offset_fingerprint(group_id, topic_id, &topic->items[i]);
-        offset_row_delete(group_id, topic_name, topic->items[i].partition,
-                          rows);
-        mem_free(topic->items[i].metadata);
+        struct offset_place place = {group_id, topic_id, topic_name,
+                                     topic->items[i].partition};
+
+        offset_delete(offsets, &place, &topic->items[i], rows);
     }
-    offsets->count -= topic->count;
     topic->count = 0;
     offsets_tidy(offsets, group, at);
 }

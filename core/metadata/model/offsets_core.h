@@ -3,7 +3,7 @@
  * group -> topic id -> partition. A topic that is made again has another id,
  * so an offset of the old one is never taken for one of the new. Arrays that
  * are sorted, as a group reads few topics and commits all their partitions:
- * 64 bytes an offset and its text. Pure; belongs to the control loop. */
+ * 72 bytes an offset and its text. Pure; belongs to the control loop. */
 #ifndef META_OFFSETS_CORE_H
 #define META_OFFSETS_CORE_H
 
@@ -23,6 +23,7 @@ struct offset {
     /* Of the commits that this node has applied since its start and the last
      * reset. It is not stored, and no decision may depend on it. */
     struct pace pace;
+    struct stored_queue *queue; /* owned; NULL unless a share group has one */
 };
 
 struct offsets_topic {
@@ -45,8 +46,9 @@ struct offsets_group {
 
 /* Zero is a valid empty one. */
 struct offsets {
-    uint64_t digest;   /* the sum of their fingerprints */
-    struct map groups; /* private from here on */
+    uint64_t digest;      /* the sum of their fingerprints */
+    int64_t queue_ranges; /* of all queues together */
+    struct map groups;    /* private from here on */
     int64_t count;
 };
 
@@ -69,6 +71,13 @@ size_t offsets_group_count(const struct offsets *offsets);
 const struct offset *offsets_find(const struct offsets *offsets,
                                   struct str group_id, struct uuid topic_id,
                                   int32_t partition);
+/* The same, for stored_queue_begin(). */
+struct offset *offsets_find_writable(struct offsets *offsets,
+                                     const struct offset_place *place);
+/* How many partitions the topic had when the group got its first queue there;
+ * INT32_MAX: it has no queue there. */
+int32_t offsets_first_partitions(const struct offsets *offsets,
+                                 struct str group_id, struct uuid topic_id);
 /* The topic's `reader`; 0 if the group has no offset in it. */
 uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
                              struct uuid topic_id);
@@ -97,11 +106,12 @@ static inline bool offset_is_expired(const struct offset *offset,
     return offset->expire_at_ms != -1 && offset->expire_at_ms <= now_ms;
 }
 
-/* value: its metadata is not looked at; metadata is copied. rows: NULL at
+/* value: its metadata and queue are ignored; metadata is copied. rows: NULL at
  * start, when the row is there. */
-void offsets_put(struct offsets *offsets, const struct offset_place *place,
-                 const struct offset *value, struct str metadata,
-                 struct rows *rows);
+struct offset *offsets_put(struct offsets *offsets,
+                           const struct offset_place *place,
+                           const struct offset *value, struct str metadata,
+                           struct rows *rows);
 /* False when there was none, or it was committed at another time than
  * only_if_at_ms (-1: whenever). */
 bool offsets_remove(struct offsets *offsets, const struct offset_place *place,

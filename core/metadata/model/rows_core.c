@@ -9,8 +9,11 @@
 #include "base/mem.h"
 #include "base/must.h"
 
-/* Group, topic, partition: the first cells of a ROW_OFFSET_PUT. */
-enum { ROW_OFFSET_KEY_CELLS = 3 };
+/* How many of a replaceable row's first cells are its key. */
+static const int row_key_cells[ROW_KIND_COUNT] = {[ROW_OFFSET_PUT] = 3,
+                                                  [ROW_QUEUE_PUT] = 3,
+                                                  [ROW_QUEUE_RANGE_PUT] = 4,
+                                                  [ROW_TXN_PUT] = 1};
 
 static const struct row_fact {
     const char *name;
@@ -210,17 +213,13 @@ bool rows_next(const struct rows *rows, size_t *at, struct row *out)
 /* Whether a later row with the same key makes this row needless. */
 static bool rows_is_replaceable(enum row_kind kind)
 {
-    return kind == ROW_OFFSET_PUT || kind == ROW_DIGEST_PUT ||
-           kind == ROW_TXN_PUT;
+    return row_key_cells[kind] > 0 || kind == ROW_DIGEST_PUT;
 }
 
-/* The bytes of such a row's kind and key. The key of a transaction is its first
- * cell; the digest has only one row. */
+/* The bytes of such a row's kind and key. The digest has only one row. */
 static struct str rows_key(const struct rows *rows, size_t at)
 {
-    int cells = rows->bytes[at] == ROW_OFFSET_PUT
-                    ? ROW_OFFSET_KEY_CELLS
-                    : rows->bytes[at] == ROW_TXN_PUT;
+    int cells = row_key_cells[rows->bytes[at]];
     size_t end = at + 1;
     struct row_cell cell;
 

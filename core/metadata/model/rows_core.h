@@ -39,6 +39,12 @@
     KIND(MEMBER_REMOVE, "group_members remove", 2)                             \
     KIND(OFFSET_PUT, "offsets put", 8)                                         \
     KIND(OFFSET_DELETE, "offsets delete", 3)                                   \
+    KIND(QUEUE_PUT, "queue_positions put", 9)                                  \
+    KIND(QUEUE_DELETE, "queue_positions delete", 3)                            \
+    KIND(QUEUE_RANGE_PUT, "queue_ranges put", 9)                               \
+    KIND(QUEUE_RANGE_DELETE, "queue_ranges delete", 4)                         \
+    KIND(QUEUE_RANGES_DELETE, "queue_ranges clear", 3)                         \
+    KIND(QUEUE_FENCE_PUT, "queue_fence put", 1)                                \
     KIND(HISTORY_PUT, "config_history put", 8)                                 \
     KIND(HISTORY_DELETE, "config_history delete", 1)                           \
     KIND(TOPIC_AUTHOR, "topics author", 6)                                     \

@@ -96,7 +96,8 @@ int64_t state_digest(const struct state *state)
     uint64_t sum = state_cluster_fingerprint(state) + state->topics.digest +
                    state->offsets.digest + state->groups.digest +
                    state->transactions.digest + auth_digest(state->auth) +
-                   registry_digest(state->registry);
+                   registry_digest(state->registry) +
+                   (uint64_t)state->queue_fence;
 
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;

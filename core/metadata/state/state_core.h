@@ -55,6 +55,7 @@ struct state {
     struct cluster_configs *configs; /* NULL: none yet */
     struct topics topics;
     struct offsets offsets;
+    int64_t queue_fence; /* the least generation of a new queue */
     struct groups groups;
     struct corrections corrections;
     struct transactions transactions;
@@ -68,10 +69,10 @@ struct state {
 };
 
 /* An offset of commit_offsets, or a partition of alter_isr, elect_leaders or
- * reassign, or a step of change_transactions, or a group of change_groups, that
- * was refused; or a change of change_security without effect.
- * entry counts all of them in the order of the command, from 0; refusals are
- * sorted by it. */
+ * reassign, or a step of change_transactions, or a group of change_groups, or a
+ * queue of change_queues, that was refused; or a change of change_security
+ * without effect. entry counts all of them in the order of the command, from 0;
+ * refusals are sorted by it. */
 struct state_refusal {
     uint32_t entry;
     enum err err;

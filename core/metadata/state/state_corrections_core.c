@@ -150,6 +150,8 @@ static void correct_offset(struct state_step *step, struct correcting *c,
 
     state_supersede(step, &place);
     if (p->offset == p->committed &&
+        (p->offset < 0 ||
+         !groups_is_share(&step->state->groups, c->group_id)) &&
         !state_is_copied(
             step->state, topic,
             offsets_find(offsets, c->group_id, topic->id, p->index))) {
@@ -157,14 +159,15 @@ static void correct_offset(struct state_step *step, struct correcting *c,
     }
     correcting_note(c, topic, p->index, p->committed, p->offset);
     if (p->offset < 0) {
+        state_fence_queues(step, c->group_id);
         (void)offsets_remove(offsets, &place, -1, step->rows);
     } else {
-        offsets_put(offsets, &place,
-                    &(struct offset){.offset = p->offset,
-                                     .leader_epoch = -1,
-                                     .committed_at_ms = c->at_ms,
-                                     .expire_at_ms = -1},
-                    STR_LIT(""), step->rows);
+        state_put_offset(step, &place,
+                         &(struct offset){.offset = p->offset,
+                                          .leader_epoch = -1,
+                                          .committed_at_ms = c->at_ms,
+                                          .expire_at_ms = -1},
+                         STR_LIT(""));
     }
 }
 

@@ -77,6 +77,7 @@ state_delete_offsets_group(struct deletion *d,
 {
     struct state *state = d->step->state;
 
+    state_fence_queues(d->step, group->group_id);
     deletion_begin_group(d, group->group_id);
     for (int32_t i = 0; i < group->topics_count; i++) {
         const struct command_delete_offsets_topic *from = &group->topics[i];
@@ -133,8 +134,10 @@ bool deletion_remove_group(struct deletion *d, struct str group_id)
 {
     struct state *state = d->step->state;
     const struct offsets_group *offsets;
-    bool found = groups_delete(&state->groups, group_id, d->step->rows);
+    bool found;
 
+    state_fence_queues(d->step, group_id);
+    found = groups_delete(&state->groups, group_id, d->step->rows);
     if (d->noted && state_supersede_group(d->step, group_id)) {
         found = true;
     }

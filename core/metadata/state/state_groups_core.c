@@ -91,7 +91,7 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
     if (!commit->is_reset) {
         value.pace = state_pace(state, &place, &value);
     }
-    offsets_put(offsets, &place, &value, p->metadata, commit->step->rows);
+    state_put_offset(commit->step, &place, &value, p->metadata);
     if (topic_is_view(topic) && !commit->is_reset && !is_copied) {
         offsets_set_reader(offsets, &place, (uint64_t)c->reader);
     }

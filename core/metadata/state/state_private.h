@@ -96,6 +96,16 @@ struct pace state_pace(const struct state *state,
                        const struct offset_place *place,
                        const struct offset *next);
 
+/* state_queues_core.c */
+enum err state_change_queues(struct state_step *step,
+                             const struct command_change_queues *c);
+/* Commits or resets an offset. The queue of a share group starts anew there. */
+void state_put_offset(struct state_step *step, const struct offset_place *place,
+                      const struct offset *value, struct str metadata);
+/* Call it before a group or its offsets are deleted, so that no late change
+ * creates their queues again. */
+void state_fence_queues(struct state_step *step, struct str group_id);
+
 /* state_transactions_core.c */
 enum err state_change_transactions(struct state_step *step,
                                    const struct command_change_transactions *c);

@@ -169,8 +169,7 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .topic_name = topic->name,
                                   .partition = offset->partition.index};
     value.pace = state_pace(step->state, &place, &value);
-    offsets_put(&step->state->offsets, &place, &value, offset->metadata,
-                step->rows);
+    state_put_offset(step, &place, &value, offset->metadata);
     state_supersede_until(step, &place, offset);
 }
 

@@ -41,6 +41,8 @@ struct queue_writer {
 
     int64_t generation; /* private from here on */
     int64_t number;
+    struct list node;
+    enum err err;
 };
 
 /* Control loop. */

@@ -1,0 +1,148 @@
+/* state_queues_core.c - leaders change their queues, and resets and deletions
+ * fence them. A part of state_core.c. */
+#include "metadata/model/stored_queue_core.h"
+#include "metadata/state/state_private.h"
+
+static const struct topic *state_queue_source(const struct state *state,
+                                              struct uuid topic_id)
+{
+    return topics_resolve(&state->topics,
+                          topics_find_id(&state->topics, topic_id));
+}
+
+static struct stored_queue_edit
+state_edit_queue(struct state_step *step, const struct offset_place *place,
+                 struct offset *offset)
+{
+    struct state *state = step->state;
+    int32_t partitions =
+        offset->queue != NULL
+            ? offset->queue->partitions
+            : MIN(offsets_first_partitions(&state->offsets, place->group_id,
+                                           place->topic_id),
+                  state_queue_source(state, place->topic_id)->partitions_count);
+    struct stored_queue_edit edit =
+        stored_queue_begin(&state->offsets, place, offset, step->rows);
+
+    edit.queue->partitions = partitions;
+    return edit;
+}
+
+void state_fence_queues(struct state_step *step, struct str group_id)
+{
+    if (groups_is_share(&step->state->groups, group_id)) {
+        step->state->queue_fence = (int64_t)step->result->index;
+        rows_add(step->rows, ROW_QUEUE_FENCE_PUT);
+        rows_i64(step->rows, step->state->queue_fence);
+    }
+}
+
+void state_put_offset(struct state_step *step, const struct offset_place *place,
+                      const struct offset *value, struct str metadata)
+{
+    struct offset *offset =
+        offsets_put(&step->state->offsets, place, value, metadata, step->rows);
+
+    if (offset->queue != NULL ||
+        groups_is_share(&step->state->groups, place->group_id)) {
+        struct stored_queue_edit edit = state_edit_queue(step, place, offset);
+
+        stored_queue_clear(&edit);
+        edit.queue->next = value->offset;
+        edit.queue->next_epoch = -1;
+        edit.queue->generation = (int64_t)step->result->index;
+        stored_queue_end(&edit);
+    }
+}
+
+static void state_apply_queue(struct state_step *step,
+                              const struct offset_place *place,
+                              struct offset *offset, int64_t at_ms,
+                              const struct command_change_queues_queue *c)
+{
+    struct stored_queue_edit edit = state_edit_queue(step, place, offset);
+    struct stored_queue *queue = edit.queue;
+    int64_t finished = queue->next - queue->open;
+    struct offset value = {
+        .leader_epoch = -1, .committed_at_ms = at_ms, .expire_at_ms = -1};
+    const struct queue_range *oldest;
+
+    stored_queue_set_next(&edit, c->next);
+    for (int32_t i = 0; i < c->ranges_count; i++) {
+        const struct command_change_queues_range *r = &c->ranges[i];
+
+        stored_queue_update(
+            &edit,
+            (struct queue_range){r->first, r->last, r->failed_at_ms,
+                                 r->deliveries, r->skips_backoff,
+                                 r->is_finished, (enum queue_death)r->death});
+    }
+    queue->next_epoch = c->next_epoch;
+    queue->generation = c->generation;
+    queue->number = c->number;
+    stored_queue_end(&edit);
+
+    oldest = sorted_list_at(&queue->ranges, 0);
+    value.offset = oldest != NULL ? oldest->first : queue->next;
+    if (finished >= 0 && offset->committed_at_ms >= 0) {
+        value.pace = offset->pace;
+        pace_step(&value.pace, at_ms - offset->committed_at_ms,
+                  queue->next - queue->open - finished);
+    }
+    (void)offsets_put(edit.offsets, place, &value, STR_LIT(""), step->rows);
+}
+
+static enum err state_change_queue(struct state_step *step, int64_t at_ms,
+                                   const struct command_change_queues_queue *c)
+{
+    struct state *state = step->state;
+    const struct topic *source = state_queue_source(state, c->topic_id);
+    struct offset_place place = {c->group_id, c->topic_id, {0}, c->partition};
+    struct offset *offset = offsets_find_writable(&state->offsets, &place);
+    const struct stored_queue none = {.generation = state->queue_fence};
+    const struct stored_queue *queue =
+        offset != NULL && offset->queue != NULL ? offset->queue : &none;
+
+    if (c->next < 0 || c->number < 1 || c->partition < 0 || at_ms < 0) {
+        return ERR_INVALID_REQUEST;
+    }
+    if (source == NULL || c->partition >= source->partitions_count) {
+        return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (c->leader_epoch != source->partitions[c->partition].leader_epoch) {
+        return ERR_FENCED_LEADER_EPOCH;
+    }
+    if (!groups_is_share(&state->groups, c->group_id)) {
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
+    if (c->generation == queue->generation && c->number <= queue->number) {
+        return ERR_NONE; /* a repeat */
+    }
+    if (c->generation < queue->generation || c->number - 1 != queue->number) {
+        return ERR_FENCED_STATE_EPOCH;
+    }
+    place.topic_name = topics_find_id(&state->topics, c->topic_id)->name;
+    if (queue == &none) { /* a converted group may have pending offsets */
+        state_supersede(step, &place);
+    }
+    if (offset == NULL) {
+        offset = offsets_put(&state->offsets, &place,
+                             &(struct offset){.offset = -1}, STR_LIT(""), NULL);
+    }
+    state_apply_queue(step, &place, offset, at_ms, c);
+    return ERR_NONE;
+}
+
+/* Queues fail one by one: the command as a whole is never refused. */
+enum err state_change_queues(struct state_step *step,
+                             const struct command_change_queues *c)
+{
+    for (int32_t i = 0; i < c->queues_count; i++) {
+        enum err err = state_change_queue(step, c->at_ms, &c->queues[i]);
+
+        if (err) {
+            state_refuse(step->result, (uint32_t)i, err);
+        }
+    }
+    return ERR_NONE;
+}
