@@ -24,7 +24,7 @@
 ---@field headers table<string, string>
 ---Bytes of key, value and headers.
 ---@field size integer
----Known in on_fetch and on_record; nil before the record is stored.
+---Its place in the partition; nil before the record is stored.
 ---@field offset integer?
 ---The partition that the client chose.
 ---@field partition integer
@@ -113,7 +113,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -157,7 +157,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -253,7 +253,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -310,7 +310,7 @@
 ---The version of this interface.
 ---@field api 1
 ---Without it, the plugin's functions decide.
----@field kind "partitioner"|"serializer"|"assignor"|"processor"|nil
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
 ---@field name string?
 ---Three numbers: "1.0.0".
@@ -333,6 +333,44 @@
 ---@field on_record tidemark.Process
 ---Called when an entry of the state is due and was deleted.
 ---@field on_due fun(key: string, value: any)?
+
+---How a queue delivers a record.
+---@class tidemark.Routing
+---It waits for older records with this key.
+---@field key string?
+---Not before: milliseconds since 1970.
+---@field at integer?
+---The client.id; it may end in "*".
+---@field to string?
+
+---@alias tidemark.Route fun(record: tidemark.Record, ctx: { group: string, topic: string, deliveries: integer, failed_at: integer? }): tidemark.Routing|tidemark.Verdict|nil, string?
+
+---What the file of such a plugin returns.
+---@class tidemark.Router
+---The version of this interface.
+---@field api 1
+---Without it, the plugin's functions decide.
+---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
+---Small letters, digits and "-"; else the file's name.
+---@field name string?
+---Three numbers: "1.0.0".
+---@field version string?
+---A sentence for people who look for a plugin.
+---@field doc string?
+---The parts of tm that must be asked for.
+---@field needs ("time"|"random"|"kv"|"state")[]?
+---"key": equal keys go to one partition; "record": equal records do.
+---@field deterministic "key"|"record"|false|nil
+---What users may set.
+---@field options table<string, tidemark.Option>?
+---Called once in each thread, before any record.
+---@field init fun(options: table, env: tidemark.Env)?
+---Called when the plugin is replaced or stopped.
+---@field close fun()?
+---The oldest Tidemark that it runs on: ">= 0.1".
+---@field requires string?
+---Called for each record of a queue, and after each failed delivery.
+---@field route tidemark.Route
 
 ---Hashes that are the same on every machine.
 ---@class tidemark.tm.hash
@@ -585,6 +623,8 @@ tm = {}
 ---@field advance fun(self: tidemark.Trial, ms: integer): tidemark.Emit[]
 ---Sets values by key for tm.lookup.
 ---@field lookup fun(self: tidemark.Trial, topic: string, rows: table)
+---A record's key, at and to, or a verdict and its reason.
+---@field route fun(self: tidemark.Trial, record: table, ctx?: table): tidemark.Routing|string, string?
 
 ---What test files can use.
 ---@class tidemark.t

@@ -43,9 +43,9 @@ const struct plugin_record_field plugin_record_fields[] = {
     [FIELD_HEADERS - 1] = {"headers", "table<string, string>",
                            "The last value of each name."},
     [FIELD_SIZE - 1] = {"size", "integer", "Bytes of key, value and headers."},
-    [FIELD_OFFSET - 1] =
-        {"offset", "integer?",
-         "Known in on_fetch and on_record; nil before the record is stored."},
+    [FIELD_OFFSET -
+        1] = {"offset", "integer?",
+              "Its place in the partition; nil before the record is stored."},
     [FIELD_PARTITION - 1] = {"partition", "integer",
                              "The partition that the client chose."},
     [FIELD_KEY_SIZE - 1] = {"key_size", "integer", "-1 where there is no key."},

@@ -325,6 +325,57 @@ static int trial_assign(lua_State *lua)
     return 1;
 }
 
+struct router_batch trial_router_batch(const struct plugin_batch *batch,
+                                       struct str group)
+{
+    return (struct router_batch){.header = batch->header,
+                                 .payload = batch->payload,
+                                 .context = batch->context,
+                                 .group = str_is_null(group) ? STR_LIT("test")
+                                                             : group,
+                                 .partition = batch->lane,
+                                 .last_try_offset = INT64_MAX,
+                                 .keeps_keys = true};
+}
+
+/* plugin:route(record [, ctx]): a table of key, at and to, or a verdict and its
+ * reason. Raises the plugin's error. */
+static int trial_route(lua_State *lua)
+{
+    struct plugin *plugin = trial_check_plugin(lua, PLUGIN_ROUTER);
+    struct queue_range history = {0};
+    struct plugin_batch given = {0};
+    struct str group = STR_NULL;
+    struct router_batch batch;
+    struct arena *arena;
+
+    if (lua_istable(lua, 3)) {
+        group = trial_field(lua, 3, "group");
+        lua_getfield(lua, 3, "deliveries");
+        history.deliveries = (int16_t)luaL_optinteger(lua, -1, 0);
+        lua_getfield(lua, 3, "failed_at");
+        history.failed_at_ms = luaL_optinteger(lua, -1, 0);
+    }
+    arena = trial_read_record(lua, 3, &given);
+    batch = trial_router_batch(&given, group);
+    batch.history = (struct queue_ranges){&history, 1};
+    router_run(plugin, &batch, arena);
+    luaL_checkstack(lua, 4, "route");
+    if (batch.results->fate != CHAIN_KEEP) {
+        lua_pushstring(lua, chain_fate_name(batch.results->fate));
+        lua_pushstring(lua, batch.results->text.ptr);
+        return batch.results->is_failure ? lua_error(lua) : 2;
+    }
+    lua_newtable(lua);
+    plugin_set_text(lua, "key", batch.results->key);
+    plugin_set_text(lua, "to", batch.results->text);
+    if (batch.results->at_ms > 0) {
+        lua_pushinteger(lua, batch.results->at_ms);
+        lua_setfield(lua, -2, "at");
+    }
+    return 1;
+}
+
 /* --- t.test(), t.fails() --- */
 
 /* Reports the case of the name at 1. why: null: it passed. */
@@ -422,10 +473,15 @@ const struct tm_function trial_functions[] = {
 };
 
 static const luaL_Reg trial_methods[] = {
-    {"partition", trial_partition}, {"assign", trial_assign},
-    {"produce", trial_produce},     {"fetch", trial_fetch},
-    {"process", trial_process},     {"advance", trial_advance},
-    {"lookup", trial_lookup},       {NULL, NULL},
+    {"partition", trial_partition},
+    {"assign", trial_assign},
+    {"produce", trial_produce},
+    {"fetch", trial_fetch},
+    {"process", trial_process},
+    {"advance", trial_advance},
+    {"lookup", trial_lookup},
+    {"route", trial_route},
+    {NULL, NULL},
 };
 
 static int trial_run_file(lua_State *lua)

@@ -15,7 +15,7 @@
 #ifndef PLUGIN_TRIAL_H
 #define PLUGIN_TRIAL_H
 
-#include "plugin/host/chain.h"
+#include "plugin/host/router.h"
 
 struct trial_spec {
     struct plugin_spec plugin; /* options: given by the test file */
@@ -47,5 +47,9 @@ MUST_USE enum err trial_batch(struct arena *arena,
  * sets its members. */
 struct chain_input trial_chain_input(const struct plugin_batch *batch,
                                      bool is_fetch);
+/* The input of a router for such a batch. Every overrun is a failure. group:
+ * null is "test". */
+struct router_batch trial_router_batch(const struct plugin_batch *batch,
+                                       struct str group);
 
 #endif

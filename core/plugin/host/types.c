@@ -215,6 +215,20 @@ static void types_processor(struct writer *out)
     types_manifest(out, "Processor", PLUGIN_PROCESSOR);
 }
 
+static void types_router(struct writer *out)
+{
+    types_class(out, "Routing", "How a queue delivers a record.");
+    types_field(out, "key", "string?",
+                "It waits for older records with this key.");
+    types_field(out, "at", "integer?", "Not before: milliseconds since 1970.");
+    types_field(out, "to", "string?", "The client.id; it may end in \"*\".");
+    types_add(out,
+              "\n---@alias tidemark.Route fun(record: tidemark.Record, ctx: { "
+              "group: string, topic: string, deliveries: integer, failed_at: "
+              "integer? }): tidemark.Routing|tidemark.Verdict|nil, string?\n");
+    types_manifest(out, "Router", PLUGIN_ROUTER);
+}
+
 static void types_assignor(struct writer *out)
 {
     types_class(out, "Group", "A consumer group that rebalances.");
@@ -297,6 +311,7 @@ struct str types_text(struct arena *arena)
     types_serializer(&out);
     types_assignor(&out);
     types_processor(&out);
+    types_router(&out);
     types_library(&out, arena);
     types_class(&out, "Trial", "A plugin in a test file.");
     types_field(
@@ -321,6 +336,10 @@ struct str types_text(struct arena *arena)
     types_field(&out, "lookup",
                 "fun(self: tidemark.Trial, topic: string, rows: table)",
                 "Sets values by key for tm.lookup.");
+    types_field(&out, "route",
+                "fun(self: tidemark.Trial, record: table, ctx?: table): "
+                "tidemark.Routing|string, string?",
+                "A record's key, at and to, or a verdict and its reason.");
     types_class(&out, "t", "What test files can use.");
     types_functions(&out, arena, trial_functions);
     types_add(&out, "t = {}\n");

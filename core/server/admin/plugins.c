@@ -9,7 +9,7 @@
 
 /* An attachment with a plugin. */
 struct plugins_use {
-    struct str topic; /* null: it is an assignor */
+    struct str topic; /* null: it is an assignor or a router */
     const struct attachment *attachment;
     int32_t place; /* as for lineup_at(); -1: a partitioner or a shadow */
     const struct pipeline *pipeline; /* of a processor; `topic` is its name */

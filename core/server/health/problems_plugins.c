@@ -15,7 +15,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
         return;
     }
     name = arena_printf(problems->arena, "%s \"%s\": the %s %s",
-                        a->stage == ATTACHMENT_ASSIGNOR ? "groups" : "topic",
+                        str_is_null(a->pattern) ? "topic" : "groups",
                         runner_subject(runner).ptr,
                         attachment_stage_name(a->stage), a->plugin.ptr);
     if (runner_program(runner) == NULL) {

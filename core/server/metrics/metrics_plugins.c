@@ -72,7 +72,7 @@ static const char *metrics_runner_labels(struct metrics *m,
         return METRICS_LABELS(m, NULL, {"plugin", a->plugin},
                               {"topic", subject});
     }
-    if (a->stage == ATTACHMENT_ASSIGNOR) {
+    if (a->stage == ATTACHMENT_ASSIGNOR || a->stage == ATTACHMENT_ROUTER) {
         return METRICS_LABELS(m, NULL, {"plugin", a->plugin},
                               {"groups", subject}, {"stage", stage});
     }

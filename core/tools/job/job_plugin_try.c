@@ -37,6 +37,8 @@ static void try_print(void *arg, const struct decision *decision)
 
     if (job->decide.processor != NULL) {
         emits_write_call(&row, decision, true);
+    } else if (job->decide.router != NULL) {
+        shown_route(&row, &job->decide, decision, SHOWN_FOR_PAGES_BYTES);
     } else if (job->decide.serializers_count > 0) {
         shown_result(&row, &job->decide, decision, SHOWN_FOR_PAGES_BYTES);
     } else {

@@ -453,6 +453,31 @@ static enum err decide_batch(struct decide *decide, struct arena *arena,
     return ERR_NONE;
 }
 
+/* Calls the router for a batch. item: the last of the batch's ring. */
+static void decide_route(struct decide *decide, const struct plugin_batch *sent,
+                         struct decide_item *item)
+{
+    struct router_batch batch = trial_router_batch(sent, decide->group);
+    int64_t begin_ns = decide_now_ns();
+
+    router_run(decide->router, &batch, &decide->arena);
+    decide->spent_ns += decide_now_ns() - begin_ns;
+    decide->overruns += batch.tally.overruns.count;
+    for (int32_t i = 0; i < batch.count; i++) {
+        const struct router_result *result = &batch.results[i];
+
+        item = item->next;
+        item->decision.fate = result->fate;
+        item->decision.stored_bytes = item->record.value.len;
+        item->decision.why = result->is_failure ? result->text.ptr : NULL;
+        if (result->fate == CHAIN_KEEP) {
+            item->decision.route = result;
+        } else {
+            item->decision.reason = result->text.ptr;
+        }
+    }
+}
+
 /* Decides about the records of a partition. last: of its ring. */
 static enum err decide_lane(struct decide *decide, struct arena *arena,
                             struct decide_item *last, struct why *why)
@@ -479,6 +504,10 @@ static enum err decide_lane(struct decide *decide, struct arena *arena,
         return why_set(why, err, "the records are too large for a batch");
     }
     decide->records += count;
+    if (decide->router != NULL) {
+        decide_route(decide, &batch, last);
+        return ERR_NONE;
+    }
     return decide_batch(decide, arena, &batch, last, why);
 }
 

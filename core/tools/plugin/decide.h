@@ -9,7 +9,7 @@
 #include "base/arena.h"
 #include "tools/plugin/topic_checks.h"
 #include "metadata/model/lineup_core.h"
-#include "plugin/host/chain.h"
+#include "plugin/host/router.h"
 #include "plugin/host/dry_run.h"
 #include "plugin/view/topic_view_core.h"
 
@@ -40,6 +40,7 @@ struct decision {
     int32_t emits_count;
     bool is_timer; /* the call was on_due, for `key` at due_ms */
     int64_t due_ms;
+    const struct router_result *route; /* NULL: no router has kept it */
     /* The rest is set for serializers. */
     struct batch_record result; /* what a consumer gets; headers are encoded */
     size_t stored_bytes;        /* of the value */
@@ -59,6 +60,8 @@ struct decide {
     int32_t serializers_count;
     struct decide_plugin partitioner; /* its plugin may be NULL */
     struct plugin_program *processor; /* runs alone; NULL: none */
+    struct plugin *router;            /* likewise */
+    struct str group;                 /* of the router; may be null */
     bool is_strict;                   /* as in struct plugin_batch */
     bool is_declared; /* the settings are the config's, and not made up */
     /* Borrowed; NULL: none. The serializers are this view's: records are only

@@ -112,6 +112,8 @@ void kit_hand_over(const struct kit *kit, struct decide *decide)
         decide->serializers[decide->serializers_count++] = plugin;
     } else if (manifest->kind_id == PLUGIN_PROCESSOR) {
         decide->processor = kit->program;
+    } else if (manifest->kind_id == PLUGIN_ROUTER) {
+        decide->router = kit->plugin;
     } else {
         decide->partitioner = plugin;
     }

@@ -21,19 +21,25 @@ static void kit_chain_declare(struct kit_declared *declared,
     }
 }
 
-/* NULL: the group has no assignor. */
+/* The group's router if a topic is named too, or else its assignor; or NULL. */
 static const struct settings_plugin *
-kit_chain_find_assignor(const struct settings_lineup *all, struct str group)
+kit_chain_find_of_group(const struct kit_chain *chain)
 {
+    const struct settings_lineup *all = chain->settings->assignors;
+    enum attachment_stage stage =
+        str_is_null(chain->topic) ? ATTACHMENT_ASSIGNOR : ATTACHMENT_ROUTER;
     const struct settings_plugin *best = NULL;
 
     for (int32_t i = 0; all != NULL && i < all->count; i++) {
         struct str pattern = all->items[i].spec.pattern;
 
-        if (str_eq(pattern, group)) {
+        if (all->items[i].spec.stage != stage) {
+            continue;
+        }
+        if (str_eq(pattern, chain->group)) {
             return &all->items[i];
         }
-        if (attachment_matches(pattern, group) &&
+        if (attachment_matches(pattern, chain->group) &&
             (best == NULL || pattern.len > best->spec.pattern.len)) {
             best = &all->items[i];
         }
@@ -57,8 +63,7 @@ static void kit_chain_list(const struct kit_chain *chain,
     const struct settings_topic *topic;
 
     if (!str_is_null(chain->group)) {
-        kit_chain_declare(
-            out, kit_chain_find_assignor(settings->assignors, chain->group));
+        kit_chain_declare(out, kit_chain_find_of_group(chain));
         return;
     }
     topic = settings_find_topic(settings, chain->topic);
@@ -88,7 +93,7 @@ static bool kit_chain_read(struct kit_chain *chain, const struct args *args,
                        input.config_path == NULL;
     const char *outcome =
         is_optional ? "the config's options are not used" : "nothing was run";
-    const char *subject = str_is_null(chain->topic) ? "" : chain->topic.ptr;
+    const char *subject = str_is_null(chain->group) ? chain->topic.ptr : "";
 
     if (settings_open(&input, outcome, &chain->settings)) {
         chain->settings = NULL;
@@ -238,6 +243,7 @@ static void kit_chain_hand_over(const struct kit_chain *chain,
         decide->view = view->view;
     }
     decide->is_declared = chain->kits[0].declared != NULL;
+    decide->group = chain->group;
     decide->context = kit_context(chain->topic);
 }
 

@@ -142,9 +142,10 @@ static enum err bench_rounds(struct bench_job *job, int fd, struct why *why)
 
 static void bench_print_json(const struct bench_job *job, size_t memory)
 {
-    bool has_serializers = job->decide.serializers_count > 0;
+    bool has_verdicts =
+        job->decide.serializers_count > 0 || job->decide.router != NULL;
     struct json row = JSON_BEGIN(
-        stdout, JSON_IF(!has_serializers, JSON_NUMBER("records", job->records)),
+        stdout, JSON_IF(!has_verdicts, JSON_NUMBER("records", job->records)),
         JSON_FIXED("record_ns", job->record_ns, 0),
         JSON_NUMBER("memory_bytes", memory));
     struct json list;
@@ -157,7 +158,7 @@ static void bench_print_json(const struct bench_job *job, size_t memory)
         jsonwrite_end_row(&row);
         return;
     }
-    if (has_serializers) {
+    if (has_verdicts) {
         verdicts_write_json(&row, &job->verdicts, job->first_error.text);
         jsonwrite_end_row(&row);
         return;
@@ -204,7 +205,7 @@ static void bench_print(struct bench_job *job, struct arena *arena,
         bench_print_failure(job, arena);
         return;
     }
-    if (job->decide.serializers_count > 0) {
+    if (job->decide.serializers_count > 0 || job->decide.router != NULL) {
         verdicts_print(&job->verdicts, job->first_error.text, arena);
         return;
     }
@@ -242,6 +243,7 @@ static enum err bench_run(struct bench_job *job, const struct kit_chain *chain,
     }
     job->from = arena_array(arena, partitions, sizeof(*job->from));
     job->to = arena_array(arena, partitions, sizeof(*job->to));
+    job->verdicts.is_of_router = job->decide.router != NULL;
     err = bench_rounds(job, fd, why);
     close(fd);
     if (!err && !client_stop) {

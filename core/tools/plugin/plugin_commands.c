@@ -55,7 +55,7 @@
 
 static const struct args_option plugin_new_options[] = {
     {"kind", "KIND",
-     "partitioner (default), serializer, view, assignor\nor processor"},
+     "partitioner (default), serializer, view, assignor,\nprocessor or router"},
     CLI_IGNORED_PROFILE,
 };
 
@@ -104,7 +104,9 @@ static const struct args_option plugin_types_options[] = {
 static const struct args_option plugin_replay_options[] = {
     {"topic", "TOPIC", "whose records are read"},
     {"last", "N", "about so many of its latest records (default: 10000)"},
-    {"group", "GROUP", "assignors: the running group to plan for"},
+    {"group", "GROUP",
+     "assignors: the running group to plan for;\nwith --topic: the group whose "
+     "router runs"},
     PLUGIN_CONFIG,
     PLUGIN_OPTION,
     PLUGIN_CLIENT,

@@ -179,8 +179,8 @@ int plugin_verb_new(const struct args *args)
 
     if (!plugin_templates_find(kind == NULL ? "partitioner" : kind, &start)) {
         cli_misuse(&cli,
-                   "--kind: expected partitioner, serializer, view, assignor "
-                   "or processor, got \"%s\"",
+                   "--kind: expected partitioner, serializer, view, assignor, "
+                   "processor or router, got \"%s\"",
                    kind);
         return cli_end(&cli);
     }

@@ -143,7 +143,7 @@ static void replay_print_json(struct replay_job *job)
         JSON_BEGIN(stdout, JSON_TEXT("topic", job->receiver.topic));
     struct json list;
 
-    if (decide->serializers_count > 0) {
+    if (decide->serializers_count > 0 || decide->router != NULL) {
         verdicts_write_json(&row, &job->verdicts, job->first_error.text);
         jsonwrite_end_row(&row);
         return;
@@ -173,7 +173,7 @@ static void replay_print(struct replay_job *job)
     struct print_table table = {
         .arena = arena, .titles = {"from", "to", "records"}, .columns = 3};
 
-    if (decide->serializers_count > 0) {
+    if (decide->serializers_count > 0 || decide->router != NULL) {
         verdicts_print(&job->verdicts, job->first_error.text, arena);
         return;
     }
@@ -223,6 +223,12 @@ static void replay_topic(struct replay_job *job, int64_t last)
     job->decide.partitions = topic->partitions_count;
     if (!cli_take_code(cli,
                        kit_chain_open(&job->chain, cli->args, &job->decide))) {
+        return;
+    }
+    job->verdicts.is_of_router = job->decide.router != NULL;
+    if (job->decide.router == NULL && args_has(cli->args, "group")) {
+        cli_misuse(cli,
+                   "pass --topic or --group, not both, except for a router");
         return;
     }
     if (kit_is_assignor(job->chain.kits)) {
@@ -283,14 +289,13 @@ int plugin_verb_replay(const struct args *args)
                   .may_skip_config = true},
         .emits = {.is_json = args_has(args, "json"), .is_of_topic = true},
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = replay_count}};
-    bool is_of_group = args_has(args, "group");
+    bool is_of_group = !args_has(args, "topic");
     int64_t last;
 
     job.decide.arg = &job;
-    if (args_has(args, "topic") == is_of_group) {
-        cli_misuse(&job.cli, is_of_group ? "pass --topic or --group, not both"
-                                         : "--topic TOPIC is missing; for an "
-                                           "assignor, --group GROUP");
+    if (is_of_group && !args_has(args, "group")) {
+        cli_misuse(&job.cli, "--topic TOPIC is missing; for an "
+                             "assignor, --group GROUP");
     }
     last = cli_number(&job.cli, "last", 1, INT64_MAX, 10000);
     if (cli_open_client(&job.cli)) {

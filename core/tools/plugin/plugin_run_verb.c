@@ -114,6 +114,25 @@ static struct str run_result(struct run_job *job,
                : STR_LIT("unchanged");
 }
 
+static struct str run_route(struct arena *arena,
+                            const struct router_result *route)
+{
+    struct str out = STR_LIT("");
+    char time[PRINT_TIME_BYTES];
+
+    if (route->key_hash != 0) {
+        out = run_join(arena, out, "key: ",
+                       shown_cell(arena, route->key, SHOWN_RESULT_BYTES).ptr);
+    }
+    if (route->at_ms > 0) {
+        out = run_join(arena, out, "at: ", print_time(route->at_ms, time));
+    }
+    if (!str_is_null(route->text)) {
+        out = run_join(arena, out, "to: ", route->text.ptr);
+    }
+    return out.len > 0 ? out : STR_LIT("any member, at once");
+}
+
 static void run_take_verdict(struct run_job *job,
                              const struct decision *decision)
 {
@@ -124,7 +143,8 @@ static void run_take_verdict(struct run_job *job,
     if (job->json) {
         struct json row = JSON_BEGIN(stdout, JSON_NONE);
 
-        shown_result(&row, &job->decide, decision, RECORD_JSON_WHOLE);
+        (job->decide.router != NULL ? shown_route : shown_result)(
+            &row, &job->decide, decision, RECORD_JSON_WHOLE);
         jsonwrite_end_row(&row);
         return;
     }
@@ -138,7 +158,8 @@ static void run_take_verdict(struct run_job *job,
                              : arena_printf(arena, "%" PRId32, decision->to);
     }
     cells[count++] = str_of(shown_verdict(&job->decide, decision));
-    cells[count] = run_result(job, decision);
+    cells[count] = decision->route != NULL ? run_route(arena, decision->route)
+                                           : run_result(job, decision);
     print_table_add(&job->table, cells);
     job->rows++;
 }
@@ -151,7 +172,7 @@ static void run_take(void *arg, const struct decision *decision)
     if (decision->fate <= CHAIN_MARKED) {
         job->counts[decision->to]++;
     }
-    if (job->decide.serializers_count == 0) {
+    if (job->decide.serializers_count == 0 && job->decide.router == NULL) {
         run_take_placement(job, decision);
     } else {
         run_take_verdict(job, decision);
@@ -221,7 +242,7 @@ static enum err run_lines(struct run_job *job, struct why *why)
 /* Runs the lines through the started plugins. */
 static void run_records(struct run_job *job)
 {
-    if (job->decide.serializers_count == 0) {
+    if (job->decide.serializers_count == 0 && job->decide.router == NULL) {
         job->table = (struct print_table){
             .titles = {"line", "key", "value", "from", "to", "result"},
             .columns = 6};

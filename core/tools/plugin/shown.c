@@ -89,6 +89,27 @@ void shown_placement(struct json *row, const struct decision *decision,
                      JSON_WORD("reason", decision->reason)));
 }
 
+void shown_route(struct json *row, const struct decide *decide,
+                 const struct decision *decision, size_t bytes_max)
+{
+    const struct router_result *route = decision->route;
+
+    JSON_ADD(row, JSON_NUMBER("line", decision->line),
+             JSON_WORD("verdict", shown_verdict(decide, decision)),
+             JSON_WORD("reason", decision->reason),
+             JSON_WORD("error", decision->why));
+    if (route != NULL) {
+        struct str key =
+            str_sub(route->key.ptr, MIN(route->key.len, bytes_max));
+
+        JSON_ADD(row,
+                 JSON_OBJECT("route", JSON_BYTES("key", key),
+                             route->at_ms > 0 ? JSON_NUMBER("at", route->at_ms)
+                                              : JSON_NULL("at"),
+                             JSON_TEXT("to", route->text)));
+    }
+}
+
 void shown_result(struct json *row, const struct decide *decide,
                   const struct decision *decision, size_t bytes_max)
 {

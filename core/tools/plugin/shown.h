@@ -30,6 +30,9 @@ bool shown_needs_key_change(const struct decide *decide,
 /* Adds a partitioner's decision. */
 void shown_placement(struct json *row, const struct decision *decision,
                      size_t bytes_max);
+/* Adds a router's decision. */
+void shown_route(struct json *row, const struct decide *decide,
+                 const struct decision *decision, size_t bytes_max);
 /* Adds the decision of serializers, with the record that consumers get. */
 void shown_result(struct json *row, const struct decide *decide,
                   const struct decision *decision, size_t bytes_max);

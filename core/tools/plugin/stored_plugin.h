@@ -9,7 +9,7 @@
 
 /* An attachment of the plugin. */
 struct stored_use {
-    struct str topic; /* empty: it is an assignor */
+    struct str topic; /* empty: it is an assignor or a router */
     const struct attachment *attachment;
 };
 

@@ -12,6 +12,11 @@ void verdicts_add(struct verdicts *verdicts, const struct decision *decision)
     for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
         verdicts->changed[part] += decision->is_changed[part];
     }
+    if (decision->route != NULL) {
+        verdicts->with_key += decision->route->key_hash != 0;
+        verdicts->with_at += decision->route->at_ms > 0;
+        verdicts->with_to += !str_is_null(decision->route->text);
+    }
     if (decision->why != NULL) {
         verdicts->failed++;
     } else if (verdicts->fates[decision->fate]++ == 0 &&
@@ -46,12 +51,20 @@ void verdicts_print(const struct verdicts *verdicts, const char *error,
         .titles = {"verdict", "records", "first reason"},
         .columns = 3};
 
-    printf("%s of %s values would reach consumers changed\n"
-           "values: %s bytes sent, %s bytes stored\n",
-           print_number(arena, verdicts->changed[DECIDE_VALUE]).ptr,
-           print_number(arena, verdicts->records).ptr,
-           print_number(arena, verdicts->sent_bytes).ptr,
-           print_number(arena, verdicts->stored_bytes).ptr);
+    if (verdicts->is_of_router) {
+        printf("of %s records, %s got `key`, %s `at` and %s `to`\n",
+               print_number(arena, verdicts->records).ptr,
+               print_number(arena, verdicts->with_key).ptr,
+               print_number(arena, verdicts->with_at).ptr,
+               print_number(arena, verdicts->with_to).ptr);
+    } else {
+        printf("%s of %s values would reach consumers changed\n"
+               "values: %s bytes sent, %s bytes stored\n",
+               print_number(arena, verdicts->changed[DECIDE_VALUE]).ptr,
+               print_number(arena, verdicts->records).ptr,
+               print_number(arena, verdicts->sent_bytes).ptr,
+               print_number(arena, verdicts->stored_bytes).ptr);
+    }
     verdicts_print_parts(verdicts, arena);
     fputc('\n', stdout);
     for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
@@ -79,6 +92,10 @@ void verdicts_write_json(struct json *row, const struct verdicts *verdicts,
 
     JSON_ADD(
         row, JSON_NUMBER("records", verdicts->records),
+        JSON_IF(verdicts->is_of_router,
+                JSON_OBJECT("routes", JSON_NUMBER("key", verdicts->with_key),
+                            JSON_NUMBER("at", verdicts->with_at),
+                            JSON_NUMBER("to", verdicts->with_to))),
         JSON_NUMBER("changed", verdicts->changed[DECIDE_VALUE]),
         JSON_NUMBER("sent_bytes", verdicts->sent_bytes),
         JSON_NUMBER("stored_bytes", verdicts->stored_bytes),

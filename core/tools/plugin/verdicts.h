@@ -16,6 +16,10 @@ struct verdicts {
     int64_t sent_bytes; /* of values */
     int64_t stored_bytes;
     int64_t moved;
+    bool is_of_router; /* set by the caller */
+    int64_t with_key;
+    int64_t with_at;
+    int64_t with_to;
 };
 
 void verdicts_add(struct verdicts *verdicts, const struct decision *decision);

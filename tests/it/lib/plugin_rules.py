@@ -94,11 +94,10 @@ FILES = [
      ("name", "string", "number", "5"), ("doc", "string", "boolean", "true"),
      ("version", "string", "number", "1.0"),
      ("options", "table", "string", "'field'")),
-    (MANIFEST, 'kind: expected "partitioner", "serializer", "assignor" or '
-     '"processor", got "$0"', 'kind = "$0"',
-     "", "partitionr", "Partitioner"),
-    (MANIFEST, "kind: is not supported yet: $0", 'kind = "$0"',
-     "view", "route"),
+    (MANIFEST, 'kind: expected "partitioner", "serializer", "assignor", '
+     '"processor" or "router", got "$0"', 'kind = "$0"',
+     "", "partitionr", "Partitioner", "route"),
+    (MANIFEST, "kind: is not supported yet: $0", 'kind = "$0"', "view"),
     (MANIFEST, 'name: expected small letters, digits and "-", got "$0"',
      'name = "$0"', "By-Country", "a b", "a_b"),
     (MANIFEST, 'name: expected 1 to 100 characters, such as "by-country"',

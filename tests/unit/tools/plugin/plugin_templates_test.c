@@ -12,6 +12,7 @@ static void each_kind_has_its_source_and_its_tests(void **state)
         {"serializer", "  on_produce = ", "p:produce("},
         {"view", "  on_fetch = ", "p:fetch("},
         {"assignor", "  assign = ", "p:assign("},
+        {"router", "  route = ", "p:route("},
     };
     struct plugin_template found;
 

@@ -85,6 +85,11 @@ export function emitLines({ emits, emits_count: count }) {
     count > emits.length && h("div.change-line.faint", `and ${format.plural(count - emits.length, "more emit")}`));
 }
 
+/** @param {Row} route the answer of a router */
+export const routeLine = (route) => h("div.change-lines.mono", h("div.change-line.after", [
+  fieldOf(route, "key") && `key ${PARTS.key(route)}`, route.at && `not before ${format.time(route.at)}`, route.to && `to ${visible(route.to)}`,
+].filter(Boolean).join(" · ")));
+
 /**
  * One call of on_due.
  * @param {Row} row @param {Child} verdict @param {Child[]} notes

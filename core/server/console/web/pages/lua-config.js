@@ -72,6 +72,7 @@ export function configLines(plugin, { topic, kind, view, pipeline, settings }) {
     const lookup = pipeline.lookup.length > 0 ? [`lookup = ${luaValue(pipeline.lookup)}`] : [];
     return declaration("pipelines", plugin.name, [`from = ${luaText(topic)}`, `to = ${luaValue(pipeline.to)}`, ...lookup, `processor = ${item}`]);
   }
+  if (kind === "router") return declaration("groups", "workers", [`queue = { dead_letter = true, router = ${item} }`]);
   const line = kind === "partitioner" ? `partitioner = ${item}` : `serializers = { ${item} }`;
   return view ? declaration("views", view, [`from = ${luaText(topic)}`, line]) : declaration("topics", topic, [line]);
 }

@@ -114,4 +114,17 @@ return {
 }
 `,
   },
+  {
+    label: "Order and delay jobs, in a queue",
+    name: "in-order",
+    options: "",
+    source: `-- Delivers the records of a key in order, 5 s late.
+return {
+  api = 1,
+  route = function(record)
+    return { key = record.key, at = record.timestamp + 5000 }
+  end,
+}
+`,
+  },
 ];

@@ -1,6 +1,6 @@
 // The right half of the playground: the records of a run, and where a partitioner would put them.
 import { badge, barChart, card, empty, format, h, notice, pager, patch, segmented, sentence } from "../ui.js";
-import { emitLines, logLines, reasonLine, recordChange, timerChange } from "./lua-change.js";
+import { emitLines, logLines, reasonLine, recordChange, routeLine, timerChange } from "./lua-change.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").Child} Child */
@@ -12,7 +12,7 @@ const BARS_MAX = 48;
 const VERDICTS = { mark: ["marked", "warn"], drop: ["dropped", "warn"], dead_letter: ["dead letter", "warn"], reject: ["rejected", "bad"] };
 // The filter for the records on which a plugin has an effect.
 /** @type {Record<string, string>} */
-const EFFECTS = { partitioner: "moved", serializer: "changed", processor: "emitted" };
+const EFFECTS = { partitioner: "moved", serializer: "changed", processor: "emitted", router: "routed" };
 
 /** @param {Row} row */
 const isRefused = (row) => !row.error && ["drop", "dead_letter", "reject"].includes(row.verdict);
@@ -24,6 +24,7 @@ const FILTERS = {
   changed: (row) => row.changed?.length > 0,
   moved: isMoved,
   emitted: (row) => row.emits_count > 0,
+  routed: (row) => Object.values(row.route ?? {}).some((part) => part !== null),
   refused: isRefused,
   failed: (row) => Boolean(row.error),
 };
@@ -35,6 +36,7 @@ const timeOf = (ns) => (ns < 1e6 ? `${Number((ns / 1000).toFixed(ns < 10_000 ? 1
 function verdictOf(row) {
   if (row.error) return badge("failed", "bad");
   if (row.verdict && row.verdict !== "keep") return badge(...(VERDICTS[row.verdict] ?? [row.verdict, "warn"]));
+  if (row.route) return FILTERS.routed(row) ? badge("routed", "ok") : badge("any member, at once");
   if (row.emits) return row.emits_count > 0 ? badge(format.plural(row.emits_count, "emit"), "ok") : badge("no emit");
   if (isMoved(row)) return badge(`partition ${row.from} → ${row.to}`, "info");
   if (!row.changed) return badge(`stays in ${row.from}`);
@@ -44,7 +46,7 @@ function verdictOf(row) {
 /** @param {Run} run @param {Row} row */
 function resultOf({ topic, loaded }, row) {
   const reason = row.error ?? row.reason;
-  const notes = [emitLines(row), reason && reasonLine(reason, row.error ? "bad" : "warn"), logLines(row)];
+  const notes = [emitLines(row), FILTERS.routed(row) && routeLine(row.route), reason && reasonLine(reason, row.error ? "bad" : "warn"), logLines(row)];
   if (!row.before) return timerChange(row, verdictOf(row), ...notes);
   const stored = loaded.hooks.includes("encode") && `stored in ${format.bytes(row.stored_bytes)} · `;
   return recordChange({ topic, before: row.before, after: row, changed: row.changed ?? [], verdict: verdictOf(row), aside: [stored, timeOf(row.ns)] },

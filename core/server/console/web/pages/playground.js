@@ -92,7 +92,8 @@ async function showHowToAttach(plugin, run, signal) {
   const settings = [];
   if (rows.some((row) => row.verdict === "dead_letter") || plugin.source.includes("tm.dead_letter")) settings.push(["on_error", "dead_letter"]);
   if (rows.some((row) => row.changed?.includes("key"))) settings.push(["allow_key_change", true]);
-  const lines = configLines(plugin, { ...place, kind: loaded.kind, pipeline, settings });
+  const isRouter = loaded.kind === "router";
+  const lines = configLines(plugin, { ...place, kind: loaded.kind, pipeline, settings: isRouter ? [] : settings });
   const file = `${plugin.name}.lua`;
   dialog({
     title: "Use this plugin",
@@ -103,6 +104,7 @@ async function showHowToAttach(plugin, run, signal) {
           button("Copy the source", { icon: "copy", onclick: () => copy(plugin.source) })),
         plugin.files && `It also needs ${plugin.files.map(({ name }) => `plugins/${name}`).join(", ")}.`),
       field("2. Add these lines to config.lua", codeBlock(lines), pipeline ? "List every topic that the plugin emits to, and declare those that are new."
+        : isRouter ? 'Replace "workers" with your share group, and keep the entries that groups already has.'
         : `Keep the settings and serializers that the ${place.view ? "view" : "topic"} already has.`),
       field("3. See the plan, and apply it", command(["tidemark", "apply"])),
     ],
@@ -114,6 +116,7 @@ const reference = () => card({ title: "What a plugin can do", actions: link("All
   [code("on_fetch(record, ctx)"), "Does the same for each consumer, and changes nothing on disk."],
   [code("partition(key, all, available, record, ctx)"), "Returns one of all partitions, or nil to keep the producer's choice."],
   [code("on_record(record, ctx)"), ["Runs in a pipeline, and writes to other topics with ", code("tm.emit { ... }"), "."]],
+  [code("route(record, ctx)"), ["Runs in a queue. Return ", code("{ key = ..., at = ..., to = ... }"), " for the order, the time and the member."]],
   [code("record"), ["Has ", code("key"), ", ", code("value"), ", ", code("headers"), " and ", code('record:json("a.b")'), "."]],
   [code("tm.reject(why)"), ["Return it to refuse a record. There are also ", code("tm.dead_letter"), ", ", code("tm.drop"), " and ", code("tm.mark"), "."]],
   [code("print(...)"), "Its lines appear below the record."],
