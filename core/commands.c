@@ -117,6 +117,11 @@ static const struct args_option cli_consume_options[] = {
      "join a consumer group: share the partitions, commit\n"
      "offsets, continue at them; --from is for partitions\n"
      "without committed offsets"},
+    {"queue", "GROUP",
+     "work for a share group: accept each record once it\n"
+     "is printed; by default a new group starts at the end"},
+    {"release", NULL, "with --queue: give each record back as failed"},
+    {"reject", NULL, "with --queue: reject each record, so that it is dead"},
     {"uncommitted", NULL,
      "also print the records of open and aborted\ntransactions"},
     {"decode", NULL,

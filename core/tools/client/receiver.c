@@ -18,7 +18,6 @@
 #include "base/array.h"
 #include "base/mem.h"
 #include "tools/client/client_topic.h"
-#include "tools/client/isolation_core.h"
 #include "tools/client/place.h"
 #include "tools/client/receiver.h"
 #include "wire/fetch.h"
@@ -145,11 +144,10 @@ static void receiver_skip(struct receiver *receiver,
     }
 }
 
-/* All batches of a partition's answer; the last one may be cut off. */
-static enum err receiver_records(struct receiver *receiver,
-                                 struct receiver_partition *part,
-                                 const struct wire_records *records,
-                                 struct isolation *isolation, struct why *why)
+enum err receiver_records(struct receiver *receiver,
+                          struct receiver_partition *part,
+                          const struct wire_records *records,
+                          struct isolation *isolation, struct why *why)
 {
     const uint8_t *at = records->ptr;
     size_t left = (size_t)MAX(records->bytes, 0);

@@ -10,6 +10,7 @@
 #define CLIENT_RECEIVER_H
 
 #include "tools/client/client.h"
+#include "tools/client/isolation_core.h"
 #include "wire/batch.h"
 
 enum { RECEIVER_NO_END = -1 };
@@ -75,6 +76,12 @@ MUST_USE enum err receiver_poll(struct receiver *receiver, int wait_ms,
 MUST_USE enum err receiver_follow(struct receiver *receiver, int wait_ms,
                                   int return_ms, struct why *why);
 void receiver_fini(struct receiver *receiver);
+/* Hands on the batches of a partition's answer; the last may be cut off. */
+MUST_USE enum err receiver_records(struct receiver *receiver,
+                                   struct receiver_partition *part,
+                                   const struct wire_records *records,
+                                   struct isolation *isolation,
+                                   struct why *why);
 /* Whether all partitions have come to their ends, or it was enough. */
 bool receiver_is_done(const struct receiver *receiver);
 

@@ -2,7 +2,7 @@
  *
  * Alone: all partitions (or one) from --from to --to. In a group: the
  * partitions that the group assigns, from its committed offsets; --from is for
- * partitions without one.
+ * partitions without one. With --queue, consume_work() runs instead.
  *
  * The round of consume_run(), until --to, --count, Ctrl-C, a failure or a
  * reader that closed the output:
@@ -24,6 +24,7 @@
 #include "tools/client/member.h"
 #include "tools/client/place.h"
 #include "tools/client/receiver.h"
+#include "tools/client/share_member.h"
 #include "plugin/view/where_miss.h"
 #include "plugin/view/where_text.h"
 #include "tools/cli/cli_schemas.h"
@@ -32,6 +33,8 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -40,6 +43,7 @@ enum {
     CONSUME_PENDING_MS = 100,
     CONSUME_COMMIT_MS = 5000,
     CONSUME_PATIENCE_MS = 60000,
+    CONSUME_QUEUE_RECORDS = 500, /* of one fetch */
 };
 
 struct consume_job {
@@ -58,6 +62,7 @@ struct consume_job {
     bool keys;
     bool headers;
     bool offsets;
+    bool is_pipe;          /* stdout; set only with --queue */
     bool failed;           /* nothing more can be written */
     struct member *member; /* NULL: alone */
     struct receiver receiver;
@@ -83,11 +88,11 @@ static void consume_output_failed(struct consume_job *job)
 }
 
 /* Notices a reader that went away while there is nothing to write. */
-static void consume_check_reader(struct consume_job *job)
+static void consume_check_reader(struct consume_job *job, int wait_ms)
 {
     struct pollfd poller = {.fd = STDOUT_FILENO};
 
-    if (poll(&poller, 1, 0) > 0 && (poller.revents & POLLERR) != 0) {
+    if (poll(&poller, 1, wait_ms) > 0 && (poller.revents & POLLERR) != 0) {
         job->failed = true;
     }
 }
@@ -488,7 +493,7 @@ static enum err consume_run(struct consume_job *job, struct why *why)
             consume_output_failed(job);
         }
         if (!err) {
-            consume_check_reader(job);
+            consume_check_reader(job, 0);
         }
         if (!err && job->member != NULL && !consume_is_done(job)) {
             err = consume_attend(job, why);
@@ -510,6 +515,91 @@ static enum err consume_run(struct consume_job *job, struct why *why)
         }
     }
     return err;
+}
+
+/* share_member.handle. A pipe's buffer is lost with its reader, so a record
+ * counts as written only when the reader has taken it. */
+static bool consume_hand_over(void *arg, const struct receiver_record *in)
+{
+    struct consume_job *job = arg;
+    int unread = 0;
+
+    if (job->failed || job->left == 0) {
+        return false;
+    }
+    (void)consume_take(job, in);
+    if (fflush(stdout) != 0) {
+        consume_output_failed(job);
+    }
+    if (job->failed) {
+        return false;
+    }
+    for (int wait_ms = 0;
+         job->is_pipe && ioctl(STDOUT_FILENO, FIONREAD, &unread) == 0 &&
+         unread > 0 && !job->failed && !client_stop;
+         wait_ms++) {
+        consume_check_reader(job, MIN(wait_ms, CONSUME_PENDING_MS));
+    }
+    return unread == 0;
+}
+
+/* Works for a share group. Each record that it fetches and does not print uses
+ * up a delivery. So Ctrl-C interrupts no fetch, and a pipe gets one record at a
+ * time. */
+static enum err consume_work(struct consume_job *job, struct why *why)
+{
+    const struct args *args = job->cli.args;
+    struct share_member member = {.client = job->cli.client,
+                                  .group = str_of(args_value(args, "queue")),
+                                  .topic = job->topic,
+                                  .verdict =
+                                      args_has(args, "release")  ? SHARE_RELEASE
+                                      : args_has(args, "reject") ? SHARE_REJECT
+                                                                 : SHARE_ACCEPT,
+                                  .handle = consume_hand_over,
+                                  .arg = job};
+    struct stat out;
+    enum err err = ERR_NONE;
+
+    job->is_pipe = fstat(STDOUT_FILENO, &out) == 0 && S_ISFIFO(out.st_mode);
+    client_set_stop(member.client, NULL);
+    client_set_impatient(member.client);
+    while (!err && !job->failed && job->left != 0 && !client_stop) {
+        int64_t most = job->is_pipe ? 1 : CONSUME_QUEUE_RECORDS;
+
+        job->receiver.answers++; /* for job->schemas */
+        err = share_member_poll(
+            &member, (int32_t)(job->left < 0 ? most : MIN(most, job->left)),
+            why);
+        consume_check_reader(job, 0);
+    }
+    share_member_fini(&member);
+    return err;
+}
+
+static void consume_check_queue(struct cli *cli)
+{
+    static const char *const remedies[][2] = {
+        {"from", "set the queue's `start`, or run `tidemark group reset`"},
+        {"to", "stop with --count or Ctrl-C"},
+        {"where", "read a view, or give the queue a router"},
+        {"partition", "leave it out, because the group assigns partitions"},
+        {"group", "name the group once, with --queue"},
+        {"uncommitted", "set the queue's `isolation`"},
+    };
+    bool is_worker = args_has(cli->args, "queue");
+    int verdicts =
+        args_has(cli->args, "release") + args_has(cli->args, "reject");
+
+    for (size_t i = 0; is_worker && i < ARRAY_COUNT(remedies); i++) {
+        if (args_has(cli->args, remedies[i][0])) {
+            cli_misuse(cli, "--%s does not work with --queue; %s",
+                       remedies[i][0], remedies[i][1]);
+        }
+    }
+    if (verdicts > (is_worker ? 1 : 0)) {
+        cli_misuse(cli, "use either --release or --reject, with --queue GROUP");
+    }
 }
 
 static void consume_tell_miss(struct where_miss *miss)
@@ -569,6 +659,7 @@ int consume_verb(const struct args *args)
     const char *group = args_value(args, "group");
     enum err err;
 
+    consume_check_queue(&job.cli);
     consume_options(&job);
     if (!cli_open_client(&job.cli)) {
         return cli_end(&job.cli);
@@ -588,7 +679,8 @@ int consume_verb(const struct args *args)
     if (group != NULL) {
         job.member = member_open(job.cli.client, str_of(group), job.topic);
     }
-    err = consume_run(&job, &job.cli.why);
+    err = args_has(args, "queue") ? consume_work(&job, &job.cli.why)
+                                  : consume_run(&job, &job.cli.why);
     if (!err) {
         consume_tell_miss(&job.miss);
     }
