@@ -40,6 +40,7 @@ struct api_options {
     struct replicas *replicas;
     struct coordinator *coordinator;
     struct txn *txn;
+    struct queues *queues;
     struct route *route; /* of records that plugins distribute */
     int32_t node_id;
     const char *log_folder; /* of the partitions' folders; absolute */

@@ -148,6 +148,12 @@ static const struct dispatch_entry entries[] = {
     {API_SHARE_GROUP_DESCRIBE,
      handle_consumer_group_describe,
      {.group = ACL_DESCRIBE, .topic = ACL_DESCRIBE}},
+    {API_SHARE_FETCH,
+     handle_share_fetch,
+     {.group = ACL_READ, .topic = ACL_READ}},
+    {API_SHARE_ACKNOWLEDGE,
+     handle_share_acknowledge,
+     {.group = ACL_READ, .topic = ACL_READ}},
 };
 
 const struct dispatch_entry *dispatch_entries(size_t *count)

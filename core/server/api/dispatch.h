@@ -31,6 +31,8 @@ void handle_join_group(struct api_request *r);
 void handle_heartbeat(struct api_request *r);
 void handle_consumer_group_heartbeat(struct api_request *r);
 void handle_share_group_heartbeat(struct api_request *r);
+void handle_share_fetch(struct api_request *r);
+void handle_share_acknowledge(struct api_request *r);
 void handle_leave_group(struct api_request *r);
 void handle_sync_group(struct api_request *r);
 void handle_describe_groups(struct api_request *r);

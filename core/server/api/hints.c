@@ -1,6 +1,7 @@
 /* hints.c - the directory is loaded only for an answer that needs a hint. */
 #include "server/api/hints.h"
 
+#include "base/array.h"
 #include "server/api/directory.h"
 #include "server/api/lookup.h"
 
@@ -37,28 +38,19 @@ hints_find(struct directory *directory, struct api_request *r,
     return found;
 }
 
-/* The addresses of the leaders that the answer names. */
-static void hints_list_for_produce(const struct directory *directory,
-                                   struct produce_response *response)
-{
-    if (directory->count == 0) {
-        return;
+/* Lists the addresses of the marked leaders. Each response has its own type for
+ * them. */
+#define HINTS_LIST(directory, response)                                        \
+    for (int32_t at = 0; at < (directory).count; at++) {                       \
+        const struct directory_broker *broker = &(directory).brokers[at];      \
+                                                                               \
+        if (broker->is_hinted) {                                               \
+            *ARRAY_PUSH_LEAN((directory).r->arena, (response)->node_endpoints, \
+                             (response)->node_endpoints_count) =               \
+                (__typeof__(*(response)->node_endpoints)){                     \
+                    broker->id, broker->host, broker->port, broker->rack};     \
+        }                                                                      \
     }
-    response->node_endpoints =
-        arena_array(directory->r->arena, (size_t)directory->count,
-                    sizeof(*response->node_endpoints));
-    for (int32_t i = 0; i < directory->count; i++) {
-        const struct directory_broker *broker = &directory->brokers[i];
-
-        if (broker->is_hinted) {
-            response->node_endpoints[response->node_endpoints_count++] =
-                (struct produce_response_node_endpoint){.node_id = broker->id,
-                                                        .host = broker->host,
-                                                        .port = broker->port,
-                                                        .rack = broker->rack};
-        }
-    }
-}
 
 void hints_add_to_produce(struct api_request *r,
                           struct produce_response *response)
@@ -86,30 +78,7 @@ void hints_add_to_produce(struct api_request *r,
             }
         }
     }
-    hints_list_for_produce(&directory, response);
-}
-
-/* The addresses of the leaders that the answer names. */
-static void hints_list_for_fetch(const struct directory *directory,
-                                 struct fetch_response *response)
-{
-    if (directory->count == 0) {
-        return;
-    }
-    response->node_endpoints =
-        arena_array(directory->r->arena, (size_t)directory->count,
-                    sizeof(*response->node_endpoints));
-    for (int32_t i = 0; i < directory->count; i++) {
-        const struct directory_broker *broker = &directory->brokers[i];
-
-        if (broker->is_hinted) {
-            response->node_endpoints[response->node_endpoints_count++] =
-                (struct fetch_response_node_endpoint){.node_id = broker->id,
-                                                      .host = broker->host,
-                                                      .port = broker->port,
-                                                      .rack = broker->rack};
-        }
-    }
+    HINTS_LIST(directory, response)
 }
 
 void hints_add_to_fetch(struct api_request *r, struct fetch_response *response)
@@ -136,5 +105,31 @@ void hints_add_to_fetch(struct api_request *r, struct fetch_response *response)
             }
         }
     }
-    hints_list_for_fetch(&directory, response);
+    HINTS_LIST(directory, response)
+}
+
+void hints_add_to_share_fetch(struct api_request *r,
+                              struct share_fetch_response *response)
+{
+    struct directory directory = {0};
+
+    for (int32_t i = 0; i < response->responses_count; i++) {
+        struct share_fetch_response_topic *topic = &response->responses[i];
+        struct lookup_topic named = {.id = topic->topic_id, .by_id = true};
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            struct share_fetch_response_partition *p = &topic->partitions[j];
+            const struct topic_partition *led =
+                hints_are_due(p->error_code) ||
+                        hints_are_due(p->acknowledge_error_code)
+                    ? hints_find(&directory, r, &named, p->partition_index)
+                    : NULL;
+
+            if (led != NULL) {
+                p->current_leader.leader_id = led->leader;
+                p->current_leader.leader_epoch = led->leader_epoch;
+            }
+        }
+    }
+    HINTS_LIST(directory, response)
 }

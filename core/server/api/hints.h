@@ -8,11 +8,14 @@
 #include "server/api/api.h"
 #include "wire/fetch.h"
 #include "wire/produce.h"
+#include "wire/share_fetch.h"
 
-/* Both add leaders and their addresses to a response that is otherwise
+/* These add leaders and their addresses to a response that is otherwise
  * complete, if its version has these fields. Encode it in the same turn. */
 void hints_add_to_produce(struct api_request *r,
                           struct produce_response *response);
 void hints_add_to_fetch(struct api_request *r, struct fetch_response *response);
+void hints_add_to_share_fetch(struct api_request *r,
+                              struct share_fetch_response *response);
 
 #endif

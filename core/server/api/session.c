@@ -4,6 +4,7 @@
 #include "server/api/admin_verb.h"
 #include "metadata/model/names_core.h"
 #include "base/mem.h"
+#include "server/queue/queues.h"
 
 enum { LAST_ANSWER_MS = 100 };
 
@@ -21,6 +22,7 @@ static void session_free(void *arg)
     struct session *session = arg;
 
     verb_answer_free(session->verb_answer);
+    share_client_close(session->share_client);
     nearest_client_fini(&session->nearest_client);
     session_drop_login(session);
     env_timer_stop(session_env(session), &session->timer);
@@ -148,6 +150,11 @@ struct skip_client *session_skip_client(const struct api_request *r)
 struct nearest_client *session_nearest_client(const struct api_request *r)
 {
     return &session_of(r)->nearest_client;
+}
+
+struct share_client **session_share_client(const struct api_request *r)
+{
+    return &session_of(r)->share_client;
 }
 
 static void session_close(struct env_timer *timer)

@@ -22,6 +22,9 @@ struct skip_client *session_skip_client(const struct api_request *r);
 /* The redirects that its fetches have got. */
 struct nearest_client *session_nearest_client(const struct api_request *r);
 
+/* The connection's share sessions; NULL before its first ShareFetch. */
+struct share_client **session_share_client(const struct api_request *r);
+
 /* Where ConsumerGroupHeartbeat keeps a fingerprint of the last member that got
  * UNKNOWN_MEMBER_ID on this connection. It starts at 0. */
 uint64_t *session_unknown_member(const struct api_request *r);

@@ -61,6 +61,7 @@ struct session {
     struct verb_answer *verb_answer; /* owned */
     struct skip_client skip_client;
     struct nearest_client nearest_client;
+    struct share_client *share_client; /* owned; may be NULL */
     uint64_t unknown_member;
     struct env_timer timer; /* the end of its password, or of the connection */
 };

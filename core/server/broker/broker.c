@@ -281,6 +281,7 @@ static void broker_open_api(struct server *server)
         .coordinator = server->coordinator,
         .txn = server->txn,
         .route = server->route,
+        .queues = server->queues,
         .node_id = settings->node.id,
         .log_folder = running.log_folder,
         .listeners = server->api_listeners,
@@ -465,6 +466,10 @@ static void broker_metadata_ready(void *arg,
                                            .replicas = server->replicas,
                                            .plugins = server->plugins,
                                            .budget = &server->budget});
+    server->queues =
+        queues_open(&(struct queue_options){server->loops, server->controller,
+                                            server->replicas, server->route},
+                    &server->budget);
     server->scrub = scrub_open(&(struct scrub_options){
         .controller = server->controller,
         .replicas = server->replicas,

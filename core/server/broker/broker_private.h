@@ -24,6 +24,7 @@
 #include "cluster/replica/replica_manager.h"
 #include "cluster/repair/scrub.h"
 #include "plugin/route/route.h"
+#include "server/queue/queues.h"
 #include "coordinator/txn/txn.h"
 
 #include <time.h>
@@ -57,6 +58,7 @@ struct server {
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct route *route;
+    struct queues *queues;
     struct workers *workers;
     struct admin *admin; /* NULL: there is no socket */
     struct admin_options admin_options;

@@ -146,9 +146,14 @@ static void broker_txn_closed(void *arg)
     coordinator_close(server->coordinator, broker_coordinator_closed, server);
 }
 
-static void broker_scrub_closed(void *arg)
+static void broker_queues_closed(void *arg)
 {
     txn_close(((struct server *)arg)->txn, broker_txn_closed, arg);
+}
+
+static void broker_scrub_closed(void *arg)
+{
+    queues_close(((struct server *)arg)->queues, broker_queues_closed, arg);
 }
 
 static void broker_history_closed(void *arg)
@@ -204,6 +209,7 @@ void broker_stop_clients(struct server *server)
 {
     admin_http_stop(server->http);
     console_stop(server->console);
+    queues_stop(server->queues);
     txn_stop(server->txn);
     coordinator_stop(server->coordinator);
     net_close(server->net, STOP_GRACE_MS, broker_net_closed, server);

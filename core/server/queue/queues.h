@@ -37,7 +37,7 @@ struct share_pass {
     size_t left;      /* partitions to visit */
     bool has_scanned; /* the current one */
     bool is_alone;    /* the reservation is a last delivery */
-    bool has_errors;
+    bool has_new_error;
     int64_t records;
     int64_t deadline_ms;
     struct hosted_queue *reading; /* NULL: `read` is not in use */

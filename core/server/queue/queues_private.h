@@ -7,6 +7,7 @@
 
 #include "base/counter.h"
 #include "base/map.h"
+#include "base/roster.h"
 #include "base/trace.h"
 #include "server/queue/queue_letters.h"
 #include "server/queue/queues.h"
@@ -20,8 +21,9 @@ struct queues_loop {
     struct queues *queues;
     struct loop *loop;
     struct env *env;
-    struct map groups;   /* id -> struct share_group */
-    struct list touched; /* of struct hosted_queue */
+    struct map groups;    /* id -> struct share_group */
+    struct list touched;  /* of struct hosted_queue */
+    struct roster roster; /* all of them */
     struct env_task task;
     struct counter events[QUEUE_EVENT_COUNT]; /* since the broker's start */
     struct trace_gate gate;
@@ -56,6 +58,7 @@ struct share_group {
 /* It exists while a session names it, or it has something to finish. */
 struct hosted_queue {
     struct share_group *group;
+    uint32_t number;            /* in the roster */
     struct queue_writer writer; /* has its place */
     struct queue *core;         /* NULL: it is not loaded */
     struct list partitions;     /* of sessions */
@@ -98,6 +101,7 @@ struct session_partition {
     struct queue_member *member; /* NULL: it has not joined the core */
     bool is_fetched;             /* otherwise it only keeps its locks */
     bool is_reserved;
+    enum err last_err;       /* that a fetch has reported */
     struct share_item *item; /* in the answer of that fetch; may be NULL */
     struct list session_node;
     struct list queue_node;

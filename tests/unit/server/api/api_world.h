@@ -5,6 +5,7 @@
 #define UNIT_API_API_WORLD_H
 
 #include "server/api/dispatch.h"
+#include "server/queue/queues.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -57,6 +58,7 @@ struct api_world {
     uint32_t fetch_sessions;
     uint16_t port;
     pthread_t thread;
+    struct queues *queues;
     sem_t ready;
     struct mail stop;
     char folder[FIXTURE_PATH_BYTES];
@@ -111,6 +113,9 @@ static inline void world_served(void *arg,
                                                        .offsets = 1000,
                                                        .requests = 100}});
     options.txn = w->txn;
+    options.queues = w->queues = queues_open(
+        &(struct queue_options){w->loops, w->controller, w->replicas, NULL},
+        &w->budget);
     w->api = api_open(&options);
     net_start(w->net);
     sem_post(&w->ready);
@@ -203,9 +208,14 @@ static inline void world_txn_closed(void *arg)
     coordinator_close(w->coordinator, world_coordinator_closed, w);
 }
 
-static inline void world_net_closed(void *arg)
+static inline void world_queues_closed(void *arg)
 {
     txn_close(((struct api_world *)arg)->txn, world_txn_closed, arg);
+}
+
+static inline void world_net_closed(void *arg)
+{
+    queues_close(((struct api_world *)arg)->queues, world_queues_closed, arg);
 }
 
 static inline void world_stop(struct mail *mail)

@@ -1,0 +1,156 @@
+/* hosted_load.c - loads a stored queue, or finds where a new one starts. */
+#include "server/queue/queues_private.h"
+
+#include "base/mem.h"
+
+/* While the group is not stored yet, or a new leader waits for its followers.
+ */
+enum { LOAD_PAUSE_MS = 50 };
+
+struct start_search {
+    struct work work;
+    struct hosted_queue *queue;
+    struct log *log; /* pinned */
+    int64_t time_ms;
+    int64_t offset; /* the log's end, unless a record is found */
+    enum err err;
+};
+
+/* stored: NULL if the load has failed. */
+static void hosted_load_end(struct hosted_queue *queue,
+                            const struct queue_change *stored)
+{
+    struct share_group *group = queue->group;
+    struct queue_source source;
+
+    queue->is_busy = false;
+    if (stored == NULL || group->loop->is_closing ||
+        hosted_queue_refresh(queue, &source)) {
+        hosted_queue_pause(queue, LOAD_PAUSE_MS);
+        return;
+    }
+    queue->core =
+        queue_open(stored, &group->settings, queues_time(group->loop));
+    queue->plugins = queue_source_plugins(&source, &group->settings);
+    queue->image_index = group->image->index;
+    hosted_queue_touch(queue);
+}
+
+/* On a disk thread. */
+static void hosted_load_search(struct work *work)
+{
+    struct start_search *search = container_of(work, struct start_search, work);
+    struct log_found found;
+
+    search->err = log_find_time(search->log, search->time_ms, &found, NULL);
+    if (!search->err && found.offset >= 0) {
+        search->offset = MIN(search->offset, found.offset);
+    }
+}
+
+static struct queue_change hosted_load_empty(struct log *log, int64_t next)
+{
+    return (struct queue_change){.next = next,
+                                 .next_epoch = log_epoch_of(log, next - 1)};
+}
+
+static void hosted_load_searched(struct work *work)
+{
+    struct start_search *search = container_of(work, struct start_search, work);
+    struct queue_change stored = hosted_load_empty(search->log, search->offset);
+
+    log_unpin(search->log);
+    hosted_load_end(search->queue, search->err ? NULL : &stored);
+    mem_free(search);
+}
+
+static void hosted_load_new(struct hosted_queue *queue,
+                            const struct queue_source *source, int64_t start_ms)
+{
+    struct env *env = queue->group->loop->env;
+    struct log *log = replica_log(source->replica);
+    int64_t end = hosted_queue_end(queue, source);
+    struct start_search *search;
+
+    if (start_ms < 0) {
+        struct queue_change stored =
+            hosted_load_empty(log, start_ms == QUEUE_START_LATEST
+                                       ? end
+                                       : replica_start_offset(source->replica));
+
+        hosted_load_end(queue, &stored);
+        return;
+    }
+    search = MEM_NEW(struct start_search);
+    *search = (struct start_search){
+        .work = {.run = hosted_load_search, .done = hosted_load_searched},
+        .queue = queue,
+        .log = log,
+        .time_ms = MAX(env_wall_ms(env) - start_ms, 0),
+        .offset = end};
+    log_pin(log);
+    env_work(env, &search->work);
+}
+
+/* If the log has lost its tail, other records may have taken those offsets. */
+static struct queue_change hosted_load_cut(struct queue_change stored,
+                                           struct log *log)
+{
+    int32_t epoch;
+    int64_t end;
+
+    log_epoch_end(log, stored.next_epoch, &epoch, &end);
+    end = end < 0 ? log_end_offset(log) : end;
+    if (end < stored.next) {
+        stored.next = end;
+        stored.next_epoch = log_epoch_of(log, end - 1);
+    }
+    return stored;
+}
+
+static void hosted_load_done(struct queue_writer *writer,
+                             const struct queue_loaded *loaded)
+{
+    struct hosted_queue *queue =
+        container_of(writer, struct hosted_queue, writer);
+    struct queue_source source;
+
+    if (loaded->err || hosted_queue_refresh(queue, &source)) {
+        hosted_load_end(queue, NULL);
+    } else if (loaded->is_new) {
+        hosted_load_new(queue, &source,
+                        loaded->is_added ? QUEUE_START_EARLIEST
+                                         : queue->group->settings.start_ms);
+    } else {
+        struct queue_change stored =
+            hosted_load_cut(loaded->stored, replica_log(source.replica));
+
+        hosted_load_end(queue, &stored);
+    }
+}
+
+bool hosted_load_is_due(const struct hosted_queue *queue)
+{
+    return queue->core == NULL && !queue->is_busy && queue->reads == 0 &&
+           queue->letters == NULL && !hosted_queue_is_paused(queue);
+}
+
+void hosted_load_start(struct hosted_queue *queue,
+                       const struct queue_source *source)
+{
+    const struct topic_partition *partition =
+        &source->topic->partitions[queue->writer.place.partition];
+
+    /* An unconfirmed leader may lack records, and must not cut the queue. */
+    if (queue->group->settings.is_pending ||
+        replica_is_unconfirmed(source->replica) ||
+        (!replica_is_settled(source->replica) &&
+         partition->isr_count >= partition->min_insync)) {
+        hosted_queue_pause(queue, LOAD_PAUSE_MS);
+        return;
+    }
+    queue->is_busy = true;
+    queue->writer.place.leader_epoch = replica_leader_epoch(source->replica);
+    queue->writer.loaded = hosted_load_done;
+    queue_store_load(&queue->writer);
+}

@@ -1,0 +1,159 @@
+/* queues.c - the groups of each loop, and their end at a stop. */
+#include "server/queue/queues_private.h"
+
+#include "base/crc32c.h"
+#include "base/mem.h"
+
+static void queues_loop_closed(struct mail *mail)
+{
+    struct queues *queues =
+        container_of(mail, struct queues_loop, close)->queues;
+
+    if (--queues->open_loops == 0) {
+        queue_store_free(queues->store);
+        queues->closed(queues->closed_arg);
+        mem_free(queues);
+    }
+}
+
+static void queues_follow(struct env_task *task)
+{
+    struct queues_loop *loop = container_of(task, struct queues_loop, task);
+    struct list touched;
+    struct list *node;
+
+    /* A queue that was freed in this round may have asked for another round. */
+    if (loop->is_closing && map_count(&loop->groups) == 0) {
+        map_fini(&loop->groups);
+        roster_fini(&loop->roster);
+        loop->close.deliver = queues_loop_closed;
+        mail_send(loop->queues->loops[0].loop, &loop->close);
+        return;
+    }
+    list_init(&touched);
+    list_move(&loop->touched, &touched);
+    while ((node = list_pop(&touched)) != NULL) {
+        hosted_queue_follow(container_of(node, struct hosted_queue, node));
+    }
+    if (loop->is_closing && map_count(&loop->groups) == 0) {
+        env_soon(loop->env, task);
+    }
+}
+
+struct queues *queues_open(const struct queue_options *options,
+                           struct budget *budget)
+{
+    unsigned count = loops_count(options->loops);
+    struct queues *queues =
+        mem_zalloc(sizeof(*queues) + count * sizeof(queues->loops[0]));
+
+    queues->options = *options;
+    queues->budget = budget;
+    queues->store = queue_store_open(options->controller, options->loops);
+    queues->open_loops = count;
+    for (unsigned i = 0; i < count; i++) {
+        struct queues_loop *loop = &queues->loops[i];
+
+        loop->queues = queues;
+        loop->loop = loops_at(options->loops, i);
+        loop->env = loop_env(loop->loop);
+        loop->task.run = queues_follow;
+        list_init(&loop->touched);
+    }
+    return queues;
+}
+
+void queues_stop(struct queues *queues)
+{
+    queues->is_stopping = true;
+    queue_store_stop(queues->store);
+}
+
+/* The queues go first, so that the end of a session counts no delivery. */
+static void queues_close_group(struct share_group *group)
+{
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; map_next(&group->queues, &at, &key, &value);) {
+        hosted_queue_unload(value, ERR_NOT_LEADER_OR_FOLLOWER);
+    }
+    for (size_t at = 0; map_next(&group->sessions, &at, &key, &value);) {
+        share_session_close(value);
+    }
+    share_group_close_if_idle(group);
+}
+
+static void queues_close_loop(struct mail *mail)
+{
+    struct queues_loop *loop = container_of(mail, struct queues_loop, close);
+    struct str id;
+    void *group;
+
+    loop->is_closing = true;
+    for (size_t at = 0; map_next(&loop->groups, &at, &id, &group);) {
+        queues_close_group(group);
+    }
+    env_soon(loop->env, &loop->task);
+}
+
+void queues_close(struct queues *queues, void (*done)(void *arg), void *arg)
+{
+    queues->closed = done;
+    queues->closed_arg = arg;
+    for (unsigned i = 0; i < queues->open_loops; i++) {
+        queues->loops[i].close.deliver = queues_close_loop;
+        mail_send(queues->loops[i].loop, &queues->loops[i].close);
+    }
+}
+
+struct queues_loop *queues_loop_of(struct queues *queues, struct str group_id)
+{
+    return &queues->loops[crc32c(0, group_id.ptr, group_id.len) %
+                          loops_count(queues->options.loops)];
+}
+
+bool queues_are_full(const struct queues *queues)
+{
+    return queues->record_bytes > QUEUES_RECORD_BYTES_MAX ||
+           queue_store_is_full(queues->store);
+}
+
+struct share_group *share_group_open(struct queues_loop *loop, struct str id)
+{
+    struct share_group *group = map_find(&loop->groups, id);
+
+    if (group == NULL) {
+        group = mem_zalloc(sizeof(*group) + id.len + 1);
+        group->loop = loop;
+        group->id = str_sub(memcpy(group + 1, id.ptr, id.len), id.len);
+        list_init(&group->line);
+        map_put(&loop->groups, id, group);
+    }
+    share_group_refresh(group);
+    return group;
+}
+
+void share_group_refresh(struct share_group *group)
+{
+    const struct image *image =
+        controller_image(group->loop->queues->options.controller);
+
+    if (image != group->image) {
+        image_unref(group->image);
+        group->image = image_ref(image);
+        group->settings = image_queue_settings(image, group->id);
+    }
+}
+
+void share_group_close_if_idle(struct share_group *group)
+{
+    if (map_count(&group->sessions) > 0 || map_count(&group->queues) > 0) {
+        return;
+    }
+    map_remove(&group->loop->groups, group->id);
+    map_fini(&group->sessions);
+    map_fini(&group->queues);
+    image_unref(group->image);
+    mem_free(group);
+}

@@ -1,0 +1,485 @@
+/* share_delivery.c - finds records for a fetch, or lets it wait in line.
+ *
+ * A pass visits the session's partitions in turn. A visit may scan the log for
+ * new records; then it reserves ready records, reads them, and locks those that
+ * the answer has. A pass without records is repeated when a queue has work. */
+#include "server/queue/queues_private.h"
+
+enum {
+    PASS_MS = 250, /* the first records' locks run meanwhile */
+    HOLDER_WAIT_MS_MIN = 5,
+    READ_PAUSE_MS = 50,
+    ROUTES_AT_ONCE = 10000,
+};
+
+static void share_delivery_run(struct share_request *request);
+
+/* How many more records the fetch may take. */
+static int64_t share_delivery_room(const struct share_request *request)
+{
+    int32_t per_member = request->session->group->settings.per_member;
+    int64_t room = request->max_records - request->pass.records;
+
+    return per_member == 0 ? room
+                           : MIN(room, per_member - request->session->held);
+}
+
+static bool share_delivery_can_scan(const struct hosted_queue *queue)
+{
+    struct queue_stats stats = queue_stats(queue->core);
+
+    return queue->scanner == NULL &&
+           (queue_has_unrouted(queue->core) ||
+            (stats.next < queue->end && queue_room(queue->core) > 0 &&
+             (stats.open == 0 ||
+              !queues_are_full(queue->group->loop->queues))));
+}
+
+/* A scan also fills up an answer, or one busy key would keep later keys out.
+ * Near the end of the window, such scans would be too small to pay. */
+static bool share_delivery_wants_scan(const struct session_partition *partition)
+{
+    const struct hosted_queue *queue = partition->queue;
+    struct queue_stats stats = queue_stats(queue->core);
+    bool has_few = stats.states[QUEUE_READY] <
+                   share_delivery_room(partition->session->fetch);
+
+    if (!share_delivery_can_scan(queue)) {
+        return false;
+    }
+    if (queue->group->settings.router == NULL) {
+        return has_few;
+    }
+    return queue_has_unrouted(queue->core) ||
+           !queue_has_ready_for(partition->member) ||
+           (has_few && stats.open < queue_room(queue->core));
+}
+
+/* Whether a visit would do anything. The queue must be refreshed. */
+static bool share_delivery_has_work(const struct session_partition *partition)
+{
+    if (partition->queue->core == NULL) {
+        return hosted_load_is_due(partition->queue);
+    }
+    return partition->member == NULL ||
+           (!hosted_queue_is_paused(partition->queue) &&
+            share_delivery_room(partition->session->fetch) > 0 &&
+            (queue_has_ready_for(partition->member) ||
+             share_delivery_wants_scan(partition)));
+}
+
+static struct share_item *
+share_delivery_item(struct session_partition *partition)
+{
+    const struct queue_place *place = &partition->queue->writer.place;
+
+    if (partition->item == NULL) {
+        partition->item = share_request_add(partition->session->fetch,
+                                            place->topic_id, place->partition);
+    }
+    return partition->item;
+}
+
+/* Only a new error ends the wait, or the client would ask in a tight loop. */
+static void share_delivery_fail(struct session_partition *partition,
+                                enum err err)
+{
+    share_delivery_item(partition)->err = err;
+    partition->session->fetch->pass.has_new_error |= err != partition->last_err;
+    partition->last_err = err;
+}
+
+/* Whether the session's fetch may still get records of this partition. */
+static bool share_delivery_is_open(const struct session_partition *partition)
+{
+    return partition->is_fetched &&
+           (partition->item == NULL || !partition->item->err);
+}
+
+/* The partition whose turn it is. */
+static struct session_partition *
+share_delivery_current(const struct share_session *session)
+{
+    return session_partition_of(session->partitions.next);
+}
+
+static void share_delivery_advance(struct share_request *request)
+{
+    struct list *partitions = &request->session->partitions;
+
+    list_push(partitions, list_pop(partitions));
+    request->pass.left--;
+    request->pass.has_scanned = false;
+}
+
+static bool share_delivery_is_stuck(const struct queue_read *read)
+{
+    return read->found.end <=
+           (read->wanted.count > 0 ? read->wanted.items[0].first : read->from);
+}
+
+/* The queue cannot be read for now. */
+static void share_delivery_pause(struct share_request *request,
+                                 struct hosted_queue *queue)
+{
+    hosted_queue_pause(queue, READ_PAUSE_MS);
+    if (request->pass.read.err && request->session != NULL) {
+        share_delivery_fail(share_delivery_current(request->session),
+                            request->pass.read.err);
+    }
+}
+
+static void share_delivery_scanned(struct share_request *request,
+                                   struct hosted_queue *queue)
+{
+    const struct queue_read *read = &request->pass.read;
+    struct queue_time time = queues_time(request->loop);
+    const struct session_partition *partition =
+        request->session ? share_delivery_current(request->session) : NULL;
+
+    queue->scanner = NULL;
+    queue->waits_for = read->waits_for;
+    if (share_delivery_is_stuck(read)) {
+        if (partition == NULL || !queue_has_ready_for(partition->member)) {
+            share_delivery_pause(request, queue);
+        }
+    } else if (read->kind == QUEUE_READ_NEW) {
+        queue_admit(queue->core, &read->found, time);
+    } else {
+        queue_route(queue->core, read->wanted, &read->found, time);
+    }
+}
+
+/* Locks the records that were read, and moves their bytes into the answer. */
+static void share_delivery_take(struct share_request *request,
+                                struct session_partition *partition)
+{
+    struct share_pass *pass = &request->pass;
+    struct queue_time time = queues_time(request->loop);
+    struct queue_ranges acquired = queue_deliver(
+        partition->member, &pass->read.found, time, request->arena);
+    struct share_item *item;
+
+    partition->is_reserved = false;
+    partition->queue->waits_for = pass->read.waits_for;
+    if (share_delivery_is_stuck(&pass->read)) {
+        if (pass->records > 0) {
+            pass->left = 0; /* it is the first of the next answer */
+            return;
+        }
+        share_delivery_pause(request, partition->queue);
+    }
+    share_delivery_advance(request);
+    if (acquired.count == 0) {
+        return;
+    }
+    item = share_delivery_item(partition);
+    item->acquired = acquired;
+    item->range = pass->read.range;
+    item->rendered = pass->read.rendered;
+    pass->read.range = (struct log_range){0};
+    if (pass->records == 0) {
+        partition->session->delivered_ms = time.now_ms;
+    }
+    for (int32_t i = 0; i < acquired.count; i++) {
+        pass->records += acquired.items[i].last - acquired.items[i].first + 1;
+    }
+    request->bytes += item->range.bytes;
+    request->lock_ms = partition->session->group->settings.lock_ms;
+    if (pass->is_alone || request->bytes >= request->max_bytes ||
+        share_delivery_room(request) <= 0) {
+        pass->left = 0;
+    }
+}
+
+static void share_delivery_end_read(struct share_request *request)
+{
+    struct hosted_queue *queue = request->pass.reading;
+    struct share_session *session = request->session;
+
+    if (queue->scanner == request) {
+        share_delivery_scanned(request, queue);
+    } else if (session != NULL &&
+               share_delivery_current(session)->is_reserved) {
+        share_delivery_take(request, share_delivery_current(session));
+    }
+    log_range_unpin(&request->pass.read.range);
+    arena_reset(&request->pass.scratch);
+    request->pass.reading = NULL;
+    queue->reads--;
+    hosted_queue_touch(queue);
+}
+
+static void share_delivery_read_done(struct queue_read *read)
+{
+    struct share_request *request =
+        container_of(read, struct share_request, pass.read);
+    struct queue_source source;
+
+    /* A new leader epoch or new plugins make the result void. */
+    if (hosted_queue_refresh(request->pass.reading, &source)) {
+        read->err = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    share_delivery_end_read(request);
+    share_delivery_run(request);
+}
+
+static void share_delivery_read(struct share_request *request,
+                                struct hosted_queue *queue,
+                                enum queue_read_kind kind,
+                                struct queue_ranges wanted)
+{
+    struct share_pass *pass = &request->pass;
+
+    pass->read = (struct queue_read){
+        .options = &request->queues->options,
+        .place = &queue->writer.place,
+        .settings = &queue->group->settings,
+        .kind = kind,
+        .reader = request->reader,
+        .from = queue_stats(queue->core).next,
+        .max_records = queue_room(queue->core),
+        .wanted = wanted,
+        .max_bytes = request->max_bytes - request->bytes,
+        .whole_first = pass->records == 0,
+        .arena = kind == QUEUE_READ_RECORDS ? request->arena : &pass->scratch,
+        .done = share_delivery_read_done};
+    pass->reading = queue;
+    queue->reads++;
+    if (queue_read_start(&pass->read)) {
+        share_delivery_end_read(request);
+    }
+}
+
+static void share_delivery_scan(struct share_request *request,
+                                struct hosted_queue *queue)
+{
+    struct queue_ranges wanted =
+        queue_unrouted(queue->core, ROUTES_AT_ONCE, &request->pass.scratch);
+
+    request->pass.has_scanned = true;
+    queue->scanner = request;
+    share_delivery_read(request, queue,
+                        wanted.count > 0 ? QUEUE_READ_ROUTES : QUEUE_READ_NEW,
+                        wanted);
+}
+
+static void share_delivery_reserve(struct share_request *request,
+                                   struct session_partition *partition)
+{
+    const struct queue_settings *settings = &partition->queue->group->settings;
+    struct queue_reservation reservation = {
+        .max_records = (int32_t)share_delivery_room(request),
+        .to_batch_end = request->to_batch_end && settings->router == NULL &&
+                        settings->per_member == 0,
+        .is_first = request->pass.records == 0};
+
+    queue_reserve(partition->member, &reservation, &request->pass.scratch);
+    if (reservation.ranges.count == 0) {
+        arena_reset(&request->pass.scratch);
+        request->pass.left = 0; /* a last delivery opens the next answer */
+        return;
+    }
+    partition->is_reserved = true;
+    request->pass.is_alone = reservation.is_alone;
+    share_delivery_read(request, partition->queue, QUEUE_READ_RECORDS,
+                        reservation.ranges);
+}
+
+/* Loads and joins the partition's queue. Returns whether it has work. */
+static bool share_delivery_prepare(struct share_request *request,
+                                   struct session_partition *partition)
+{
+    struct share_session *session = partition->session;
+    struct hosted_queue *queue = partition->queue;
+    struct queue_source source;
+    enum err err = share_request_authorize(request, session->group,
+                                           queue->writer.place.topic_id);
+
+    err = err ? err : hosted_queue_refresh(queue, &source);
+    if (err) {
+        share_delivery_fail(partition, err);
+        return false;
+    }
+    if (hosted_load_is_due(queue)) {
+        hosted_load_start(queue, &source);
+    }
+    if (queue->core != NULL && partition->member == NULL) {
+        partition->member = queue_join(queue->core, session->member_id,
+                                       session->client_id, &session->held);
+        partition->last_err = ERR_NONE;
+        queue_confirm(queue->core); /* the group may have been reset */
+        hosted_queue_touch(queue);
+    }
+    return queue->core != NULL && share_delivery_has_work(partition);
+}
+
+/* One step of the visit of the current partition. */
+static void share_delivery_visit(struct share_request *request)
+{
+    struct session_partition *partition =
+        share_delivery_current(request->session);
+    bool has_work = share_delivery_is_open(partition) &&
+                    share_delivery_prepare(request, partition);
+
+    if (has_work && !request->pass.has_scanned &&
+        share_delivery_wants_scan(partition)) {
+        share_delivery_scan(request, partition->queue);
+    } else if (has_work && queue_has_ready_for(partition->member)) {
+        share_delivery_reserve(request, partition);
+    } else {
+        share_delivery_advance(request);
+    }
+}
+
+/* Whether the fetch must be answered, even in the middle of a pass. */
+static bool share_delivery_is_over(const struct share_request *request)
+{
+    struct share_session *session = request->session;
+
+    if (session == NULL || request->max_records <= 0 ||
+        request->max_bytes == 0) {
+        return true;
+    }
+    share_group_refresh(session->group);
+    return session->group->image->auth->version != request->auth_version ||
+           (request->pass.records > 0 &&
+            env_now_ms(request->loop->env) - session->delivered_ms >= PASS_MS);
+}
+
+/* A queue may have got work since its visit, or may not watch its log. */
+static void share_delivery_wait(struct share_request *request)
+{
+    list_each(node, &request->session->partitions)
+    {
+        struct session_partition *partition = session_partition_of(node);
+
+        if (share_delivery_is_open(partition) &&
+            (list_is_empty(&partition->queue->waiter.node) ||
+             share_delivery_has_work(partition))) {
+            hosted_queue_touch(partition->queue);
+        }
+    }
+}
+
+static void share_delivery_run(struct share_request *request)
+{
+    struct share_pass *pass = &request->pass;
+
+    while (pass->left > 0 && !share_delivery_is_over(request)) {
+        share_delivery_visit(request);
+        if (pass->reading != NULL) {
+            return;
+        }
+    }
+    if (pass->records > 0 || pass->has_new_error ||
+        share_delivery_is_over(request) ||
+        env_now_ms(request->loop->env) >= pass->deadline_ms ||
+        budget_is_over(request->queues->budget)) {
+        share_request_answer(request);
+    } else {
+        share_delivery_wait(request);
+    }
+}
+
+static bool share_delivery_is_waiting(const struct share_request *request)
+{
+    return !list_is_empty(&request->node) && request->pass.reading == NULL;
+}
+
+void share_delivery_resume(struct share_request *request)
+{
+    if (share_delivery_is_waiting(request)) {
+        request->pass.left = map_count(&request->session->by_key);
+        share_delivery_run(request);
+    }
+}
+
+static void share_delivery_time_out(struct env_timer *timer)
+{
+    struct share_request *request =
+        container_of(timer, struct share_request, timer);
+
+    request->pass.deadline_ms = 0;
+    share_delivery_resume(request);
+}
+
+void share_delivery_begin(struct share_request *request)
+{
+    struct share_session *session = request->session;
+    int64_t now_ms = env_now_ms(request->loop->env);
+    int64_t wait_ms =
+        list_is_empty(&session->partitions) ? 0 : request->max_wait_ms;
+
+    /* franz-go fetches ahead, and its acknowledgements wait for this answer. */
+    if (session->held > 0) {
+        wait_ms = MIN(wait_ms, MAX((now_ms - session->delivered_ms) / 4,
+                                   HOLDER_WAIT_MS_MIN));
+    }
+    request->pass.deadline_ms = now_ms + wait_ms;
+    request->pass.scratch.budget = request->queues->budget;
+    request->timer.fire = share_delivery_time_out;
+    env_timer_set(request->loop->env, &request->timer, wait_ms);
+    list_push(&session->group->line, &request->node);
+    share_delivery_resume(request);
+}
+
+void share_delivery_end(struct share_session *session)
+{
+    struct share_request *request = session->fetch;
+
+    if (request == NULL) {
+        return;
+    }
+    session->fetch = NULL;
+    request->session = NULL;
+    if (share_delivery_is_waiting(request)) {
+        share_request_answer(request);
+    } else if (request->pass.reading != NULL) {
+        share_session_give_back(share_delivery_current(session));
+        list_remove(&request->node);
+    }
+}
+
+/* Has the log wake the queue when it grows, or when its leader changes. */
+static void share_delivery_watch(struct hosted_queue *queue,
+                                 const struct queue_source *source)
+{
+    bool waits;
+
+    replica_wait_cancel(&queue->waiter);
+    waits = queue_source_is_stable(source, &queue->group->settings)
+                ? replica_wait_stable(source->replica, &queue->waiter,
+                                      queue->end + 1)
+                : replica_wait(source->replica, &queue->waiter, queue->end + 1);
+    if (!waits) {
+        hosted_queue_touch(queue);
+    }
+}
+
+void share_delivery_serve(struct hosted_queue *queue)
+{
+    struct queue_source source;
+    enum err err = hosted_queue_refresh(queue, &source);
+
+    list_each_safe(node, &queue->group->line)
+    {
+        struct share_request *request =
+            container_of(node, struct share_request, node);
+        struct session_partition *partition;
+
+        if (queue->core != NULL && !queue_has_ready(queue->core) &&
+            !share_delivery_can_scan(queue)) {
+            break;
+        }
+        partition = map_find(&request->session->by_key,
+                             share_key(&queue->writer.place));
+        if (partition != NULL && share_delivery_is_open(partition) &&
+            (err || share_delivery_has_work(partition))) {
+            share_delivery_resume(request);
+        }
+    }
+    if (queue->core != NULL && !list_is_empty(&queue->group->line)) {
+        share_delivery_watch(queue, &source);
+    }
+}
