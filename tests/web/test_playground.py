@@ -253,3 +253,20 @@ def test_a_processor_shows_its_emits_and_timers(broker, raw, console):
     page.get_by_role("button", name="Use this plugin").click()
     expect(page.locator("dialog .code-block")).to_contain_text(
         'to = { "copies" }, lookup = { "users" }, processor = "count-keys"')
+
+
+@pytest.mark.slow
+def test_a_router_shows_its_answers(broker, raw, console):
+    topic = unique("jobs")
+    calls.create(raw, topic, 1)
+    calls.append(raw, topic, batch([HTML.encode()], key=[b"ada"]))
+    page = console(broker, route("playground", topic=topic))
+    page.get_by_label("Start from an example").select_option(
+        label="Order and delay jobs, in a queue")
+    expect(change(page, "routed")).to_contain_text("key ada · not before")
+    write(page, """return { api = 1,
+      route = function(r) return { to = r.value, at = 1 << 62 } end }""")
+    expect(page.locator(".change .after")).to_contain_text(f"to {HTML}")
+    page.get_by_role("button", name="Use this plugin").click()
+    expect(page.locator("dialog .code-block")).to_contain_text(
+        'queue = { dead_letter = true, router = "in-order" }')

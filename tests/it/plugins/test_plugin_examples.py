@@ -18,7 +18,7 @@ OTHERS = ["{}", "[1]", "7", "null"]
 # Example: its field, its result for each record, and its options. A result is a
 # partition, a processor's number of emits, or:
 # - unchanged, c changed, r rejected, d dropped or a dead letter,
-# ! failed with a reason.
+# k routed by a key, ! failed with a reason.
 EXPECTED = {
     "README big-orders": ("total", "11110111 11 111"),
     "PARTITIONERS by-customer": ("customer.id", "12221!!! -- ---"),
@@ -29,6 +29,7 @@ EXPECTED = {
     "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
     "FORMATS add-currency": ("currency", "-------- cc !!!"),
     "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
+    "ROUTERS jobs": ("kind", "--dddddd dd ddd"),
     "views adults": ("born", "dddddddd dd ddd"),
     "README sum": ("total", "!1111!!! !! !!!"),
     "pipelines split": ("items", "!!!!!!!! !! !!!"),
@@ -44,6 +45,7 @@ EXPECTED = {
     "playground mask-email": ("email", "cccccccc c- ---"),
     "playground by-country": ("country", "12------ -- ---"),
     "plugins by-field": ("id", "122215!! -- -!!", "field=id"),
+    "plugins by-key": ("id", "kkkkkk!! -- -!!", "field=id"),
     "plugins by-region": ("region", "12222222 22 222", "regions.ada=1",
                           "other=2"),
 }
@@ -77,6 +79,8 @@ def result(row):
         return "!"
     if "emits" in row:
         return str(len(row["emits"]))
+    if "route" in row:
+        return "k" if row["route"]["key"] else "-"
     if "verdict" not in row:
         return "-" if row["to"] == row["from"] else str(row["to"])
     if row["verdict"] != "keep":
