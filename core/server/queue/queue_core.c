@@ -80,7 +80,7 @@ void queue_close(struct queue *queue)
     }
     heap_fini(&queue->timers);
     heap_fini(&queue->early);
-    map_fini(&queue->keys);
+    mem_free(queue->buckets);
     map_fini(&queue->names);
     map_fini(&queue->prefixes);
     mem_free(queue);
@@ -200,11 +200,8 @@ void queue_trim(struct queue *queue, int64_t log_start)
 
 int64_t queue_room(const struct queue *queue)
 {
-    int64_t room = queue->settings.window;
+    int64_t room = queue->settings.window - queue_stats(queue).open;
 
-    for (int stage = 0; stage < SPAN_FINISHED; stage++) {
-        room -= queue->records[stage];
-    }
     return queue->ticket - queue->stored_ticket < QUEUE_JOURNAL_MAX
                ? MAX(room, 0)
                : 0;
@@ -458,9 +455,14 @@ bool queue_row_at(const struct queue *queue, int64_t offset,
         out->due_at_ms =
             MAX(span->timer.key - time.now_ms + time.wall_ms, span->at_ms);
     } else if (span->stage == SPAN_BLOCKED) {
-        out->blocked_by = span->key->spans.first == &span->by_key
-                              ? span->key->taken_offset
-                              : span->key->spans.first->key;
+        const struct treap_node *node = span->key->spans.first;
+
+        /* The oldest record of a key can only wait for a busy one. */
+        while (span->key->spans.first == &span->by_key &&
+               SPAN_OF(node, by_key)->stage < SPAN_RESERVED) {
+            node = treap_next(node);
+        }
+        out->blocked_by = node->key;
     }
     return true;
 }

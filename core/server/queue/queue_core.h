@@ -148,7 +148,8 @@ struct queue_ack {
 
 /* Sorts the acknowledgements, and applies all or none. They are durable when
  * queue_stored_ticket() reaches *ticket. As in Kafka, offsets below the lowest
- * open one are ignored. Errors: ERR_INVALID_REQUEST, ERR_INVALID_RECORD_STATE. */
+ * open one are ignored.
+ * Errors: ERR_INVALID_REQUEST, ERR_INVALID_RECORD_STATE. */
 MUST_USE enum err queue_acknowledge(struct queue_member *member,
                                     struct queue_ack *acks, int32_t count,
                                     struct queue_time time, int64_t *ticket);

@@ -299,7 +299,8 @@ enum err queue_acknowledge(struct queue_member *member, struct queue_ack *acks,
                            int64_t *ticket)
 {
     struct queue *queue = member->queue;
-    int64_t start = queue_stats(queue).start;
+    const struct treap_node *oldest = queue->open.first;
+    int64_t start = oldest == NULL ? queue->next : oldest->key;
     bool may_ack = true;
 
     if (count > 1) {

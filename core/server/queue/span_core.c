@@ -3,7 +3,8 @@
 #include "base/array.h"
 #include "base/mem.h"
 
-enum { SPAN_KEY_BYTES = sizeof(struct span_key) + 128 }; /* with the map's */
+#define SPAN_FAR_MS    (INT64_MAX / 4) /* sums of such times do not overflow */
+#define SPAN_KEY_BYTES (sizeof(struct span_key) + 2 * sizeof(void *))
 
 static struct treap *span_tree(struct queue *queue, const struct span *span)
 {
@@ -24,24 +25,17 @@ static struct heap *span_heap(struct queue *queue, const struct span *span)
     return span->stage == SPAN_EARLY ? &queue->early : NULL;
 }
 
-static bool span_is_taken(const struct span *span)
-{
-    return span->stage == SPAN_RESERVED || span->stage == SPAN_HELD;
-}
-
 static void span_count(struct queue *queue, struct span *span, int64_t records)
 {
     queue->records[span->stage] += records;
-    if (span_is_taken(span)) {
+    if (span->stage == SPAN_RESERVED || span->stage == SPAN_HELD) {
         *span->member->taken += records;
-        if (span->key != NULL) {
-            span->key->taken += records;
-            span->key->taken_offset = span->range.first;
-        }
+    }
+    if (span->stage >= SPAN_RESERVED && span->key != NULL) {
+        span->key->busy += records;
     }
 }
 
-/* The caller links the span into the list or the heap of its new stage. */
 void span_move(struct queue *queue, struct span *span, enum span_stage stage)
 {
     if (span->stage >= SPAN_RESERVED) {
@@ -67,7 +61,7 @@ static enum span_stage span_turn(const struct span *span)
 {
     const struct span_key *key = span->key;
 
-    return key == NULL || (key->spans.first == &span->by_key && key->taken == 0)
+    return key == NULL || (key->spans.first == &span->by_key && key->busy == 0)
                ? SPAN_READY
                : SPAN_BLOCKED;
 }
@@ -83,25 +77,54 @@ static void span_review(struct queue *queue, struct treap_node *by_key)
     }
 }
 
+/* The link to this key, or else the end of its bucket. */
+static struct span_key **span_key_link(struct queue *queue, uint64_t hash)
+{
+    struct span_key **link = &queue->buckets[hash & (queue->bucket_count - 1)];
+
+    while (*link != NULL && (*link)->hash != hash) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+static void span_grow_buckets(struct queue *queue)
+{
+    struct span_key **old = queue->buckets;
+    size_t count = queue->bucket_count;
+
+    queue->bucket_count = MAX(count * 4, 4);
+    queue->buckets = mem_zalloc(queue->bucket_count * sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        for (struct span_key *key = old[i]; key != NULL; key = old[i]) {
+            old[i] = key->next;
+            key->next = NULL;
+            *span_key_link(queue, key->hash) = key;
+        }
+    }
+    mem_free(old);
+}
+
 static void span_leave_key(struct queue *queue, struct span *span)
 {
     struct span_key *key = span->key;
 
     span->key = NULL;
-    key->taken -= span_is_taken(span);
+    key->busy -= span->stage >= SPAN_RESERVED;
     treap_remove(&key->spans, &span->by_key);
     if (key->spans.first != NULL) {
         span_review(queue, key->spans.first);
         return;
     }
-    map_remove(&queue->keys, str_sub(&key->hash, sizeof(key->hash)));
+    *span_key_link(queue, key->hash) = key->next;
+    queue->key_count--;
     queue->bytes -= SPAN_KEY_BYTES;
     mem_free(key);
 }
 
 void span_set_key(struct queue *queue, struct span *span, uint64_t hash)
 {
-    struct str name = str_sub(&hash, sizeof(hash));
+    struct span_key **link;
     struct treap_node *oldest;
 
     if (span->key != NULL && span->key->hash != hash) {
@@ -110,17 +133,18 @@ void span_set_key(struct queue *queue, struct span *span, uint64_t hash)
     if (span->key != NULL || hash == 0) {
         return;
     }
-    span->key = map_find(&queue->keys, name);
-    if (span->key == NULL) {
-        span->key = MEM_NEW(struct span_key);
-        span->key->hash = hash;
-        map_put(&queue->keys, name, span->key);
+    if (queue->key_count == queue->bucket_count) {
+        span_grow_buckets(queue);
+    }
+    link = span_key_link(queue, hash);
+    if (*link == NULL) {
+        *link = MEM_NEW(struct span_key);
+        (*link)->hash = hash;
+        queue->key_count++;
         queue->bytes += SPAN_KEY_BYTES;
     }
-    if (span_is_taken(span)) {
-        span->key->taken++;
-        span->key->taken_offset = span->range.first;
-    }
+    span->key = *link;
+    span->key->busy += span->stage >= SPAN_RESERVED;
     oldest = span->key->spans.first;
     treap_insert(&span->key->spans, &span->by_key, span->range.first);
     if (oldest != NULL) {
@@ -361,7 +385,7 @@ static int64_t span_backoff_end_ms(const struct queue *queue,
         return INT64_MIN;
     }
     return span->failed_ms +
-           MIN(queue->settings.backoff_ms[step - 1], QUEUE_FAR_MS);
+           MIN(queue->settings.backoff_ms[step - 1], SPAN_FAR_MS);
 }
 
 void span_settle(struct queue *queue, struct span *span)

@@ -16,7 +16,6 @@
 #include "server/queue/queue_core.h"
 
 #define QUEUE_UNCOUNTED QUEUE_EVENT_COUNT
-#define QUEUE_FAR_MS    (INT64_MAX / 4) /* sums of such times do not overflow */
 
 enum span_stage {
     SPAN_LOOSE, /* only within a call */
@@ -38,8 +37,8 @@ enum span_stage {
 struct span_key {
     uint64_t hash;
     struct treap spans;
-    int64_t taken; /* reserved or held; only a new router makes it exceed 1 */
-    int64_t taken_offset;
+    int64_t busy;          /* spans that a member or the journal has */
+    struct span_key *next; /* in its bucket */
 };
 
 /* A value of `to`. */
@@ -96,9 +95,11 @@ struct queue {
     struct treap ready; /* without a `to` */
     struct treap unrouted;
     struct treap dead;
-    struct heap timers; /* locks and back-offs */
-    struct heap early;  /* by the wall clock */
-    struct map keys;
+    struct heap timers;        /* locks and back-offs */
+    struct heap early;         /* by the wall clock */
+    struct span_key **buckets; /* a map would hash and copy each key again */
+    size_t bucket_count;       /* 0, or a power of two */
+    size_t key_count;
     struct map names;    /* routes to one client id */
     struct map prefixes; /* the other routes, without their `*` */
     size_t prefix_max;   /* no prefix is longer */
@@ -144,6 +145,7 @@ struct span *span_within(struct queue *queue, int64_t first, int64_t last);
 void span_set_key(struct queue *queue, struct span *span, uint64_t hash);
 bool span_set_route(struct queue *queue, struct span *span, struct str to);
 
+/* The caller adds the span to the list or the heap of its new stage. */
 void span_move(struct queue *queue, struct span *span, enum span_stage stage);
 /* Decides the stage of a span that no member and no change needs any more. */
 void span_settle(struct queue *queue, struct span *span);
