@@ -34,7 +34,7 @@
     KIND(GROUP_DELETE, "groups delete", 1)                                     \
     KIND(MEMBER_PUT, "group_members put", 10)                                  \
     KIND(MEMBERS_DELETE, "group_members delete", 1)                            \
-    KIND(GROUP_CHANGE, "groups change", 8)                                     \
+    KIND(GROUP_CHANGE, "groups change", 9)                                     \
     KIND(MEMBER_CHANGE, "group_members change", 12)                            \
     KIND(MEMBER_REMOVE, "group_members remove", 2)                             \
     KIND(OFFSET_PUT, "offsets put", 8)                                         \
