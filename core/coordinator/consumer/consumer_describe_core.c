@@ -77,38 +77,26 @@ consumer_describe_partitions(const struct consumer_group *group,
 
 /* As in Kafka, it includes the partitions that are being revoked. */
 static struct consumer_group_describe_response_assignment
-consumer_describe_owned(const struct consumer_group *group,
-                        const struct consumer_partitions *owned,
-                        struct arena *arena)
+consumer_describe_assigned(const struct consumer_group *group,
+                           const struct consumer_member *member,
+                           struct arena *arena)
 {
+    const struct consumer_partitions *owned = &member->record.owned;
+    struct consumer_group_describe_response_assignment list;
+    struct arena scratch = {0};
     struct consumer_partitions set = {
-        arena_array(arena, (size_t)owned->count, sizeof(*set.items)),
+        arena_array(&scratch, (size_t)owned->count, sizeof(*set.items)),
         owned->count};
 
     for (int32_t i = 0; i < owned->count; i++) {
         set.items[i] = owned->items[i];
         set.items[i].is_revoking = false;
     }
-    return consumer_describe_partitions(group, &set, arena);
-}
-
-static struct consumer_group_describe_response_assignment
-consumer_describe_shared(const struct consumer_member *member,
-                         struct arena *arena)
-{
-    struct consumer_group_describe_response_assignment list = {
-        arena_array(arena, (size_t)member->topics_count,
-                    sizeof(*list.topic_partitions)),
-        member->topics_count};
-
-    for (int32_t i = 0; i < member->topics_count; i++) {
-        struct consumer_run run = consumer_topics_list(member, i, arena);
-
-        list.topic_partitions[i] =
-            (struct consumer_group_describe_response_topic_partitions){
-                run.topic_id, arena_str(arena, member->topics[i]->topic.name),
-                run.indexes, run.count};
+    if (group->is_share) {
+        set = consumer_group_list_shared(member, &scratch);
     }
+    list = consumer_describe_partitions(group, &set, arena);
+    arena_reset(&scratch);
     return list;
 }
 
@@ -137,9 +125,7 @@ consumer_describe_member(const struct consumer_group *group,
         .subscribed_topic_names = (struct str *)profile.names,
         .subscribed_topic_names_count = profile.names_count,
         .subscribed_topic_regex = profile.expression,
-        .assignment = group->is_share ? consumer_describe_shared(member, arena)
-                                      : consumer_describe_owned(
-                                            group, &record->owned, arena),
+        .assignment = consumer_describe_assigned(group, member, arena),
         .target_assignment =
             consumer_describe_partitions(group, &member->target, arena),
         .member_type = consumer_is_classic(member) ? CONSUMER_TYPE_CLASSIC

@@ -289,6 +289,10 @@ void consumer_group_tick(struct consumer_group *group, int64_t now_ms,
 /* When consumer_group_tick() is due; INT64_MAX: never. */
 int64_t consumer_group_deadline_ms(const struct consumer_group *group);
 
+/* The assignment of a share group's member, in the arena. */
+struct consumer_partitions
+consumer_group_list_shared(const struct consumer_member *member,
+                           struct arena *arena);
 /* Whether it has no member and everything is stored, so it can be closed. */
 bool consumer_group_is_idle(const struct consumer_group *group);
 /* Roughly the memory that it takes. */

@@ -299,25 +299,6 @@ consumer_heartbeat_list(const struct consumer_partitions *owned,
     return list;
 }
 
-static struct consumer_group_heartbeat_response_assignment *
-consumer_heartbeat_list_all(const struct consumer_member *member,
-                            struct arena *arena)
-{
-    struct consumer_group_heartbeat_response_assignment *list =
-        ARENA_NEW(arena, struct consumer_group_heartbeat_response_assignment);
-
-    list->topic_partitions = arena_array(arena, (size_t)member->topics_count,
-                                         sizeof(*list->topic_partitions));
-    for (int32_t i = 0; i < member->topics_count; i++) {
-        struct consumer_run run = consumer_topics_list(member, i, arena);
-
-        list->topic_partitions[list->topic_partitions_count++] =
-            (struct consumer_group_heartbeat_response_topic_partitions){
-                run.topic_id, run.indexes, run.count};
-    }
-    return list;
-}
-
 /* A share member reports no partitions, so its epoch confirms its assignment.
  * It keeps that epoch while other members come and go. */
 static void consumer_heartbeat_answer_share(const struct consumer_beat *beat)
@@ -336,8 +317,11 @@ static void consumer_heartbeat_answer_share(const struct consumer_beat *beat)
         consumer_limits_of(group).interval_ms;
     if (epoch != member->record.epoch ||
         consumer_heartbeat_is_full(beat->request)) {
+        struct consumer_partitions all =
+            consumer_group_list_shared(member, beat->call->arena);
+
         beat->response->assignment =
-            consumer_heartbeat_list_all(member, beat->call->arena);
+            consumer_heartbeat_list(&all, beat->call->arena);
     }
     consumer_changes_hold(group, member->store, beat->call);
 }

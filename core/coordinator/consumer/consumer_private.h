@@ -126,9 +126,6 @@ void consumer_topics_unsubscribe(struct consumer_group *group,
 /* Whether it may keep or get partitions of the topic. */
 bool consumer_topics_allow(const struct consumer_member *member,
                            struct uuid topic_id);
-/* All partitions of its topic at this place, in the arena. */
-struct consumer_run consumer_topics_list(const struct consumer_member *member,
-                                         int32_t at, struct arena *arena);
 /* NULL: no member may read this topic. */
 struct consumer_followed *
 consumer_topics_find(const struct consumer_group *group, struct uuid id);

@@ -5,6 +5,7 @@
  * each member, because members of one group may be different users. */
 #include "coordinator/consumer/consumer_private.h"
 
+#include "base/array.h"
 #include "base/fingerprint.h"
 #include "base/mem.h"
 
@@ -266,17 +267,21 @@ bool consumer_topics_allow(const struct consumer_member *member,
                    sizeof(key), consumer_topics_compare) != NULL;
 }
 
-struct consumer_run consumer_topics_list(const struct consumer_member *member,
-                                         int32_t at, struct arena *arena)
+struct consumer_partitions
+consumer_group_list_shared(const struct consumer_member *member,
+                           struct arena *arena)
 {
-    const struct consumer_topic *topic = &member->topics[at]->topic;
-    int32_t *indexes =
-        arena_array(arena, (size_t)topic->partitions_count, sizeof(*indexes));
+    struct consumer_partitions all = {0};
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        indexes[i] = i;
+    for (int32_t t = 0; t < member->topics_count; t++) {
+        const struct consumer_topic *topic = &member->topics[t]->topic;
+
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            *ARRAY_PUSH_LEAN(arena, all.items, all.count) =
+                (struct consumer_partition){.topic_id = topic->id, .index = i};
+        }
     }
-    return (struct consumer_run){topic->id, indexes, topic->partitions_count};
+    return all;
 }
 
 struct str consumer_group_take_expression(struct consumer_group *group)

@@ -241,8 +241,6 @@ static enum err coordinator_check_share(const struct coordinator *coordinator,
 enum err coordinator_prepare_share(struct coordinator *coordinator,
                                    struct str group_id)
 {
-    const struct state *state =
-        controller_state(coordinator->options.controller);
     struct consumer_effects effects = {0};
     struct consumer_group *group;
     struct hosted *classic;
@@ -252,8 +250,7 @@ enum err coordinator_prepare_share(struct coordinator *coordinator,
         return removal_is_empty(coordinator, group_id) ? ERR_NONE
                                                        : ERR_NON_EMPTY_GROUP;
     }
-    if (map_find(&coordinator->groups, group_id) != NULL ||
-        groups_find(&state->groups, group_id) != NULL) {
+    if (removal_knows(coordinator, group_id)) {
         return ERR_GROUP_ID_NOT_FOUND;
     }
     err = coordinator_check_share(coordinator, group_id, NULL);

@@ -233,6 +233,8 @@ void hosted_consumer_abandon(struct hosted *hosted, enum err err,
                              struct list *answers);
 
 /* removal.c */
+/* Whether the group exists, if only by its stored or pending offsets. */
+bool removal_knows(const struct coordinator *coordinator, struct str group_id);
 /* Whether a group of either type has no members, or does not exist. */
 bool removal_is_empty(const struct coordinator *coordinator,
                       struct str group_id);

@@ -52,6 +52,20 @@ void expiry_note(struct expiry *expiry, int64_t expire_at_ms)
                   expiry->due_at_ms - wall_ms);
 }
 
+/* Skips share groups: they may have inherited offsets that were to expire. */
+static bool expiry_next(const struct expiry *expiry, size_t *at,
+                        const struct offsets_group **out)
+{
+    while (offsets_next(&expiry_state(expiry)->offsets, at, out)) {
+        struct str id = str_sub((*out)->group_id, (*out)->group_id_bytes);
+
+        if (coordinator_type(expiry->coordinator, id) != GROUP_TYPE_SHARE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Sets the timer for the first offset that is not due yet. */
 static void expiry_set_timer(struct expiry *expiry)
 {
@@ -60,7 +74,7 @@ static void expiry_set_timer(struct expiry *expiry)
     size_t at = 0;
 
     expiry->due_at_ms = INT64_MAX;
-    while (offsets_next(&expiry_state(expiry)->offsets, &at, &group)) {
+    while (expiry_next(expiry, &at, &group)) {
         for (int32_t i = 0; i < group->count; i++) {
             for (int32_t j = 0; j < group->topics[i].count; j++) {
                 int64_t expire_at_ms = group->topics[i].items[j].expire_at_ms;
@@ -166,8 +180,7 @@ static void expiry_sweep(struct expiry *expiry)
         .done = expiry_swept, .command = {.type = COMMAND_DELETE_OFFSETS}};
     command->groups = arena_array(&change->arena, SWEEP_OFFSETS_MAX,
                                   sizeof(*command->groups));
-    while (left > 0 &&
-           offsets_next(&expiry_state(expiry)->offsets, &at, &group)) {
+    while (left > 0 && expiry_next(expiry, &at, &group)) {
         if (expiry_add_group(expiry, group, wall_ms,
                              &command->groups[command->groups_count], &left)) {
             command->groups_count++;

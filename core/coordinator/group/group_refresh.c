@@ -93,7 +93,7 @@ group_refresh_find_share_limits(const struct consumer_context *context,
     if (own.heartbeat_interval_ms > 0) {
         limits.interval_ms = own.heartbeat_interval_ms;
     }
-    limits.interval_ms = MIN(limits.interval_ms, limits.session_ms / 2);
+    limits.interval_ms = MIN(limits.interval_ms, limits.session_ms / 3);
     return limits;
 }
 

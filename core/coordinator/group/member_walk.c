@@ -38,7 +38,8 @@ member_view_consumer(const struct consumer_group *group,
                                 .client_id = profile->client.id,
                                 .client_host = profile->client.host,
                                 .joined_at_ms = member->joined_at_ms,
-                                .consumer = member};
+                                .consumer = member,
+                                .is_share = group->is_share};
 }
 
 uint32_t member_walk_sample(const struct coordinator *coordinator,

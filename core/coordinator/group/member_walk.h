@@ -33,6 +33,7 @@ struct member_view {
      * not stable, or has another protocol. */
     struct str assignment;
     const struct consumer_member *consumer; /* NULL: the group is classic */
+    bool is_share;
 };
 
 /* Fills out with the group's first members, at most capacity. Returns how many

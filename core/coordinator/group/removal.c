@@ -4,6 +4,7 @@
  * same turn: nobody can join in between. */
 #include "coordinator/group/removal.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "coordinator/consumer/consumer_offsets_core.h"
 #include "coordinator/group/coordinator_private.h"
@@ -23,8 +24,7 @@ static const struct state *removal_state(const struct coordinator *coordinator)
     return controller_state(coordinator->options.controller);
 }
 
-static bool removal_knows(const struct coordinator *coordinator,
-                          struct str group_id)
+bool removal_knows(const struct coordinator *coordinator, struct str group_id)
 {
     const struct state *state = removal_state(coordinator);
 
@@ -207,7 +207,7 @@ static enum err removal_find_reads(const struct coordinator_ask *ask,
     }
     if (hosted->consumer != NULL) {
         reads->consumer = hosted->consumer;
-        return ERR_NONE;
+        return hosted->consumer->is_share ? ERR_NON_EMPTY_GROUP : ERR_NONE;
     }
     if (!str_eq(hosted->group->protocol_type, STR_LIT("consumer"))) {
         return ERR_NON_EMPTY_GROUP;
@@ -272,6 +272,36 @@ static void removal_add_topic(struct removal_offsets *removal,
     }
 }
 
+/* Names the partitions that have a queue; a repeated topic gets none. */
+static void removal_list_queues(const struct removal_offsets *removal)
+{
+    const struct offsets_group *all =
+        offsets_find_group(&removal_state(removal->ask.coordinator)->offsets,
+                           removal->ask.group_id);
+    struct map left = {0};
+
+    for (int32_t t = 0; all != NULL && t < all->count; t++) {
+        (void)map_put(&left,
+                      str_sub(&all->topics[t].topic_id, sizeof(struct uuid)),
+                      &all->topics[t]);
+    }
+    for (int32_t t = 0; t < removal->topics_count; t++) {
+        struct committed_topic *named = &removal->topics[t];
+        const struct offsets_topic *from =
+            map_remove(&left, str_sub(&named->id, sizeof(named->id)));
+
+        if (from == NULL && !named->denied) {
+            named->denied = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+        for (int32_t i = 0; from != NULL && i < from->count; i++) {
+            *ARRAY_PUSH_LEAN(removal->ask.arena, named->partitions,
+                             named->partitions_count) =
+                (struct committed_partition){.index = from->items[i].partition};
+        }
+    }
+    map_fini(&left);
+}
+
 static void removal_offsets_done(struct controller_change *change)
 {
     struct removal_offsets *removal =
@@ -324,12 +354,18 @@ static void removal_offsets_run(struct coordinator_ask *ask)
         container_of(ask, struct removal_offsets, ask);
     struct removal_reads reads = {0};
     enum err err = coordinator_admit(ask->coordinator, ask->group_id);
+    bool is_share =
+        coordinator_type(ask->coordinator, ask->group_id) == GROUP_TYPE_SHARE;
 
-    if (err == ERR_NONE && !removal_knows(ask->coordinator, ask->group_id)) {
+    if (err == ERR_NONE && (is_share != removal->is_share ||
+                            !removal_knows(ask->coordinator, ask->group_id))) {
         err = ERR_GROUP_ID_NOT_FOUND;
     }
     if (err == ERR_NONE) {
         err = removal_find_reads(ask, &reads);
+    }
+    if (err == ERR_NONE && is_share) {
+        removal_list_queues(removal);
     }
     if (err == ERR_NONE) {
         removal_offsets_propose(removal, &reads);

@@ -34,6 +34,7 @@ struct removal_offsets {
     struct author by;
     struct committed_topic *topics; /* by name; errors come in partitions */
     int32_t topics_count;
+    bool is_share; /* deletes whole topics, by id; errors come in `denied` */
 
     struct controller_change change; /* private */
 };

@@ -30,6 +30,8 @@ static void listing_head(const struct group_listing *o)
         JSON_WORD("last_change",
                   last == NULL ? NULL : correction_kind_name(last->kind)),
         JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
+        JSON_IF(groups_is_share(&state->groups, o->group_id),
+                JSON_BOOL("is_share", true)),
         JSON_NUMBER("lost", o->lost));
 }
 

@@ -15,9 +15,16 @@ static void live_members_assignment(struct admin_call *call, struct json *row,
         &controller_state(call->options->controller)->topics;
 
     if (consumer != NULL) {
-        assigned_write_set(row, "assignment", &consumer->record.owned, topics);
+        struct arena arena = {0};
+        struct consumer_partitions set =
+            member->is_share ? consumer_group_list_shared(consumer, &arena)
+                             : consumer->record.owned;
+
+        assigned_write_set(row, "assignment", &set, topics);
         JSON_ADD(row, JSON_NUMBER_OR_NULL("epoch", consumer->record.epoch));
-        assigned_write_set(row, "target", &consumer->target, topics);
+        assigned_write_set(row, "target",
+                           member->is_share ? &set : &consumer->target, topics);
+        arena_reset(&arena);
     } else if (!str_is_null(member->assignment)) {
         assigned_write_json(row, "assignment", member->assignment);
     } else {

@@ -154,6 +154,15 @@ static const struct dispatch_entry entries[] = {
     {API_SHARE_ACKNOWLEDGE,
      handle_share_acknowledge,
      {.group = ACL_READ, .topic = ACL_READ}},
+    {API_DESCRIBE_SHARE_GROUP_OFFSETS,
+     handle_describe_share_group_offsets,
+     {.group = ACL_DESCRIBE, .topic = ACL_DESCRIBE}},
+    {API_ALTER_SHARE_GROUP_OFFSETS,
+     handle_alter_share_group_offsets,
+     {.group = ACL_READ, .topic = ACL_READ}},
+    {API_DELETE_SHARE_GROUP_OFFSETS,
+     handle_delete_share_group_offsets,
+     {.group = ACL_DELETE, .topic = ACL_READ}},
 };
 
 const struct dispatch_entry *dispatch_entries(size_t *count)

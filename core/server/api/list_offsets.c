@@ -144,17 +144,19 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     }
 }
 
-/* Prepares the answers from which our tools compute a view's lag. */
-static enum err list_offsets_look_at_view(struct list_offsets *list,
-                                          const struct topic *view,
-                                          struct list_offsets_item *item)
+/* Prepares the answers from which our tools compute the lag in a view, or that
+ * of a share group. */
+static enum err list_offsets_prepare_lag(struct list_offsets *list,
+                                         const struct topic *topic,
+                                         struct list_offsets_item *item)
 {
-    item->out->is_view = item->timestamp == RECORDS_END_TIMESTAMP;
+    item->out->is_view =
+        topic_is_view(topic) && item->timestamp == RECORDS_END_TIMESTAMP;
     if (item->timestamp != VIEW_POSITION_TIMESTAMP ||
         str_is_null(list->body.group_id)) {
         return ERR_NONE;
     }
-    item->view_id = view->id;
+    item->view_id = topic->id;
     return authorize(list->r, ACL_GROUP, list->body.group_id, NULL);
 }
 
@@ -183,8 +185,9 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         err = list->r->version >= 5 ? ERR_OFFSET_NOT_AVAILABLE
                                     : ERR_LEADER_NOT_AVAILABLE;
     }
-    if (err == ERR_NONE && found.view != NULL) {
-        err = list_offsets_look_at_view(list, found.view, item);
+    if (err == ERR_NONE) {
+        err = list_offsets_prepare_lag(
+            list, found.view ? found.view : found.topic, item);
     }
     if (err == ERR_NONE) {
         /* Lag includes open transactions, as it does for any topic. */

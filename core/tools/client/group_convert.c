@@ -54,9 +54,10 @@ void group_convert(
     *out = (struct describe_groups_response_described_group){
         .group_id = group->group_id,
         .group_state = group->group_state,
-        .protocol_type = STR_LIT("consumer"),
-        .protocol_data =
-            group->members_count > 0 ? group->assignor_name : STR_LIT(""),
+        .protocol_type = str_of(group->is_share ? "share" : "consumer"),
+        .protocol_data = group->members_count > 0 && !group->is_share
+                             ? group->assignor_name
+                             : STR_LIT(""),
         .members = arena_array(arena, (size_t)group->members_count,
                                sizeof(*out->members)),
         .members_count = group->members_count,

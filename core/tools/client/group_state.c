@@ -531,11 +531,12 @@ static void group_take_records_ends(const struct group_topics *topics,
 }
 
 /* Asks how far the leaders have skipped in the views in which the group is
- * behind. */
+ * behind. In a share group, finished records count as skipped. */
 static enum err group_ask_positions(struct group_batch *batch,
                                     struct group_query *query, struct why *why)
 {
     struct group_state *state = &query->state;
+    bool is_share = state->consumer != NULL && state->consumer->is_share;
     struct place_topic *views = NULL;
     struct map known = {0};
     enum err err = ERR_NONE;
@@ -545,7 +546,8 @@ static enum err group_ask_positions(struct group_batch *batch,
         const struct place_topic *of =
             map_find(&batch->topics->records_ends, name);
 
-        if (of == NULL || !of->is_view || map_find(&known, name) != NULL ||
+        if (of == NULL || of->topic == NULL || !(of->is_view || is_share) ||
+            map_find(&known, name) != NULL ||
             group_partition_lag(&state->partitions[i]) <= 0) {
             continue;
         }

@@ -39,6 +39,7 @@ static void group_change_take_head(const struct group_change_answer *answer,
     struct group_changed *group = answer->group;
 
     group->exists = jsontree_member(row, "exists")->whole != 0;
+    group->is_share = jsontree_member(row, "is_share")->whole != 0;
     group->refusal =
         arena_str(answer->arena, jsontree_member(row, "refusal")->text);
     group->last_change =

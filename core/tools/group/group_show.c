@@ -27,7 +27,8 @@ struct group_sum group_show_count(const struct group_change *change)
             int64_t distance = group_show_distance(o);
 
             sum.offsets++;
-            sum.changed += o->wanted != o->committed ? 1 : 0;
+            sum.changed += o->wanted != o->committed || g->is_share;
+            sum.has_queues |= g->is_share;
             sum.skipped += MAX(distance, INT64_C(0));
             sum.repeated += MAX(-distance, INT64_C(0));
         }
@@ -131,4 +132,9 @@ void group_show(struct group_change *change, const struct group_sum *sum,
                          group_show_many(arena, sum->repeated, "record"));
     }
     print_text(out, text);
+    if (sum->has_queues) {
+        fputs("a share group also forgets its acknowledgements and delivery "
+              "counts; undo restores only the offsets\n",
+              out);
+    }
 }

@@ -11,6 +11,7 @@ struct group_sum {
     int64_t changed;
     int64_t skipped;  /* records */
     int64_t repeated; /* records that are read again */
+    bool has_queues;
 };
 
 struct group_sum group_show_count(const struct group_change *change);

@@ -278,10 +278,12 @@ static void group_verb_unknown(struct client *client, struct str group,
 }
 
 /* Kafka's member type 0 is a classic member. */
-static const char *group_verb_member_type(
-    const struct consumer_group_describe_response_member *member)
+static const char *group_verb_member_type(const struct group_state *state,
+                                          ptrdiff_t at)
 {
-    return member->member_type == 0 ? "classic" : "consumer";
+    return state->consumer->members[at].member_type == 0
+               ? "classic"
+               : state->group->protocol_type.ptr;
 }
 
 static void group_verb_json_members(struct json *row,
@@ -304,7 +306,7 @@ static void group_verb_json_members(struct json *row,
                 JSON_TEXT_OR_NULL("host", group_verb_host(member)),
                 JSON_IF(consumer != NULL,
                         JSON_NUMBER("epoch", consumer->member_epoch),
-                        JSON_WORD("type", group_verb_member_type(consumer)),
+                        JSON_WORD("type", group_verb_member_type(state, i)),
                         JSON_OPTIONAL(JSON_TEXT("pattern_problem",
                                                 consumer->pattern_problem)))));
     }
@@ -349,7 +351,8 @@ static void group_verb_json(const struct group_state *state)
         JSON_TEXT_OR_NULL("last_rebalance", group->rebalance_reason),
         JSON_IF(group->assignor.len > 0, JSON_TEXT("assignor", group->assignor),
                 JSON_TEXT_OR_NULL("assignor_note", group->assignor_note)),
-        JSON_WORD("type", state->consumer == NULL ? "classic" : "consumer"),
+        JSON_WORD("type", state->consumer == NULL ? "classic"
+                                                  : group->protocol_type.ptr),
         JSON_IF(state->consumer != NULL,
                 JSON_NUMBER_OR_NULL("epoch", state->consumer->group_epoch)));
 
@@ -367,7 +370,8 @@ static void group_verb_protocol(
     for (int32_t i = 0; i < group->members_count; i++) {
         classic += group->members[i].member_type == 0;
     }
-    printf("\nprotocol: consumer, epoch %" PRId32, group->group_epoch);
+    printf("\nprotocol: %s, epoch %" PRId32,
+           group->is_share ? "share" : "consumer", group->group_epoch);
     if (classic > 0) {
         printf("; %" PRId32 " member%s the classic protocol", classic,
                classic == 1 ? " still uses" : "s still use");
@@ -519,8 +523,8 @@ static void group_verb_row(
     }
     if (member != NULL && state->consumer != NULL) {
         cells[7] = group_verb_cell(member->client_id);
-        cells[8] = str_of(group_verb_member_type(
-            &state->consumer->members[member - state->group->members]));
+        cells[8] = str_of(
+            group_verb_member_type(state, member - state->group->members));
     }
     print_table_add(table, cells);
 }
@@ -566,7 +570,9 @@ static void group_verb_table(const struct group_state *state,
         group_verb_waits(state);
     }
     group_verb_closed_members(state->consumer);
-    if (is_idle) {
+    /* Share members own no row, but have an assignment. */
+    if (is_idle &&
+        state->consumer->members[0].assignment.topic_partitions_count == 0) {
         group_verb_subscription(&state->consumer->members[0]);
     }
 }

@@ -27,6 +27,7 @@ SCRIPTS = {
     "DumpLogSegments": "kafka-dump-log",
     "FeatureCommand": "kafka-features",
     "GetOffsetShell": "kafka-get-offsets",
+    "GroupsCommand": "kafka-groups",
     "LeaderElectionCommand": "kafka-leader-election",
     "LogDirsCommand": "kafka-log-dirs",
     "MetadataQuorumCommand": "kafka-metadata-quorum",
@@ -37,6 +38,7 @@ SCRIPTS = {
     "VerifiableProducer": "kafka-verifiable-producer",
     "consumer.ConsoleConsumer": "kafka-console-consumer",
     "consumer.group.ConsumerGroupCommand": "kafka-consumer-groups",
+    "consumer.group.ShareGroupCommand": "kafka-share-groups",
     "reassign.ReassignPartitionsCommand": "kafka-reassign-partitions",
 }
 TIME = int(time.time()) * 1000 - 3_600_000

@@ -32,6 +32,14 @@ REQUESTS = {
     "ConsumerGroupDescribe": lambda v: {"GroupIds": []},
     "ConsumerGroupHeartbeat": lambda v: {"GroupId": NOWHERE, "MemberId": "m",
                                          "MemberEpoch": 1},
+    "ShareGroupDescribe": lambda v: {"GroupIds": []},
+    "ShareGroupHeartbeat": lambda v: {"GroupId": NOWHERE, "MemberId": "m",
+                                      "MemberEpoch": 1},
+    "ShareFetch": lambda v: {"GroupId": NOWHERE, "MemberId": "m"},
+    "ShareAcknowledge": lambda v: {"GroupId": NOWHERE, "MemberId": "m"},
+    "DescribeShareGroupOffsets": lambda v: {"Groups": []},
+    "AlterShareGroupOffsets": lambda v: {"GroupId": ""},
+    "DeleteShareGroupOffsets": lambda v: {"GroupId": NOWHERE},
     "EndTxn": lambda v: {"TransactionalId": NOWHERE},
     "TxnOffsetCommit": lambda v: {"TransactionalId": NOWHERE},
     "DescribeTransactions": lambda v: {"TransactionalIds": [NOWHERE]},
@@ -148,12 +156,12 @@ def test_what_is_not_served_closes_the_connection(key, version, raw):
 
 
 @pytest.mark.ours
-def test_no_feature_of_shares_or_streams_is_finalized(raw):
+def test_the_features_of_groups_are_finalized_but_for_streams(raw):
     answer = raw.call("ApiVersions", 4, ClientSoftwareName="raw",
                       ClientSoftwareVersion="1")
     names = {f["Name"] for f in answer["FinalizedFeatures"]}
-    assert "group.version" in names
-    assert not names & {"share.version", "streams.version"}
+    assert {"group.version", "share.version"} <= names
+    assert "streams.version" not in names
 
 
 @pytest.mark.parametrize("version", range(14))

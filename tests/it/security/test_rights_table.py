@@ -51,6 +51,21 @@ def row(fields, *needs, **versions):
     return Row(fields, needs, **versions)
 
 
+def share_row(fields, *operations):
+    """About the share group. The operations are on it, then on the topic."""
+    return row(lambda n: fields(dataclasses.replace(n, group=n.group + "-q")),
+               *zip((GROUP, TOPIC), operations, strict=False))
+
+
+def share_offsets(n, **more):
+    return {"GroupId": n.group, "Topics": [{"TopicName": n.topic, **more}]}
+
+
+def share_session(n, epoch, **more):
+    return {"GroupId": n.group, "MemberId": "m", "ShareSessionEpoch": epoch,
+            "Topics": [{"TopicId": n.id, "Partitions": [{}]}], **more}
+
+
 def by(n, id_since, name="Name"):
     """A topic, as the version names it."""
     return {"TopicId": n.id} if n.version >= id_since else {name: n.topic}
@@ -144,6 +159,22 @@ TABLE = {
     "DescribeGroups": [row(lambda n: {"Groups": [n.group]}, (GROUP, DESCRIBE))],
     "ConsumerGroupDescribe": [
         row(lambda n: {"GroupIds": [n.group]}, (GROUP, DESCRIBE))],
+    "ShareGroupHeartbeat": [row(lambda n: {
+        "GroupId": n.group, "MemberId": "m", "MemberEpoch": 1,
+        "SubscribedTopicNames": [n.topic]}, (GROUP, READ), (TOPIC, DESCRIBE))],
+    "ShareGroupDescribe": [
+        row(lambda n: {"GroupIds": [n.group]}, (GROUP, DESCRIBE))],
+    "ShareFetch": [
+        share_row(lambda n: share_session(n, 0, MaxRecords=1), READ, READ)],
+    "ShareAcknowledge": [share_row(lambda n: share_session(n, 1), READ)],
+    "DescribeShareGroupOffsets": [
+        share_row(lambda n: {"Groups": [share_offsets(n, Partitions=[0])]},
+                  DESCRIBE, DESCRIBE),
+        share_row(lambda n: {"Groups": [{"GroupId": n.group, "Topics": None}]},
+                  DESCRIBE)],
+    "AlterShareGroupOffsets": [
+        share_row(lambda n: share_offsets(n, Partitions=[{}]), READ, READ)],
+    "DeleteShareGroupOffsets": [share_row(share_offsets, DELETE, READ)],
     "ListGroups": [row(lambda n: {})],
     "CreateTopics": [row(lambda n: {"timeoutMs": 10000, "Topics": [
         {"Name": n.topic, "NumPartitions": 1, "ReplicationFactor": 1}]},
@@ -265,14 +296,16 @@ def each_case(connection):
 
 
 def make(boss, topic, group):
-    """A topic with a record, a group with an offset in it, and a
-    transactional id."""
+    """A topic with a record, a group and a share group with an offset in it,
+    and a transactional id."""
     names = Names(topic, group, calls.create(boss, topic)["TopicId"])
     security.wait_for(lambda: calls.produce(
         boss, topic, records.batch([b"real-wages"]))["ErrorCode"] == 0)
     security.wait_for(lambda: calls.commit(boss, group, topic, 1) == 0)
     assert not errors(boss.call("InitProducerId", 4, TransactionalId=group,
                                 TransactionTimeoutMs=60000))
+    assert not errors(boss.call("AlterShareGroupOffsets", 0, **share_offsets(
+        Names(topic, group + "-q"), Partitions=[{"StartOffset": 1}])))
     return names
 
 
@@ -288,6 +321,7 @@ def state(boss, names):
             "Metadata", 12, Topics=None)["Topics"]),
         [calls.look_up(boss, names.topic, when)[0] for when in (-2, -1)],
         boss.call("ListGroups", 4), calls.committed(boss, names.group),
+        calls.committed(boss, names.group + "-q"),
         boss.call("DescribeGroups", 5, Groups=[names.group]),
         boss.call("DescribeTransactions", 0, TransactionalIds=[names.group]),
         boss.call("DescribeConfigs", 4, **configs(2, names.topic)),
@@ -355,7 +389,7 @@ def test_a_user_without_rights_learns_nothing_and_changes_nothing(
 
 
 def grant(boss, names, needs, permission=acls.ALLOW):
-    resources = {TOPIC: names.topic, GROUP: names.group,
+    resources = {TOPIC: names.topic, GROUP: names.group + "*",
                  TRANSACTION: names.group, CLUSTER: "kafka-cluster"}
     acls.create(boss, *(
         acls.acl("walker", operation, resources[kind], kind, permission)

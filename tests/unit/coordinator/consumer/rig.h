@@ -92,6 +92,15 @@ rig_find_plugin(const struct consumer_context *context, struct str group_id)
     return container_of(context, struct rig, context)->plugin;
 }
 
+static inline struct consumer_limits
+rig_find_share_limits(const struct consumer_context *context, struct str id)
+{
+    struct consumer_limits limits = context->limits;
+
+    limits.session_ms = 9000;
+    return limits;
+}
+
 static inline void rig_init(struct rig *rig)
 {
     *rig = (struct rig){.context = {.limits = {.session_ms = 45000,
@@ -104,6 +113,7 @@ static inline void rig_init(struct rig *rig)
                                     .find_topic = rig_find_topic,
                                     .may_describe = rig_may_describe,
                                     .find_plugin = rig_find_plugin}};
+    rig->context.find_share_limits = rig_find_share_limits;
     rig->disk.members = rig->stored;
 }
 
@@ -294,6 +304,7 @@ static inline void rig_erase(struct rig *rig, struct str id)
 static inline void rig_store(struct rig *rig,
                              const struct consumer_delta *delta)
 {
+    rig->disk.is_share = delta->is_share;
     rig->disk.epoch = delta->epoch;
     rig->disk.topics_digest = delta->topics_digest;
     rig->disk.assignor_digest = delta->assignor_digest;

@@ -7,6 +7,7 @@
  *   0 set [a=4] [deny=b] [plugin=p] [members=] [bytes=] [subscriptions=]
  *         [partitions=]      a=0 deletes a topic; deny is for user 1;
  *         [spent=1] [unseen] unseen: the group is not told
+ *   0 share                  makes it a share group, with sessions of 9 s
  *   0 manual [plans] [stores] [matches]    otherwise they end at once
  *   0 show stores            prints each delta; "!" marks a revoking partition
  *   0 join m FIELDS          a heartbeat with epoch 0; names=a unless said
@@ -287,7 +288,7 @@ transcript_request(struct transcript *t, bool is_join)
         request.subscribed_topic_names_count = rig_names(
             rig_letters(names), &t->rig.arena, &request.subscribed_topic_names);
     }
-    if (is_join || transcript_has(t->line, " owns=")) {
+    if (is_join || t->group->is_share || transcript_has(t->line, " owns=")) {
         rig_report(&t->rig, transcript_partitions(t, "owns"), &t->rig.arena,
                    &request);
     }
@@ -559,6 +560,11 @@ static void transcript_failover(struct transcript *t)
                                    t->now_ms, &t->effects);
 }
 
+static void transcript_share(struct transcript *t)
+{
+    t->group->is_share = true;
+}
+
 static void transcript_manual(struct transcript *t)
 {
     t->manual = t->line;
@@ -609,6 +615,7 @@ static const struct {
     void (*run)(struct transcript *t);
 } transcript_verbs[] = {
     {"set", transcript_set},
+    {"share", transcript_share},
     {"manual", transcript_manual},
     {"show", transcript_show},
     {"join", transcript_beat},

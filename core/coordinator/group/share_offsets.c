@@ -1,0 +1,151 @@
+/* share_offsets.c - see share_offsets.h. */
+#include "coordinator/group/share_offsets.h"
+
+#include "coordinator/group/coordinator_private.h"
+#include "coordinator/group/survey.h"
+#include "metadata/model/stored_queue_core.h"
+
+struct share_survey {
+    struct share_offsets *offsets;
+    struct describe_share_group_offsets_response_group *group;
+    struct seating seating; /* its topics are parallel to the group's */
+    struct survey survey;
+};
+
+static void share_offsets_list_all(
+    const struct state *state, const struct offsets_group *all,
+    struct arena *arena,
+    struct describe_share_group_offsets_response_group *group)
+{
+    group->topics_count = all->count;
+    group->topics =
+        arena_array(arena, (size_t)all->count, sizeof(*group->topics));
+    for (int32_t t = 0; t < all->count; t++) {
+        const struct offsets_topic *from = &all->topics[t];
+        struct describe_share_group_offsets_response_topic *out =
+            &group->topics[t];
+
+        out->topic_id = from->topic_id;
+        out->topic_name = arena_str(
+            arena, topics_find_id(&state->topics, from->topic_id)->name);
+        out->partitions_count = from->count;
+        out->partitions =
+            arena_array(arena, (size_t)from->count, sizeof(*out->partitions));
+        for (int32_t i = 0; i < from->count; i++) {
+            out->partitions[i].partition_index = from->items[i].partition;
+        }
+    }
+}
+
+static void share_offsets_release(struct share_offsets *offsets)
+{
+    if (--offsets->open == 0) {
+        coordinator_ask_answer(&offsets->ask, ERR_NONE);
+    }
+}
+
+/* The survey has counted all records from the committed offset on. */
+static int64_t share_offsets_lag(const struct seating_partition *p,
+                                 const struct offset *offset)
+{
+    if (offset == NULL || p->committed < 0 || p->lag < 0) {
+        return -1;
+    }
+    return offset->queue == NULL
+               ? p->lag
+               : offset->queue->open +
+                     MAX(p->committed + p->lag - offset->queue->next, 0);
+}
+
+static void share_offsets_surveyed(struct survey *survey)
+{
+    struct share_survey *s = container_of(survey, struct share_survey, survey);
+    const struct state *state = controller_state(survey->node->controller);
+
+    for (int32_t t = 0; t < s->group->topics_count; t++) {
+        for (int32_t i = 0; i < s->group->topics[t].partitions_count; i++) {
+            struct describe_share_group_offsets_response_partition *out =
+                &s->group->topics[t].partitions[i];
+            int32_t at =
+                seating_find_partition(&s->seating, t, out->partition_index);
+
+            if (at != SEATING_NONE && out->error_code == 0) {
+                const struct seating_partition *p = &s->seating.partitions[at];
+
+                out->start_offset = p->committed;
+                out->lag = share_offsets_lag(
+                    p, offsets_find(&state->offsets, s->group->group_id,
+                                    s->group->topics[t].topic_id, p->id));
+            }
+        }
+    }
+    share_offsets_release(s->offsets);
+}
+
+static enum err
+share_offsets_survey(struct share_offsets *offsets,
+                     struct describe_share_group_offsets_response_group *group)
+{
+    const struct coordinator *coordinator = offsets->ask.coordinator;
+    const struct state *state =
+        controller_state(coordinator->options.controller);
+    const struct offsets_group *all =
+        offsets_find_group(&state->offsets, group->group_id);
+    struct arena *arena = offsets->ask.arena;
+    enum err err = coordinator_admit(coordinator, group->group_id);
+    struct share_survey *s;
+
+    if (err || all == NULL ||
+        coordinator_type(coordinator, group->group_id) != GROUP_TYPE_SHARE) {
+        return err;
+    }
+    if (arena_used_bytes(arena) > COMMITTED_FETCH_BYTES) {
+        return ERR_UNKNOWN_SERVER_ERROR;
+    }
+    if (group->topics_count < 0) {
+        share_offsets_list_all(state, all, arena, group);
+    }
+    s = ARENA_NEW(arena, struct share_survey);
+    *s = (struct share_survey){
+        offsets,
+        group,
+        {.group_id = group->group_id,
+         .topics = arena_array(arena, (size_t)group->topics_count,
+                               sizeof(*s->seating.topics)),
+         .topics_count = group->topics_count},
+        {.node = &coordinator->options,
+         .seating = &s->seating,
+         .arena = arena,
+         .done = share_offsets_surveyed}};
+    for (int32_t t = 0; t < group->topics_count; t++) {
+        s->seating.topics[t].name = group->topics[t].topic_name;
+    }
+    offsets->open++;
+    if (survey_start(&s->survey, NULL) != ERR_NONE) {
+        offsets->open--;
+        return ERR_UNKNOWN_SERVER_ERROR;
+    }
+    return ERR_NONE;
+}
+
+static void share_offsets_run(struct coordinator_ask *ask)
+{
+    struct share_offsets *offsets =
+        container_of(ask, struct share_offsets, ask);
+
+    offsets->open = 1;
+    for (int32_t i = 0; i < offsets->response.groups_count; i++) {
+        struct describe_share_group_offsets_response_group *group =
+            &offsets->response.groups[i];
+
+        if (group->error_code == 0) {
+            group->error_code = err_wire(share_offsets_survey(offsets, group));
+        }
+    }
+    share_offsets_release(offsets);
+}
+
+void share_offsets_describe(struct share_offsets *offsets)
+{
+    coordinator_ask_start(&offsets->ask, share_offsets_run);
+}
