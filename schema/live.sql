@@ -210,21 +210,24 @@ natural join main.partitions;
 -- Lag counts from "next" to "records_end", which leaves out the markers and
 -- aborted records at the end. In a view, "next" is behind the records that the
 -- broker has skipped for the group. Brokers below feature level 8 cannot be
--- asked for rates, and their table of topics has no view_of.
+-- asked for rates, and their table of topics has no view_of. In a queue, "next"
+-- is the oldest open record, and "unread" follows the newest one.
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
-    cast(max(records_end - next, 0) as integer) as lag,
+    cast(max(records_end - ifnull(unread, next), 0) + open as integer) as lag,
     cast(case when records_end <= next then 0
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,
     committed_at,
-    cast(iif(next < 0, 0, max(log_start - next, 0)) as integer) as lost,
+    cast(iif(next < 0, 0, min(max(log_start - next, 0),
+        max(log_start - ifnull(unread, next), 0) + open)) as integer) as lost,
     cast(produced as real) as produced_per_second,
     cast(consumed as real) as consumed_per_second,
     cast(round(produced - consumed, 3) as real) as growth_per_second,
     cast(case when records_end <= max(next, log_start) then 0
         when consumed > produced then
-            (records_end - max(next, log_start)) * 1000 / (consumed - produced)
+            (max(records_end - max(ifnull(unread, next), log_start), 0) + open)
+            * 1000 / (consumed - produced)
     end as integer) as catch_up_ms,
     cast(live_owner(group_id, topic, partition) as text) as owner
 from (
@@ -244,11 +247,15 @@ from (
         case when (select max(version) from main.migrations) >= 8
             then live_consumed(group_id, topic, partition) end as consumed
     from (
-        select group_id, topic, partition, "offset", committed_at
+        select group_id, topic, partition, "offset", committed_at,
+            next_offset as unread,
+            cast(ifnull(open_records, 0) as integer) as open
         from main.offsets
+        left join queue_positions using (group_id, topic, partition)
         union all
         select distinct g.group_id, p.name, cast(i.value as integer),
-            cast(null as integer), cast(null as integer)
+            cast(null as integer), cast(null as integer),
+            cast(null as integer), cast(0 as integer)
         from main.groups g
         cross join main.group_members m on m.group_id = g.group_id
         cross join json_each(assigned_partitions(m.assignment)) t

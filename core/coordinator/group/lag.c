@@ -10,6 +10,7 @@
 #include "base/array.h"
 #include "base/mem.h"
 #include "coordinator/consumer/embedded_core.h"
+#include "metadata/model/stored_queue_core.h"
 #include "security/acl/principal_core.h"
 #include "plugin/view/view_skips.h"
 #include <stdlib.h>
@@ -64,7 +65,7 @@ int64_t lag_view_position(const struct controller *controller,
     int64_t position;
     int64_t next;
 
-    if (at.view == NULL || !topic_is_view(at.view)) {
+    if (at.view == NULL) {
         return -1;
     }
     at.source = topics_resolve(&state->topics, at.view);
@@ -75,6 +76,15 @@ int64_t lag_view_position(const struct controller *controller,
     at.reader = lag_view_reader(state, place);
     offset = offsets_find(&state->offsets, place->group_id, place->view_id,
                           at.partition);
+    if (offset != NULL && offset->queue != NULL) {
+        int64_t end =
+            replica_records_end(replica, replica_high_watermark(replica));
+
+        return MIN(offset->queue->next, end) - offset->queue->open;
+    }
+    if (!topic_is_view(at.view)) {
+        return -1;
+    }
     next = offset != NULL ? offset->offset : replica_start_offset(replica);
     position = view_skips_position(replicas_view_skips(replicas), &at, next);
     return position > next ? position : -1;
@@ -260,7 +270,8 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
         p.replica = NULL;
     }
     p.position = -1;
-    if (p.topic != NULL && topic_is_view(p.topic)) {
+    if (p.topic != NULL && topic_is_view(p.topic) &&
+        (p.offset == NULL || p.offset->queue == NULL)) {
         p.position = lag_view_position(
             walk->controller, walk->replicas,
             &(struct lag_view_place){walk->group_ids[walk->at - 1],
@@ -288,10 +299,18 @@ int64_t lag_records(struct replica *replica, int64_t next)
     return MAX(records, (int64_t)0);
 }
 
+/* p: has a replica. */
+static int64_t lag_of(const struct lag_partition *p)
+{
+    const struct stored_queue *queue = p->offset ? p->offset->queue : NULL;
+
+    return queue != NULL ? lag_records(p->replica, queue->next) + queue->open
+                         : lag_records(p->replica, lag_next(p));
+}
+
 static void lag_add(struct lag *lag, const struct lag_partition *p)
 {
-    int64_t records =
-        p->replica == NULL ? 0 : lag_records(p->replica, lag_next(p));
+    int64_t records = p->replica == NULL ? 0 : lag_of(p);
 
     lag->topic = p->topic->name;
     lag->partitions++;
@@ -383,6 +402,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
 
         out->replica = p.replica;
         out->next = lag_next(&p);
+        out->records = lag_of(&p);
         out->consumed = consumed.per_second;
         out->position = p.position;
         out->produced =

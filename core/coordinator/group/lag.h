@@ -28,7 +28,8 @@ struct lag_walk {
 
 /* A group and a topic. Lag: the records between the committed offsets and the
  * high watermarks, without the markers and aborted records at the end. Without
- * a commit, all stored records count. See lag_view_position() for views. */
+ * a commit, all stored records count. See lag_view_position() for views.
+ * A queue's lag is its open records and those from its next offset on. */
 struct lag {
     struct str group_id;
     struct str topic;     /* borrowed for this turn */
@@ -46,7 +47,8 @@ struct lag_rates {
     /* Borrowed for this turn. NULL: this broker does not lead the partition,
      * and has none of the following numbers. */
     struct replica *replica;
-    int64_t next; /* the first offset that the group has not read */
+    int64_t next;    /* the first offset that the group has not read */
+    int64_t records; /* its lag */
     double produced;
     double consumed;  /* by the committed offset */
     int64_t position; /* lag_view_position() */
@@ -62,7 +64,8 @@ struct lag_view_place {
 /* Control loop. Several clients commit only behind the last record that a view
  * has shown them. Gives the offset up to which this broker has skipped records
  * for the group since then; its lag counts from there. -1: there is none, or
- * the topic is not a view. */
+ * the topic is not a view. For a queue of any topic, it gives the offset at
+ * which a consumer would have the same lag. */
 int64_t lag_view_position(const struct controller *controller,
                           const struct replicas *replicas,
                           const struct lag_view_place *place);

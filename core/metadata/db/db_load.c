@@ -802,14 +802,14 @@ static const struct db_table db_tables[] = {
      .read = "select * from queue_positions "
              "left join queue_ranges using (group_id, topic, partition)",
      .each = db_load_queue,
-     .since = STATE_SCHEMA_OF_AGREEMENTS},
+     .since = STATE_SCHEMA_OF_QUEUES},
 
     /* queue_fence */
     {.writes = {{"insert or replace into queue_fence values (1, ?)",
                  ROW_QUEUE_FENCE_PUT}},
      .read = "select log_index from queue_fence",
      .each = db_load_queue_fence,
-     .since = STATE_SCHEMA_OF_AGREEMENTS},
+     .since = STATE_SCHEMA_OF_QUEUES},
 
     /* config_history: of it only the next number is wanted back. */
     {.writes = {{"insert or replace into config_history "

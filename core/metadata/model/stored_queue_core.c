@@ -7,10 +7,35 @@
 #include "base/fingerprint.h"
 #include "base/mem.h"
 
+struct stored_range {
+    struct treap_node node;
+    struct queue_range range;
+    uint64_t fingerprint;
+};
+
+static struct stored_range *stored_range_of(struct treap_node *node)
+{
+    return node == NULL ? NULL : container_of(node, struct stored_range, node);
+}
+
+/* The caller replaces or deletes the range's row. */
+static struct queue_range stored_queue_remove(struct stored_queue *queue,
+                                              struct stored_range *item)
+{
+    struct queue_range range = item->range;
+
+    treap_remove(&queue->ranges, &item->node);
+    queue->ranges_count--;
+    queue->ranges_digest -= item->fingerprint;
+    queue->open -= range.last - range.first + 1;
+    mem_free(item);
+    return range;
+}
+
 static uint64_t stored_queue_fingerprint(const struct stored_queue_edit *edit)
 {
     const struct stored_queue *queue = edit->queue;
-    uint64_t h = queue->ranges.digest;
+    uint64_t h = queue->ranges_digest;
 
     fingerprint_text(&h, edit->place.group_id);
     fingerprint_uuid(&h, edit->place.topic_id);
@@ -52,7 +77,7 @@ struct stored_queue_edit stored_queue_begin(struct offsets *offsets,
         edit.queue->next = offset->offset;
     } else {
         offsets->digest -= stored_queue_fingerprint(&edit);
-        offsets->queue_ranges -= edit.queue->ranges.count;
+        offsets->queue_ranges -= edit.queue->ranges_count;
     }
     return edit;
 }
@@ -65,15 +90,17 @@ void stored_queue_end(const struct stored_queue_edit *edit)
                              queue->generation, queue->number};
 
     edit->offsets->digest += stored_queue_fingerprint(edit);
-    edit->offsets->queue_ranges += queue->ranges.count;
+    edit->offsets->queue_ranges += queue->ranges_count;
     stored_queue_row(edit, ROW_QUEUE_PUT, cells, ARRAY_COUNT(cells));
 }
 
 void stored_queue_clear(const struct stored_queue_edit *edit)
 {
     stored_queue_row(edit, ROW_QUEUE_RANGES_DELETE, NULL, 0);
-    sorted_list_fini(&edit->queue->ranges);
-    edit->queue->open = 0;
+    while (edit->queue->ranges.first != NULL) {
+        (void)stored_queue_remove(edit->queue,
+                                  stored_range_of(edit->queue->ranges.first));
+    }
 }
 
 void stored_queue_delete(const struct stored_queue_edit *edit)
@@ -86,54 +113,57 @@ void stored_queue_delete(const struct stored_queue_edit *edit)
 void stored_queue_free(struct stored_queue *queue)
 {
     if (queue != NULL) {
-        sorted_list_fini(&queue->ranges);
-        mem_free(queue);
+        stored_queue_delete(&(struct stored_queue_edit){.queue = queue});
     }
 }
 
-static int stored_queue_compare(const void *item, const void *offset)
+void stored_queue_copy(const struct stored_queue *queue,
+                       struct queue_range *out)
 {
-    const struct queue_range *range = item;
-
-    return range->last < *(const int64_t *)offset ? -1 : 0;
+    for (struct treap_node *node = queue->ranges.first; node != NULL;
+         node = treap_next(node)) {
+        *out++ = stored_range_of(node)->range;
+    }
 }
 
-/* Whether b continues a with the same history. Either may be NULL. */
-static bool stored_queue_continues(const struct queue_range *a,
-                                   const struct queue_range *b)
+/* The range that has this offset, or else the next range; NULL: none. */
+static struct stored_range *stored_queue_seek(const struct stored_queue *queue,
+                                              int64_t offset)
 {
-    return a != NULL && b != NULL && a->last + 1 == b->first &&
-           a->failed_at_ms == b->failed_at_ms &&
-           a->deliveries == b->deliveries &&
-           a->skips_backoff == b->skips_backoff && a->death == b->death;
+    struct stored_range *item =
+        stored_range_of(treap_floor(&queue->ranges, offset));
+
+    if (item == NULL) {
+        return stored_range_of(queue->ranges.first);
+    }
+    return item->range.last >= offset
+               ? item
+               : stored_range_of(treap_next(&item->node));
 }
 
-/* The caller replaces or deletes the range's row. */
-static struct queue_range stored_queue_remove(struct stored_queue *queue,
-                                              int32_t at)
+/* Whether b continues a with the same history. */
+static bool stored_queue_continues(struct queue_range a, struct queue_range b)
 {
-    struct queue_range range =
-        *(const struct queue_range *)sorted_list_at(&queue->ranges, at);
-
-    sorted_list_remove(&queue->ranges, at);
-    queue->open -= range.last - range.first + 1;
-    return range;
+    return a.last + 1 == b.first && a.failed_at_ms == b.failed_at_ms &&
+           a.deliveries == b.deliveries && a.skips_backoff == b.skips_backoff &&
+           a.death == b.death;
 }
 
 static void stored_queue_insert(const struct stored_queue_edit *edit,
-                                int32_t at, struct queue_range range)
+                                struct queue_range range)
 {
     const int64_t cells[] = {range.last,          range.first,
                              range.deliveries,    range.failed_at_ms,
                              range.skips_backoff, range.death};
-    struct queue_range *item = sorted_list_item_new(sizeof(*item));
-    uint64_t h = 0;
+    struct stored_range *item = MEM_NEW(struct stored_range);
 
-    *item = range;
+    item->range = range;
     for (size_t i = 0; i < ARRAY_COUNT(cells); i++) {
-        fingerprint_int(&h, cells[i]);
+        fingerprint_int(&item->fingerprint, cells[i]);
     }
-    sorted_list_insert(&edit->queue->ranges, at, item, h);
+    treap_insert(&edit->queue->ranges, &item->node, range.first);
+    edit->queue->ranges_count++;
+    edit->queue->ranges_digest += item->fingerprint;
     edit->queue->open += range.last - range.first + 1;
     stored_queue_row(edit, ROW_QUEUE_RANGE_PUT, cells, ARRAY_COUNT(cells));
 }
@@ -141,36 +171,35 @@ static void stored_queue_insert(const struct stored_queue_edit *edit,
 void stored_queue_add(const struct stored_queue_edit *edit,
                       struct queue_range range)
 {
-    const struct sorted_list *ranges = &edit->queue->ranges;
-    int32_t at = sorted_list_seek(ranges, stored_queue_compare, &range.first);
+    struct stored_range *item = stored_queue_seek(edit->queue, range.first - 1);
 
-    if (stored_queue_continues(sorted_list_at(ranges, at - 1), &range)) {
-        struct queue_range before = stored_queue_remove(edit->queue, --at);
-
-        stored_queue_row(edit, ROW_QUEUE_RANGE_DELETE, &before.last, 1);
-        range.first = before.first;
+    if (item != NULL && stored_queue_continues(item->range, range)) {
+        stored_queue_row(edit, ROW_QUEUE_RANGE_DELETE, &item->range.last, 1);
+        range.first = stored_queue_remove(edit->queue, item).first;
     }
-    if (stored_queue_continues(&range, sorted_list_at(ranges, at))) {
+    item = stored_queue_seek(edit->queue, range.last);
+    if (item != NULL && stored_queue_continues(range, item->range)) {
         stored_queue_row(edit, ROW_QUEUE_RANGE_DELETE, &range.last, 1);
-        range.last = stored_queue_remove(edit->queue, at).last;
+        range.last = stored_queue_remove(edit->queue, item).last;
     }
-    stored_queue_insert(edit, at, range);
+    stored_queue_insert(edit, range);
 }
 
-/* part: lies within the range at this place. */
+/* part: lies within the item. */
 static void stored_queue_replace(const struct stored_queue_edit *edit,
-                                 int32_t at, struct queue_range part)
+                                 struct stored_range *item,
+                                 struct queue_range part)
 {
-    struct queue_range before = stored_queue_remove(edit->queue, at);
+    struct queue_range before = stored_queue_remove(edit->queue, item);
     struct queue_range after = before;
 
     if (before.first < part.first) {
         before.last = part.first - 1;
-        stored_queue_insert(edit, at++, before);
+        stored_queue_insert(edit, before);
     }
     if (after.last > part.last) {
         after.first = part.last + 1;
-        stored_queue_insert(edit, at, after);
+        stored_queue_insert(edit, after);
     } else if (part.is_finished) {
         stored_queue_row(edit, ROW_QUEUE_RANGE_DELETE, &part.last, 1);
     }
@@ -182,20 +211,16 @@ static void stored_queue_replace(const struct stored_queue_edit *edit,
 void stored_queue_update(const struct stored_queue_edit *edit,
                          struct queue_range range)
 {
-    const struct sorted_list *ranges = &edit->queue->ranges;
-
     while (range.first <= range.last) {
-        int32_t at =
-            sorted_list_seek(ranges, stored_queue_compare, &range.first);
-        const struct queue_range *open = sorted_list_at(ranges, at);
+        struct stored_range *item = stored_queue_seek(edit->queue, range.first);
         struct queue_range part = range;
 
-        if (open == NULL || open->first > range.last) {
+        if (item == NULL || item->range.first > range.last) {
             return;
         }
-        part.first = MAX(range.first, open->first);
-        part.last = MIN(range.last, open->last);
-        stored_queue_replace(edit, at, part);
+        part.first = MAX(range.first, item->range.first);
+        part.last = MIN(range.last, item->range.last);
+        stored_queue_replace(edit, item, part);
         range.first = part.last + 1;
     }
 }
@@ -213,11 +238,4 @@ void stored_queue_set_next(const struct stored_queue_edit *edit, int64_t next)
                          (struct queue_range){.first = old, .last = next - 1});
     }
     edit->queue->next = next;
-}
-
-int64_t stored_queue_finished(const struct offset *offset)
-{
-    return offset == NULL || offset->queue == NULL
-               ? 0
-               : offset->queue->next - offset->queue->open - offset->offset;
 }

@@ -4,18 +4,20 @@
 #ifndef META_STORED_QUEUE_CORE_H
 #define META_STORED_QUEUE_CORE_H
 
+#include "base/treap.h"
 #include "metadata/model/offsets_core.h"
 #include "metadata/model/queue_range_core.h"
-#include "metadata/model/sorted_list_core.h"
 
 struct stored_queue {
     int64_t next; /* negative: its first change decides where it starts */
     int32_t next_epoch;
-    int32_t partitions; /* of the topic, when the group began to read it */
-    int64_t generation; /* the log index at its last writer's load, or reset */
-    int64_t number;     /* of its last change */
-    int64_t open;       /* records in the ranges */
-    struct sorted_list ranges; /* of struct queue_range; neighbours differ */
+    int32_t partitions;  /* of the topic, when the group began to read it */
+    int64_t generation;  /* the log index at its last writer's load, or reset */
+    int64_t number;      /* of its last change */
+    int64_t open;        /* records in the ranges */
+    struct treap ranges; /* by their first offsets; neighbours differ */
+    int32_t ranges_count;
+    uint64_t ranges_digest;
 };
 
 /* A queue that is being changed. It is outside the digest meanwhile. */
@@ -37,6 +39,10 @@ void stored_queue_delete(const struct stored_queue_edit *edit);
 /* queue: NULL is accepted. */
 void stored_queue_free(struct stored_queue *queue);
 
+/* out: has room for all ranges. */
+void stored_queue_copy(const struct stored_queue *queue,
+                       struct queue_range *out);
+
 /* Opens records. None of them may be open already. */
 void stored_queue_add(const struct stored_queue_edit *edit,
                       struct queue_range range);
@@ -47,9 +53,5 @@ void stored_queue_update(const struct stored_queue_edit *edit,
 void stored_queue_set_next(const struct stored_queue_edit *edit, int64_t next);
 /* Drops all ranges. */
 void stored_queue_clear(const struct stored_queue_edit *edit);
-
-/* How many records above a committed offset are finished, and so are not lag.
- * Only a share group has any. offset: NULL is accepted. */
-int64_t stored_queue_finished(const struct offset *offset);
 
 #endif

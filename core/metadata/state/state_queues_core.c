@@ -65,7 +65,6 @@ static void state_apply_queue(struct state_step *step,
     int64_t finished = queue->next - queue->open;
     struct offset value = {
         .leader_epoch = -1, .committed_at_ms = at_ms, .expire_at_ms = -1};
-    const struct queue_range *oldest;
 
     stored_queue_set_next(&edit, c->next);
     for (int32_t i = 0; i < c->ranges_count; i++) {
@@ -82,8 +81,7 @@ static void state_apply_queue(struct state_step *step,
     queue->number = c->number;
     stored_queue_end(&edit);
 
-    oldest = sorted_list_at(&queue->ranges, 0);
-    value.offset = oldest != NULL ? oldest->first : queue->next;
+    value.offset = queue->open > 0 ? queue->ranges.first->key : queue->next;
     if (finished >= 0 && offset->committed_at_ms >= 0) {
         value.pace = offset->pace;
         pace_step(&value.pace, at_ms - offset->committed_at_ms,

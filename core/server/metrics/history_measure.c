@@ -138,7 +138,7 @@ static int64_t measure_partition(struct history_measure *m,
     if (p->replica == NULL || !replica_is_settled(p->replica)) {
         return work;
     }
-    values.of[HISTORY_LAG] = (float)lag_records(p->replica, p->next);
+    values.of[HISTORY_LAG] = (float)p->records;
     values.of[HISTORY_PRODUCED] = p->produced < 0 ? NAN : (float)p->produced;
     /* A group may take minutes to commit twice in each of its partitions. */
     values.of[HISTORY_CONSUMED] = (float)MAX(p->consumed, 0.0);

@@ -74,13 +74,10 @@ static void store_copy(const struct stored_queue *queue,
 {
     out->next = queue->next;
     out->next_epoch = queue->next_epoch;
-    out->ranges.count = queue->ranges.count;
+    out->ranges.count = queue->ranges_count;
     out->ranges.items =
-        mem_alloc((size_t)queue->ranges.count * sizeof(struct queue_range));
-    for (int32_t i = 0; i < queue->ranges.count; i++) {
-        out->ranges.items[i] =
-            *(const struct queue_range *)sorted_list_at(&queue->ranges, i);
-    }
+        mem_alloc((size_t)queue->ranges_count * sizeof(struct queue_range));
+    stored_queue_copy(queue, out->ranges.items);
 }
 
 static void store_read(struct call *call)

@@ -123,6 +123,21 @@ static void sql_restrict(struct sql *sql, int64_t memory_bytes)
     }
 }
 
+/* `lag` reads this table, which meta.db lacks below feature level 9. */
+static int sql_supply_queue_positions(sqlite3 *db)
+{
+    int rc = sqlite3_table_column_metadata(db, "main", "queue_positions", NULL,
+                                           NULL, NULL, NULL, NULL, NULL);
+
+    return rc != SQLITE_ERROR
+               ? rc
+               : sqlite3_exec(db,
+                              "create temp table queue_positions "
+                              "(group_id text, topic text, partition integer, "
+                              "next_offset integer, open_records integer)",
+                              NULL, NULL, NULL);
+}
+
 /* Functions and live tables. */
 static enum err sql_define(struct sql *sql, struct why *why)
 {
@@ -173,6 +188,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
                      "pragma_table_info('x'), pragma_table_xinfo('x'), "
                      "pragma_table_list",
                      NULL, NULL, NULL) != SQLITE_OK ||
+        sql_supply_queue_positions(sql->db) != SQLITE_OK ||
         sqlite3_exec(sql->db, sql_texts[SQL_TEXT_LIVE], NULL, NULL, NULL) !=
             SQLITE_OK) {
         return sql_error(sql, "could not define the live tables", why);

@@ -11,7 +11,7 @@
  *                                       by: it is a reset
  *   uncommit GROUP EPOCH LETTER:PARTITION[:AT]... [by=PRINCIPAL]
  *   group GROUP EPOCH GENERATION [MEMBER:SUBSCRIPTION:ASSIGNMENT]...
- *   delta GROUP EPOCH GROUP_EPOCH [whole] [-MEMBER]...
+ *   delta GROUP EPOCH GROUP_EPOCH [whole] [share] [-MEMBER]...
  *         [MEMBER[:LETTER:PARTITION]]...
  *   ungroup GROUP EPOCH [PRINCIPAL]
  *   correct KIND [GROUP EPOCH [LETTER:PARTITION:COMMITTED:OFFSET]...]...
@@ -549,6 +549,8 @@ static inline void script_delta(const struct script_words *w,
 
         if (str_eq(word, STR_LIT("whole"))) {
             g->is_whole = true;
+        } else if (str_eq(word, STR_LIT("share"))) {
+            g->is_share = true;
         } else if (word.ptr[0] == '-') {
             g->left[g->left_count++] = str_sub(word.ptr + 1, word.len - 1);
         } else {
