@@ -14,6 +14,17 @@ create table cluster_configs (
     primary key (layer, resource, name)
 ) without rowid;
 
+-- The configs that clients have set for share groups.
+create table group_configs (
+    group_id text not null,
+    name     text not null,
+    value    text not null,
+    primary key (group_id, name)
+) without rowid;
+
+-- In the stage 'router': the other keys of `queue` in config.lua, as JSON.
+alter table plugin_attachments add column queue text;
+
 -- Kafka's quota of processor time. It is stored, but not enforced.
 alter table quotas add column request_percentage real;
 

@@ -499,6 +499,11 @@ void controller_close(struct controller *controller, void (*done)(void *arg),
     controller_close_logs(controller);
 }
 
+void controller_await_queues(struct controller *controller, uint64_t index)
+{
+    meta_await_queues(controller->meta, index);
+}
+
 const struct image *controller_image(const struct controller *controller)
 {
     return meta_image(controller->meta);

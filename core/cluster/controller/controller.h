@@ -278,6 +278,8 @@ struct membership *controller_membership(const struct controller *controller);
 const struct image *controller_image(const struct controller *controller);
 /* Control loop only. */
 const struct state *controller_state(const struct controller *controller);
+/* Control loop only. See images_await_queues(). */
+void controller_await_queues(struct controller *controller, uint64_t index);
 /* Control loop only. Waits until readers of meta.db see all that was applied;
  * db.h says what it promises. */
 void controller_wait_db(struct controller *controller, struct db_wait *wait);

@@ -117,3 +117,75 @@ void defaults_alter_start(struct topic_alter *alter, struct env *env)
     alter->change.prepare = defaults_alter_prepare;
     controller_change(&alter->change);
 }
+
+static enum err defaults_alter_check_group(const struct topic_alter_spec *spec,
+                                           int32_t at, struct why *why)
+{
+    const struct topic_alter_config *in = &spec->configs[at];
+    bool is_wrong =
+        in->operation == TOPIC_ALTER_SET &&
+        (str_is_null(in->value) || in->value.len > GROUP_CONFIG_BYTES_MAX);
+
+    for (int32_t i = 0; i < at; i++) {
+        is_wrong |= str_eq(spec->configs[i].name, in->name);
+    }
+    if (is_wrong) {
+        return why_set(why, ERR_INVALID_REQUEST,
+                       "%.*s needs exactly one value of at most %d bytes",
+                       STR_ARG(in->name), GROUP_CONFIG_BYTES_MAX);
+    }
+    if (in->operation == TOPIC_ALTER_SET) {
+        return queue_config_set(&(struct queue_settings){0}, in->name,
+                                in->value, why);
+    }
+    return in->operation == TOPIC_ALTER_DELETE
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID_CONFIG,
+                         "%.*s is not a list: set or delete it",
+                         STR_ARG(in->name));
+}
+
+/* The command does not depend on the stored configs, so it cannot conflict. */
+static enum err defaults_alter_prepare_group(struct controller_change *change,
+                                             const struct state *state,
+                                             struct why *why)
+{
+    const struct topic_alter_spec *spec =
+        container_of(change, struct topic_alter, change)->spec;
+    struct command_alter_defaults *command = &change->command.alter_defaults;
+    enum err err = state_allows_queues(state, why);
+
+    change->command.type = COMMAND_ALTER_DEFAULTS;
+    *command = (struct command_alter_defaults){.group_id = spec->topic,
+                                               .source = STR_LIT("client")};
+    AUTHOR_COPY(&command->by, &change->by);
+    for (int32_t i = 0; i < spec->configs_count && !err; i++) {
+        err = defaults_alter_check_group(spec, i, why);
+    }
+    for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
+        struct command_alter_defaults_config out = {
+            str_of(queue_configs[i].name), STR_NULL};
+        bool is_named = spec->replaces;
+
+        for (int32_t j = 0; j < spec->configs_count; j++) {
+            const struct topic_alter_config *in = &spec->configs[j];
+
+            if (str_eq(in->name, out.name)) {
+                is_named = true;
+                out.value =
+                    in->operation == TOPIC_ALTER_SET ? in->value : STR_NULL;
+            }
+        }
+        if (is_named) {
+            *ARRAY_PUSH_LEAN(&change->arena, command->configs,
+                             command->configs_count) = out;
+        }
+    }
+    return err;
+}
+
+void defaults_alter_start_group(struct topic_alter *alter)
+{
+    alter->change.prepare = defaults_alter_prepare_group;
+    controller_change(&alter->change);
+}

@@ -52,7 +52,8 @@ static struct intake_subject intake_subject(const struct command *command)
         return (struct intake_subject){command->alter_topic.topic_id,
                                        command->type};
     }
-    if (command->type == COMMAND_ALTER_DEFAULTS) {
+    if (command->type == COMMAND_ALTER_DEFAULTS &&
+        str_is_null(command->alter_defaults.group_id)) {
         return (struct intake_subject){intake_name_id(STR_LIT("")),
                                        command->type};
     }

@@ -68,7 +68,8 @@ static bool reconcile_has_months(const struct plan_item *item)
 static bool reconcile_is_of_other_level(const struct reconcile *reconcile,
                                         const struct plan_item *item)
 {
-    if (item->is_pipeline) {
+    if (item->is_pipeline ||
+        (item->topic.len == 0 && reconcile->options.settings->has_queues)) {
         return reconcile->result.awaited_level > 0;
     }
     return plan_item_is_view(item)
@@ -328,6 +329,27 @@ static void reconcile_bar_unguarded(const struct reconcile *reconcile)
     }
 }
 
+/* With the defaults, a declared queue could skip, drop or reorder records. */
+static void reconcile_bar_queues(const struct reconcile *reconcile)
+{
+    const struct settings *settings = reconcile->options.settings;
+    const struct lineup *now = state_assignors(reconcile_state(reconcile));
+    bool lacks = settings->has_queues && !lineup_has_queues(now);
+    bool failed =
+        settings->assignors == NULL ||
+        map_find(&reconcile->finished[PLAN_LINEUP], STR_LIT("")) != NULL;
+
+    if (lacks && failed) {
+        trace(TRACE_ERROR, "share groups get no records until `groups` is "
+                           "applied: correct the error above, and send SIGHUP");
+    }
+    controller_await_queues(
+        reconcile->options.controller,
+        lacks && (failed || reconcile->result.awaited_level > 0)
+            ? lineup_index(now) + 1
+            : 0);
+}
+
 static void reconcile_settled(void *arg)
 {
     struct reconcile *reconcile = arg;
@@ -357,6 +379,10 @@ static void reconcile_end(struct reconcile *reconcile)
     } else if (reconcile->options.occasion == RECONCILE_RELOAD &&
                reconcile->result.errors == 0) {
         plugin_manager_lift_bars(reconcile->options.plugins);
+    }
+    if (reconcile->options.occasion != RECONCILE_AUTO_CREATE &&
+        !reconcile->result.is_refused) {
+        reconcile_bar_queues(reconcile);
     }
     plugin_manager_settle(reconcile->options.plugins, reconcile_settled,
                           reconcile);
@@ -669,6 +695,12 @@ void reconcile_start(const struct reconcile_options *options)
         reconcile_log_level(options->settings, "pipelines",
                             STATE_SCHEMA_OF_PIPELINES, level);
         reconcile->result.awaited_level = STATE_SCHEMA_OF_PIPELINES;
+    }
+    if (options->occasion != RECONCILE_AUTO_CREATE &&
+        options->settings->has_queues && level < STATE_SCHEMA_OF_QUEUES) {
+        reconcile_log_level(options->settings, "groups with queues",
+                            STATE_SCHEMA_OF_QUEUES, level);
+        reconcile->result.awaited_level = STATE_SCHEMA_OF_QUEUES;
     }
     if (options->occasion != RECONCILE_AUTO_CREATE &&
         options->settings->view_count > 0 && level < STATE_SCHEMA_OF_FEATURES) {

@@ -78,7 +78,11 @@ void reconcile_log_change(const struct reconcile_change *change)
         const struct attachment_spec *spec = &change->plugins[i].spec;
         const char *plugin = spec->plugin.ptr;
 
-        if (change->wanted == NULL) {
+        if (spec->stage == ATTACHMENT_ROUTER) {
+            trace(TRACE_INFO, "groups \"%s\" have the queue %s, router %s",
+                  spec->pattern.ptr, spec->queue.ptr,
+                  plugin == NULL ? "none" : plugin);
+        } else if (change->wanted == NULL) {
             trace(TRACE_INFO, "groups \"%s\" have the assignor %s",
                   spec->pattern.ptr,
                   plugin == NULL ? "of their members" : plugin);

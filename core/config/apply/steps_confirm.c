@@ -285,9 +285,8 @@ static void confirm_check_runner(void *arg, struct runner *runner)
         confirm_fail(
             arg, &(struct confirm_failure){
                      .broker_id = controller_node_id(confirm_controller(arg)),
-                     .topic = a->stage == ATTACHMENT_ASSIGNOR
-                                  ? STR_LIT("")
-                                  : runner_subject(runner),
+                     .topic = !str_is_null(a->pattern) ? STR_LIT("")
+                                                       : runner_subject(runner),
                      .stage = str_of(attachment_stage_name(a->stage)),
                      .plugin = a->plugin,
                      .problem = str_of(runner_problem(runner))});

@@ -68,8 +68,10 @@ static struct str log_lineup(const struct step *step, struct arena *arena)
         text = arena_printf(arena, "%s%s %.*s", text.ptr, i == 0 ? "" : ",",
                             STR_ARG(plugin));
         if (!str_is_null(item->pattern)) {
-            text = arena_printf(arena, "%s for \"%.*s\"", text.ptr,
-                                STR_ARG(item->pattern));
+            text = arena_printf(
+                arena, "%s %s \"%.*s\"", text.ptr,
+                item->queue.len > 0 ? "as the router of the queue" : "for",
+                STR_ARG(item->pattern));
         }
     }
     return lineup->count <= STEPS_LOG_PLUGINS_MAX

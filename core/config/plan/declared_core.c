@@ -154,6 +154,9 @@ static void declared_hash_settings(uint64_t *hash,
                                    const struct attachment_spec *spec)
 {
     fingerprint_text(hash, spec->pattern);
+    if (spec->stage == ATTACHMENT_ROUTER) {
+        fingerprint_text(hash, spec->queue);
+    }
     fingerprint_text(hash, spec->plugin);
     fingerprint_text(hash, spec->options);
     for (const struct attachment_setting *at = attachment_settings;

@@ -126,7 +126,7 @@ struct plan_item {
     int64_t backlog; /* records that it will read first; -1: not counted */
     /* Which part of the topic it is about: "partitions", "partitioner",
      * "serializers", "assignors", "config", "replication factor"; NULL: the
-     * whole topic. */
+     * whole topic. Of groups also "settings" (with queues) and "configs". */
     const char *part;
     struct plan_config *configs; /* of the part "config" */
     size_t configs_count;

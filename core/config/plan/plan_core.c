@@ -298,6 +298,7 @@ static void plan_compare_topic(struct plan_work *work,
 
 /* Whether the broker itself keeps the topic. */
 static bool plan_is_internal(const struct topics *topics,
+                             const struct map *queued,
                              const struct topic *topic)
 {
     struct str name = topic_name_without_dlq(topic->name);
@@ -307,7 +308,8 @@ static bool plan_is_internal(const struct topics *topics,
     return topic->is_lanes || topic_name_is_reserved(topic->name) ||
            mirror_is_read_only(topic->settings.mirror) ||
            pipelines_find_owner(topics->pipelines, topic->name) != NULL ||
-           (owner != NULL && topic_has_dead_letters(owner));
+           (owner != NULL &&
+            (topic_has_dead_letters(owner) || map_find(queued, name) != NULL));
 }
 
 /* The topics and pipelines that the settings do not mention, and the
@@ -316,16 +318,18 @@ static void plan_find_unmanaged(struct plan_work *work)
 {
     const struct settings *settings = work->input->settings;
     const struct topics *topics = &work->input->state->topics;
+    struct map queued = state_find_queue_letters(work->input->state);
     const struct lineup *lineup;
     struct topic *topic;
     size_t at = 0;
 
     while (topics_next(topics, &at, &topic)) {
-        if (!plan_is_internal(topics, topic) &&
+        if (!plan_is_internal(topics, &queued, topic) &&
             settings_find_topic(settings, topic->name) == NULL) {
             plan_add(work, PLAN_UNMANAGED, NULL, topic, NULL);
         }
     }
+    map_fini(&queued);
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         if (lineup->topic.len > 0 &&
@@ -442,7 +446,7 @@ static bool plan_is_stray(const struct plan_input *input,
 {
     return input->settings->strict && item->kind == PLAN_UNMANAGED &&
            (!uuid_is_zero(item->topic_id) || item->is_pipeline ||
-            plan_item_is_defaults(item));
+            plan_item_is_defaults(item) || item->why.len > 0);
 }
 
 /* A topic stays as long as one of its views does. kept: a blocked deletion of a
@@ -505,6 +509,7 @@ void plan_compare(const struct plan_input *input,
     plan_compare_pipelines(&work);
     if (!input->is_for_broker) {
         plan_find_unmanaged(&work);
+        plan_list_group_configs(&work);
     }
     map_fini(&work.digests);
     if (input->look != NULL) {

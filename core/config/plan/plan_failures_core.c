@@ -50,7 +50,7 @@ struct str plan_failures_claim(struct plan_failures *failures, struct str topic,
     for (struct plan_failure *at =
              failures == NULL ? NULL : map_find(&failures->by_topic, topic);
          at != NULL; at = at->next_of_topic) {
-        if (at->stage != stage || at->is_disabled) {
+        if ((topic.len > 0 && at->stage != stage) || at->is_disabled) {
             continue;
         }
         at->is_planned = true;

@@ -11,7 +11,8 @@ static int32_t plan_find_forerunner(const struct lineup *now,
     for (int32_t i = 0; i < lineup_count(now); i++) {
         if (str_is_null(wanted->spec.pattern)
                 ? i == place
-                : str_eq(now->items[i].pattern, wanted->spec.pattern)) {
+                : now->items[i].stage == wanted->spec.stage &&
+                      str_eq(now->items[i].pattern, wanted->spec.pattern)) {
             return i;
         }
     }
@@ -54,7 +55,7 @@ static int32_t plan_find_namesake(const struct lineup *now,
                                   const bool *is_paired)
 {
     for (int32_t i = 0; i < lineup_count(now); i++) {
-        if (!is_paired[i] &&
+        if (!is_paired[i] && now->items[i].stage == wanted->stage &&
             (str_is_null(wanted->pattern)
                  ? str_eq(now->items[i].plugin, wanted->plugin)
                  : str_eq(now->items[i].pattern, wanted->pattern))) {
@@ -135,13 +136,18 @@ void plan_compare_lineup(struct plan_work *work,
                          const struct topic *topic)
 {
     static const struct settings_lineup none;
-    const char *part = wanted == NULL ? "assignors" : "serializers";
     const struct lineup *now =
         topics_find_lineup(&work->input->state->topics,
                            str_of(wanted == NULL ? "" : wanted->name));
     const struct settings_lineup *lineup = work->input->settings->assignors;
+    bool has_queues =
+        work->input->settings->has_queues || lineup_has_queues(now);
+    const char *part = wanted != NULL ? "serializers"
+                       : has_queues   ? "settings"
+                                      : "assignors";
     bool is_view = wanted != NULL && wanted->view != NULL;
     struct plan_item *item;
+    struct why why;
 
     if (wanted != NULL) {
         lineup = wanted->absent ? &none : wanted->serializers;
@@ -150,6 +156,12 @@ void plan_compare_lineup(struct plan_work *work,
         if (lineup_count(now) > 0) {
             plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
         }
+        return;
+    }
+    if (wanted == NULL && work->input->settings->has_queues &&
+        state_allows_queues(work->input->state, &why)) {
+        plan_add(work, PLAN_ERROR, NULL, NULL, part)->why =
+            arena_str(work->arena, str_of(why.text));
         return;
     }
     lineup = plan_settle_retention(work, lineup, now);
@@ -168,5 +180,24 @@ void plan_compare_lineup(struct plan_work *work,
          (now->has_dead_letters == lineup->has_dead_letters &&
           now->dead_letter_retention_ms == lineup->dead_letter_retention_ms))) {
         work->count--; /* nothing differs */
+    }
+}
+
+void plan_list_group_configs(struct plan_work *work)
+{
+    const struct sorted_list *all = &work->input->state->group_configs;
+
+    for (int32_t i = 0; i < all->count; i++) {
+        const struct group_config *config = sorted_list_at(all, i);
+        struct plan_item *item =
+            plan_add(work, PLAN_UNMANAGED, NULL, NULL, "configs");
+
+        item->place = i + 1;
+        item->why = arena_printf(
+            work->arena,
+            "%.*s: %.*s=%.*s (drift: set by a client, wins over the file; "
+            "`kafka-configs --delete-config` removes it)",
+            STR_ARG(config->group_id), STR_ARG(config->name),
+            STR_ARG(config->value));
     }
 }

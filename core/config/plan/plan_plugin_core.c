@@ -106,7 +106,9 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
     }
     if (now == NULL || wanted == NULL || plugin->source == NULL ||
         plugin->digest == NULL) {
-        return plugin->source == NULL && plugin->digest == NULL;
+        return plugin->source == NULL && plugin->digest == NULL &&
+               (now == NULL || wanted == NULL ||
+                str_eq(now->queue, wanted->spec.queue));
     }
     return plan_plugin_matches(plugin) && now->flags == wanted->spec.flags &&
            strcmp(plugin->digest, plan_digest(work, plugin->source->files,

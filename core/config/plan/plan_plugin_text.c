@@ -188,7 +188,7 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
         if (str_eq(source->name, wanted->spec.plugin)) {
             plan_options_text(arena, pair, &text);
         }
-    } else if (wanted->spec.stage != ATTACHMENT_ASSIGNOR &&
+    } else if (str_is_null(wanted->spec.pattern) &&
                wanted->spec.stage != ATTACHMENT_SHADOW_PARTITIONER) {
         text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
                             wanted->spec.words.mode.ptr);
@@ -282,6 +282,37 @@ static struct str plan_serializers_text(const struct plan_item *item,
     return arena_printf(arena, "%s%s", list.ptr, changes.ptr);
 }
 
+/* "queue changed, lock "1m" -> "5m", router none -> by-key@1f" */
+static struct str plan_queue_text(const struct plan_plugin *pair,
+                                  struct arena *arena)
+{
+    bool is_new = pair->attached == NULL;
+    struct str text = str_of(is_new ? "new queue" : "queue changed");
+    struct settings_plugin after = {0};
+
+    if (pair->wanted == NULL) {
+        return STR_LIT("queue settings removed");
+    }
+    /* The settings are shown like the options of a plugin. */
+    after.spec.options = pair->wanted->spec.queue;
+    if (is_new) {
+        plan_new_options_text(arena, &after, &text);
+    } else {
+        struct attachment before = {.options = pair->attached->queue};
+
+        plan_options_text(
+            arena,
+            &(struct plan_plugin){.attached = &before,
+                                  .source = &(struct plugin_source){0},
+                                  .wanted = &after},
+            &text);
+    }
+    return pair->source == NULL && pair->digest == NULL
+               ? text
+               : arena_printf(arena, "%s, router %s", text.ptr,
+                              plan_pair_text(pair, is_new, arena).ptr);
+}
+
 /* "b*: none -> deal@1f; a: deal@1f -> none" */
 static struct str plan_assignors_text(const struct plan_item *item,
                                       struct arena *arena)
@@ -291,11 +322,15 @@ static struct str plan_assignors_text(const struct plan_item *item,
     writer_init(&w, arena, 256);
     for (size_t i = 0; i < item->plugins_count; i++) {
         const struct plan_plugin *pair = &item->plugins[i];
-        struct str pattern = pair->wanted != NULL ? pair->wanted->spec.pattern
-                                                  : pair->attached->pattern;
-        struct str part = arena_printf(arena, "%s%s: %s", i == 0 ? "" : "; ",
-                                       value_escape(arena, pattern).ptr,
-                                       plan_pair_text(pair, false, arena).ptr);
+        struct attachment_spec spec = pair->wanted != NULL
+                                          ? pair->wanted->spec
+                                          : attachment_spec_of(pair->attached);
+        struct str part =
+            arena_printf(arena, "%s%s: %s", i == 0 ? "" : "; ",
+                         value_escape(arena, spec.pattern).ptr,
+                         spec.stage == ATTACHMENT_ROUTER
+                             ? plan_queue_text(pair, arena).ptr
+                             : plan_pair_text(pair, false, arena).ptr);
 
         writer_raw(&w, part.ptr, part.len);
     }

@@ -38,6 +38,8 @@ void plan_warn(struct arena *arena, struct plan_item *item, struct str text);
 /* plan_defaults_core.c: differences in the cluster's defaults. Call it first.
  */
 void plan_compare_defaults(struct plan_work *work);
+/* Adds an unmanaged item for each group config. */
+void plan_list_group_configs(struct plan_work *work);
 
 /* plan_configs_core.c: differences in configs. after: gets what the configs of
  * the topic come to once they are applied; topic: NULL: it does not exist.

@@ -107,7 +107,9 @@ static void plan_step_lineup(const struct plan_item *item, struct json *step)
     for (int32_t i = 0; i < lineup->count; i++) {
         struct json plugin = jsonwrite_object(&plugins, NULL);
 
-        JSON_ADD(&plugin, JSON_TEXT("pattern", lineup->items[i].spec.pattern));
+        JSON_ADD(
+            &plugin, JSON_TEXT("pattern", lineup->items[i].spec.pattern),
+            JSON_OPTIONAL(JSON_TEXT("queue", lineup->items[i].spec.queue)));
         plan_step_wanted(&lineup->items[i].spec, &plugin);
         jsonwrite_end(&plugin);
     }

@@ -37,8 +37,9 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
         .note = str_of(note == NULL ? "" : note)};
 
     if (item->topic.len == 0) {
-        line.what = str_of(plan_item_is_defaults(item) ? "defaults"
-                                                       : "group assignors");
+        line.what = plan_item_is_defaults(item)
+                        ? STR_LIT("defaults")
+                        : arena_printf(to->arena, "group %s", item->part);
     }
     if (!str_is_null(item->failure)) {
         line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
@@ -436,6 +437,7 @@ static void plan_tell_change(const struct plan_teller *to)
             to, '?',
             item->is_pipeline ? STR_LIT("not in the file, unmanaged; it stays "
                                         "until you write state = \"absent\"")
+            : item->why.len > 0 ? value_escape(to->arena, item->why)
             : item->attached == NULL
                 ? STR_LIT("not in the file, unmanaged")
                 : arena_printf(to->arena, "%.*s: not in the file, unmanaged",

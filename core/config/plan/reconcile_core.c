@@ -133,6 +133,19 @@ static bool reconcile_partitioner_is_edited(const struct plan_item *item,
            reconcile_updates_source(&pair, has_new_source);
 }
 
+/* Stored assignors must not keep a cluster from getting its first queues. */
+static bool reconcile_adds_first_queues(const struct plan_item *item)
+{
+    bool adds = item->plugins_count > 0 && !lineup_has_queues(item->lineup_now);
+
+    for (size_t i = 0; adds && i < item->plugins_count; i++) {
+        const struct settings_plugin *wanted = item->plugins[i].wanted;
+
+        adds = wanted != NULL && wanted->spec.stage == ATTACHMENT_ROUTER;
+    }
+    return adds;
+}
+
 enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct state *state,
                                         const struct declared *declared)
@@ -150,6 +163,9 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
     } else if (now != NULL) {
         is_edited = reconcile_partitioner_is_edited(item, declared, now);
     } else {
+        return RECONCILE_UNSET;
+    }
+    if (is_edited && reconcile_adds_first_queues(item)) {
         return RECONCILE_UNSET;
     }
     return is_edited ? RECONCILE_EDITED : RECONCILE_OUTDATED;

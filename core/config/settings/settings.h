@@ -107,7 +107,7 @@ settings_option_is_secret(const struct settings_plugin *plugin, struct str name)
     return false;
 }
 
-/* The serializers of a topic, or the assignors of all groups. */
+/* The serializers of a topic, or the assignors and queues of all groups. */
 struct settings_lineup {
     const struct settings_plugin *items;
     int32_t count;
@@ -318,7 +318,8 @@ struct settings {
     size_t subject_count;
     struct settings_mirror mirrors[SETTINGS_MIRRORS_MAX];
     size_t mirror_count;
-    const char *mirrors_summary;             /* for live.settings and plans */
+    const char *mirrors_summary; /* for live.settings and plans */
+    bool has_queues; /* among the assignors, even if these are skipped */
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;

@@ -1,13 +1,14 @@
 /* settings_lineups.c - the serializers of a topic or a view, the processor of
- * a pipeline, and the assignors of groups.
+ * a pipeline, and the assignors and queues of groups.
  *
  *   serializers = { "msgpack", { "json-schema", on_error = "dead_letter" } }
  *   dead_letter = { retention = "30d" }
  *   groups = { ["billing*"] = { assignor = "lag-aware" } } */
-#include "config/settings/settings_take.h"
+#include "config/settings/settings_policy.h"
 
+#include "base/units.h"
 #include "cluster/controller/plugin_attach_core.h"
-#include "metadata/model/lineup_core.h"
+#include "metadata/model/queue_settings_core.h"
 
 enum { LINEUPS_PATTERN_BYTES_MAX = 1000 };
 
@@ -338,6 +339,117 @@ static bool lineups_is_pattern(struct str pattern, struct arena *arena)
            str_eq(pattern, value_escape(arena, pattern));
 }
 
+/* queue: null for an assignor. */
+static void lineups_add_item(struct lineups_taken *l, struct str pattern,
+                             const struct setting_given *plugin,
+                             struct str queue)
+{
+    struct arena *arena = &l->work->out->arena;
+    struct plugin_taken p = {
+        .work = l->work,
+        .given = plugin,
+        .inline_name =
+            arena_printf(arena, "%s/%.*s", queue.len > 0 ? "queues" : "groups",
+                         STR_ARG(pattern))
+                .ptr,
+        .out = &l->items[l->out->count++]};
+
+    p.out->spec.stage = queue.len > 0 ? ATTACHMENT_ROUTER : ATTACHMENT_ASSIGNOR;
+    p.out->spec.pattern = arena_str(arena, pattern);
+    p.out->spec.queue = queue;
+    if (plugin->value != NULL) {
+        settings_take_plugin(&p);
+    }
+    l->is_wrong |= p.is_wrong;
+}
+
+/* Checks one value of a queue, and returns it as JSON. Equal values get the
+ * same text, so "60s" in place of "1m" is not a change. */
+static struct str lineups_queue_value(struct lineups_taken *l, int at,
+                                      const struct setting_given *given)
+{
+    struct complaints *complaints = &l->work->complaints;
+    struct arena *arena = complaints->arena;
+    struct setting field = settings_of_queue[at];
+    struct str text =
+        given->value->kind == VALUE_TEXT ? given->value->text : STR_LIT("");
+    int64_t n = 0;
+
+    if (at == QUEUE_FIELD_START && !units_duration(text, &n)) {
+        if (!str_eq(text, STR_LIT("latest")) &&
+            !str_eq(text, STR_LIT("earliest"))) {
+            complaint_add(complaints, given->value->place, given->path,
+                          "expected \"latest\", \"earliest\" or a duration "
+                          "such as \"1h\", got %s",
+                          value_show(arena, given->value).ptr);
+        }
+        return arena_printf(arena, "\"%.*s\"", STR_ARG(text));
+    }
+    field.type = at <= QUEUE_FIELD_BACKOFF ? SETTING_DURATION : field.type;
+    field.initial = NULL;
+    l->is_wrong |= !settings_store(l->work, &field, given, &n);
+    if (field.type == SETTING_FLAG) {
+        return str_of(n != 0 ? "true" : "false");
+    }
+    return field.type == SETTING_INT
+               ? arena_printf(arena, "%d", (int)n)
+               : arena_printf(arena, "\"%s\"",
+                              field.words != NULL
+                                  ? field.words[n]
+                                  : units_duration_text(arena, n));
+}
+
+/* A single pause needs no list around it. */
+static struct str lineups_queue_backoff(struct lineups_taken *l,
+                                        struct setting_given given)
+{
+    struct complaints *complaints = &l->work->complaints;
+    const struct value *all = given.value;
+    bool is_list = all->kind == VALUE_LIST ||
+                   (all->kind == VALUE_MAP && all->table.count == 0);
+    size_t count = is_list ? all->table.count : 1;
+    struct str json = STR_LIT("");
+
+    if (count > QUEUE_BACKOFFS_MAX) {
+        complaint_add(complaints, all->place, given.path,
+                      "can have %d pauses, not %zu; the last one repeats",
+                      QUEUE_BACKOFFS_MAX, count);
+    }
+    for (size_t i = 0; i < count && i < QUEUE_BACKOFFS_MAX; i++) {
+        given.value = is_list ? &all->table.items[i] : all;
+        json = arena_printf(
+            complaints->arena, "%s%s%s", json.ptr, i == 0 ? "" : ",",
+            lineups_queue_value(l, QUEUE_FIELD_BACKOFF, &given).ptr);
+    }
+    return arena_printf(complaints->arena, "[%s]", json.ptr);
+}
+
+static void lineups_add_queue(struct lineups_taken *l, struct str pattern,
+                              const struct setting_given *table)
+{
+    struct setting_given slots[QUEUE_FIELDS] = {0};
+    struct str json = STR_LIT("");
+
+    l->work->out->has_queues = true;
+    l->is_wrong |= !settings_policy_take_fields(
+        &(struct policy_taken){.work = l->work}, table,
+        settings_of_group[GROUP_FIELD_QUEUE].example, settings_of_queue,
+        QUEUE_FIELDS, slots);
+    for (int i = 0; i < QUEUE_FIELD_ROUTER; i++) {
+        if (slots[i].value != NULL && slots[i].value->kind != VALUE_MISSING) {
+            struct str value = i == QUEUE_FIELD_BACKOFF
+                                   ? lineups_queue_backoff(l, slots[i])
+                                   : lineups_queue_value(l, i, &slots[i]);
+
+            json = arena_printf(l->work->complaints.arena, "%s%s\"%s\":%s",
+                                json.ptr, json.len == 0 ? "" : ",",
+                                settings_of_queue[i].path, value.ptr);
+        }
+    }
+    lineups_add_item(l, pattern, &slots[QUEUE_FIELD_ROUTER],
+                     arena_printf(&l->work->out->arena, "{%s}", json.ptr));
+}
+
 static void lineups_add_group(struct lineups_taken *l, struct str pattern,
                               const struct value *value)
 {
@@ -347,12 +459,7 @@ static void lineups_add_group(struct lineups_taken *l, struct str pattern,
         value,
         arena_printf(arena, "groups.%s", value_escape(arena, pattern).ptr).ptr,
         SETTING_FROM_FILE};
-    struct setting_given given;
-    struct plugin_taken p = {
-        .work = l->work,
-        .given = &given,
-        .inline_name = arena_printf(arena, "groups/%.*s", STR_ARG(pattern)).ptr,
-        .out = &l->items[l->out->count]};
+    struct setting_given slots[GROUP_FIELDS] = {0};
 
     if (!lineups_is_pattern(pattern, arena)) {
         complaint_add(complaints, value->place, table.path,
@@ -361,17 +468,14 @@ static void lineups_add_group(struct lineups_taken *l, struct str pattern,
                       LINEUPS_PATTERN_BYTES_MAX);
         return;
     }
-    if (!take_is_map(l->work, value, table.path,
-                     "{ assignor = \"lag-aware\" }")) {
-        return;
+    l->is_wrong |= !settings_policy_take_fields(
+        &(struct policy_taken){.work = l->work}, &table,
+        "{ assignor = \"lag-aware\" }", settings_of_group, GROUP_FIELDS, slots);
+    if (slots[GROUP_FIELD_ASSIGNOR].value != NULL) {
+        lineups_add_item(l, pattern, &slots[GROUP_FIELD_ASSIGNOR], STR_NULL);
     }
-    given = lineups_only_field(l->work, &table, &settings_group_assignor);
-    if (given.source != SETTING_NOT_GIVEN) {
-        l->out->count++;
-        p.out->spec.stage = ATTACHMENT_ASSIGNOR;
-        p.out->spec.pattern = arena_str(&l->work->out->arena, pattern);
-        settings_take_plugin(&p);
-        l->is_wrong |= p.is_wrong;
+    if (slots[GROUP_FIELD_QUEUE].value != NULL) {
+        lineups_add_queue(l, pattern, &slots[GROUP_FIELD_QUEUE]);
     }
 }
 
@@ -385,14 +489,14 @@ void settings_check_groups(struct settings_work *work)
                      "{ billing = { assignor = \"lag-aware\" } }")) {
         return;
     }
-    if (value->table.count > LINEUP_ASSIGNORS_MAX) {
+    if (value->table.count > LINEUP_PATTERNS_MAX) {
         complaint_add(
             &work->complaints, value->place, "groups",
             "can have %d entries, not %zu: use patterns such as \"billing*\"",
-            LINEUP_ASSIGNORS_MAX, value->table.count);
+            LINEUP_PATTERNS_MAX, value->table.count);
         return;
     }
-    l = lineups_begin(work, value->place, value->table.count);
+    l = lineups_begin(work, value->place, GROUP_FIELDS * value->table.count);
     for (size_t i = 0; i < value->table.count; i++) {
         lineups_add_group(&l, value->table.keys[i], &value->table.items[i]);
     }

@@ -426,7 +426,10 @@ static void list_lineups(struct list *list)
         "1,000 times in the life of a topic.");
     list_add_setting(list, &settings_dead_letter_retention, "");
     list_end(list, "Dead letters", "In the table `dead_letter` of a topic.");
-    list_add_setting(list, &settings_group_assignor, "groups.NAME.");
+    list_add_setting(list, &settings_of_group[GROUP_FIELD_QUEUE],
+                     "groups.NAME.");
+    list_add_setting(list, &settings_of_group[GROUP_FIELD_ASSIGNOR],
+                     "groups.NAME.");
     for (size_t i = 0; i < ASSIGNOR_FIELDS; i++) {
         list_add_setting(list, &settings_of_assignor[i], "");
     }
@@ -435,7 +438,14 @@ static void list_lineups(struct list *list)
         "`groups = { [\"billing*\"] = { assignor = \"lag-aware\" } }`, with up "
         "to 1,000 entries. A `*` at the end stands for\nany text. The exact "
         "name of a group wins, then the longest pattern. The table replaces "
-        "all assignors, so\n`groups = {}` removes them; without it they stay.");
+        "all assignors and queues, so\n`groups = {}` removes them; without it "
+        "they stay.");
+    for (size_t i = 0; i < QUEUE_FIELDS; i++) {
+        list_add_setting(list, &settings_of_queue[i], "");
+    }
+    list_end(list, "Queues",
+             "In the table `queue` of a group. Only the best matching `queue` "
+             "counts, and Kafka's group configs win over it.");
 }
 
 void settings_list(FILE *out, bool is_markdown, int columns)

@@ -40,6 +40,8 @@ static const struct plugin_stage {
         {&settings_processor_on_error, 1,
          "\"dedup\", or a table of a plugin and its options such as { "
          "\"split\", on_error = \"skip\" }"},
+    [ATTACHMENT_ROUTER] =
+        {NULL, 0, "\"by-key\", or a table of a plugin and its options"},
 };
 
 void settings_refuse_plugin(struct plugin_taken *p, const char *text)
@@ -149,7 +151,8 @@ static void plugin_store_words(struct plugin_taken *p,
         out->spec.words.on_error = str_of(fields->words[words.on_error]);
     } else {
         out->spec.words.mode = str_of("live");
-        out->spec.words.on_error = str_of("fallback");
+        out->spec.words.on_error = str_of(
+            out->spec.stage == ATTACHMENT_ROUTER ? "dead_letter" : "fallback");
         out->spec.flags =
             words.allow_unassigned ? ATTACHMENT_ALLOWS_UNASSIGNED : 0;
     }

@@ -79,6 +79,13 @@ enum {
     SERIALIZER_FIELDS,
     ASSIGNOR_ALLOW_UNASSIGNED = 0,
     ASSIGNOR_FIELDS,
+    GROUP_FIELD_ASSIGNOR = 0,
+    GROUP_FIELD_QUEUE,
+    GROUP_FIELDS,
+    QUEUE_FIELD_START = 0,
+    QUEUE_FIELD_BACKOFF,
+    QUEUE_FIELD_ROUTER = 8,
+    QUEUE_FIELDS,
 };
 
 enum {
@@ -242,7 +249,8 @@ extern const struct setting settings_of_user[USER_FIELDS];
 extern const struct setting settings_of_acl[ACL_FIELDS];
 extern const struct setting settings_of_quota[QUOTA_FIELDS];
 extern const struct setting settings_dead_letter_retention;
-extern const struct setting settings_group_assignor;
+extern const struct setting settings_of_group[GROUP_FIELDS];
+extern const struct setting settings_of_queue[QUEUE_FIELDS];
 /* The names of the globals of config.lua that have a meaning. */
 extern const char *const settings_roots[];
 extern const size_t settings_root_count;

@@ -7,6 +7,8 @@
  * table. Topic configs have a table of their own: topic_config_core.c. */
 #include "config/settings/settings_private.h"
 
+#include "metadata/model/queue_settings_core.h"
+
 #define ENTRY(PATH, TYPE, STRUCT, MEMBER, INITIAL, MIN, MAX, KAFKA, EXAMPLE,   \
               ABOUT)                                                           \
     {                                                                          \
@@ -608,15 +610,6 @@ const struct setting settings_dead_letter_retention = ENTRY(
     "How long dead letters are kept; -1: for ever. By default, as long as the "
     "records of any new topic.");
 
-const struct setting settings_group_assignor = {
-    .path = "assignor",
-    .type = SETTING_PLUGIN,
-    .example = "lag-aware",
-    .about =
-        "Plugin that decides which member reads which partitions: its name, or "
-        "a table of its name, its options and the setting below. false: these "
-        "groups have none, even if a shorter pattern matches."};
-
 const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
     [ASSIGNOR_ALLOW_UNASSIGNED] =
         ENTRY("allow_unassigned", FLAG, struct plugin_words, allow_unassigned,
@@ -636,6 +629,49 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
         PATH, SETTING_##TYPE, .min = 1, .max = 4000, .example = EXAMPLE,       \
                               .about = ABOUT                                   \
     }
+
+const struct setting settings_of_group[GROUP_FIELDS] = {
+    TEXT("assignor", PLUGIN, "lag-aware",
+         "Plugin that decides which member reads which partitions: its name, "
+         "or a table of its name, its options and the setting below. false: "
+         "these groups have none, even if a shorter pattern matches."),
+    TEXT("queue", TABLE, "{ lock = \"5m\" }", "The settings of share groups."),
+};
+
+/* settings_store() puts each of these into an int64_t. */
+#define QUEUE(PATH, TYPE, INITIAL, MIN, MAX, ...)                              \
+    {                                                                          \
+        PATH, SETTING_##TYPE, INITIAL, MIN, MAX, .bytes = 8,                   \
+                                                 .about = __VA_ARGS__          \
+    }
+
+static const char *const settings_isolation_words[] = {"read_uncommitted",
+                                                       "read_committed", NULL};
+
+const struct setting settings_of_queue[QUEUE_FIELDS] = {
+    QUEUE("start", TEXT, "latest", 0, (int64_t)36500 * DAY,
+          "Where a new group starts: \"latest\", \"earliest\", or a duration "
+          "before its first fetch."),
+    QUEUE("backoff", TEXTS, NULL, 0, INT32_MAX,
+          "The pauses after each release or timeout: up to 32 durations of at "
+          "most 24 days. The last one repeats."),
+    QUEUE("lock", DURATION, "30s", QUEUE_LOCK_MS_MIN, QUEUE_LOCK_MS_MAX,
+          "How long a member may hold a record."),
+    QUEUE("deliveries", INT, "5", 1, INT16_MAX,
+          "A record is dead after so many failed deliveries; at most 32,767."),
+    QUEUE("window", INT, "100000", 1, QUEUE_WINDOW_MAX,
+          "The most open records of a partition."),
+    QUEUE("isolation", WORD, "read_uncommitted", 0, 0,
+          "Whether members get only committed records.",
+          .words = settings_isolation_words),
+    QUEUE("per_member", INT, NULL, 1, QUEUE_WINDOW_MAX,
+          "The most records that a member holds on one broker."),
+    QUEUE("dead_letter", FLAG, "false", 0, 1,
+          "Sends dead records to TOPIC.dlq. Otherwise they are dropped."),
+    TEXT("router", PLUGIN, "by-key",
+         "Plugin that orders, delays or directs records: its name, or a table "
+         "of its name and options."),
+};
 
 const struct setting settings_of_mirror[MIRROR_FIELDS] = {
     TEXT("servers", TEXT, "kafka1:9092,kafka2:9092", "Brokers of the source."),

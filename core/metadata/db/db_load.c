@@ -223,6 +223,15 @@ static enum err db_load_cluster_config(struct db_loader *loader,
     return ERR_NONE;
 }
 
+static enum err db_load_group_config(struct db_loader *loader,
+                                     sqlite3_stmt *row)
+{
+    group_configs_put(&loader->state->group_configs,
+                      (struct group_config){db_text(row, 0), db_text(row, 1),
+                                            db_text(row, 2)});
+    return ERR_NONE;
+}
+
 /* topics, with their partitions and configs. */
 
 static bool db_read_conflict(struct arena *arena, sqlite3_stmt *row,
@@ -663,6 +672,15 @@ static const struct db_table db_tables[] = {
      .each = db_load_cluster_config,
      .since = STATE_SCHEMA_OF_AGREEMENTS},
 
+    /* group_configs */
+    {.writes = {{"insert or replace into group_configs values (?, ?, ?)",
+                 ROW_GROUP_CONFIG_PUT},
+                {"delete from group_configs where group_id = ? and name = ?",
+                 ROW_GROUP_CONFIG_DELETE}},
+     .read = "select group_id, name, value from group_configs",
+     .each = db_load_group_config,
+     .since = STATE_SCHEMA_OF_QUEUES},
+
     /* topic_incarnations: before topics. */
     {.writes = {{"insert or replace into topic_incarnations values (?, ?)",
                  ROW_INCARNATION_PUT},
@@ -880,9 +898,16 @@ static const struct db_table db_tables[] = {
                 {"delete from plugin_attachments where topic = ? and stage = "
                  "'partitioner'",
                  ROW_ATTACHMENTS_DELETE},
-                {"insert or replace into plugin_attachments values (?, ?, ?, "
+                {"insert or replace into plugin_attachments (topic, stage, "
+                 "plugin, generation, mode, on_error, apply_to, options, keep, "
+                 "attached_at, log_index, by_principal, by_client_id, "
+                 "by_address, by_file, by_line, place, group_pattern, "
+                 "on_fetch_error, flags, first_epochs) values (?, ?, ?, "
                  "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_PLACE_PUT},
+                {"update plugin_attachments set queue = ? where topic = '' and "
+                 "stage = 'router' and place = ?",
+                 ROW_PLACE_QUEUE},
                 {"delete from plugin_attachments where topic = ? and stage = ?",
                  ROW_PLACES_DELETE}},
      .read = "select * from plugin_attachments where stage in "
@@ -912,9 +937,8 @@ static const struct db_table db_tables[] = {
                  ROW_LINEUP_DELETE}},
      .read = "select (select count(*) from plugin_attachments a where a.topic "
              "= l.topic), * from plugin_lineups l",
-     .children =
-         "select * from plugin_attachments where topic = ? and stage "
-         "not in ('partitioner', 'shadow_partitioner') order by stage, place",
+     .children = "select * from plugin_attachments where topic = ? and stage "
+                 "not in ('partitioner', 'shadow_partitioner') order by place",
      .each = db_load_lineup,
      .since = STATE_SCHEMA_OF_LINEUPS},
 

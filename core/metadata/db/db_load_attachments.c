@@ -20,6 +20,7 @@ enum {
     COLUMN_ON_FETCH_ERROR,
     COLUMN_FLAGS,
     COLUMN_FIRST_EPOCHS,
+    COLUMN_QUEUE,
 };
 
 /* The texts are borrowed from the row. False: it is damaged. */
@@ -44,6 +45,9 @@ static bool db_read_attachment(const struct db_loader *loader,
         out->pattern = db_text(row, COLUMN_PATTERN);
         out->flags = sqlite3_column_int(row, COLUMN_FLAGS);
         words.on_fetch_error = db_text(row, COLUMN_ON_FETCH_ERROR);
+    }
+    if (out->stage == ATTACHMENT_ROUTER) {
+        out->queue = db_text(row, COLUMN_QUEUE);
     }
     if (str_is_null(out->plugin)) {
         return out->stage != ATTACHMENT_SERIALIZER;
@@ -87,9 +91,10 @@ static bool db_read_place(struct db_loader *loader, struct lineup *lineup,
     }
     if (a.stage != ATTACHMENT_CODEC) {
         items[lineup->count++] = attachment_copy(&a, &loader->arena);
-        return a.stage == lineup_stage(lineup->topic, lineup->pipeline) &&
+        return (a.queue.len > 0 ? ATTACHMENT_ASSIGNOR : a.stage) ==
+                   lineup_stage(lineup->topic, lineup->pipeline) &&
                place == lineup->count - 1 &&
-               str_is_null(a.pattern) == (a.stage != ATTACHMENT_ASSIGNOR);
+               str_is_null(a.pattern) == (lineup->topic.len > 0);
     }
     codec->attachment = attachment_copy(&a, &loader->arena);
     lineup->codecs_count++;

@@ -177,6 +177,11 @@ void meta_set_controller(struct meta *meta, int32_t broker_id)
     images_set_controller(meta->images, broker_id);
 }
 
+void meta_await_queues(struct meta *meta, uint64_t index)
+{
+    images_await_queues(meta->images, index);
+}
+
 size_t meta_backlog_bytes(const struct meta *meta)
 {
     return db_backlog_bytes(meta->db);

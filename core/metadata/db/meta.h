@@ -49,6 +49,8 @@ const struct state *meta_state(const struct meta *meta);
 const struct image *meta_image(struct meta *meta);
 /* Who leads the quorum, for the image; -1: nobody. */
 void meta_set_controller(struct meta *meta, int32_t broker_id);
+/* See images_await_queues(). */
+void meta_await_queues(struct meta *meta, uint64_t index);
 /* What waits to be written to the tables. */
 size_t meta_backlog_bytes(const struct meta *meta);
 /* db.h says what it promises. */

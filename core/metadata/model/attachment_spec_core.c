@@ -47,6 +47,7 @@ struct attachment_spec attachment_spec_of(const struct attachment *attachment)
 {
     return (struct attachment_spec){.stage = attachment->stage,
                                     .pattern = attachment->pattern,
+                                    .queue = attachment->queue,
                                     .plugin = attachment->plugin,
                                     .options = attachment->options,
                                     .words = attachment_words_of(attachment),
@@ -85,5 +86,6 @@ bool attachment_spec_matches(const struct attachment_spec *spec,
         }
     }
     return str_eq(spec->plugin, stored.plugin) &&
+           str_eq(spec->queue, stored.queue) &&
            str_eq(spec->options, stored.options);
 }

@@ -34,6 +34,9 @@ static uint64_t lineup_fingerprint(const struct lineup *lineup)
         fingerprint_text(&h, a->pattern);
         fingerprint_int(&h, a->on_fetch_error);
         fingerprint_int(&h, a->flags);
+        if (a->stage == ATTACHMENT_ROUTER) {
+            fingerprint_text(&h, a->queue);
+        }
     }
     for (int32_t i = 0; i < lineup->codecs_count; i++) {
         fingerprint_ids(&h, lineup->codecs[i].first_epochs,
@@ -57,6 +60,7 @@ struct lineup *lineup_new(const struct lineup *from)
     for (int32_t i = 0; i < from->count; i++) {
         items[i] = attachment_copy(&from->items[i], arena);
         lineup->flags |= items[i].flags;
+        lineup->has_queues |= items[i].stage == ATTACHMENT_ROUTER;
     }
     for (int32_t i = 0; i < from->codecs_count; i++) {
         codecs[i] = lineup_copy_codec(&from->codecs[i], arena);
@@ -106,22 +110,32 @@ int32_t lineup_find_codec(const struct lineup *lineup, int32_t partition,
     return -1;
 }
 
-int32_t lineup_find_assignor(const struct lineup *lineup, struct str group_id)
+int32_t lineup_find_group(const struct lineup *lineup,
+                          enum attachment_stage stage, struct str group_id)
 {
     int32_t best = -1;
 
     for (int32_t i = 0; i < lineup_count(lineup); i++) {
         struct str pattern = lineup->items[i].pattern;
 
+        if (lineup->items[i].stage != stage) {
+            continue;
+        }
         if (str_eq(pattern, group_id)) {
-            best = i;
-            break;
+            return i;
         }
         if (attachment_matches(pattern, group_id) &&
             (best < 0 || pattern.len > lineup->items[best].pattern.len)) {
             best = i;
         }
     }
+    return best;
+}
+
+int32_t lineup_find_assignor(const struct lineup *lineup, struct str group_id)
+{
+    int32_t best = lineup_find_group(lineup, ATTACHMENT_ASSIGNOR, group_id);
+
     return best < 0 || str_is_null(lineup->items[best].plugin) ? -1 : best;
 }
 

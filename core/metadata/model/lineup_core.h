@@ -1,6 +1,6 @@
 /* lineup_core.h - a list of attachments that one command replaces as a whole:
- * the serializers of a topic, the assignors of all groups, or the processor of
- * a pipeline.
+ * the serializers of a topic, the assignors and queues of all groups, or the
+ * processor of a pipeline.
  *
  * Serializers belong to the name of a topic. They can be set before the topic
  * exists and they outlive its deletion, so a new topic has its validators from
@@ -15,7 +15,8 @@
 
 enum {
     LINEUP_SERIALIZERS_MAX = 8,
-    LINEUP_ASSIGNORS_MAX = 1000,
+    LINEUP_PATTERNS_MAX = 1000,
+    LINEUP_ASSIGNORS_MAX = 2 * LINEUP_PATTERNS_MAX, /* with the queues */
     LINEUP_CODECS_MAX = 1000, /* changes of the codec in the life of a topic */
 };
 
@@ -28,7 +29,7 @@ struct lineup_codec {
 
 struct lineup {
     _Atomic uint32_t refs; /* private */
-    struct str topic;      /* empty: these are the assignors */
+    struct str topic;      /* empty: it belongs to the groups */
     uint64_t index;        /* of the command that set it */
     struct str pipeline;   /* its definition; empty: this is not a pipeline */
     /* At most one has ATTACHMENT_HAS_CODEC; it is the last of codecs too. */
@@ -41,6 +42,7 @@ struct lineup {
     const struct lineup_codec *codecs; /* the oldest first */
     int32_t codecs_count;
     int32_t flags;        /* of all items together; set by lineup_new() */
+    bool has_queues;      /* set by lineup_new() */
     uint64_t fingerprint; /* set by lineup_new() */
     struct arena arena;   /* private */
 };
@@ -66,12 +68,18 @@ static inline uint64_t lineup_index(const struct lineup *lineup)
     return lineup == NULL ? 0 : lineup->index;
 }
 
+static inline bool lineup_has_queues(const struct lineup *lineup)
+{
+    return lineup != NULL && lineup->has_queues;
+}
+
 static inline bool lineup_is_pipeline(const struct lineup *lineup)
 {
     return lineup != NULL && lineup->pipeline.len > 0;
 }
 
-/* The stage of the items of a lineup with these two fields. */
+/* The stage of the items of a lineup with these two fields, unless an item
+ * has a queue. */
 static inline enum attachment_stage lineup_stage(struct str topic,
                                                  struct str pipeline)
 {
@@ -95,8 +103,11 @@ static inline bool lineup_changes_reads(const struct lineup *lineup)
  * under this leader epoch; -1: they are not encoded. */
 int32_t lineup_find_codec(const struct lineup *lineup, int32_t partition,
                           int32_t leader_epoch);
-/* The place in items of the group's assignor; -1: it has none. The exact name
- * wins, then the longest pattern. An item without a plugin exempts a group. */
+/* The place of the group's item with this stage; -1: it has none. The exact
+ * name wins, then the longest pattern. */
+int32_t lineup_find_group(const struct lineup *lineup,
+                          enum attachment_stage stage, struct str group_id);
+/* The same for its assignor. An item without a plugin exempts a group. */
 int32_t lineup_find_assignor(const struct lineup *lineup, struct str group_id);
 /* Whether an item or a codec needs this source. */
 bool lineup_uses(const struct lineup *lineup, struct str plugin,

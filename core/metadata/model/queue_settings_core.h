@@ -1,13 +1,25 @@
-/* queue_settings_core.h - the settings of a share group. Pure. */
+/* queue_settings_core.h - the settings of a share group.
+ *
+ * A group config wins over the group's entry in config.lua, and that over the
+ * default. An entry is an item of the assignors' lineup with the stage
+ * ATTACHMENT_ROUTER. Its `queue` is a JSON object with the keys and values of
+ * config.lua, and its plugin is the router. Pure; any thread. */
 #ifndef META_QUEUE_SETTINGS_CORE_H
 #define META_QUEUE_SETTINGS_CORE_H
 
-#include "base/str.h"
+#include "metadata/model/group_configs_core.h"
+#include "metadata/model/lineup_core.h"
+#include "metadata/model/topic_config_core.h"
 
-struct attachment;
+#define QUEUE_LETTER_TOPIC  "errors.deadletterqueue.topic.name"
+#define QUEUE_COPIES_RECORD "errors.deadletterqueue.copy.record.enable"
 
 enum {
     QUEUE_BACKOFFS_MAX = 32,
+    QUEUE_LOCK_MS_MIN = 1000,
+    QUEUE_LOCK_MS_MAX = 12 * 60 * 60 * 1000,
+    QUEUE_WINDOW_MAX = 10000000,
+    QUEUE_CONFIGS = 10,
     QUEUE_START_LATEST = -1,
     QUEUE_START_EARLIEST = -2,
 };
@@ -31,5 +43,34 @@ struct queue_settings {
     int32_t backoff_count;
     const struct attachment *router; /* NULL: none */
 };
+
+/* One of Kafka's group configs. */
+struct queue_config {
+    const char *name;
+    const char *key; /* in config.lua; NULL: it has none */
+    enum topic_config_type type;
+    size_t field; /* its offset in the settings */
+    int32_t min, max;
+};
+
+extern const struct queue_config queue_configs[QUEUE_CONFIGS];
+
+/* NULL: no config has this name. */
+const struct queue_config *queue_config_find(struct str name);
+/* settings: may borrow the value. Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err queue_config_set(struct queue_settings *settings,
+                                   struct str name, struct str value,
+                                   struct why *why);
+/* The value as Kafka writes it, with a NUL; in the arena, or constant. */
+struct str queue_config_text(const struct queue_config *config,
+                             const struct queue_settings *settings,
+                             struct arena *arena);
+
+/* The settings without group configs. lineup: NULL gives the defaults. */
+struct queue_settings queue_settings_declared(const struct lineup *lineup,
+                                              struct str group_id);
+struct queue_settings queue_settings_of(const struct lineup *lineup,
+                                        const struct sorted_list *configs,
+                                        struct str group_id);
 
 #endif

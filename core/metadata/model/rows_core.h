@@ -67,6 +67,7 @@
     KIND(ATTACHMENT_PUT, "plugin_attachments put", 16)                         \
     KIND(ATTACHMENTS_DELETE, "plugin_attachments delete", 1)                   \
     KIND(PLACE_PUT, "plugin_attachments place", 21)                            \
+    KIND(PLACE_QUEUE, "plugin_attachments queue", 2)                           \
     KIND(PLACES_DELETE, "plugin_attachments clear", 2)                         \
     KIND(PLUGIN_RUNNING, "plugins running", 1)                                 \
     KIND(PLUGIN_CHANGE_PUT, "plugin_history put", 28)                          \
@@ -92,6 +93,8 @@
     KIND(PARTITION_START, "partitions start", 3)                               \
     KIND(CLUSTER_CONFIG_PUT, "cluster_configs put", 4)                         \
     KIND(CLUSTER_CONFIG_DELETE, "cluster_configs delete", 3)                   \
+    KIND(GROUP_CONFIG_PUT, "group_configs put", 3)                             \
+    KIND(GROUP_CONFIG_DELETE, "group_configs delete", 2)                       \
     KIND(SECURITY_PUT, "security put", 13)                                     \
     KIND(SUPERUSER_PUT, "superusers put", 8)                                   \
     KIND(SUPERUSER_DELETE, "superusers delete", 1)                             \

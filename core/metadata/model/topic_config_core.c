@@ -518,6 +518,18 @@ static enum err topic_config_ratio(const struct topic_config *config,
     return ERR_NONE;
 }
 
+enum err topic_config_read(const struct topic_config *config, struct str value,
+                           int64_t *out, struct why *why)
+{
+    value = topic_config_trim(value);
+    if (config->words != NULL) {
+        return topic_config_word(config, value, out, why);
+    }
+    return config->type == TOPIC_CONFIG_DOUBLE
+               ? topic_config_ratio(config, value, out, why)
+               : topic_config_number(config, value, out, why);
+}
+
 enum err topic_config_set(struct topic_settings *settings, struct str name,
                           struct str value, struct why *why)
 {
@@ -532,17 +544,10 @@ enum err topic_config_set(struct topic_settings *settings, struct str name,
         return why_set(why, ERR_INVALID_CONFIG, "%s has no value",
                        config->name);
     }
-    value = topic_config_trim(value);
     if (config->fixed) {
-        return topic_config_fixed(config, value, why);
+        return topic_config_fixed(config, topic_config_trim(value), why);
     }
-    if (config->words != NULL) {
-        err = topic_config_word(config, value, &number, why);
-    } else if (config->type == TOPIC_CONFIG_DOUBLE) {
-        err = topic_config_ratio(config, value, &number, why);
-    } else {
-        err = topic_config_number(config, value, &number, why);
-    }
+    err = topic_config_read(config, value, &number, why);
     if (err == ERR_NONE && settings != NULL) {
         *topic_config_field(config, settings) = number;
     }
@@ -595,7 +600,8 @@ enum err topic_config_admit(const struct topic_config_change *change,
                        "brokers, or set retention.ms=-1",
                        config->name);
     }
-    if (config->field == FIELD(decode) && change->is_below_level_9) {
+    if ((config->field == FIELD(decode) || settings.takes_dead_letters) &&
+        change->is_below_level_9) {
         return why_set(why, ERR_INVALID_CONFIG,
                        "%s needs feature level 9: upgrade all brokers",
                        config->name);

@@ -130,6 +130,10 @@ void topic_settings_settle(struct topic_settings *settings,
 MUST_USE enum err topic_settings_check(const struct topic_settings *settings,
                                        struct why *why);
 
+/* Parses a value of a config that is not fixed. Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err topic_config_read(const struct topic_config *config,
+                                    struct str value, int64_t *out,
+                                    struct why *why);
 /* Sets what `name=value` says. A fixed config with its one value sets nothing.
  *
  * settings: may be NULL: only checks.

@@ -16,6 +16,7 @@ struct images {
     struct image *retired; /* since the fence that is out began */
     struct image *fenced;  /* let go when it ends */
     struct seal_key seal;
+    uint64_t queues_index;
     struct env_fence fence;
     bool fencing;
     void (*closed)(void *arg);
@@ -83,13 +84,11 @@ void image_each_topic(const struct image *image,
 struct queue_settings image_queue_settings(const struct image *image,
                                            struct str group_id)
 {
-    (void)image;
-    (void)group_id;
-    return (struct queue_settings){.start_ms = QUEUE_START_LATEST,
-                                   .lock_ms = 30000,
-                                   .deliveries = 5,
-                                   .window = 100000,
-                                   .may_renew = true};
+    struct queue_settings settings =
+        queue_settings_of(image->groups, &image->group_configs, group_id);
+
+    settings.is_pending = lineup_index(image->groups) < image->queues_index;
+    return settings;
 }
 
 static struct image *image_own(const struct image *image)
@@ -122,6 +121,8 @@ void image_unref(const struct image *image)
     registry_unref(own->registry);
     pipelines_unref(own->pipelines);
     cluster_configs_unref(own->configs);
+    lineup_unref(own->groups);
+    sorted_list_fini(&own->group_configs);
     mem_free(own);
 }
 
@@ -141,6 +142,8 @@ static void image_take_facts(struct image *image, const struct state *state)
     image->registry = registry_ref(state->registry);
     image->pipelines = pipelines_ref(state->topics.pipelines);
     image->configs = cluster_configs_ref(state->configs);
+    image->groups = lineup_ref(state_assignors(state));
+    sorted_list_copy(&image->group_configs, &state->group_configs);
     image->topics_count = (int64_t)(topics_count(&state->topics) +
                                     topics_views_count(&state->topics));
     image->partitions_count = topics_partitions_count(&state->topics);
@@ -271,6 +274,7 @@ static void images_publish(struct images *images, struct image *image)
     if (image->auth->seal_id == images->seal.id) {
         image->seal = images->seal;
     }
+    image->queues_index = images->queues_index;
     before =
         atomic_exchange_explicit(&images->current, image, memory_order_acq_rel);
 
@@ -288,6 +292,8 @@ void images_apply(struct images *images, const struct state *state,
          !result->auth_changed && !result->pipelines_changed &&
          !result->defaults_changed && result->type != COMMAND_INIT_CLUSTER &&
          result->type != COMMAND_CHANGE_REGISTRY &&
+         result->type != COMMAND_ALTER_DEFAULTS &&
+         result->type != COMMAND_SET_LINEUP &&
          result->type != COMMAND_MIGRATE)) {
         return;
     }
@@ -320,6 +326,8 @@ static struct image *image_copy(const struct image *before)
     image->registry = registry_ref(before->registry);
     image->pipelines = pipelines_ref(before->pipelines);
     image->configs = cluster_configs_ref(before->configs);
+    image->groups = lineup_ref(before->groups);
+    sorted_list_copy(&image->group_configs, &before->group_configs);
     image->index = before->index;
     image->feature_level = before->feature_level;
     memcpy(image->cluster_id, before->cluster_id, sizeof(image->cluster_id));
@@ -356,6 +364,14 @@ void images_set_controller(struct images *images, int32_t broker_id)
     image = image_copy(before);
     image->controller_id = broker_id;
     images_publish(images, image);
+}
+
+void images_await_queues(struct images *images, uint64_t index)
+{
+    if (images->queues_index != index) {
+        images->queues_index = index;
+        images_publish(images, image_copy(images_current(images)));
+    }
 }
 
 void images_close(struct images *images, void (*done)(void *arg), void *arg)

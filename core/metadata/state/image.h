@@ -9,7 +9,6 @@
 #ifndef META_IMAGE_H
 #define META_IMAGE_H
 
-#include "metadata/model/queue_settings_core.h"
 #include "metadata/model/seal_key.h"
 #include "metadata/state/state_core.h"
 #include "metadata/model/topic_trie.h"
@@ -30,10 +29,13 @@ struct image {
     struct cluster_configs *configs;      /* NULL: none yet */
     const struct auth *auth;              /* never NULL */
     const struct registry *registry;      /* NULL: no schemas yet */
+    struct lineup *groups;                /* state_assignors() */
+    struct sorted_list group_configs;
     struct seal_key seal; /* the key of auth->seal_id, or the missing key */
     struct topic_trie *topics_by_name; /* private from here on */
     struct topic_trie *topics_by_id;
-    struct image *next; /* retired, waiting for a fence */
+    uint64_t queues_index; /* see images_await_queues() */
+    struct image *next;    /* retired, waiting for a fence */
 };
 
 /* Borrowed as long as the image; NULL when there is none. Any loop.
@@ -83,6 +85,8 @@ void images_replace(struct images *images, const struct state *state);
 void images_set_seal(struct images *images, const struct seal_key *key);
 /* broker_id: -1 when nobody leads. */
 void images_set_controller(struct images *images, int32_t broker_id);
+/* Queues are pending until the lineup of the groups has at least this index. */
+void images_await_queues(struct images *images, uint64_t index);
 /* Readers must have stopped; done runs when all images are let go. */
 void images_close(struct images *images, void (*done)(void *arg), void *arg);
 

@@ -30,6 +30,7 @@ void state_fini(struct state *state)
 {
     brokers_unref(state->brokers);
     cluster_configs_unref(state->configs);
+    sorted_list_fini(&state->group_configs);
     topics_fini(&state->topics);
     offsets_fini(&state->offsets);
     groups_fini(&state->groups);
@@ -102,7 +103,7 @@ int64_t state_digest(const struct state *state)
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }
-    return (int64_t)(sum +
+    return (int64_t)(sum + state->group_configs.digest +
                      (state->configs == NULL ? 0 : state->configs->digest));
 }
 

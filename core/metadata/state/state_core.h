@@ -19,6 +19,7 @@
 #include "metadata/model/groups_core.h"
 #include "metadata/model/offsets_core.h"
 #include "metadata/model/plugin_sources_core.h"
+#include "metadata/model/queue_settings_core.h"
 #include "metadata/model/registry_core.h"
 #include "metadata/model/topics_core.h"
 #include "metadata/model/witness_core.h"
@@ -53,6 +54,7 @@ struct state {
     int64_t cluster_created_at_ms;
     struct brokers *brokers;         /* NULL: none yet */
     struct cluster_configs *configs; /* NULL: none yet */
+    struct sorted_list group_configs;
     struct topics topics;
     struct offsets offsets;
     int64_t queue_fence; /* the least generation of a new queue */
@@ -150,11 +152,18 @@ int64_t state_digest(const struct state *state);
  * Below level 8, a single node stores no digest. */
 void state_store_digest(const struct state *state, struct rows *rows);
 
-/* The assignors of all groups; NULL: they were never set. */
+/* The assignors and queues of all groups; NULL: they were never set. */
 static inline struct lineup *state_assignors(const struct state *state)
 {
     return topics_find_lineup(&state->topics, STR_LIT(""));
 }
+
+/* Refuses settings of queues. Errors: ERR_UNSUPPORTED_VERSION. */
+MUST_USE enum err state_allows_queues(const struct state *state,
+                                      struct why *why);
+/* The names of the topics whose NAME.dlq some queue needs. The caller frees the
+ * map. It walks all groups, unless config.lua declares no queue. */
+struct map state_find_queue_letters(const struct state *state);
 
 /* Refuses a command that would write to a mirror's copy, and a mirror's command
  * that comes too late. Errors: ERR_POLICY_VIOLATION, ERR_UNSUPPORTED_VERSION.

@@ -1,4 +1,4 @@
-/* state_defaults_core.c - applies the commands that change the defaults.
+/* state_defaults_core.c - applies changes of defaults and of group configs.
  *
  * Each broker reports the defaults of its config file. After the first
  * agreement, a value of the files counts only when an edit gives it a majority.
@@ -93,11 +93,48 @@ static void edit_end(struct edit *edit)
     cluster_configs_unref(edit->before);
 }
 
+static enum err state_alter_group(struct state_step *step,
+                                  const struct command_alter_defaults *c)
+{
+    struct sorted_list *all = &step->state->group_configs;
+    int32_t count = all->count;
+
+    for (int32_t i = 0; i < c->configs_count; i++) {
+        count += str_is_null(
+                     group_configs_find(all, c->group_id, c->configs[i].name)) -
+                 str_is_null(c->configs[i].value);
+    }
+    if (count > GROUP_CONFIGS_MAX) {
+        return why_set(&step->result->why, ERR_POLICY_VIOLATION,
+                       "all groups together can have %d configs: delete some, "
+                       "or use a pattern in `groups` of config.lua",
+                       GROUP_CONFIGS_MAX);
+    }
+    for (int32_t i = 0; i < c->configs_count; i++) {
+        struct group_config config = {c->group_id, c->configs[i].name,
+                                      c->configs[i].value};
+
+        group_configs_put(all, config);
+        rows_add(step->rows, str_is_null(config.value) ? ROW_GROUP_CONFIG_DELETE
+                                                       : ROW_GROUP_CONFIG_PUT);
+        rows_text(step->rows, config.group_id);
+        rows_text(step->rows, config.name);
+        if (!str_is_null(config.value)) {
+            rows_text(step->rows, config.value);
+        }
+    }
+    return ERR_NONE;
+}
+
 enum err state_alter_defaults(struct state_step *step,
                               const struct command_alter_defaults *c)
 {
-    struct edit edit = edit_begin(step, -1, c->at_ms, c->source);
+    struct edit edit;
 
+    if (!str_is_null(c->group_id)) {
+        return state_alter_group(step, c);
+    }
+    edit = edit_begin(step, -1, c->at_ms, c->source);
     AUTHOR_COPY(&edit.history.by, &c->by);
     for (int32_t i = 0; i < c->configs_count; i++) {
         edit_put(&edit, LAYER_DYNAMIC, c->configs[i].name, c->configs[i].value);

@@ -173,16 +173,30 @@ static struct str history_serializers_text(const struct lineup *lineup,
     return text;
 }
 
-/* NULL: the lineup has no item with the pattern of a. */
+/* NULL: the lineup has no item with the stage and pattern of a. */
 static const struct attachment *history_find_pattern(const struct lineup *in,
                                                      const struct attachment *a)
 {
     for (int32_t i = 0; i < lineup_count(in); i++) {
-        if (str_eq(in->items[i].pattern, a->pattern)) {
+        if (in->items[i].stage == a->stage &&
+            str_eq(in->items[i].pattern, a->pattern)) {
             return &in->items[i];
         }
     }
     return NULL;
+}
+
+static struct str history_group_text(const struct attachment *a,
+                                     struct arena *arena)
+{
+    struct str plugin = history_plugin_text(a, arena);
+
+    if (a == NULL || a->stage != ATTACHMENT_ROUTER) {
+        return plugin;
+    }
+    return str_is_null(plugin)
+               ? a->queue
+               : arena_printf(arena, "%.*s %s", STR_ARG(a->queue), plugin.ptr);
 }
 
 /* One of before and after may be NULL. */
@@ -192,11 +206,13 @@ static void history_note_assignor(struct state_step *step,
                                   const struct attachment *after)
 {
     struct arena *arena = &step->state->arena;
-    struct str pattern = after != NULL ? after->pattern : before->pattern;
+    const struct attachment *a = after != NULL ? after : before;
 
-    h.name = arena_printf(arena, "assignor %.*s", STR_ARG(pattern));
-    h.old_value = history_plugin_text(before, arena);
-    h.new_value = history_plugin_text(after, arena);
+    h.name = arena_printf(arena, "%s %.*s",
+                          a->stage == ATTACHMENT_ROUTER ? "queue" : "assignor",
+                          STR_ARG(a->pattern));
+    h.old_value = history_group_text(before, arena);
+    h.new_value = history_group_text(after, arena);
     history_note_plugins(step, h);
 }
 

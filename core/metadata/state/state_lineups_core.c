@@ -19,6 +19,11 @@ static void state_place_row(struct rows *rows, struct str topic, int32_t place,
     } else {
         rows_numbers(rows, codec->first_epochs, codec->first_epochs_count);
     }
+    if (a->stage == ATTACHMENT_ROUTER) {
+        rows_add(rows, ROW_PLACE_QUEUE);
+        rows_text(rows, a->queue);
+        rows_i64(rows, place);
+    }
 }
 
 void state_delete_places(struct rows *rows, struct str topic,
@@ -47,6 +52,10 @@ static enum err state_read_item(struct state_step *step,
     if (is_assignor == str_is_null(in->pattern)) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "assignors need a pattern, and serializers have none");
+    }
+    if (is_assignor && in->queue.len > 0) {
+        out->stage = ATTACHMENT_ROUTER;
+        out->queue = in->queue;
     }
     if (is_assignor && str_is_null(in->plugin)) {
         return ERR_NONE;
@@ -211,6 +220,9 @@ static void state_item_rows(struct state_step *step, const struct lineup *next,
 
     AUTHOR_COPY(&by, &c->by);
     state_delete_places(rows, c->topic, lineup_stage(c->topic, c->pipeline));
+    if (lineup_has_queues(topics_find_lineup(&step->state->topics, c->topic))) {
+        state_delete_places(rows, c->topic, ATTACHMENT_ROUTER);
+    }
     for (int32_t i = 0; i < next->count; i++) {
         state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
     }
@@ -394,4 +406,41 @@ void state_link_lanes(struct state_step *step)
                           topics_find_id(topics, before->id));
         topic_unref(before);
     }
+}
+
+enum err state_allows_queues(const struct state *state, struct why *why)
+{
+    return state->schema_version >= STATE_SCHEMA_OF_QUEUES
+               ? ERR_NONE
+               : why_set(why, ERR_UNSUPPORTED_VERSION,
+                         "queues need feature level 9: upgrade all brokers, "
+                         "and check cluster.max_feature_level");
+}
+
+struct map state_find_queue_letters(const struct state *state)
+{
+    const struct lineup *lineup = state_assignors(state);
+    const struct offsets_group *group;
+    struct map names = {0};
+
+    for (size_t at = 0; lineup_has_queues(lineup) &&
+                        offsets_next(&state->offsets, &at, &group);) {
+        struct str id = str_sub(group->group_id, group->group_id_bytes);
+        struct queue_settings settings = {0};
+
+        if (groups_is_share(&state->groups, id)) {
+            settings = queue_settings_of(lineup, &state->group_configs, id);
+        }
+        for (int32_t i = 0;
+             settings.has_dead_letters && str_is_null(settings.letter_topic) &&
+             i < group->count;
+             i++) {
+            struct topic *topic =
+                topics_find_id(&state->topics, group->topics[i].topic_id);
+
+            (void)map_put(&names, topics_resolve(&state->topics, topic)->name,
+                          topic);
+        }
+    }
+    return names;
 }

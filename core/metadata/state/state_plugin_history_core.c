@@ -115,8 +115,8 @@ static bool history_replaces(enum history_rule rule,
     if (rule == HISTORY_UNCHANGED) {
         return attachment_is_same(old, item);
     }
-    if (item->stage == ATTACHMENT_ASSIGNOR) {
-        return str_eq(old->pattern, item->pattern);
+    if (!str_is_null(item->pattern)) {
+        return old->stage == item->stage && str_eq(old->pattern, item->pattern);
     }
     return rule == HISTORY_SAME_NAME ? str_eq(old->plugin, item->plugin)
                                      : is_same_place;
@@ -163,8 +163,11 @@ void state_keep_lineup_changes(struct state_step *step,
         }
     }
     for (int32_t i = 0; i < after->count; i++) {
-        if (replaced[i] == NULL ||
-            !attachment_is_same(replaced[i], &after->items[i])) {
+        struct attachment item = after->items[i];
+
+        /* The other settings of a queue are not a version of its router. */
+        item.queue = replaced[i] == NULL ? STR_NULL : replaced[i]->queue;
+        if (replaced[i] == NULL || !attachment_is_same(replaced[i], &item)) {
             history_note(&history, replaced[i], &after->items[i]);
         }
     }

@@ -12,6 +12,7 @@ enum {
     /* A start or an apply creates the internal topics of its own topics. */
     SCAN_PATIENCE_MS = 2000,
     SCAN_RETRY_MS = 5000,
+    SCAN_QUEUES_MS = 250, /* many changes of groups share one scan */
 };
 
 /* Only the lanes know what of their journals is still needed, and a receipt
@@ -322,6 +323,8 @@ struct topic_scan {
     struct topic *topic; /* of the change; NULL: it is for the pipeline */
     char pipeline[TOPIC_NAME_BYTES_MAX + 1];
     int32_t pipeline_at; /* they follow the topics */
+    struct map queued;   /* state_find_queue_letters(), when the scan began */
+    int64_t offsets_count;
     struct trace_gate gate;
 };
 
@@ -331,8 +334,18 @@ static void topic_scan_within(struct topic_scan *scan, int64_t delay_ms)
     controller_task_schedule(&scan->task, delay_ms);
 }
 
+static struct internal_topics topic_scan_wants(const struct topic_scan *scan,
+                                               const struct topic *topic)
+{
+    struct internal_topics wanted = internal_topics_of(topic);
+
+    wanted.has_dead_letters |= map_find(&scan->queued, topic->name) != NULL;
+    return wanted;
+}
+
 /* topic: may be NULL. */
-static bool topic_scan_is_needed(const struct state *state,
+static bool topic_scan_is_needed(const struct topic_scan *scan,
+                                 const struct state *state,
                                  const struct topic *topic)
 {
     struct internal_topics wanted;
@@ -340,7 +353,7 @@ static bool topic_scan_is_needed(const struct state *state,
     if (topic == NULL) {
         return false;
     }
-    wanted = internal_topics_of(topic);
+    wanted = topic_scan_wants(scan, topic);
     return !internal_topics_are_complete(&wanted, state);
 }
 
@@ -354,7 +367,7 @@ static enum err topic_scan_prepare(struct controller_change *change,
     struct internal_topics wanted = {0};
 
     if (scan->topic != NULL) {
-        wanted = internal_topics_of(scan->topic);
+        wanted = topic_scan_wants(scan, scan->topic);
     } else if (pipeline != NULL) {
         wanted = internal_topics_of_pipeline(pipeline, state);
     }
@@ -395,10 +408,12 @@ static bool topic_scan_run(struct controller_task *task)
 
     if (scan->at == 0) {
         scan->next_ms = INT64_MAX;
+        map_fini(&scan->queued);
+        scan->queued = state_find_queue_letters(state);
     }
     while (task->change.term != 0 &&
            topics_next(&state->topics, &scan->at, &topic)) {
-        if (topic_scan_is_needed(state, topic)) {
+        if (topic_scan_is_needed(scan, state, topic)) {
             scan->topic = topic_ref(topic);
             task->change.prepare = topic_scan_prepare;
             return true;
@@ -433,6 +448,15 @@ static void topic_scan_on_applied(struct controller_watch *watch,
     const struct state *state = controller_state(scan->task.controller);
     const struct topic *topic = result->topic_after;
 
+    /* Only the first change of a queue adds an offset. */
+    if ((scan->offsets_count != offsets_count(&state->offsets) ||
+         result->type == COMMAND_CHANGE_GROUPS ||
+         result->type == COMMAND_SET_LINEUP ||
+         result->type == COMMAND_ALTER_DEFAULTS) &&
+        lineup_has_queues(state_assignors(state))) {
+        scan->offsets_count = offsets_count(&state->offsets);
+        topic_scan_within(scan, SCAN_QUEUES_MS);
+    }
     if (result->pipelines_changed ||
         (topic == NULL && result->topic_before != NULL &&
          pipelines_find_owner(state->topics.pipelines,
@@ -444,7 +468,7 @@ static void topic_scan_on_applied(struct controller_watch *watch,
 
         topic = str_is_null(owner) ? NULL : topics_find(&state->topics, owner);
     }
-    if (topic_scan_is_needed(state, topic)) {
+    if (topic_scan_is_needed(scan, state, topic)) {
         bool is_declared = result->type == COMMAND_CREATE_TOPIC &&
                            str_eq(topic->source, STR_LIT("config.lua"));
 
@@ -456,8 +480,9 @@ static void topic_scan_on_role(struct controller_watch *watch)
 {
     struct topic_scan *scan =
         container_of(watch, struct topic_scan, task.watch);
+    const struct state *state = controller_state(scan->task.controller);
 
-    if (controller_state(scan->task.controller)->plugins != NULL) {
+    if (state->plugins != NULL || lineup_has_queues(state_assignors(state))) {
         topic_scan_within(scan, SCAN_PATIENCE_MS);
     }
 }
@@ -473,4 +498,10 @@ struct controller_task *internal_topics_open(struct controller *controller)
 
     container_of(task, struct topic_scan, task)->next_ms = INT64_MAX;
     return task;
+}
+
+void internal_topics_close(struct controller_task *task)
+{
+    map_fini(&container_of(task, struct topic_scan, task)->queued);
+    controller_task_close(task);
 }

@@ -41,7 +41,8 @@ MUST_USE enum err internal_topics_prepare(const struct internal_topics *wanted,
 
 /* Opens the task that completes internal topics on the controller: after a
  * client has created or grown a topic or deleted its dead letters, and after a
- * crash between two commands. controller_task_close() ends it. */
+ * crash between two commands. It also keeps NAME.dlq for queues. */
 struct controller_task *internal_topics_open(struct controller *controller);
+void internal_topics_close(struct controller_task *task);
 
 #endif

@@ -146,8 +146,10 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
             err = state_allows_plugins(state, name, false, why);
         }
         for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
-            err = plugin_attach_allows_item(
-                name, attach->lineup->items[i].flags, why);
+            err = attach->lineup->items[i].stage == ATTACHMENT_ROUTER
+                      ? state_allows_queues(state, why)
+                      : plugin_attach_allows_item(
+                            name, attach->lineup->items[i].flags, why);
         }
         return err;
     }
@@ -183,7 +185,8 @@ static enum err plugin_attach_read(const struct attachment_spec *spec,
 {
     const struct plugin_sources *all = state->plugins;
 
-    *out = (struct attachment){.stage = spec->stage, .pattern = spec->pattern};
+    *out = (struct attachment){
+        .stage = spec->stage, .pattern = spec->pattern, .queue = spec->queue};
     if (str_is_null(spec->plugin)) {
         return ERR_NONE;
     }
@@ -375,6 +378,7 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
         is_same = is_same && attachment_is_same(&a, lineup_at(now, i));
         command->items[i] = (struct command_set_lineup_item){
             .pattern = a.pattern,
+            .queue = a.queue,
             .plugin = a.plugin,
             .generation = a.generation,
             .options = a.options,

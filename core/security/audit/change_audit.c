@@ -96,10 +96,13 @@ static void change_note_configs(struct change_note *note,
 static void change_note_defaults(struct change_note *note,
                                  const struct command_alter_defaults *c)
 {
+    bool is_group = !str_is_null(c->group_id);
+
     AUTHOR_COPY(&note->by, &c->by);
     for (int32_t i = 0; i < c->configs_count; i++) {
         change_note(
-            note, ACL_ALTER_CONFIGS, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME),
+            note, ACL_ALTER_CONFIGS, is_group ? ACL_GROUP : ACL_CLUSTER,
+            is_group ? c->group_id : STR_LIT(ACL_CLUSTER_NAME),
             change_config_text(note, c->configs[i].name, c->configs[i].value));
     }
 }
@@ -329,7 +332,7 @@ static void change_note_cluster(struct change_note *note,
         AUTHOR_COPY(&note->by, &c->set_lineup.by);
         if (c->set_lineup.topic.len == 0) {
             change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
-                        STR_LIT("change the assignors"));
+                        STR_LIT("change the assignors or queues"));
         } else if (c->set_lineup.pipeline.len > 0) {
             change_note(
                 note, ACL_ALTER, ACL_CLUSTER, cluster,

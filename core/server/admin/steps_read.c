@@ -191,7 +191,7 @@ static void read_lineup(struct members *members, struct step *step)
     struct attachment_spec *items;
 
     if (members_count(plugins) > LINEUP_ASSIGNORS_MAX) {
-        members_refuse(members, "plugins", "at most 1000 plugins");
+        members_refuse(members, "plugins", "at most 2000 plugins");
         return;
     }
     items = arena_array(members->arena, members_count(plugins), sizeof(*items));
@@ -210,6 +210,10 @@ static void read_lineup(struct members *members, struct step *step)
         items[lineup->count].stage =
             lineup_stage(step->topic, lineup->pipeline);
         items[lineup->count].pattern = members_text_or_null(&one, "pattern");
+        if (step->topic.len == 0 && members_find(&one, "queue") != NULL) {
+            items[lineup->count].stage = ATTACHMENT_ROUTER;
+            items[lineup->count].queue = members_text(&one, "queue");
+        }
         read_plugin(&one, step, &items[lineup->count++]);
         members_leave(members, &one);
     }

@@ -1,8 +1,9 @@
-/* alter_resources.c - changes configs of topics, defaults, and throttles of
- * brokers, and refuses all else. */
+/* alter_resources.c - changes configs of topics and groups, defaults, and
+ * throttles of brokers, and refuses all else. */
 #include "server/api/alter_resources.h"
 
 #include "server/api/alter_throttles.h"
+#include "server/api/authorize.h"
 #include "server/api/configs.h"
 #include "server/api/lookup.h"
 #include "plugin/attach/plugin_manager.h"
@@ -175,6 +176,44 @@ static void alter_resources_broker(struct alter_resources *all,
     }
 }
 
+/* To choose the topic or the content of dead letters is to write there. */
+static void alter_resources_group(struct alter_resources *all,
+                                  struct alter_resource *item)
+{
+    const struct topic_alter_spec *spec = &item->spec;
+    const struct image *image =
+        controller_image(all->r->api->options.controller);
+    struct str target =
+        spec->replaces ? STR_NULL
+                       : image_queue_settings(image, spec->topic).letter_topic;
+    bool writes = false;
+
+    for (int32_t i = 0; i < spec->configs_count; i++) {
+        const struct topic_alter_config *config = &spec->configs[i];
+
+        if (str_eq(config->name, STR_LIT(QUEUE_LETTER_TOPIC))) {
+            target =
+                config->operation == TOPIC_ALTER_SET ? config->value : STR_NULL;
+            writes = true;
+        }
+        writes |= str_eq(config->name, STR_LIT(QUEUE_COPIES_RECORD));
+    }
+    if (spec->topic.len == 0 || spec->topic.len > GROUP_CONFIG_BYTES_MAX ||
+        spec->configs_count > TOPIC_OVERRIDES_MAX) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            arena_printf(all->r->arena,
+                         "expected a group id of 1 to %d bytes, and at most %d "
+                         "configs; `groups` in config.lua takes patterns",
+                         GROUP_CONFIG_BYTES_MAX, TOPIC_OVERRIDES_MAX));
+    } else if (writes && target.len > 0) {
+        item->err = authorize_write(all->r, target, &item->text);
+    }
+    if (item->err == ERR_NONE) {
+        defaults_alter_start_group(alter_resources_add(all, item));
+    }
+}
+
 /* Whether the topic has a plugin that keeps the records of a key together. */
 static bool alter_resources_is_by_key(const struct api_request *r,
                                       struct str name)
@@ -201,11 +240,7 @@ static void alter_resources_one(struct alter_resources *all,
         return;
     }
     if (item->type == CONFIGS_OF_GROUP) {
-        alter_resources_refuse(
-            item, ERR_INVALID_REQUEST,
-            STR_LIT("a group has no configs of its own: set "
-                    "coordinator.consumer_session or "
-                    "coordinator.consumer_heartbeat in config.lua"));
+        alter_resources_group(all, item);
         return;
     }
     if (item->type != CONFIGS_OF_TOPIC) {

@@ -281,6 +281,13 @@ enum err authorize_creation(struct api_request *r, struct str topic)
                            ACL_CREATE, NULL);
 }
 
+enum err authorize_write(struct api_request *r, struct str topic,
+                         struct str *text)
+{
+    return authorize_check(r, &(struct access){ACL_WRITE, ACL_TOPIC, topic},
+                           ACL_OPERATION_UNKNOWN, text);
+}
+
 enum err authorize_deletion(struct api_request *r, struct str topic,
                             struct str *text)
 {

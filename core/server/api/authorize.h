@@ -58,6 +58,9 @@ MUST_USE enum err authorize_security(struct api_request *r, struct str *text);
 MUST_USE enum err authorize_idempotence(struct api_request *r);
 /* For automatic creation: create on the cluster, else on the topic. */
 MUST_USE enum err authorize_creation(struct api_request *r, struct str topic);
+/* For a request that makes the broker write to the topic later. */
+MUST_USE enum err authorize_write(struct api_request *r, struct str topic,
+                                  struct str *text);
 /* For a deletion by name: delete on the cluster, else both delete and describe
  * on the topic. */
 MUST_USE enum err authorize_deletion(struct api_request *r, struct str topic,

@@ -235,15 +235,56 @@ static void configs_show_setting(const struct configs_ask *ask,
     configs_add_setting(ask, setting, arena, out);
 }
 
-int32_t configs_show_group(const struct api *api, const struct configs_ask *ask,
-                           struct arena *arena,
+static void configs_show_queue(const struct api *api, struct str group_id,
+                               const struct queue_config *config,
+                               const struct configs_ask *ask,
+                               struct arena *arena,
+                               struct describe_configs_response_resource *out)
+{
+    const struct image *image = controller_image(api->options.controller);
+    struct queue_settings declared =
+        queue_settings_declared(image->groups, group_id);
+    struct queue_settings initial = queue_settings_declared(NULL, group_id);
+    struct api_setting setting = {
+        .name = config->name,
+        .value = queue_config_text(config, &declared, arena).ptr,
+        .initial = queue_config_text(config, &initial, arena).ptr};
+    /* Sessions and heartbeats have the defaults of consumer groups. */
+    const struct api_setting *shared =
+        configs_find_setting(api, arena_printf(arena, "group.consumer%s",
+                                               strchr(config->name, '.')));
+
+    setting.given =
+        strcmp(setting.value, setting.initial) == 0 ? NULL : config->name;
+    setting = shared == NULL ? setting : *shared;
+    describe_configs_response_resource_init(out);
+    out->name = str_of(config->name);
+    out->config_type = (int8_t)config->type;
+    out->value = arena_str(
+        arena, group_configs_find(&image->group_configs, group_id, out->name));
+    if (str_is_null(out->value)) {
+        out->value = str_of(setting.value);
+    } else {
+        configs_add(ask, arena,
+                    (struct describe_configs_response_synonym){
+                        .name = out->name,
+                        .value = out->value,
+                        .source = CONFIGS_FROM_GROUP},
+                    out);
+    }
+    configs_add_setting(ask, &setting, arena, out);
+}
+
+int32_t configs_show_group(const struct api *api, struct str group_id,
+                           const struct configs_ask *ask, struct arena *arena,
                            struct describe_configs_response_resource **out)
 {
     static const char *const names[] = {"consumer.heartbeat.interval.ms",
                                         "consumer.session.timeout.ms"};
     int32_t count = 0;
 
-    *out = arena_array(arena, ARRAY_COUNT(names), sizeof(**out));
+    *out =
+        arena_array(arena, ARRAY_COUNT(names) + QUEUE_CONFIGS, sizeof(**out));
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         const struct api_setting *setting = configs_find_setting(
             api, arena_printf(arena, "group.%s", names[i]));
@@ -251,6 +292,12 @@ int32_t configs_show_group(const struct api *api, const struct configs_ask *ask,
         if (setting != NULL && configs_wants(ask, str_of(names[i]))) {
             configs_show_setting(ask, setting, arena, &(*out)[count]);
             (*out)[count++].name = str_of(names[i]);
+        }
+    }
+    for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
+        if (configs_wants(ask, str_of(queue_configs[i].name))) {
+            configs_show_queue(api, group_id, &queue_configs[i], ask, arena,
+                               &(*out)[count++]);
         }
     }
     return count;

@@ -25,6 +25,7 @@ enum {
     CONFIGS_FROM_DYNAMIC_DEFAULT = 3,
     CONFIGS_FROM_BROKER = 4,
     CONFIGS_FROM_DEFAULT = 5,
+    CONFIGS_FROM_GROUP = 8,
 };
 
 /* Limits that Kafka has as configs, with these defaults. */
@@ -72,10 +73,9 @@ int32_t configs_show_broker(const struct api *api,
                             const struct configs_ask *ask, struct arena *arena,
                             struct describe_configs_response_resource **out);
 
-/* The same for Kafka's configs of a group, which are the same for all groups.
- */
-int32_t configs_show_group(const struct api *api, const struct configs_ask *ask,
-                           struct arena *arena,
+/* The same for Kafka's configs of a group. */
+int32_t configs_show_group(const struct api *api, struct str group_id,
+                           const struct configs_ask *ask, struct arena *arena,
                            struct describe_configs_response_resource **out);
 
 /* The topic whose configs are shown; all borrowed. */

@@ -1,10 +1,9 @@
 /* describe_configs.c - the DescribeConfigs request (api key 32).
  *
- * Answers with the configs of topics and the settings of this broker. The name
+ * Answers with the configs of topics, groups and this broker. The name
  * "" stands for the defaults that clients or `tidemark apply` have set. A
  * resource that the request names twice is answered once, which bounds the size
- * of the answer. All groups have the same configs. Loggers and client metrics
- * have none.
+ * of the answer. Loggers and client metrics have no configs.
  *
  * Source: KIP-133, KIP-226 (sources), KIP-569 (types, documentation). */
 #include "server/api/configs.h"
@@ -136,8 +135,8 @@ describe_configs_answer(struct view_configs *views,
     } else if (in->resource_type == CONFIGS_OF_BROKER_LOGGER) {
         (void)describe_configs_is_self(r, out);
     } else if (in->resource_type == CONFIGS_OF_GROUP) {
-        out->configs_count =
-            configs_show_group(r->api, &ask, r->arena, &out->configs);
+        out->configs_count = configs_show_group(r->api, in->resource_name, &ask,
+                                                r->arena, &out->configs);
     }
 }
 

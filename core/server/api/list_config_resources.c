@@ -43,6 +43,22 @@ static void list_resources_brokers(struct list_resources *list,
     }
 }
 
+/* As in Kafka, these are the groups that have configs. */
+static void list_resources_groups(struct list_resources *list,
+                                  const struct sorted_list *configs)
+{
+    struct str last = STR_NULL;
+
+    for (int32_t i = 0; i < configs->count; i++) {
+        const struct group_config *config = sorted_list_at(configs, i);
+
+        if (!str_eq(config->group_id, last)) {
+            last = arena_str(list->r->arena, config->group_id);
+            list_resources_add(list, CONFIGS_OF_GROUP, last);
+        }
+    }
+}
+
 /* The types that the client asks for, or-ed: each number is a bit.
  * Errors: ERR_UNSUPPORTED_VERSION (an unknown type; the same as in Kafka). */
 static enum err
@@ -72,7 +88,7 @@ void handle_list_config_resources(struct api_request *r)
     const struct image *image = controller_image(r->api->options.controller);
     struct list_resources list = {.r = r};
     struct list_config_resources_request body;
-    size_t count = (size_t)image->topics_count;
+    size_t count = (size_t)(image->topics_count + image->group_configs.count);
     int types = 0;
     enum err err;
 
@@ -92,6 +108,9 @@ void handle_list_config_resources(struct api_request *r)
     }
     if (list.response.error_code == 0 && (types & CONFIGS_OF_TOPIC) != 0) {
         image_each_topic(image, list_resources_topic, &list);
+    }
+    if (list.response.error_code == 0 && (types & CONFIGS_OF_GROUP) != 0) {
+        list_resources_groups(&list, &image->group_configs);
     }
     API_ANSWER(r, list_config_resources, &list.response, 1024);
 }

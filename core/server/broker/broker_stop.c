@@ -14,6 +14,7 @@
 #include "server/broker/broker_private.h"
 
 #include "security/audit/audit.h"
+#include "plugin/attach/internal_topics.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -83,7 +84,7 @@ static void broker_close_controller(struct server *server)
 {
     controller_task_close(server->auto_balance);
     controller_task_close(server->digest_check);
-    controller_task_close(server->internal_topics);
+    internal_topics_close(server->internal_topics);
     controller_close(server->controller, broker_controller_closed, server);
 }
 

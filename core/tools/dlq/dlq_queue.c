@@ -123,7 +123,8 @@ static enum err dlq_queue_explain_missing(struct dlq_queue *queue,
     return err ? err
                : why_set(why, ERR_NOT_FOUND,
                          "topic \"%.*s\" keeps no dead letters: attach a "
-                         "serializer with on_error = \"dead_letter\"",
+                         "serializer with on_error = \"dead_letter\", or give "
+                         "a queue dead_letter = true",
                          STR_ARG(queue->topic));
 }
 

@@ -59,10 +59,11 @@ static bool query_may_describe(void *arg, enum acl_resource resource,
     return last->is_allowed;
 }
 
-static bool query_may_describe_configs(void *arg, struct str topic)
+static bool query_may_describe_configs(void *arg, enum acl_resource resource,
+                                       struct str name)
 {
     struct query *query = arg;
-    struct access access = {ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic};
+    struct access access = {ACL_DESCRIBE_CONFIGS, resource, name};
 
     return authorizer_decide(query->auth, &query->job->principal, &access)
         .is_allowed;

@@ -115,7 +115,10 @@ void export_write_json(const struct export *export, FILE *out)
         struct json row =
             JSON_BEGIN(out, JSON_TEXT("groups", assignors->items[i].pattern));
 
-        json_plugin(&row, "assignor", &assignors->items[i]);
+        JSON_ADD(&row,
+                 JSON_OPTIONAL(JSON_RAW("queue", assignors->items[i].queue)));
+        json_plugin(&row, attachment_stage_name(assignors->items[i].stage),
+                    &assignors->items[i]);
         jsonwrite_end_row(&row);
     }
     for (size_t i = 0; export->state != NULL && i < export->defaults.count;

@@ -264,6 +264,28 @@ static void file_write_views(struct file_writer *w, const struct export *export,
     fputs(count > 0 ? "}\n" : "", w->out);
 }
 
+static void file_write_queue(struct file_writer *w,
+                             const struct attachment *item)
+{
+    struct jsonscan members = literal_members(item->queue);
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    fputs("queue = {\n    ", w->out);
+    while (jsonscan_next(&members, &key, &value)) {
+        literal_key(w->out, key.text);
+        literal_json(w->out, &value, 4, &w->arena);
+        fputs(",\n    ", w->out);
+    }
+    fputs("router = ", w->out);
+    export_plugins_write(
+        &w->plugins, item,
+        arena_printf(&w->arena, "inline:queues/%.*s", STR_ARG(item->pattern)),
+        4, w->out);
+    fputs(",\n  }", w->out);
+}
+
+/* The queue of a pattern follows its assignor. */
 static void file_write_groups(struct file_writer *w,
                               const struct lineup *lineup)
 {
@@ -274,14 +296,24 @@ static void file_write_groups(struct file_writer *w,
     for (int32_t i = 0; i < lineup->count; i++) {
         const struct attachment *item = &lineup->items[i];
 
-        fputs("  ", w->out);
-        literal_key(w->out, item->pattern);
-        fputs("{ assignor = ", w->out);
-        export_plugins_write(&w->plugins, item,
-                             arena_printf(&w->arena, "inline:groups/%.*s",
-                                          STR_ARG(item->pattern)),
-                             2, w->out);
-        fputs(" },\n", w->out);
+        if (i == 0 || !str_eq(item[-1].pattern, item->pattern)) {
+            fputs("  ", w->out);
+            literal_key(w->out, item->pattern);
+            fputs("{ ", w->out);
+        }
+        if (item->stage == ATTACHMENT_ROUTER) {
+            file_write_queue(w, item);
+        } else {
+            fputs("assignor = ", w->out);
+            export_plugins_write(&w->plugins, item,
+                                 arena_printf(&w->arena, "inline:groups/%.*s",
+                                              STR_ARG(item->pattern)),
+                                 2, w->out);
+        }
+        fputs(i + 1 < lineup->count && str_eq(item[1].pattern, item->pattern)
+                  ? ", "
+                  : " },\n",
+              w->out);
     }
     fputs("}\n", w->out);
 }

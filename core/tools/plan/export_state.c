@@ -7,13 +7,17 @@
 
 /* The topic whose dead letters the broker keeps in this one; NULL: none. */
 static const struct topic *export_find_owner(const struct state *state,
+                                             const struct map *queued,
                                              const struct topic *topic)
 {
     struct str name = topic_name_without_dlq(topic->name);
     const struct topic *owner =
         str_is_null(name) ? NULL : topics_find(&state->topics, name);
 
-    return owner != NULL && topic_has_dead_letters(owner) ? owner : NULL;
+    return owner != NULL &&
+                   (topic_has_dead_letters(owner) || map_find(queued, name))
+               ? owner
+               : NULL;
 }
 
 /* Whether it is a NAME.dlq or NAME.state as the broker creates it. */
@@ -56,9 +60,10 @@ static int32_t export_count_replicas(const struct topic *topic)
     return count;
 }
 
-static void export_take_topic(struct export *export, const struct topic *topic)
+static void export_take_topic(struct export *export, const struct map *queued,
+                              const struct topic *topic)
 {
-    const struct topic *owner = export_find_owner(export->state, topic);
+    const struct topic *owner = export_find_owner(export->state, queued, topic);
     struct export_topic *out;
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
@@ -141,6 +146,7 @@ void export_read_state(struct export *export, const struct state *state)
     struct topic *topic;
     const struct pipelines *pipelines = state->topics.pipelines;
     size_t count = (size_t)pipelines_count(pipelines);
+    struct map queued = state_find_queue_letters(state);
     size_t at = 0;
 
     while (topics_next(&state->topics, &at, &topic)) {
@@ -156,8 +162,9 @@ void export_read_state(struct export *export, const struct state *state)
         arena_array(&export->arena, count, sizeof(export->topics[0]));
     at = 0;
     while (topics_next(&state->topics, &at, &topic)) {
-        export_take_topic(export, topic);
+        export_take_topic(export, &queued, topic);
     }
+    map_fini(&queued);
     for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
         export_take_view(export, topic);
     }

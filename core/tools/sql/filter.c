@@ -1,6 +1,7 @@
 /* filter.c - see filter.h. */
 #include "tools/sql/filter.h"
 
+#include "metadata/model/attachment_core.h"
 #include "base/mem.h"
 #include "coordinator/consumer/embedded_core.h"
 #include "tools/sql/table_rules.h"
@@ -112,15 +113,16 @@ struct filter_table {
     sqlite3_stmt *insert;
     struct filter_column *columns;
     int count;
-    bool has_configs; /* each row has the value of a topic's config */
+    bool has_configs; /* each row has a config of a topic or group */
 };
 
 static void filter_find_columns(struct filter_table *table, struct arena *arena)
 {
     bool is_history = strcmp(table->rule->table, "config_history") == 0;
 
-    table->has_configs =
-        is_history || strcmp(table->rule->table, "topic_configs") == 0;
+    table->has_configs = is_history ||
+                         strcmp(table->rule->table, "topic_configs") == 0 ||
+                         strcmp(table->rule->table, "group_configs") == 0;
     table->count = sqlite3_column_count(table->row);
     table->columns =
         arena_array(arena, (size_t)table->count, sizeof(*table->columns));
@@ -154,14 +156,13 @@ static struct str filter_bytes(sqlite3_stmt *row, int column)
  * tables. */
 static bool filter_is_plugin_change(struct str name)
 {
-    const struct str assignor = STR_LIT("assignor");
-
     return str_eq(name, STR_LIT("partitioner")) ||
            str_eq(name, STR_LIT("shadow_partitioner")) ||
            str_eq(name, STR_LIT("serializers")) ||
            str_eq(name, STR_LIT("processor")) ||
            str_eq(name, STR_LIT("pipeline")) || str_eq(name, STR_LIT("view")) ||
-           str_eq(str_sub(name.ptr, MIN(name.len, assignor.len)), assignor);
+           attachment_matches(STR_LIT("assignor *"), name) ||
+           attachment_matches(STR_LIT("queue *"), name);
 }
 
 static bool filter_shows_row(const struct filter *filter,
@@ -185,8 +186,10 @@ static bool filter_shows_row(const struct filter *filter,
         row_names_take(&names, column->name, filter_bytes(table->row, i));
     }
     if (table->has_configs && !filter->viewer->may_alter_cluster &&
-        !filter->viewer->may_describe_configs(filter->viewer->arg,
-                                              names.topic)) {
+        !filter->viewer->may_describe_configs(
+            filter->viewer->arg,
+            str_is_null(names.group_id) ? ACL_TOPIC : ACL_GROUP,
+            str_is_null(names.group_id) ? names.topic : names.group_id)) {
         return false;
     }
     return row_names_are_shown(&names, filter->viewer);

@@ -10,6 +10,7 @@ static const struct table_rule table_rules[] = {
     {"created_topics", BY_ROW, true},
     {"deleted_groups", BY_ROW, false},
     {"deleted_topics", BY_ROW, true},
+    {"group_configs", BY_ROW, false},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},
     {"history_latest", BY_ROW, false}, /* and so the view `history` */

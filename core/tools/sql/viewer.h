@@ -10,7 +10,8 @@ struct sql_viewer {
     /* Whether rows about this topic or group are shown. */
     bool (*may_describe)(void *arg, enum acl_resource resource,
                          struct str name);
-    bool (*may_describe_configs)(void *arg, struct str topic);
+    bool (*may_describe_configs)(void *arg, enum acl_resource resource,
+                                 struct str name);
     /* These two end the query with their error. */
     enum err (*require_cluster)(void *arg, enum acl_operation operation,
                                 const char *table, struct why *why);
