@@ -1,0 +1,36 @@
+"""The settings of queues wait for feature level 9, and reach every broker."""
+import pytest
+
+from test_declared_pipelines import all_have
+from test_metadata import equal_tables
+from test_queue_config import LIMIT, alter
+from wire import Connection
+
+ASSIGNOR = "groups = { g = { assignor = 'lag-aware' } }\n"
+QUEUE = "groups.g.queue = { deliveries = 2, router = 'by-key' }\n"
+STORED = "select stage, queue from plugin_attachments order by place"
+UNSUPPORTED_VERSION = 35
+
+
+@pytest.mark.slow
+def test_queues_wait_for_the_level(new_cluster):
+    cluster = new_cluster(config=ASSIGNOR)
+    cluster[3].settings["cluster.max_feature_level"] = 8
+    cluster.start()
+    all_have(cluster, "select stage from plugin_attachments", [("assignor",)])
+    cluster[1].stop()
+    cluster[1].config = ASSIGNOR + QUEUE
+    cluster.start()
+    cluster[1].wait_says("need feature level 9, and the cluster is at 8")
+    with Connection(cluster[2].address) as raw:
+        assert alter(raw, "g", LIMIT, "3") == UNSUPPORTED_VERSION
+        cluster[3].stop()
+        del cluster[3].settings["cluster.max_feature_level"]
+        cluster.start()
+        all_have(cluster, "select count(*) from plugin_attachments", [(2,)])
+        assert alter(raw, "g", LIMIT, "3") == 0
+    cluster[3].stop()
+    cluster.start()
+    all_have(cluster, STORED,
+             [("assignor", None), ("router", '{"deliveries":2}')])
+    assert len(equal_tables(cluster)["group_configs"]) == 1
