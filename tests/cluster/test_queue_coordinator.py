@@ -3,7 +3,7 @@ import pytest
 
 from cluster import until
 from heartbeats import NOT_COORDINATOR
-from test_queue_members import alter, beat, describe, starts
+from share_calls import alter, beat, describe, starts
 from wire import Closed
 
 

@@ -4,6 +4,7 @@ import shutil
 import signal
 
 import pytest
+import share
 
 from conftest import Broker
 from mirror_round import check, commit, fill, stored
@@ -90,6 +91,16 @@ def test_a_group_keeps_its_own_offsets_over_a_restart(both, topic):
     for group, offset in wanted.items():
         assert stored(new, group, topic)[0] == offset
         assert groups[group]["kept_own"] == (offset != 8)
+
+
+def test_a_copy_does_not_reset_a_share_group(both, topic):
+    old, new = both
+    commit(old, "g.share", topic, 3)
+    check(new, topic)
+    with share.Member(new.bootstrap, "g.share", topic):
+        commit(old, "g.share", topic, 8)
+        check(new, topic)
+    assert stored(new, "g.share", topic)[0] == 3
 
 
 def test_a_copy_does_not_supersede_an_open_transaction(both, topic):

@@ -11,6 +11,7 @@ import heartbeats
 import records
 import share
 from secure import BOSS, secure  # noqa: F401
+from share_calls import alter, beat, delete, describe, starts
 from test_cli import Cli
 from test_console import tool
 from test_consumer_tools import select
@@ -22,39 +23,6 @@ from wire import Connection
 UNKNOWN_TOPIC, LOADING, INCONSISTENT, INVALID_ID = 3, 14, 23, 24
 UNKNOWN_MEMBER, TOPIC_DENIED, INVALID_REQUEST = 25, 29, 42
 NON_EMPTY, NOT_FOUND, FENCED = 68, 69, 110
-
-
-def beat(raw, group, epoch=0, **fields):
-    return raw.call("ShareGroupHeartbeat", 1, **{
-        "GroupId": group, "MemberId": "m", "MemberEpoch": epoch,
-        "SubscribedTopicNames": None if epoch else [group], **fields})
-
-
-def describe(raw, group):
-    return raw.call("ShareGroupDescribe", 1, GroupIds=[group])["Groups"][0]
-
-
-def starts(raw, group, topics=None):
-    """{partition: (start offset, lag)}"""
-    found, = raw.call("DescribeShareGroupOffsets", 1, Groups=[
-        {"GroupId": group, "Topics": topics}])["Groups"]
-    assert found["ErrorCode"] == 0, found
-    return {p["PartitionIndex"]: (p["StartOffset"], p["Lag"])
-            for t in found["Topics"] for p in t["Partitions"]}
-
-
-def alter(raw, group, offset, partition=0, topic=None):
-    answer = raw.call("AlterShareGroupOffsets", 0, GroupId=group, Topics=[{
-        "TopicName": topic or group, "Partitions": [
-            {"PartitionIndex": partition, "StartOffset": offset}]}])
-    return (answer["ErrorCode"]
-            or answer["Responses"][0]["Partitions"][0]["ErrorCode"])
-
-
-def delete(raw, group):
-    answer = raw.call("DeleteShareGroupOffsets", 0, GroupId=group,
-                      Topics=[{"TopicName": group}])
-    return answer["ErrorCode"] or answer["Responses"][0]["ErrorCode"]
 
 
 @pytest.fixture
@@ -164,6 +132,12 @@ def test_an_empty_group_is_converted_after_its_transactions(
     assert assigned["Partitions"] == [0]
     assert starts(raw, group) == {0: (3, 2)}
     assert calls.committed(raw, group) == {(group, 0): 3}
+
+
+@pytest.mark.ours
+def test_the_group_of_a_pipeline_never_becomes_a_share_group(raw, group):
+    assert beat(raw, "tidemark.pipeline.p")["ErrorCode"] == NOT_FOUND
+    assert alter(raw, "tidemark.pipeline.p", 0, topic=group) == NOT_FOUND
 
 
 def test_offsets_are_set_described_and_deleted(raw, group):

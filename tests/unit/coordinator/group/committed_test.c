@@ -447,6 +447,39 @@ what_has_expired_is_removed_by_a_clock_that_is_believed(void **state)
                              "a fetches: NONE topic 0=1 \"note\" NONE\n");
 }
 
+static void queue_expiry_script(struct node *node)
+{
+    struct node_ask *ask;
+
+    switch (node->step) {
+    case 1:
+        ask = node_commit_new(node, "queue", "a", -1, 1);
+        ask->commit.retention_ms = 0;
+        ask->commit.is_share = true;
+        committed_commit(&ask->commit);
+        break;
+    case 2:
+        look(node, look_deliver);
+        break;
+    case 3: /* it is stored behind any removal */
+        commit_for(node, "other", -1);
+        break;
+    case 4:
+        look(node, look_count_deliver);
+        break;
+    default:
+        node_say(node, "%d offsets\n", (int)look_offsets);
+        node_end(node);
+    }
+}
+
+static void the_offset_of_a_share_group_does_not_expire(void **state)
+{
+    node_play(queue_expiry_script, "a commits: NONE NONE\n"
+                                   "a commits: NONE NONE\n"
+                                   "2 offsets\n");
+}
+
 static void limit_script(struct node *node)
 {
     switch (node->step) {
@@ -612,6 +645,7 @@ int main(void)
         cmocka_unit_test(an_offset_whose_time_is_over_is_not_read),
         cmocka_unit_test(
             what_has_expired_is_removed_by_a_clock_that_is_believed),
+        cmocka_unit_test(the_offset_of_a_share_group_does_not_expire),
         cmocka_unit_test(an_answer_has_a_bound),
         cmocka_unit_test(commits_and_steps_of_a_group_keep_their_order),
         cmocka_unit_test(groups_that_only_commit_are_counted_too),
