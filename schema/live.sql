@@ -68,6 +68,37 @@ create temp table producers (
     transaction_first_offset integer
 );
 
+create temp table queues (
+    group_id text,
+    topic text,
+    partition integer,
+    start_offset integer,
+    next_offset integer,
+    open integer,
+    ready integer,
+    held integer,
+    delayed integer,
+    blocked integer,
+    failed integer,
+    dead integer,
+    problem text,
+    broker integer
+);
+
+-- From "offset" on, the columns have the order of a range of live.queues.
+create temp table queue_records (
+    group_id text,
+    topic text,
+    partition integer,
+    "offset" integer,
+    state text,
+    deliveries integer,
+    due_at integer,
+    blocked_by integer,
+    route_to text,
+    member_id text
+);
+
 create temp table audit (
     at integer,
     broker integer,

@@ -33,8 +33,8 @@ def test_a_user_is_offered_only_what_its_rights_allow(secure, console):
     page = console(secure, user=user)
     expect(page.get_by_text("Groups furthest behind")).to_be_visible()
     expect(page.locator(".side nav a:visible")).to_have_text(
-        ["Overview", "Topics", "Groups", "Schemas", "Transactions", "SQL",
-         "Help"])
+        ["Overview", "Topics", "Groups", "Queues", "Schemas", "Transactions",
+         "SQL", "Help"])
     go(page, route("topics", topic))
     expect(page.locator(".tabs a")).to_have_text(
         ["Overview", "Records", "Partitions", "Changes"])

@@ -41,6 +41,7 @@ void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_pipelines(struct admin_call *call);
+void live_queues(struct admin_call *call);
 void live_mirrors(struct admin_call *call);
 void live_check_mirror(struct admin_call *call); /* live_mirrors.c */
 void live_problems(struct admin_call *call);     /* problems.c */
@@ -55,10 +56,12 @@ void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
 struct json_member live_name_broker(const struct admin_call *call);
 
 struct problems;
+struct queue_survey;
 
-/* problems_gather() for the broker of these options. */
+/* problems_gather() for the broker of these options, in the arena of a
+ * complete survey. */
 void live_gather_problems(struct problems *problems,
                           const struct admin_options *options,
-                          struct arena *arena);
+                          const struct queue_survey *survey);
 
 #endif

@@ -3,13 +3,15 @@
 
 #include "security/audit/change_audit.h"
 #include "server/health/problems.h"
+#include "server/queue/queue_survey.h"
 #include "cluster/repair/repair.h"
 #include "cluster/replica/replica_manager.h"
 
 void live_gather_problems(struct problems *problems,
                           const struct admin_options *options,
-                          struct arena *arena)
+                          const struct queue_survey *survey)
 {
+    struct arena *arena = survey->arena;
     struct problems_options *parts = ARENA_NEW(arena, struct problems_options);
 
     *parts =
@@ -22,6 +24,7 @@ void live_gather_problems(struct problems *problems,
                                   .repair = options->repair,
                                   .plugins = options->plugins,
                                   .workers = options->workers,
+                                  .queues = survey->first,
                                   .settings = options->settings,
                                   .tls = options->tls};
     problems_gather(problems, parts, arena);
@@ -52,13 +55,25 @@ static bool problems_write_row(struct admin_call *call)
     return true;
 }
 
-void live_problems(struct admin_call *call)
+static void live_problems_surveyed(struct queue_survey *survey)
 {
+    struct admin_call *call =
+        container_of(survey->arena, struct admin_call, arena);
     struct problems *problems = ARENA_NEW(&call->arena, struct problems);
 
-    live_gather_problems(problems, call->options, &call->arena);
+    live_gather_problems(problems, call->options, survey);
     call->own = problems;
     admin_rows(call, problems_write_row, admin_done);
+}
+
+void live_problems(struct admin_call *call)
+{
+    struct queue_survey *survey = ARENA_NEW(&call->arena, struct queue_survey);
+
+    survey->queues = call->options->queues;
+    survey->arena = &call->arena;
+    survey->done = live_problems_surveyed;
+    queue_survey_start(survey);
 }
 
 /* In the arena of the call. */

@@ -354,6 +354,7 @@ static void broker_open_admin(struct server *server)
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
+        .queues = server->queues,
         .workers = server->workers,
         .scrub = server->scrub,
         .history = server->history,

@@ -29,6 +29,7 @@ struct problems_options {
     struct repair *repair;
     struct plugin_manager *plugins;
     struct workers *workers;
+    const struct queue_report *queues; /* in the arena of the list */
     const struct settings *settings;
     struct tls_server *const *tls; /* of each listener; NULL: it has none */
 };
@@ -46,6 +47,7 @@ enum problem_kind {
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
     PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
+    PROBLEM_QUEUE,       /* a queue cannot deliver some of its records */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
@@ -105,6 +107,7 @@ void problems_find_damage(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);
 void problems_find_mirrors(struct problems *problems);
+void problems_find_queues(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);

@@ -1,8 +1,10 @@
-/* problems_groups.c - warns before the coordinator refuses new groups. Offsets
- * do not expire, so a program with random group ids gets there in the end. */
+/* problems_groups.c - stuck queues, and the limit of groups. Offsets do not
+ * expire, so a program with random group ids reaches it in the end. */
 #include "server/health/problems.h"
 
+#include "base/escape.h"
 #include "config/settings/settings.h"
+#include "server/queue/queue_survey.h"
 
 enum { GROUPS_WARN_PERCENT = 80 };
 
@@ -28,4 +30,24 @@ void problems_find_many_groups(struct problems *problems)
                      "and at 100%% a new group cannot start",
                      percent, limit);
     problems_add(problems, &problem);
+}
+
+/* The texts name no partition, so the queues of a topic share a line. */
+void problems_find_queues(struct problems *problems)
+{
+    for (const struct queue_report *at = problems->options->queues; at != NULL;
+         at = at->next) {
+        struct problem problem = {.kind = PROBLEM_QUEUE,
+                                  .topic = at->topic,
+                                  .partition = at->partition,
+                                  .remedy = str_of(at->remedy)};
+
+        if (at->problem != NULL) {
+            problem.text =
+                arena_printf(problems->arena, "group \"%s\", topic \"%s\": %s",
+                             escape_text(problems->arena, at->group_id).ptr,
+                             at->topic.ptr, at->problem);
+            problems_add(problems, &problem);
+        }
+    }
 }

@@ -2,7 +2,8 @@
  *
  * 1. metrics_answer() copies what a disk thread needs.
  * 2. metrics_look(), on a disk thread: what may take long and needs no loop.
- * 3. metrics_part(), in many turns: gathers all numbers, then writes them.
+ * 3. metrics_looked() asks the loops for their queues.
+ * 4. metrics_part(), in many turns: gathers all numbers, then writes them.
  *
  * Nothing is counted for this page while nobody asks for it, but for what the
  * loops count anyway; and no turn takes longer than some milliseconds. */
@@ -12,13 +13,10 @@
 
 /* In the order of the turns. */
 static bool (*const metrics_steps[])(struct metrics *m) = {
-    metrics_gather_certificates,
-    metrics_gather_requests,
-    metrics_gather_topics,
-    metrics_gather_groups,
-    metrics_gather_pipelines,
-    metrics_gather_mirrors,
-    metrics_gather_problems,
+    metrics_gather_certificates, metrics_gather_requests,
+    metrics_gather_topics,       metrics_gather_groups,
+    metrics_gather_pipelines,    metrics_gather_mirrors,
+    metrics_gather_problems,     metrics_gather_queues,
     metrics_gather_broker, /* with the sums of the
                               others */
 };
@@ -63,12 +61,22 @@ static void metrics_look(struct work *work)
     lag_walk_sort(&m->lag);
 }
 
+static void metrics_surveyed(struct queue_survey *survey)
+{
+    struct metrics *m = container_of(survey, struct metrics, queues);
+
+    http_conn_stream(m->conn, "text/plain; version=0.0.4; charset=utf-8",
+                     &m->body);
+}
+
 static void metrics_looked(struct work *work)
 {
     struct metrics *m = container_of(work, struct metrics, work);
 
-    http_conn_stream(m->conn, "text/plain; version=0.0.4; charset=utf-8",
-                     &m->body);
+    m->queues.queues = m->options->queues;
+    m->queues.arena = &m->arena;
+    m->queues.done = metrics_surveyed;
+    queue_survey_start(&m->queues);
 }
 
 void metrics_answer(const struct admin_options *options, struct http_conn *conn,

@@ -191,13 +191,30 @@ bool metrics_gather_problems(struct metrics *m)
         m->broker[BROKER_REPAIRED_RANGES] = (double)counts.repaired_ranges;
         m->broker[BROKER_REPAIRED_BYTES] = (double)counts.repaired_bytes;
     }
-    live_gather_problems(&problems, m->options, &m->arena);
+    live_gather_problems(&problems, m->options, &m->queues);
     for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++) {
         struct str name = str_of(problem_kind_name(kind));
 
         *metrics_add(m, METRICS_PROBLEMS,
                      METRICS_LABELS(m, NULL, {"kind", name})) =
             (double)problems.counts[kind];
+    }
+    return false;
+}
+
+bool metrics_gather_queues(struct metrics *m)
+{
+    for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
+        *metrics_add(
+            m, METRICS_QUEUES,
+            METRICS_LABELS(m, NULL, {"state", str_of(queue_states[i])})) =
+            (double)m->queues.states[i];
+    }
+    for (int i = 0; i < QUEUE_EVENT_COUNT; i++) {
+        *metrics_add(
+            m, METRICS_QUEUE_EVENTS,
+            METRICS_LABELS(m, NULL, {"event", str_of(queue_events[i])})) =
+            (double)m->queues.events[i];
     }
     return false;
 }

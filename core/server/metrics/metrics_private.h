@@ -9,6 +9,7 @@
 #include "server/admin/live.h"
 #include "server/metrics/metrics.h"
 #include "coordinator/group/lag.h"
+#include "server/queue/queue_survey.h"
 #include "server/workers/workers.h"
 
 /* What a set's rows are for. */
@@ -26,6 +27,8 @@ enum metrics_set {
     METRICS_GROUPS,    /* a row for each topic that a group reads */
     METRICS_PIPELINES, /* a row for each worker of this broker */
     METRICS_MIRRORS,   /* a row for each mirrored topic */
+    METRICS_QUEUES,    /* a row for each state of records */
+    METRICS_QUEUE_EVENTS,
     METRICS_PLUGINS,
     METRICS_COUNTERS, /* of plugins, as the next two */
     METRICS_GAUGES,
@@ -146,6 +149,7 @@ struct metrics {
     double sums[TOPIC_VALUES];
     int32_t pipeline; /* that is gathered next */
     struct mirror_walk *mirrors;
+    struct queue_survey queues;
     /* What is written next. */
     size_t set;
     size_t metric;
@@ -185,6 +189,7 @@ bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);
 bool metrics_gather_mirrors(struct metrics *m);
 bool metrics_gather_pipelines(struct metrics *m);
+bool metrics_gather_queues(struct metrics *m);
 /* The plugins of a topic; NULL: the assignors. */
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic);
 

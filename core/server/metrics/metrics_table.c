@@ -321,6 +321,14 @@ static const struct metric mirrors[] = {
      NULL},
 };
 
+static const struct metric queues[] = {
+    {"tidemark_queue_records", "gauge", "Open records, by state.", NULL},
+};
+
+static const struct metric events[] = {
+    {"tidemark_queue_events_total", "counter", "Records, by event.", NULL},
+};
+
 static const struct metric counters[] = {
     {"tidemark_plugin_counter_total", "counter",
      "What plugins count with tm.metric.count.", NULL},
@@ -356,6 +364,8 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_GROUPS] = TABLE(groups),
     [METRICS_PIPELINES] = TABLE(pipelines),
     [METRICS_MIRRORS] = TABLE(mirrors),
+    [METRICS_QUEUES] = TABLE(queues),
+    [METRICS_QUEUE_EVENTS] = TABLE(events),
     [METRICS_PLUGINS] = TABLE(plugins),
     [METRICS_COUNTERS] = TABLE(counters),
     [METRICS_GAUGES] = TABLE(gauges),

@@ -3,7 +3,6 @@
 
 #include "base/array.h"
 #include "base/mem.h"
-#include "base/must.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/member.h"
 #include "wire/share_acknowledge.h"
@@ -37,8 +36,8 @@ struct share_walk {
     struct share_acknowledge_request_acknowledge_partition acks;
 };
 
-static enum err share_refusal(const struct share_member *member, int16_t code,
-                              struct str detail, struct why *why)
+static enum err share_error(const struct share_member *member, int16_t code,
+                            struct str detail, struct why *why)
 {
     enum err err = client_error(code);
 
@@ -54,20 +53,6 @@ static enum err share_refusal(const struct share_member *member, int16_t code,
                    : err == ERR_INVALID_RECORD_STATE
                        ? "; a slow reader needs a longer `lock` of the queue"
                        : client_remedy(err));
-}
-
-static void
-share_assign(struct share_member *member,
-             const struct share_group_heartbeat_response_assignment *in)
-{
-    member->assigned_count = 0;
-    member->knows_leaders = false;
-    for (int32_t t = 0; t < in->topic_partitions_count; t++) {
-        for (int32_t p = 0; p < in->topic_partitions[t].partitions_count; p++) {
-            *ARRAY_PUSH_LEAN(NULL, member->assigned, member->assigned_count) =
-                in->topic_partitions[t].partitions[p];
-        }
-    }
 }
 
 static enum err share_heartbeat(struct share_member *member,
@@ -95,10 +80,19 @@ static enum err share_heartbeat(struct share_member *member,
     }
     err =
         err ? err : EXCHANGE_ASK(share_group_heartbeat, &x, &request, &in, why);
-    err =
-        err ? err : share_refusal(member, in.error_code, in.error_message, why);
+    err = err ? err : share_error(member, in.error_code, in.error_message, why);
     if (!err && in.assignment != NULL) {
-        share_assign(member, in.assignment);
+        const struct share_group_heartbeat_response_topic_partitions *topic =
+            in.assignment->topic_partitions;
+
+        member->assigned_count = 0;
+        member->knows_leaders = false;
+        for (int32_t i = 0; in.assignment->topic_partitions_count > 0 &&
+                            i < topic->partitions_count;
+             i++) {
+            *ARRAY_PUSH_LEAN(NULL, member->assigned, member->assigned_count) =
+                topic->partitions[i];
+        }
     }
     /* A lost answer may have had an assignment, and a rejoin repeats it. */
     member->epoch = err ? 0 : in.member_epoch;
@@ -193,25 +187,21 @@ static bool share_take(void *arg, const struct receiver_record *in)
 static enum err share_acknowledge(struct share_walk *walk, struct why *why)
 {
     struct share_member *member = walk->member;
+    struct share_acknowledge_request_acknowledge_topic topic = {
+        member->topic_id, &walk->acks, 1};
     struct share_acknowledge_request request = {
-        .group_id = member->group,
-        .member_id = str_of(member->id),
-        .share_session_epoch = member->turn->epoch++,
-        .topics =
-            &(struct share_acknowledge_request_acknowledge_topic){
-                member->topic_id, &walk->acks, 1},
-        .topics_count = 1};
+        member->group, str_of(member->id), member->turn->epoch++,
+        .topics = &topic, .topics_count = 1};
     struct share_acknowledge_response in = {0};
     struct exchange x = {.arena = walk->arena};
     enum err err = client_exchange(member->client, member->turn->node, &x,
                                    API_SHARE_ACKNOWLEDGE, 2, why);
 
     err = err ? err : EXCHANGE_ASK(share_acknowledge, &x, &request, &in, why);
-    err =
-        err ? err : share_refusal(member, in.error_code, in.error_message, why);
+    err = err ? err : share_error(member, in.error_code, in.error_message, why);
     if (!err && in.responses_count > 0 && in.responses->partitions_count > 0) {
-        err = share_refusal(member, in.responses->partitions->error_code,
-                            in.responses->partitions->error_message, why);
+        err = share_error(member, in.responses->partitions->error_code,
+                          in.responses->partitions->error_message, why);
     }
     if (err) {
         fprintf(stderr,
@@ -226,17 +216,14 @@ static enum err share_partition(struct share_member *member,
                                 const struct share_fetch_response_partition *in,
                                 struct arena *arena, struct why *why)
 {
-    struct share_walk walk = {member,
-                              arena,
-                              in->acquired_records,
+    struct share_walk walk = {member, arena, in->acquired_records,
                               in->acquired_records_count,
-                              {.partition_index = in->partition_index}};
+                              .acks.partition_index = in->partition_index};
     struct receiver receiver = {
         .topic = member->topic, .take = share_take, .arg = &walk};
     struct receiver_partition part = {.index = in->partition_index,
                                       .end = RECEIVER_NO_END};
-    enum err err =
-        share_refusal(member, in->error_code, in->error_message, why);
+    enum err err = share_error(member, in->error_code, in->error_message, why);
 
     err = err ? err
               : receiver_records(&receiver, &part, &in->records,
@@ -272,8 +259,7 @@ static enum err share_fetch(struct share_member *member, int32_t max_records,
                                    API_SHARE_FETCH, 2, why);
 
     err = err ? err : EXCHANGE_ASK(share_fetch, &x, &request, &in, why);
-    err =
-        err ? err : share_refusal(member, in.error_code, in.error_message, why);
+    err = err ? err : share_error(member, in.error_code, in.error_message, why);
     if (!err) {
         exchange_throttle(&x, in.throttle_time_ms);
         count = in.responses_count > 0 ? in.responses->partitions_count : 0;
@@ -345,11 +331,9 @@ enum err share_member_poll(struct share_member *member, int32_t max_records,
 
 void share_member_fini(struct share_member *member)
 {
-    struct why why;
-
     if (member->epoch > 0) {
         member->epoch = -1;
-        (void)share_heartbeat(member, &member->arena, &why);
+        (void)share_heartbeat(member, &member->arena, NULL);
     }
     arena_reset(&member->arena);
     mem_free(member->assigned);

@@ -32,6 +32,8 @@ static const struct live_table {
     {"cluster_connections",
      "{\"verb\":\"live.connections\",\"broker\":\"all\"}", ""},
     {"producers", "{\"verb\":\"live.producers\"}", ""},
+    {"queues", "{\"verb\":\"live.queues\"}", ""},
+    {"queue_records", "{\"verb\":\"live.queues\",\"records\":true}", ""},
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
     {"history_latest", "{\"verb\":\"history.latest\"}", ""},
@@ -73,7 +75,8 @@ static const struct live_table {
 
 enum {
     LIVE_COLUMNS_MAX = 32,
-    LIVE_OPCODE = 1, /* columns of EXPLAIN */
+    LIVE_RANGE_OFFSET = 4, /* the place of queue_records.offset */
+    LIVE_OPCODE = 1,       /* columns of EXPLAIN */
     LIVE_ROOT_PAGE = 3,
     LIVE_DATABASE = 4,
     LIVE_DATABASE_TEMP = 1, /* SQLite's number of the schema temp */
@@ -121,11 +124,35 @@ static int live_bind(sqlite3_stmt *insert, int place,
     unreachable();
 }
 
+/* Inserts a row for each offset of a range of live.queues. A range is an array
+ * of its first offset, its length, and the later columns. */
+static int live_insert_range(sqlite3_stmt *insert, const struct jsontree *range)
+{
+    const struct jsontree *first = range->first;
+    int place = LIVE_RANGE_OFFSET;
+    int rc = SQLITE_DONE;
+
+    if (first == NULL || first->next == NULL) {
+        return SQLITE_MISMATCH;
+    }
+    for (const struct jsontree *at = first->next->next; at != NULL;
+         at = at->next) {
+        (void)live_bind(insert, ++place, at);
+    }
+    for (int64_t i = 0; i < first->next->whole && rc == SQLITE_DONE; i++) {
+        sqlite3_bind_int64(insert, LIVE_RANGE_OFFSET, first->whole + i);
+        rc = sqlite3_step(insert);
+        sqlite3_reset(insert);
+    }
+    return rc;
+}
+
 /* struct sql_source's row. Members without a column are skipped: the broker
  * may be newer. */
 static void live_insert(void *arg, const struct jsontree *row)
 {
     struct live_filling *filling = arg;
+    const struct jsontree *ranges = jsontree_member(row, "ranges");
 
     if (filling->rc != SQLITE_DONE) {
         return; /* it failed before */
@@ -139,7 +166,13 @@ static void live_insert(void *arg, const struct jsontree *row)
             }
         }
     }
-    if (filling->rc == SQLITE_OK) {
+    if (filling->rc == SQLITE_OK && ranges->kind == JSONTREE_ARRAY) {
+        filling->rc = SQLITE_DONE;
+        for (const struct jsontree *at = ranges->first;
+             at != NULL && filling->rc == SQLITE_DONE; at = at->next) {
+            filling->rc = live_insert_range(filling->insert, at);
+        }
+    } else if (filling->rc == SQLITE_OK) {
         filling->rc = sqlite3_step(filling->insert);
         sqlite3_reset(filling->insert);
     }

@@ -23,6 +23,8 @@ static const struct table_rule table_rules[] = {
     {"producers", BY_ROW, false},
     {"queue_positions", BY_ROW, false},
     {"queue_ranges", BY_ROW, false},
+    {"queue_records", BY_ROW, false},
+    {"queues", BY_ROW, false},
     {"rebalances", BY_ROW, false},
     {"schema_ids", BY_ROW, false},
     {"schema_registry", BY_ROW, false},

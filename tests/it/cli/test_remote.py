@@ -21,7 +21,7 @@ pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.request", "sql.require", "transaction.list",
-            "transaction.abort",
+            "transaction.abort", "live.queues",
             "registry.decoder"}
 SUPERUSER = {"mirror.topics", "mirror.stop",
              "log.files", "log.render", "log.aborted", "backup.partitions",

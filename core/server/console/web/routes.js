@@ -19,6 +19,8 @@ export const ROUTES = [
   { path: "topics/:topic/dead-letters", page: () => import("./pages/dead-letters.js") },
   { path: "groups", page: () => import("./pages/groups.js"), label: "Groups", icon: "groups" },
   { path: "groups/:group", page: () => import("./pages/group.js") },
+  { path: "queues", page: () => import("./pages/queues.js"), label: "Queues", icon: "queues" },
+  { path: "queues/:group/:topic/:partition", page: () => import("./pages/queues.js") },
   { path: "schemas", page: () => import("./pages/schemas.js"), label: "Schemas", icon: "schemas" },
   { path: "schemas/:subject", page: () => import("./pages/subject.js") },
   { path: "pipelines", page: () => import("./pages/pipelines.js"), label: "Pipelines", icon: "pipelines", denied: () => lacks("alter") },

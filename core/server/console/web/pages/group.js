@@ -72,8 +72,9 @@ function missing(id, last) {
   button("Show all groups", { href: href(["groups"]), kind: "quiet" })));
 }
 
-/** @param {Row} group */
-function subtitleOf({ type, protocol, protocol_type: kind, generation }) {
+/** @param {string} id @param {Row} group */
+function subtitleOf(id, { type, protocol, protocol_type: kind, generation }) {
+  if (type === "share") return ["Share group · ", h("a", { href: href(["queues"], { search: id }) }, "Show its queues")];
   const isClassic = type === "classic";
   return [
     isClassic ? "Classic protocol" : "Consumer protocol",
@@ -104,7 +105,7 @@ export default function (view) {
     ({ label, href: href(["groups", id], { tab: name }), active: name === tab.name, count: count ? counts[count] : null }))));
   const summary = live(view, (signal) => loadSummary(id, signal), ({ group, sums, last }) => {
     patch(badges, group && stateBadge(group.state));
-    patch(subtitle, group && subtitleOf(group));
+    patch(subtitle, group && subtitleOf(id, group));
     patch(actions, group && actionsOf(id, last));
     showTabs({ ...group, ...sums });
     // The history of a deleted group is still there.

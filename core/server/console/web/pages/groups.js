@@ -69,7 +69,7 @@ function groupTable(view) {
     }),
     columns: [
       { key: "group_id", label: "Group", sortable: true, format: groupLink },
-      { key: "state", label: "State", sortable: true, cell: ({ state }) => stateBadge(state) },
+      { key: "state", label: "State", sortable: true, cell: ({ state, type }) => [stateBadge(state), type === "share" && h("span.muted", " share")] },
       { key: "topics", label: "Reads", wide: true, cell: topicsCell },
       { key: "members", label: "Members", numeric: true, sortable: true, wide: true },
       LAG_COLUMN,

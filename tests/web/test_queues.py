@@ -1,0 +1,36 @@
+"""The pages of queues, and share groups on the pages of groups."""
+from playwright.sync_api import expect
+
+import calls
+import share
+from brokers import HTML, unique
+from browser import route, row, tile
+from records import batch
+
+ROUTER = """return { api = 1, route = function(record)
+  return { key = record.value, to = record.value == "video" and "gpu-*",
+           at = record.value == "later" and 4102444800000 }
+end }"""
+CONFIG = """return { groups = { ["*"] = {
+  queue = { start = "earliest", lock = "10m", router = "jobs" } } } }"""
+
+
+def test_a_queue_shows_why_its_records_wait(start_brokers, console):
+    broker, group = start_brokers(1), unique(HTML)
+    broker.apply(CONFIG, jobs=ROUTER)
+    with broker.connect() as raw:
+        calls.create(raw, "jobs")
+        calls.append(raw, "jobs", batch(b"a a a later video".split()))
+    page = console(broker, route("groups", group))
+    with share.Member(broker.address(), group, "jobs") as member:
+        held = member.take(1)
+        expect(tile(page, "Lag")).to_have_text("5")
+        page.get_by_role("link", name="Show its queues").click()
+        expect(tile(page, "Blocked")).to_have_text("2")
+        expect(row(page, group)).to_contain_text("matches no member")
+        page.get_by_role("link", name="jobs-0").click()
+        expect(page.locator("tbody tr")).to_contain_text([
+            member.id, "Offset 0 has the same key", "It is due at", "gpu-*"])
+        member.acknowledge(held)
+        expect(tile(page, "Blocked")).to_have_text("1")
+    expect(page.get_by_text("No worker is fetching")).to_be_visible()
