@@ -4,7 +4,6 @@ import pytest
 from test_declared_pipelines import all_have
 from test_metadata import equal_tables
 from test_queue_config import LIMIT, alter
-from wire import Connection
 
 ASSIGNOR = "groups = { g = { assignor = 'lag-aware' } }\n"
 QUEUE = "groups.g.queue = { deliveries = 2, router = 'by-key' }\n"
@@ -19,10 +18,11 @@ def test_queues_wait_for_the_level(new_cluster):
     cluster.start()
     all_have(cluster, "select stage from plugin_attachments", [("assignor",)])
     cluster[1].stop()
-    cluster[1].config = ASSIGNOR + QUEUE
+    cluster.configure(ASSIGNOR + QUEUE)
     cluster.start()
     cluster[1].wait_says("need feature level 9, and the cluster is at 8")
-    with Connection(cluster[2].address) as raw:
+    assert "upgrade all brokers" in cluster[1].cli("plan").stdout
+    with cluster[2].connect() as raw:
         assert alter(raw, "g", LIMIT, "3") == UNSUPPORTED_VERSION
         cluster[3].stop()
         del cluster[3].settings["cluster.max_feature_level"]

@@ -319,7 +319,8 @@ struct settings {
     struct settings_mirror mirrors[SETTINGS_MIRRORS_MAX];
     size_t mirror_count;
     const char *mirrors_summary; /* for live.settings and plans */
-    bool has_queues; /* among the assignors, even if these are skipped */
+    bool has_queues;        /* among the assignors, even if these are skipped */
+    bool has_queue_letters; /* some queue has dead_letter = true */
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;

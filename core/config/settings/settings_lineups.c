@@ -45,35 +45,6 @@ static const struct settings_lineup *lineups_end(const struct lineups_taken *l,
     return l->is_wrong ? NULL : l->out;
 }
 
-/* The entry of a table that may have only this one; complains about others. */
-static struct setting_given
-lineups_only_field(struct settings_work *work,
-                   const struct setting_given *table,
-                   const struct setting *field)
-{
-    const struct value *value = table->value;
-    struct setting_given found = {0};
-
-    for (size_t i = 0; i < value->table.count; i++) {
-        struct str key = value->table.keys[i];
-        struct taken taken = {&value->table.items[i],
-                              arena_printf(work->complaints.arena, "%s.%.*s",
-                                           table->path, STR_ARG(key))
-                                  .ptr,
-                              table->source};
-
-        if (str_eq(key, str_of(field->path))) {
-            take_give(work, &found, &taken);
-        } else {
-            complaint_add(&work->complaints, taken.value->place, table->path,
-                          "unknown key \"%s\"; the only key here is \"%s\"",
-                          value_escape(work->complaints.arena, key).ptr,
-                          field->path);
-        }
-    }
-    return found;
-}
-
 bool settings_may_divert(const struct settings_plugin *plugin)
 {
     struct str verdict = STR_LIT("tm.dead_letter");
@@ -224,13 +195,11 @@ static void lineups_take_dead_letter(struct lineups_taken *l,
                                      const struct setting_given *given)
 {
     const struct setting *field = &settings_dead_letter_retention;
-    struct setting_given retention;
+    struct setting_given retention = {0};
 
-    if (!take_is_map(l->work, given->value, given->path,
-                     "{ retention = \"30d\" }")) {
-        return;
-    }
-    retention = lineups_only_field(l->work, given, field);
+    (void)settings_policy_take_fields(&(struct policy_taken){.work = l->work},
+                                      given, "{ retention = \"30d\" }", field,
+                                      1, &retention);
     l->out->has_dead_letters = l->out->count > 0;
     if (retention.source != SETTING_NOT_GIVEN) {
         if (retention.value->kind == VALUE_INT &&
@@ -389,6 +358,7 @@ static struct str lineups_queue_value(struct lineups_taken *l, int at,
     field.initial = NULL;
     l->is_wrong |= !settings_store(l->work, &field, given, &n);
     if (field.type == SETTING_FLAG) {
+        l->work->out->has_queue_letters |= n != 0;
         return str_of(n != 0 ? "true" : "false");
     }
     return field.type == SETTING_INT

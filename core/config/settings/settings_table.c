@@ -639,34 +639,34 @@ const struct setting settings_of_group[GROUP_FIELDS] = {
 };
 
 /* settings_store() puts each of these into an int64_t. */
-#define QUEUE(PATH, TYPE, INITIAL, MIN, MAX, ...)                              \
+#define QUEUE(PATH, TYPE, INITIAL, MIN, MAX, EXAMPLE, ...)                     \
     {                                                                          \
-        PATH, SETTING_##TYPE, INITIAL, MIN, MAX, .bytes = 8,                   \
-                                                 .about = __VA_ARGS__          \
+        PATH, SETTING_##TYPE, INITIAL, MIN, MAX,                               \
+            .bytes = 8, .example = EXAMPLE, .about = __VA_ARGS__               \
     }
 
 static const char *const settings_isolation_words[] = {"read_uncommitted",
                                                        "read_committed", NULL};
 
 const struct setting settings_of_queue[QUEUE_FIELDS] = {
-    QUEUE("start", TEXT, "latest", 0, (int64_t)36500 * DAY,
+    QUEUE("start", TEXT, "latest", 0, (int64_t)36500 * DAY, "earliest",
           "Where a new group starts: \"latest\", \"earliest\", or a duration "
           "before its first fetch."),
-    QUEUE("backoff", TEXTS, NULL, 0, INT32_MAX,
+    QUEUE("backoff", TEXTS, NULL, 0, INT32_MAX, "{ \"1s\", \"5m\" }",
           "The pauses after each release or timeout: up to 32 durations of at "
           "most 24 days. The last one repeats."),
-    QUEUE("lock", DURATION, "30s", QUEUE_LOCK_MS_MIN, QUEUE_LOCK_MS_MAX,
+    QUEUE("lock", DURATION, "30s", QUEUE_LOCK_MS_MIN, QUEUE_LOCK_MS_MAX, "5m",
           "How long a member may hold a record."),
-    QUEUE("deliveries", INT, "5", 1, INT16_MAX,
+    QUEUE("deliveries", INT, "5", 1, INT16_MAX, "10",
           "A record is dead after so many failed deliveries; at most 32,767."),
-    QUEUE("window", INT, "100000", 1, QUEUE_WINDOW_MAX,
+    QUEUE("window", INT, "100000", 1, QUEUE_WINDOW_MAX, "1000",
           "The most open records of a partition."),
-    QUEUE("isolation", WORD, "read_uncommitted", 0, 0,
+    QUEUE("isolation", WORD, "read_uncommitted", 0, 0, "read_committed",
           "Whether members get only committed records.",
           .words = settings_isolation_words),
-    QUEUE("per_member", INT, NULL, 1, QUEUE_WINDOW_MAX,
+    QUEUE("per_member", INT, NULL, 1, QUEUE_WINDOW_MAX, "1",
           "The most records that a member holds on one broker."),
-    QUEUE("dead_letter", FLAG, "false", 0, 1,
+    QUEUE("dead_letter", FLAG, "false", 0, 1, "true",
           "Sends dead records to TOPIC.dlq. Otherwise they are dropped."),
     TEXT("router", PLUGIN, "by-key",
          "Plugin that orders, delays or directs records: its name, or a table "

@@ -50,11 +50,14 @@ static void warnings_check_dead_letters(const struct settings *settings,
                                         const struct settings_topic *topic,
                                         FILE *out)
 {
-    const struct settings_plugin *mask = warnings_find(topic, warnings_masks);
+    bool diverts = settings_has_dead_letters(topic);
+    const struct settings_plugin *mask =
+        warnings_find(topic, diverts ? warnings_masks : warnings_masks_reads);
     char room[TOPIC_NAME_BYTES_MAX];
     struct str dlq = topic_name_of_dead_letters(str_of(topic->name), room);
 
-    if (mask == NULL || !settings_has_dead_letters(topic) || str_is_null(dlq) ||
+    if (mask == NULL || (!diverts && !settings->has_queue_letters) ||
+        str_is_null(dlq) ||
         warnings_find(settings_find_topic(settings, dlq),
                       warnings_masks_reads) != NULL) {
         return;
@@ -68,8 +71,10 @@ static void warnings_check_dead_letters(const struct settings *settings,
             "fields that %s masks are readable in %.*s. To hide them from "
             "consumers, add topics[\"%.*s\"] = { serializers = { { \"redact\", "
             "mask = { ... }, on = \"fetch\" } } }. To keep them off the disk, "
-            "use on_error = \"reject\" or \"drop\"\n",
-            topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq));
+            "use %s\n",
+            topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq),
+            diverts ? "on_error = \"reject\" or \"drop\""
+                    : "dead_letter = false in the queues that read it");
 }
 
 /* Each change of the serializers sets the retention of NAME.dlq again. */

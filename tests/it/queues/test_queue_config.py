@@ -9,7 +9,8 @@ import share
 from records import batch
 from secure import wait_for
 from serving import serving
-from test_config import refused
+from test_apply import PLUGINS
+from test_config import refused, run
 from test_console import CONFIGS, tool
 from test_plugins import Folder
 from test_sqlite import select, wait_rows
@@ -208,22 +209,26 @@ def test_the_dead_letter_topic_is_kept(site):
     site.run("apply", "--yes")
     wait_rows(site.broker, kept, [("jobs.dlq", 3)])
     assert "jobs.dlq" not in site.run("plan")[0] + site.run("export")[0]
+    site.config(config.replace("other = {}", "other = { serializers = { { "
+                               "'redact', mask = { 'a' }, on = 'fetch' } } }"))
+    assert "readable in other.dlq" in run(site.path, "config", "check").stderr
 
 
 @pytest.mark.ours
-def test_a_queue_does_not_start_without_its_router(tmp_path, start_broker):
+def test_a_queue_does_not_start_with_the_defaults(tmp_path, start_broker):
     folder = Folder(tmp_path, start_broker)
-    folder.config("topics = { t = {} }")
+    config = "topics = { t = {} } groups = { g = { assignor = 'deal' } }\n"
+    folder.plugin("deal", PLUGINS["deal"])
+    folder.config(config)
     folder.start()
-    folder.plugin("plain", "return {")
-    folder.config(
-        "groups = { g = { queue = { start = 'earliest', router = 'plain' } } }")
+    folder.plugin("deal", "return {")  # so the start skips all of `groups`
+    folder.config(config + "groups.g.queue = { start = 'earliest' }")
     folder.broker.restart()
     assert "share groups get no records until" in folder.broker.log()
     with share.Connection(folder.broker.bootstrap) as raw:
         calls.append(raw, "t", batch([b"a"]))
     with share.Member(folder.broker.bootstrap, "g", "t") as member:
         assert member.fetch() == []
-        folder.plugin("plain", ROUTER)
+        folder.plugin("deal", PLUGINS["deal"])
         folder.hang_up("read .* again")
         member.take(1)
