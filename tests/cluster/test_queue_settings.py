@@ -1,14 +1,13 @@
 """The settings of queues wait for feature level 9, and reach every broker."""
 import pytest
 
+import share
 from test_declared_pipelines import all_have
 from test_metadata import equal_tables
-from test_queue_config import LIMIT, alter
 
 ASSIGNOR = "groups = { g = { assignor = 'lag-aware' } }\n"
 QUEUE = "groups.g.queue = { deliveries = 2, router = 'by-key' }\n"
 STORED = "select stage, queue from plugin_attachments order by place"
-UNSUPPORTED_VERSION = 35
 
 
 @pytest.mark.slow
@@ -23,12 +22,13 @@ def test_queues_wait_for_the_level(new_cluster):
     cluster[1].wait_says("need feature level 9, and the cluster is at 8")
     assert "upgrade all brokers" in cluster[1].cli("plan").stdout
     with cluster[2].connect() as raw:
-        assert alter(raw, "g", LIMIT, "3") == UNSUPPORTED_VERSION
+        with pytest.raises(AssertionError, match="upgrade all brokers"):
+            share.configure(raw, "g", deliveries=3)
         cluster[3].stop()
         del cluster[3].settings["cluster.max_feature_level"]
         cluster.start()
         all_have(cluster, "select count(*) from plugin_attachments", [(2,)])
-        assert alter(raw, "g", LIMIT, "3") == 0
+        share.configure(raw, "g", deliveries=3)
     cluster[3].stop()
     cluster.start()
     all_have(cluster, STORED,

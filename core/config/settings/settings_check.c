@@ -114,7 +114,7 @@ const char *settings_range(struct arena *arena, const struct setting *setting)
                                              : units_duration_text(arena, max))
             .ptr;
     default:
-        if (max >= INT16_MAX && (max == INT32_MAX || max == INT16_MAX)) {
+        if (max == INT32_MAX || (max == INT16_MAX && setting->bytes < 8)) {
             return arena_printf(arena, ">= %" PRId64, min).ptr;
         }
         return arena_printf(arena, "from %" PRId64 " to %" PRId64, min, max)

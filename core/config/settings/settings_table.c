@@ -658,7 +658,7 @@ const struct setting settings_of_queue[QUEUE_FIELDS] = {
     QUEUE("lock", DURATION, "30s", QUEUE_LOCK_MS_MIN, QUEUE_LOCK_MS_MAX, "5m",
           "How long a member may hold a record."),
     QUEUE("deliveries", INT, "5", 1, INT16_MAX, "10",
-          "A record is dead after so many failed deliveries; at most 32,767."),
+          "A record is dead after so many failed deliveries."),
     QUEUE("window", INT, "100000", 1, QUEUE_WINDOW_MAX, "1000",
           "The most open records of a partition."),
     QUEUE("isolation", WORD, "read_uncommitted", 0, 0, "read_committed",
