@@ -37,6 +37,7 @@ SCRIPTS = {
     "VerifiableConsumer": "kafka-verifiable-consumer",
     "VerifiableProducer": "kafka-verifiable-producer",
     "consumer.ConsoleConsumer": "kafka-console-consumer",
+    "consumer.ConsoleShareConsumer": "kafka-console-share-consumer",
     "consumer.group.ConsumerGroupCommand": "kafka-consumer-groups",
     "consumer.group.ShareGroupCommand": "kafka-share-groups",
     "reassign.ReassignPartitionsCommand": "kafka-reassign-partitions",

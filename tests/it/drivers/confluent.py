@@ -247,6 +247,40 @@ class Transactions:
         return values
 
 
+class Shares:
+    """The commands of the verb `share`."""
+
+    def __init__(self):
+        self.consumers, self.polled = {}, {}
+
+    def open(self, name, bootstrap, group, topic, mode, limit):
+        self.consumers[name] = ck.ShareConsumer({
+            **connection(bootstrap), "group.id": group,
+            "share.acknowledgement.mode": mode,
+            **({"max.poll.records": limit} if int(limit) else {})})
+        self.consumers[name].subscribe([topic])
+
+    def poll(self, name, wait_ms):
+        polled = [(f"{m.partition()}:{m.offset()}", check(m))
+                  for m in self.consumers[name].poll(int(wait_ms) / 1000)]
+        self.polled[name] = dict(polled)
+        return [f"{place}:{m.delivery_count()}:{m.value().decode()}"
+                for place, m in polled]
+
+    def ack(self, name, kind, *places):
+        for place in places:
+            self.consumers[name].acknowledge(
+                self.polled[name][place], ck.AcknowledgeType(int(kind)))
+
+    def commit(self, name):
+        for error in self.consumers[name].commit_sync().values():
+            if error:
+                raise error
+
+    def close(self, name):
+        self.consumers.pop(name).close()
+
+
 def describe(exception):
     if not isinstance(exception, ck.KafkaException):
         return type(exception).__name__
@@ -258,6 +292,10 @@ def describe(exception):
 
 def transact():
     lines.transact(Transactions(), describe)
+
+
+def share():
+    lines.transact(Shares(), describe)
 
 
 if __name__ == "__main__":

@@ -77,6 +77,7 @@ public final class Driver {
             case "offsets" -> driver.offsets();
             case "admin" -> driver.admin();
             case "transact" -> new Transactions().serve();
+            case "share" -> new Shares().serve();
             default -> throw new IllegalArgumentException(line[0]);
         }
     }

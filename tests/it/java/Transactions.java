@@ -1,6 +1,3 @@
-import java.io.BufferedReader;
-import java.io.IOException;
-import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,38 +16,14 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /** The verb `transact` of the Java driver (see ../drivers/README.md). */
-final class Transactions {
+final class Transactions implements Commands {
     private static final Duration POLL = Duration.ofMillis(500);
 
     private final Map<String, KafkaProducer<String, String>> producers =
         new HashMap<>();
 
-    void serve() throws IOException {
-        BufferedReader in =
-            new BufferedReader(new InputStreamReader(System.in));
-        for (String line; (line = in.readLine()) != null; ) {
-            List<String> answer = new ArrayList<>(List.of("ok"));
-            try {
-                answer.addAll(run(line.split("\t")));
-                Driver.say(answer.toArray());
-            } catch (ExecutionException | InterruptedException
-                    | RuntimeException error) {
-                error.printStackTrace();
-                Driver.say("error", describe(error));
-            }
-        }
-    }
-
-    /** The classes of an exception and its causes, without a future's. */
-    private static String describe(Throwable error) {
-        if (error instanceof ExecutionException) {
-            return describe(error.getCause());
-        }
-        return error.getClass().getSimpleName() + (error.getCause() == null
-            ? "" : " from " + describe(error.getCause()));
-    }
-
-    private List<String> run(String[] words)
+    @Override
+    public List<String> run(String[] words)
             throws ExecutionException, InterruptedException {
         KafkaProducer<String, String> producer = producers.get(words[1]);
         switch (words[0]) {

@@ -296,7 +296,7 @@ def table():
         yield (f"{client.name:<27}{client.version:<10}"
                f"{produced:>10}{consumed:>10}")
     for path in sorted(TALLY.glob("kafka-*")):
-        yield f"{path.name:<27}{JAVA.version}"
+        yield f"{path.name:<26} {JAVA.version}"
 
 
 def plain_records(name, count):

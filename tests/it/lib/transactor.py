@@ -1,4 +1,4 @@
-"""A running driver with the verb `transact` (see drivers/README.md)."""
+"""A driver with the verb `transact` or `share` (see drivers/README.md)."""
 import os
 import queue
 import signal
@@ -8,10 +8,10 @@ import threading
 
 
 class Transactor:
-    def __init__(self, client):
+    def __init__(self, client, verb="transact"):
         self.client = client
         self.errors = tempfile.TemporaryFile("a+", errors="replace")
-        self.process = client.start("transact", stdin=subprocess.PIPE,
+        self.process = client.start(verb, stdin=subprocess.PIPE,
                                     stderr=self.errors, start_new_session=True)
         self.answers = queue.Queue()
         threading.Thread(target=self.listen, daemon=True).start()

@@ -319,6 +319,6 @@ func main() {
 	lines.Main(lines.Driver{
 		Module: "github.com/twmb/franz-go", Produce: produce, Consume: consume,
 		Group: group, Offsets: offsets, Admin: admin, Cluster: cluster,
-		Transactions: transactions,
+		Transactions: transactions, Share: share,
 	})
 }

@@ -39,6 +39,7 @@ type Driver struct {
 	Cluster func(bootstrap, topic string, offset int64) error
 
 	Transactions Transactions
+	Share        func()
 }
 
 // Options are the words NAME=VALUE of a command line.
@@ -188,6 +189,8 @@ func Main(d Driver) {
 		must(d.Cluster(args[1], args[2], Number(args[3])))
 	case "transact":
 		d.Transactions.serve()
+	case "share":
+		d.Share()
 	default:
 		must(fmt.Errorf("no such verb: %s", args[0]))
 	}

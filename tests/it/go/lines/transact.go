@@ -48,13 +48,19 @@ func (t Transactions) run(producers map[string]Producer, words []string) (result
 	return results, err
 }
 
-// serve answers the commands on stdin.
 func (t Transactions) serve() {
 	producers := map[string]Producer{}
-	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		if results, err := t.run(producers, strings.Split(in.Text(), "\t")); err != nil {
+	Serve(t.Describe, func(words []string) ([]string, error) { return t.run(producers, words) })
+}
+
+// Serve answers the commands on stdin.
+func Serve(describe func(error) string, run func(words []string) ([]string, error)) {
+	in := bufio.NewScanner(os.Stdin)
+	in.Buffer(nil, 1<<24)
+	for in.Scan() {
+		if results, err := run(strings.Split(in.Text(), "\t")); err != nil {
 			fmt.Fprintln(os.Stderr, err)
-			Say("error", t.Describe(err))
+			Say("error", describe(err))
 		} else {
 			Say(strings.Join(append([]string{"ok"}, results...), "\t"))
 		}
