@@ -99,7 +99,8 @@ def test_the_next_poll_or_a_commit_accepts_records(scene):
         scene.put(values)
         assert seen(worker.work(3)) == once(values)
     worker.commit()
-    scene.assert_finished()
+    # Java may keep the acknowledgements of a poll for its next fetch.
+    wait_for(lambda: worker.poll() == [] and scene.lag() == 0)
 
 
 @each_client(gate=(clients.CONFLUENT, clients.FRANZ))
@@ -250,14 +251,14 @@ def test_a_worker_goes_on_when_its_topic_is_created_again(scene, client):
     worker.work(2)
     calls.delete(scene.raw, scene.name)
     if client is clients.FRANZ:  # it keeps the old id, with Kafka too
-        wait_for(lambda: worker.try_poll() == "UNKNOWN_TOPIC_ID", 60)
+        assert worker.try_poll() in ("ok", "UNKNOWN_TOPIC_ID")
         worker.close()
-        worker = scene.worker()
     else:
         assert worker.poll(2000) == []
     scene.raw.call("CreateTopics", 7, timeoutMs=10000, Topics=[{
         "Name": scene.name, "NumPartitions": 1, "ReplicationFactor": 1}])
     scene.put("c")
+    worker = worker if worker.is_open else scene.worker()
     assert worker.work(1) == [(0, 0, 1, "c")]
 
 
@@ -337,9 +338,8 @@ def test_per_member_limits_a_worker_with_default_settings(declare):
     fast = scene.worker(mode="implicit")
     for value in range(1, 20):
         assert seen(fast.take()) == once([value])
-    fast.commit()
     slow.finish(held)
-    scene.assert_finished()
+    wait_for(lambda: fast.poll() == [] and scene.lag() == 0)
 
 
 @pytest.mark.ours

@@ -148,8 +148,8 @@ def test_unknown_partitions_fail_alone(queue):
               (uuid.uuid4(), 0): UNKNOWN_TOPIC_ID}
     acks = {where: [(0, 0, ACCEPT)] for where in wanted}
     assert errors(queue.first.acknowledge(acks)) == wanted
-    answer = queue.first.fetch(acks, 1, FOREVER)
-    assert got(answer) == new(5, 6)
+    answer = queue.first.fetch(acks, wait=FOREVER)
+    assert got(answer) == new(5, 30)
     for field in "ErrorCode", "AcknowledgeErrorCode":
         assert errors(answer, field) == {**wanted, queue.where: 0}
 
