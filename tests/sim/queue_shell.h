@@ -179,14 +179,17 @@ static void leader_route(struct leader *l)
 {
     struct routed_list list = read_log(l->plugins, l->asked);
 
-    queue_route(l->queue, l->asked, &list, clock_of(l));
     each_offset(o, l->asked)
     {
-        if (o < list.end && o >= w.log_start) {
+        struct queue_row row;
+
+        if (o < list.end && o >= w.log_start &&
+            queue_row_at(l->queue, o, clock_of(l), &row) && row.first == o) {
             say("routes %ld", o);
             note_verdict(l, route(l->plugins, o, l->asked.items[i].deliveries));
         }
     }
+    queue_route(l->queue, l->asked, &list, clock_of(l));
     l->asked = queue_unrouted(l->queue, up_to(40), &w.arena);
     check_ascending(l->asked, w.log_end);
     must((l->asked.count > 0) == queue_has_unrouted(l->queue));

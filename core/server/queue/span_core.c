@@ -38,6 +38,7 @@ static void span_count(struct queue *queue, struct span *span, int64_t records)
 
 void span_move(struct queue *queue, struct span *span, enum span_stage stage)
 {
+    span_count(queue, span, -span_size(span));
     if (span->stage >= SPAN_RESERVED) {
         list_remove(&span->link);
     } else if (span_tree(queue, span) != NULL) {
@@ -46,7 +47,6 @@ void span_move(struct queue *queue, struct span *span, enum span_stage stage)
     if (span_heap(queue, span) != NULL) {
         heap_remove(span_heap(queue, span), &span->timer);
     }
-    span_count(queue, span, -span_size(span));
     span->stage = stage;
     span_count(queue, span, span_size(span));
     if (span_tree(queue, span) != NULL) {
@@ -292,10 +292,13 @@ struct span *span_within(struct queue *queue, int64_t first, int64_t last)
 
 bool span_merge(struct queue_ranges *ranges, struct queue_range range)
 {
-    struct queue_range *last =
-        ranges->count == 0 ? NULL : &ranges->items[ranges->count - 1];
+    struct queue_range *last;
 
-    if (last == NULL || last->last + 1 != range.first ||
+    if (ranges->count == 0) {
+        return false;
+    }
+    last = &ranges->items[ranges->count - 1];
+    if (last->last + 1 != range.first ||
         last->is_finished != range.is_finished || last->death != range.death ||
         last->deliveries != range.deliveries ||
         last->failed_at_ms != range.failed_at_ms ||

@@ -307,6 +307,21 @@ static void a_record_whose_mask_fails_lets_its_key_go_on(void **state)
     is(fetch(bob, 9), "0");
 }
 
+static void a_record_that_fails_during_a_scan_is_routed_again(void **state)
+{
+    struct queue_ranges asked;
+
+    begin(true);
+    ADMIT(1, RANGE(0, 0));
+    fetch(ann, 9);
+    queue_configure(queue, &settings, true, now);
+    asked = queue_unrouted(queue, 9, &arena);
+    ack(ann, 0, 0, "r");
+    store(9);
+    queue_route(queue, asked, LIST(1, RANGE(0, 0)), now);
+    is(show(queue_unrouted(queue, 9, &arena)), "0x1");
+}
+
 static void a_route_beyond_the_limit_fails_its_record(void **state)
 {
     begin(true);
@@ -354,6 +369,7 @@ int main(void)
         TEST(at_follows_the_wall_clock),
         TEST(a_changed_key_waits_for_its_held_record),
         TEST(a_record_whose_mask_fails_lets_its_key_go_on),
+        TEST(a_record_that_fails_during_a_scan_is_routed_again),
         TEST(a_route_beyond_the_limit_fails_its_record),
         TEST(retention_spares_held_records_until_they_fail),
     };
