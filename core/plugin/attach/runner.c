@@ -394,7 +394,7 @@ static bool runner_count_runaway(struct runner *runner,
         atomic_store(&runner->runaways, 0);
         return false;
     }
-    return batch->history.count == 0 && batch->tally.failures > 0 &&
+    return batch->is_new && batch->tally.failures > 0 &&
            batch->tally.overruns.runaways > 0 &&
            atomic_fetch_add(&runner->runaways, 1) >= FREE_RUNAWAYS;
 }

@@ -6,7 +6,6 @@
 #include "plugin/host/plugin_private.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
-#include <stdlib.h>
 
 /* In 1973. A smaller `at` is probably a delay, or a time in seconds. */
 #define ROUTER_LIKELY_MS_MIN INT64_C(100000000000)
@@ -158,23 +157,14 @@ static bool router_next(struct router_pass *pass)
     return false;
 }
 
-static int router_compare_range(const void *key, const void *item)
-{
-    const int64_t *offset = key;
-    const struct queue_range *range = item;
-
-    return *offset < range->first ? -1 : *offset > range->last;
-}
-
 /* Sets the current record's fields in the ctx at the top. */
 static void router_set_history(lua_State *lua, const struct router_pass *pass)
 {
     struct queue_ranges all = pass->batch->history;
+    int64_t offset = pass->result->offset;
+    int32_t at = queue_ranges_find(all, offset);
     const struct queue_range *range =
-        all.count == 0
-            ? NULL
-            : bsearch(&pass->result->offset, all.items, (size_t)all.count,
-                      sizeof(*range), router_compare_range);
+        at < all.count && all.items[at].first <= offset ? &all.items[at] : NULL;
 
     lua_pushinteger(lua, range == NULL ? 0 : range->deliveries);
     lua_setfield(lua, -2, "deliveries");

@@ -28,9 +28,9 @@ struct router_batch {
     const struct plugin_context *context; /* for its topic and decoder */
     struct str group;
     int32_t partition;
-    /* The failed deliveries of records that are routed again. It may cover
-     * other batches too. Empty for new records. */
+    /* The records' failed deliveries. It may cover other batches too. */
     struct queue_ranges history;
+    bool is_new;             /* the records are not open yet */
     const bool *is_hidden;   /* for each record; NULL: all are routed */
     int64_t last_try_offset; /* an overrun up to this record is a failure */
     bool keeps_keys;

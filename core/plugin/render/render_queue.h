@@ -12,6 +12,7 @@
 
 struct render_queue {
     struct queue_ranges wanted; /* not empty */
+    bool is_new;                /* they are not open yet */
     enum render_form form;
     struct runner *router; /* NULL: none */
     struct str group;

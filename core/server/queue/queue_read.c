@@ -434,6 +434,7 @@ static struct read_run *read_begin(struct queue_read *read,
 
         run->fresh.first = read->from;
         run->fresh.last = read->from + count - 1;
+        run->queue.is_new = true;
         run->queue.wanted = (struct queue_ranges){&run->fresh, count > 0};
     }
     return run;

@@ -16,8 +16,12 @@ rollback_pick(const struct rollback_wish *wish, const struct attachment *now,
         return change->number == wish->change ? &change->after : NULL;
     }
     if (wish->generation == 0) {
-        return change->after.index == now->index &&
-                       attachment_is_same(&change->after, now)
+        struct attachment after = change->after;
+
+        /* A queue's other settings raise the index, but have no history. */
+        after.queue = now->queue;
+        return (after.index == now->index || now->stage == ATTACHMENT_ROUTER) &&
+                       attachment_is_same(&after, now)
                    ? &change->before
                    : NULL;
     }
@@ -50,6 +54,7 @@ bool rollback_choose(const struct rollback_wish *wish, struct str topic,
 
         if (found != NULL) {
             out->attachment = *found;
+            out->attachment.queue = now->queue;
             return !str_is_null(found->plugin); /* a rollback never detaches */
         }
     }

@@ -85,5 +85,7 @@ def test_the_examples_of_the_page_are_good(tmp_path):
             if '"sample"' in example
             else f'pipelines.p{n} = {{ from = "t0", to = "t1", {example} }}\n'
             if example.startswith("processor")
+            else f"groups.g{n} = {{ queue = {{ {example} }} }}\n"
+            if example.startswith("router")
             else f"topics.t{n} = {{ partitions = 3, {example} }}\n"
             for n, example in enumerate(examples)))
