@@ -126,10 +126,8 @@ static enum err share_request_acknowledge(struct share_session *session,
     if (err) {
         return err;
     }
-    if (!(item->request->is_renewal && group->settings.may_renew) &&
-        share_request_renews(item)) {
-        return item->request->is_renewal ? ERR_INVALID_RECORD_STATE
-                                         : ERR_INVALID_REQUEST;
+    if (!item->request->is_renewal && share_request_renews(item)) {
+        return ERR_INVALID_REQUEST;
     }
     err = partition == NULL ? queue_source_find(&group->loop->queues->options,
                                                 &place, &source)
