@@ -7,27 +7,35 @@
 
 enum { DLQ_NEW_NOTES_MAX = 6 };
 
-/* The name of a note; null: the header is not a note. */
-static struct str dlq_letter_name(struct str key)
+static struct str dlq_letter_behind(struct str key, struct str prefix)
 {
-    size_t len = sizeof(DLQ_NOTE) - 1;
-
-    return key.len >= len && memcmp(key.ptr, DLQ_NOTE, len) == 0
-               ? str_sub(key.ptr + len, key.len - len)
+    return key.len >= prefix.len && memcmp(key.ptr, prefix.ptr, prefix.len) == 0
+               ? str_sub(key.ptr + prefix.len, key.len - prefix.len)
                : STR_NULL;
+}
+
+/* The name of a note; null: the header is not a note. Behind another note, the
+ * headers of a queue are notes too: "errors.group". */
+static struct str dlq_letter_name(struct str key, struct str previous)
+{
+    struct str name = dlq_letter_behind(key, STR_LIT(DLQ_NOTE));
+
+    return str_is_null(name) && !str_is_null(previous)
+               ? dlq_letter_behind(key, STR_LIT("__dlq."))
+               : name;
 }
 
 struct str dlq_letter_note(const struct record *record, const char *name)
 {
     struct str value = STR_NULL;
+    struct str found = STR_NULL;
     struct record_header header;
     struct reader in;
 
     reader_init(&in, record->headers.ptr, record->headers.len);
     for (int32_t i = 0;
          i < record->headers_count && record_header_next(&in, &header); i++) {
-        struct str found = dlq_letter_name(header.key);
-
+        found = dlq_letter_name(header.key, found);
         if (str_eq(found, str_of(name))) {
             value = header.value;
         } else if (str_eq(found, STR_LIT("topic"))) {
@@ -136,6 +144,7 @@ static struct record_header *dlq_letter_copy(const struct record *record,
     struct record_header *headers =
         arena_array(arena, (size_t)record->headers_count + DLQ_NEW_NOTES_MAX,
                     sizeof(*headers));
+    struct str name = STR_NULL;
     struct record_header header;
     struct reader in;
 
@@ -145,7 +154,8 @@ static struct record_header *dlq_letter_copy(const struct record *record,
     reader_init(&in, encoded.ptr, encoded.len);
     for (int32_t i = 0;
          i < record->headers_count && record_header_next(&in, &header); i++) {
-        if (!omits(dlq_letter_name(header.key))) {
+        name = dlq_letter_name(header.key, name);
+        if (!omits(name)) {
             headers[out->headers_count++] = header;
         }
     }

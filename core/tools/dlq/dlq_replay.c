@@ -321,7 +321,8 @@ static enum err dlq_replay_refuse_withheld(struct dlq_run *run)
     return why_set(run->why, ERR_INVALID,
                    "a serializer of \"%.*s\" hides the value at partition "
                    "%" PRId32 ", offset %" PRId64 ": detach it for the replay, "
-                   "or drop that record with --fix",
+                   "or drop that record with --fix (also if it was too large "
+                   "for its letter)",
                    STR_ARG(run->queue->name), item->partition, item->offset);
 }
 

@@ -52,6 +52,7 @@ static void dlq_show_print(struct dlq_show *show,
     struct batch_record record =
         dlq_letter_strip(in->record, in->timestamp_ms, &arena);
     int64_t at_ms = dlq_letter_time(in->record, in->timestamp_ms);
+    struct str group = dlq_letter_note(in->record, "errors.group");
     size_t bytes_max =
         show->request == NULL ? RECORD_JSON_WHOLE : SHOWN_FOR_PAGES_BYTES;
     char time[PRINT_TIME_BYTES];
@@ -67,7 +68,8 @@ static void dlq_show_print(struct dlq_show *show,
             note.len = MIN(note.len, bytes_max);
             JSON_ADD(&row, JSON_TEXT(notes[i], note));
         }
-        JSON_ADD(&row, JSON_NUMBER("at", at_ms));
+        JSON_ADD(&row, JSON_NUMBER("at", at_ms),
+                 JSON_IF(group.len > 0, JSON_TEXT("group", group)));
         if (show->fix.kit.plugin != NULL) {
             dlq_show_write_fixed(&row, show, in, &arena);
         }
@@ -75,7 +77,10 @@ static void dlq_show_print(struct dlq_show *show,
     } else {
         printf("partition %" PRId32 ", offset %" PRId64 ", %s\n", in->partition,
                in->offset, print_time(at_ms, time));
-        dlq_verb_print_line("client", dlq_letter_note(in->record, "client_id"));
+        dlq_verb_print_line(
+            "client", group.len > 0 ? STR_NULL
+                                    : dlq_letter_note(in->record, "client_id"));
+        dlq_verb_print_line("group", group);
         dlq_verb_print_line("held", dlq_letter_note(in->record, "held"));
         dlq_verb_print(dlq_letter_note(in->record, "reason"), &record,
                        &show->fix.schemas);

@@ -73,19 +73,25 @@ class Batch:
     def codec(self):
         return self.attributes & 7
 
-    def records(self):
-        """(offset, key, value) of each record; gzip or no compression."""
+    def records(self, headers=False):
+        """(offset, key, value) of each record, and on request a dict of its
+        headers; gzip or no compression."""
         body = gzip.decompress(self.body) if self.codec == 1 else self.body
         reader = Reader(body)
+
+        def take():
+            n = reader.zigzag()
+            return None if n < 0 else reader.take(n)
+
         for _ in range(self.count):
             end = reader.zigzag() + reader.at
             reader.take(1)
             reader.zigzag()
             offset = self.base + reader.zigzag()
-            fields = []
-            for _ in range(2):
-                n = reader.zigzag()
-                fields.append(None if n < 0 else reader.take(n))
+            fields = [take(), take()]
+            if headers:
+                fields.append({take().decode(): take()
+                               for _ in range(reader.zigzag())})
             reader.at = end
             yield offset, *fields
 

@@ -1,6 +1,6 @@
 /* render_filter_test.c - the records of a batch that a view's reader gets. */
 #include "lib/fixture.h"
-#include "plugin/render/render_filter.h"
+#include "plugin/render/render_queue.h"
 #include "plugin/view/view_read.h"
 
 static const char script[] = "return { api = 1, on_fetch = function(r)\n"
@@ -191,6 +191,57 @@ static void filter_halts_at_an_overrun_until_its_last_try(void **state)
     assert_int_equal(f.member.tally.failures, 1);
 }
 
+static void filter_shows_hooks_only_the_wanted_records(void **state)
+{
+    struct queue_range wanted[] = {{.first = 7, .last = 9},
+                                   {.first = 103, .last = 104},
+                                   {.first = 107, .last = 107},
+                                   {.first = 110, .last = 500}};
+
+    (void)state;
+    attach(&f.filter.source);
+    f.filter.wanted = (struct queue_ranges){wanted, 4};
+    assert_string_equal(filter("loop a fail loop a a"), "104 110 112 <120");
+    assert_int_equal(f.member.tally.records, 3);
+    f.filter.wanted = (struct queue_ranges){wanted + 2, 1};
+    assert_string_equal(filter("a a a a"), "<120");
+}
+
+static void queue_gets_ascending_verdicts_up_to_a_halt(void **state)
+{
+    struct render_queue queue = {.arena = &f.arena};
+
+    (void)state;
+    attach(&f.filter.source);
+    f.filter.lists_failures = true;
+    f.filter.form = RENDER_VERDICTS;
+    assert_string_equal(filter("fail a mark a loop fail"), "<110");
+    render_queue_take(&queue, &f.filter, &f.filtered, 1);
+    assert_int_equal(queue.found.count, 4);
+    for (int32_t i = 0; i < 4; i++) {
+        const struct routed *item = &queue.found.items[i];
+
+        assert_int_equal(item->first, 102 + 2 * i);
+        assert_int_equal(item->last, item->first);
+        assert_int_equal(item->verdict, i % 2 ? ROUTED_OPEN : ROUTED_FAILED);
+    }
+    assert_non_null(strstr(queue.found.items[0].text.ptr, "failed"));
+}
+
+static void queue_finds_its_wanted_offsets(void **state)
+{
+    struct queue_range wanted[] = {{.first = 5, .last = 11},
+                                   {.first = 19, .last = 30}};
+    struct render_queue queue = {.wanted = {wanted, 2}};
+    struct batch_header header = {.base_offset = 10, .last_offset_delta = 9};
+
+    (void)state;
+    assert_int_equal(render_queue_count(&queue, &header), 3);
+    assert_int_equal(render_queue_next(&queue, 11), 11);
+    assert_int_equal(render_queue_next(&queue, 12), 19);
+    assert_int_equal(render_queue_next(&queue, 31), INT64_MAX);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -202,6 +253,9 @@ int main(void)
         TEST(filter_shows_hooks_only_the_matches),
         TEST(filter_stops_at_the_first_failure_of_any_stage),
         TEST(filter_halts_at_an_overrun_until_its_last_try),
+        TEST(filter_shows_hooks_only_the_wanted_records),
+        TEST(queue_gets_ascending_verdicts_up_to_a_halt),
+        TEST(queue_finds_its_wanted_offsets),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

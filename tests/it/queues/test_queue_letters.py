@@ -1,0 +1,174 @@
+"""The dead letters of queues: in Kafka's form, and in TOPIC.dlq."""
+import json
+import random
+
+import calls
+import pytest
+import records
+import share
+from conftest import Broker
+from mirrors import starter
+from share import REJECT, RELEASE
+from test_queue_read import MASK, ROUTER, await_start, delete_records
+from txn import until
+from viewing import batches, put
+from views import Site
+
+ENABLED = {"errors.deadletterqueue.group.enable": "true"}
+CONFIG = """
+topics = {
+  jobs = {},
+  keyed = { ["cleanup.policy"] = "compact" },
+  masked = { serializers = { "mask" } },
+  private = { serializers = { "mask" } },
+  coded = { serializers = { "msgpack" } },
+}
+views = { ids = { from = "coded", select = { "id" } } }
+groups = {
+  ["own*"] = { queue = { start = "earliest", dead_letter = true } },
+  routed = { queue = { start = "earliest", dead_letter = true,
+                       router = "picky" } },
+}
+"""
+
+
+def letters(raw, topic, count, partition=0):
+    """(key, value, headers) of all letters, once there are so many."""
+    found = []
+
+    def has_all():
+        part = calls.fetch(raw, topic, len(found), partition=partition)
+        if not part["ErrorCode"]:
+            found.extend(record[1:] for batch in batches(part)
+                         for record in batch.records(headers=True))
+        return len(found) >= count
+    until(has_all, 30)
+    return found
+
+
+def name_target(raw, group, copies="true", **more):
+    share.configure(raw, group, start="earliest", **more, **{
+        "errors.deadletterqueue.topic.name": f"dlq.{group}",
+        "errors.deadletterqueue.copy.record.enable": copies})
+    return f"dlq.{group}"
+
+
+@pytest.mark.parametrize("copies", ["false", "true"])
+def test_letters_have_the_form_of_kafka(bootstrap, raw, create, topic, copies):
+    topic = "read-" + topic
+    create(topic, 4)
+    create(f"dlq.{topic}", 2, **ENABLED)
+    target = name_target(raw, topic, copies, deliveries=2)
+    calls.append(raw, topic, records.batch(
+        [b"v"] * 2, key=b"k", headers=[[("h", b"1")]] * 2), partition=3)
+    with share.Member(bootstrap, topic, topic) as member:
+        for kind in REJECT, RELEASE, RELEASE:
+            member.acknowledge(member.take(1), kind)
+        found = letters(raw, target, 2, partition=1)
+    for offset, message in enumerate([
+            "Offset rejected by client.",
+            "Offset delivery count exceeded the threshold."]):
+        *record, headers = found[offset]
+        assert record == ([b"k", b"v"] if copies == "true" else [None, None])
+        assert list(headers.items()) == [
+            (f"__dlq.errors.{name}", str(value).encode()) for name, value in [
+                ("topic", topic), ("partition", 3), ("offset", offset),
+                ("group", topic), ("delivery.count", offset + 1),
+                ("message", message)]]
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with starter(Broker) as start:
+        yield Site(tmp_path_factory.mktemp("letters"), mask=MASK,
+                   picky=ROUTER).start(start, CONFIG)
+
+
+@pytest.mark.ours
+class TestOurLetters:
+    @pytest.fixture
+    def bootstrap(self, site):
+        return site.broker.bootstrap
+
+    def test_dlq_lists_shows_and_replays_them(self, site, bootstrap, raw):
+        own = {"__dlq.errors.topic": b"of the client"}
+        calls.append(raw, "jobs", records.batch(
+            [b"v"], key=b"k", headers=[own.items()], gzipped=True))
+        with share.Member(bootstrap, "own", "jobs") as member:
+            member.acknowledge(member.take(1), REJECT)
+            await_start(member, raw, 1)
+        assert "jobs" in site.run("dlq", "list")
+        assert "rejected by client" in site.run("dlq", "reasons", "jobs")
+        row = json.loads(site.run("dlq", "show", "jobs", "--json"))
+        assert (row["stage"], row["group"], row["value"]) == (
+            "queue", "own", "v")
+        site.run("dlq", "replay", "jobs")
+        assert letters(raw, "jobs", 2) == [(b"k", b"v", own)] * 2
+
+    def test_a_replay_keeps_the_later_value(self, site, bootstrap, raw):
+        calls.append(raw, "keyed", records.batch(
+            [b"old", b"only", b"new"], key=[b"a", b"b", b"a"]))
+        with share.Member(bootstrap, "own-keyed", "keyed") as member:
+            member.acknowledge(member.take(2), REJECT)
+            letters(raw, "keyed.dlq", 2)
+        site.run("dlq", "replay", "keyed", code=1)
+        assert letters(raw, "keyed", 4)[3:] == [(b"b", b"only", {})]
+
+    def test_they_are_unmasked_and_name_the_reason(self, bootstrap, raw):
+        put(raw, "masked", [b"secret fail", b"secret dead"])
+        with share.Member(bootstrap, "routed", "masked") as member:
+            await_start(member, raw, 2)
+        failed, dead = letters(raw, "masked.dlq", 2)
+        assert (failed[1], dead[1]) == (b"secret fail", b"secret dead")
+        assert b"mask.lua:2" in failed[2]["tidemark.dlq.reason"]
+        assert b"it is dead" in dead[2]["__dlq.errors.message"]
+
+    def test_a_view_sends_the_decoded_record_to_its_source(self, bootstrap, raw):
+        put(raw, "coded", [b'{"id":1,"more":2}'])
+        with share.Member(bootstrap, "own-view", "ids") as member:
+            member.acknowledge(member.take(1), REJECT)
+            (_, value, headers), = letters(raw, "coded.dlq", 1)
+        assert json.loads(value) == {"id": 1, "more": 2}
+        assert headers["__dlq.errors.topic"] == b"ids"
+
+    def test_a_named_topic_gets_no_masked_data(self, bootstrap, raw):
+        calls.create(raw, "dlq.private", **ENABLED)
+        put(raw, "private", [b"secret fail", b"secret"])
+        target = name_target(raw, "private")
+        with share.Member(bootstrap, "private", "private") as member:
+            member.acknowledge(member.take(1), REJECT)
+            assert "secret" not in str(letters(raw, target, 2))
+
+    def test_a_record_waits_for_its_target(self, site, bootstrap, raw):
+        calls.create(raw, "waits")
+        calls.create(raw, "dlq.waits", **ENABLED)
+        target = name_target(raw, "waits")
+        calls.delete(raw, target)
+        calls.create(raw, target)
+        put(raw, "waits", [b"deleted", b"kept"])
+        with share.Member(bootstrap, "waits", "waits") as member:
+            member.acknowledge(member.take(2), REJECT)
+            until(lambda: "group.enable=true" in site.broker.log(), 30)
+            delete_records(raw, "waits", 1)
+            site.run("topic", "alter", target, "--config",
+                     "errors.deadletterqueue.group.enable=true")
+            await_start(member, raw, 2)
+        assert [one[1] for one in letters(raw, target, 1)] == [b"kept"]
+
+    @pytest.mark.parametrize("segment", [1 << 30, 1 << 20])
+    def test_the_largest_record_blocks_nothing(self, bootstrap, raw, segment):
+        topic = f"large{segment}"
+        values = [b"a", random.randbytes(1048588 - 72), *[b"b"] * 5000]
+        calls.create(raw, topic)
+        calls.create(raw, f"dlq.{topic}", **ENABLED,
+                     **{"segment.bytes": str(segment)})
+        target = name_target(raw, topic)
+        put(raw, topic, values[:1], values[1:2], values[2:])
+        with share.Member(bootstrap, topic, topic) as member:
+            member.acknowledge(member.take(len(values)), REJECT)
+            await_start(member, raw, len(values))
+        found = letters(raw, target, len(values))
+        if segment == 1 << 20:
+            assert b"too large" in found[1][2]["tidemark.mark"]
+            values[1] = None
+        assert [one[1] for one in found] == values
