@@ -192,10 +192,11 @@ static bool read_plain_records(struct read_run *run, struct read_piece *piece,
     int64_t spare = READ_SPARE_BYTES;
     struct batch_header h;
     uint32_t bytes = 0;
+    enum err err = ERR_NONE;
 
     while (
         found->end < render_queue_end(&run->queue) &&
-        !log_headers_next(walk, &h) &&
+        (err = log_headers_next(walk, &h)) == ERR_NONE &&
         (walk->next <= read->max_bytes || (bytes == 0 && read->whole_first))) {
         int64_t count = render_queue_count(&run->queue, &h);
 
@@ -218,6 +219,9 @@ static bool read_plain_records(struct read_run *run, struct read_piece *piece,
         }
         found->end = batch_last_offset(&h) + 1;
     }
+    if (err && bytes < READ_BYTES / 4) {
+        return false; /* the range was too short for a good answer */
+    }
     if (bytes > 0) {
         read->range = piece->range;
         read->range.bytes = bytes;
@@ -227,15 +231,25 @@ static bool read_plain_records(struct read_run *run, struct read_piece *piece,
     return found->end > piece->offset;
 }
 
+/* Twice the likely size of the wanted records. The log verifies all bytes that
+ * it pins, so a larger range is not free. */
+static uint32_t read_guess_bytes(const struct read_run *run, struct log *log)
+{
+    int64_t span = render_queue_end(&run->queue) - run->queue.found.end;
+    int64_t all = MAX(log_end_offset(log) - log_start_offset(log), span);
+    double bytes = 2.0 * (double)log_bytes(log) * (double)span / (double)all;
+
+    return (uint32_t)MIN(bytes + READ_SPARE_BYTES, (double)READ_BYTES);
+}
+
 /* False: the headers are not enough, and the run is unchanged. */
 static bool read_plain(struct read_run *run, struct replica *replica)
 {
     struct read_piece piece = {.offset = run->queue.found.end};
-    bool is_single = render_queue_end(&run->queue) == piece.offset + 1;
     bool is_done = true;
     struct log_headers walk;
 
-    if (read_pin(run, replica, is_single ? READ_SPARE_BYTES : READ_BYTES,
+    if (read_pin(run, replica, read_guess_bytes(run, replica_log(replica)),
                  &piece)) {
         log_headers_init(&walk, &piece.range);
         is_done = run->read->kind == QUEUE_READ_NEW

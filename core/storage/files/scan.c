@@ -28,9 +28,8 @@ void scan_fini(struct scan *scan)
 static enum err scan_fill(struct scan *scan, uint64_t position, size_t bytes,
                           struct why *why)
 {
-    bool is_header = bytes <= BATCH_HEADER_BYTES;
-    size_t block = scan->skims && is_header ? (size_t)SCAN_BLOCK_BYTES_MIN
-                                            : (size_t)SCAN_BLOCK_BYTES;
+    size_t block =
+        scan->skims ? (size_t)SCAN_BLOCK_BYTES_MIN : (size_t)SCAN_BLOCK_BYTES;
     size_t want = MIN(MAX(bytes, block), scan->capacity);
     size_t kept = 0;
     size_t got = 0;

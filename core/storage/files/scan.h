@@ -13,7 +13,7 @@ struct scan {
     uint64_t position; /* of the next batch */
     uint64_t end;      /* nothing is read from here on */
     bool headers_only; /* leaves out the CRC, and the leader epoch */
-    bool skims; /* reads little for a header: most batches are stepped over */
+    bool skims;        /* reads little ahead: most batches are stepped over */
     /* The leader epoch of what is at offset, -1: unknown: it is not in the CRC
      * either. NULL: any will do. */
     int32_t (*epoch_of)(void *arg, int64_t offset);

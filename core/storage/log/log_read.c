@@ -13,7 +13,7 @@
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
 
-enum { LOG_SKIM_BYTES = 4096 }; /* a shorter range reads nothing ahead */
+enum { LOG_SKIM_BYTES = 32768 }; /* a shorter range reads nothing ahead */
 
 /* What a reader may see in this turn. */
 struct log_sight {

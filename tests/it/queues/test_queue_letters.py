@@ -18,7 +18,7 @@ ENABLED = {"errors.deadletterqueue.group.enable": "true"}
 CONFIG = """
 topics = {
   jobs = {},
-  keyed = { ["cleanup.policy"] = "compact" },
+  keyed = { config = { ["cleanup.policy"] = "compact" } },
   masked = { serializers = { "mask" } },
   private = { serializers = { "mask" } },
   coded = { serializers = { "msgpack" } },

@@ -30,7 +30,7 @@ ROUTER = """return { api = 1, route = function(record)
   if record.value:find("2") then return tm.drop("two") end
   if record.value:find("dead") then return tm.dead_letter("it is dead") end
 end }"""
-PARITY = """return { api = 1, partition = function(record)
+PARITY = """return { api = 1, partition = function(_, _, _, record)
   return tonumber(record.value) % 2
 end }"""
 CONFIG = f"""
@@ -39,6 +39,7 @@ topics = {{
   large = {{ serializers = {{ "mask" }} }},
   failing = {{ serializers = {{ "mask" }} }},
   slow = {{ serializers = {{ "mask" }} }},
+  disabled = {{ serializers = {{ "mask" }} }},
   coded = {{ serializers = {{ "msgpack" }} }},
   split = {{ partitions = 2, partitioner = "parity" }},
   orders = {{}}, words = {{}}, later = {{}},
@@ -148,7 +149,7 @@ def test_each_committed_record_is_accepted_once(site, bootstrap, raw, seed,
 
 @pytest.mark.slow
 def test_reads_are_few_and_skip_finished_records(site, bootstrap, raw, topic):
-    calls.create(raw, topic)
+    calls.create(raw, topic, **{"tidemark.flush": "async"})
     put(raw, topic, *[[b"v" * 100]] * 501, *[[b"v" * 1000] * 10] * 3000)
     with share.Member(bootstrap, topic, topic) as member:
         jobs = member.take(1)
@@ -159,7 +160,7 @@ def test_reads_are_few_and_skip_finished_records(site, bootstrap, raw, topic):
         member.acknowledge(jobs[::300], RELEASE)
         before = disk_reads(site, "rchar")
         assert offsets(member.take(102)) == offsets(jobs[::300])
-        assert disk_reads(site, "rchar") - before < 6_000_000
+        assert disk_reads(site, "rchar") - before < 10_000_000
 
 
 def test_committed_only_sends_no_uncommitted_byte(bootstrap, raw, topic):
@@ -214,6 +215,17 @@ def test_later_records_pass_a_failed_record(bootstrap, raw, name, bad):
         assert values(jobs) == [b"a", b"b"]
         member.acknowledge(jobs)
         await_start(member, raw, 1)
+
+
+@pytest.mark.slow
+def test_a_queue_waits_for_a_disabled_mask(site, bootstrap, raw):
+    put(raw, "disabled", [b"secret loop"] * 2, [b"secret"])
+    until(lambda: calls.fetch(raw, "disabled") and
+          "disabled: serializer mask is disabled" in site.broker.log())
+    with share.Member(bootstrap, "disabled", "disabled") as member:
+        assert member.fetch(wait=500) == []
+        site.apply(CONFIG + 'topics.disabled.serializers = { "dropper" }')
+        assert offsets(member.take(3)) == [0, 1, 2]
 
 
 def test_a_router_sees_the_records_of_a_view(bootstrap, raw):
