@@ -306,15 +306,18 @@ static void read_run(struct work *work)
     int64_t until_ns = watchdog_cpu_ns() + READ_CPU_NS;
     struct arena scratch = {.budget = run->arena.budget};
     struct writer out;
-    int32_t at = 0;
 
     run->render.arena = &scratch;
     writer_init(&out, &run->arena, BATCH_HEADER_BYTES);
-    /* A scan that ends early leaves wanted offsets before the next piece. */
-    while (read_scan(run, &run->pieces[at], &out) && ++at < run->pieces_count &&
-           render_queue_next(&run->queue, run->queue.found.end) >=
-               run->pieces[at].offset &&
-           watchdog_cpu_ns() < until_ns) {
+    for (int32_t i = 0; i < run->pieces_count; i++) {
+        const struct read_piece *piece = &run->pieces[i];
+        int64_t next = render_queue_next(&run->queue, run->queue.found.end);
+
+        /* A scan that ends early leaves wanted offsets before this piece. */
+        if (next < piece->offset || !read_scan(run, piece, &out) ||
+            watchdog_cpu_ns() >= until_ns) {
+            break;
+        }
     }
     arena_reset(&scratch);
     run->read->range.bytes = (uint32_t)writer_total(&out);

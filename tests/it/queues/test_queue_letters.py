@@ -105,6 +105,7 @@ class TestOurLetters:
         site.run("dlq", "replay", "jobs")
         assert letters(raw, "jobs", 2) == [(b"k", b"v", own)] * 2
 
+    @pytest.mark.slow
     def test_a_replay_keeps_the_later_value(self, site, bootstrap, raw):
         calls.append(raw, "keyed", records.batch(
             [b"old", b"only", b"new"], key=[b"a", b"b", b"a"]))
@@ -123,7 +124,7 @@ class TestOurLetters:
         assert b"mask.lua:2" in failed[2]["tidemark.dlq.reason"]
         assert b"it is dead" in dead[2]["__dlq.errors.message"]
 
-    def test_a_view_sends_the_decoded_record_to_its_source(self, bootstrap, raw):
+    def test_a_view_sends_the_whole_decoded_record(self, bootstrap, raw):
         put(raw, "coded", [b'{"id":1,"more":2}'])
         with share.Member(bootstrap, "own-view", "ids") as member:
             member.acknowledge(member.take(1), REJECT)
@@ -148,7 +149,7 @@ class TestOurLetters:
         put(raw, "waits", [b"deleted", b"kept"])
         with share.Member(bootstrap, "waits", "waits") as member:
             member.acknowledge(member.take(2), REJECT)
-            until(lambda: "group.enable=true" in site.broker.log(), 30)
+            assert member.fetch(wait=300) == letters(raw, target, 0) == []
             delete_records(raw, "waits", 1)
             site.run("topic", "alter", target, "--config",
                      "errors.deadletterqueue.group.enable=true")

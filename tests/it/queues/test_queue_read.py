@@ -47,7 +47,8 @@ topics = {{
 views = {{
   german = {{ from = "orders", {GERMAN}, select = {{ "id" }} }},
   skips = {{ from = "words", serializers = {{ "dropper" }} }},
-  stops = {{ from = "words", serializers = {{ "dropper" }}, on_error = "stop" }},
+  stops = {{ from = "words", serializers = {{ "dropper" }},
+            on_error = "stop" }},
 }}
 groups = {{
   ["*"] = {{ queue = {{ start = "earliest", deliveries = 100, lock = "1h" }} }},
@@ -83,7 +84,8 @@ def await_start(member, raw, offset):
 
 def delete_records(raw, topic, offset):
     raw.call("DeleteRecords", 1, TimeoutMs=10000, Topics=[{
-        "Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])
+        "Name": topic,
+        "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])
 
 
 def sent(member, count):
@@ -121,7 +123,8 @@ def test_each_committed_record_is_accepted_once(site, bootstrap, raw, seed,
     rng, topic, wanted = random.Random(seed), f"random{seed}{has_view}", set()
     calls.create(raw, topic, **{"segment.bytes": "1048576"})
     if has_view:
-        site.apply(CONFIG + f'views.v{topic} = {{ from = "{topic}", {GERMAN} }}')
+        site.apply(CONFIG +
+                   f'views.v{topic} = {{ from = "{topic}", {GERMAN} }}')
     with Producer(bootstrap, topic) as producer:
         producer.init()
         for n in range(40):
