@@ -165,6 +165,7 @@ def test_a_rolling_upgrade_with_a_step_back_loses_nothing(new_cluster):
                 {"n": 3}]
             if node.program == PROGRAM:
                 assert rows(node, "sql", "select * from pipelines") == []
+                assert rows(node, "sql", "select * from queues") == []
 
         rolling.restart(two, PROGRAM)
         until("the level rises", lambda: stored_levels(cluster) == {NEW})

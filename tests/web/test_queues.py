@@ -25,6 +25,7 @@ def test_a_queue_shows_why_its_records_wait(start_brokers, console):
     with share.Member(broker.address(), group, "jobs") as member:
         held = member.take(1)
         expect(tile(page, "Lag")).to_have_text("5")
+        expect(row(page, "jobs")).to_contain_text("any member")
         page.get_by_role("link", name="Show its queues").click()
         expect(tile(page, "Blocked")).to_have_text("2")
         expect(row(page, group)).to_contain_text("matches no member")

@@ -1,4 +1,5 @@
 """Queues in SQL, in `cluster status` and `doctor`, and in the metrics."""
+import contextlib
 import json
 
 import pytest
@@ -13,6 +14,7 @@ pytestmark = pytest.mark.ours
 
 ROUTER = """return { api = 1, route = function(record)
   assert(record.value ~= "bad")
+  while record.value == "endless" do end
   return { key = record.value, to = record.value == "video" and "gpu-*",
            at = record.value == "later" and 4102444800000 }
 end }"""
@@ -20,14 +22,19 @@ CONFIG = """return { groups = { ["routed*"] = {
   queue = { start = "earliest", router = "jobs" } } } }"""
 
 
-@pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("queues")
+@contextlib.contextmanager
+def routing(folder):
     (folder / "plugins").mkdir()
     (folder / "plugins/jobs.lua").write_text(ROUTER)
     (folder / "config.lua").write_text(CONFIG)
     with running(**{"limits.loops": 2, **LISTENER}) as started:
         started.run("apply", "--yes", "--config", folder / "config.lua")
+        yield started
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with routing(tmp_path_factory.mktemp("queues")) as started:
         yield started
 
 
@@ -102,6 +109,25 @@ def test_a_missing_dead_letter_topic_is_a_problem(site):
         member.acknowledge(member.take(1), share.REJECT)
         assert "nowhere" in wait_for(lambda: problem(site, member))
         site.run("topic", "delete", "dead", "--yes")
+
+
+@pytest.mark.slow
+def test_a_disabled_router_is_a_problem(tmp_path):
+    with routing(tmp_path) as site, join(
+            site, "routed", [b"endless"] * 500) as member:
+        wait_for(lambda: "waits for a plugin" in problem(site, member), 60)
+
+
+@pytest.mark.slow
+def test_the_bound_of_memory_is_a_problem(tmp_path):
+    jobs = batch([b"later"] * 20000)
+    with routing(tmp_path) as site, site.connect(BOSS) as raw:
+        calls.create(raw, "routed", 60)
+        for partition in range(60):
+            calls.append(raw, "routed", *[jobs] * 4, partition=partition)
+        with share.Member(site.bootstrap, "routed", "routed",
+                          connect=lambda _: site.connect(BOSS)) as member:
+            wait_for(lambda: "256 MiB" in problem(site, member), 100)
 
 
 @pytest.mark.parametrize("count", [

@@ -10,6 +10,12 @@ const MEMBER_TOPICS_SHOWN = 4;
 /** @type {Record<string, string>} */
 export const CHANGE_NAMES = { reset: "Reset", undo: "Undo", delete: "Deletion" };
 
+/**
+ * No member of a share group owns a partition or its lag.
+ * @param {string} id
+ */
+const isShare = (id) => sql`exists (select 1 from groups where group_id = ${id} and type = 'share')`;
+
 /** @param {string} topic */
 const topicLink = (topic) => h("a.clip", { href: href(["topics", topic]), title: topic }, topic);
 
@@ -37,7 +43,7 @@ export function partitionTable(view) {
       { key: "reader", label: "Read by", sortable: true, wide: true, format: (name) => h("span.clip", { title: name }, name) },
     ],
     load: (state) => pagedQuery(sql`select printf('%s %10d', topic, partition) as place, topic, partition, "offset", end_offset,
-        lag, lost, behind_ms, committed_at, coalesce(nullif(m.client_id, ''), owner) as reader
+        lag, lost, behind_ms, committed_at, iif(${isShare(id)}, 'any member', coalesce(nullif(m.client_id, ''), owner)) as reader
       from lag l left join group_members m on m.group_id = l.group_id and m.member_id = owner
       where l.group_id = ${id} and instr(lower(topic || ' ' || ifnull(m.client_id, '')), lower(${state.search}))`, state),
     empty: () => empty({ title: "No offsets yet", text: "The group has not committed an offset, and has no partitions assigned." }),
@@ -134,7 +140,8 @@ export function memberTable(view) {
       { key: "joined_at", label: "Joined", sortable: true, wide: true, format: moment },
     ],
     load: (state) => pagedQuery(sql`select member_id, client_id, client_host, instance_id, state, joined_at, assignment, target, epoch, lag, leaderless
-      from members left join (select owner, sum(lag) as lag, ${LEADERLESS} from lag where group_id = ${id} group by owner) on owner = member_id
+      from members left join (select owner, sum(lag) as lag, ${LEADERLESS} from lag where group_id = ${id} and not ${isShare(id)} group by owner)
+        on owner = member_id
       where group_id = ${id}
         and instr(lower(printf('%s %s %s %s', client_id, member_id, client_host, instance_id)), lower(${state.search}))`, state),
     empty: () => empty({ title: "No members", icon: "groups", text: "No consumer of this group is running. Its offsets stay until one joins." }),
