@@ -20,7 +20,8 @@ def test_queues_wait_for_the_level(new_cluster):
     cluster.configure(ASSIGNOR + QUEUE)
     cluster.start()
     cluster[1].wait_says("need feature level 9, and the cluster is at 8")
-    assert "upgrade all brokers" in cluster[1].cli("plan").stdout
+    plan = cluster[1].cli("plan", "--data", cluster[1].data, status=1)
+    assert "upgrade all brokers" in plan.stdout
     with cluster[2].connect() as raw:
         with pytest.raises(AssertionError, match="upgrade all brokers"):
             share.configure(raw, "g", deliveries=3)

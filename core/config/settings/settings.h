@@ -225,6 +225,8 @@ struct settings {
     bool is_temporary;       /* as in the input */
     const char *config_path; /* NULL: no file was read */
     bool is_received;        /* from another machine, where all its paths are */
+    bool has_queues;        /* among the assignors, even if these are skipped */
+    bool has_queue_letters; /* some queue has dead_letter = true */
 
     struct {
         int32_t id;           /* 0 or above */
@@ -318,9 +320,7 @@ struct settings {
     size_t subject_count;
     struct settings_mirror mirrors[SETTINGS_MIRRORS_MAX];
     size_t mirror_count;
-    const char *mirrors_summary; /* for live.settings and plans */
-    bool has_queues;        /* among the assignors, even if these are skipped */
-    bool has_queue_letters; /* some queue has dead_letter = true */
+    const char *mirrors_summary;             /* for live.settings and plans */
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;

@@ -56,9 +56,10 @@ static bool queue_config_duration(const char *at, const char *end, int64_t *ms)
             part = part * 10 + (*next++ - '0') * units_ms[i];
         }
         if (units_ms[i] == 1000 && next > at && next < end && *next == '.') {
+            next++;
             for (int64_t worth = 100;
-                 ++next < end && *next >= '0' && *next <= '9'; worth /= 10) {
-                part += (*next - '0') * worth;
+                 next < end && *next >= '0' && *next <= '9'; worth /= 10) {
+                part += (*next++ - '0') * worth;
             }
         }
         if (next < end && (*next | ' ') == "pdthms"[i] &&
@@ -140,8 +141,9 @@ enum err queue_config_set(struct queue_settings *settings, struct str name,
                                                   : queue_config_words(config)},
         value, &number, why);
     if (!err && is_number) {
-        *(int32_t *)(void *)((char *)settings + config->field) =
-            (int32_t)number;
+        int32_t narrow = (int32_t)number;
+
+        memcpy((char *)settings + config->field, &narrow, sizeof(narrow));
     } else if (!err) {
         *((bool *)settings + config->field) = number != 0;
     }

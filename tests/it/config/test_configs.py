@@ -190,7 +190,7 @@ def test_a_group_shows_the_times_of_the_broker(raw):
         refused, = raw.call("IncrementalAlterConfigs", 1, Resources=[{
             "ResourceType": GROUP, "ResourceName": "g", "Configs": [
                 {"Name": name, "Value": "6000"}]}])["Responses"]
-        assert refused["ErrorCode"] == INVALID_REQUEST
+        assert refused["ErrorCode"] == INVALID_CONFIG
         assert "coordinator.consumer_heartbeat" in refused["ErrorMessage"]
 
 
