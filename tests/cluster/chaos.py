@@ -15,6 +15,7 @@ import time
 import pytest
 
 import chaos_check
+import chaos_jobs
 import chaos_ledger
 import chaos_report
 import chaos_schemas
@@ -31,7 +32,8 @@ from chaos_group import ReadingGroup
 from chaos_load import END, Witness, end_of, look_up, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
-from chaos_topics import (ALL_PARTITIONS, BALANCES, GROUP, GROUP_TOPIC,
+from chaos_queues import DelayedGroup, RawMember
+from chaos_topics import (ALL_PARTITIONS, BALANCES, GROUP, GROUP_TOPIC, QUEUED,
                           REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
                           VIEW_PARTITIONS, topic_of)
 from cluster import until
@@ -52,9 +54,9 @@ def memory_kib(node):
     return int(re.search(r"RssAnon:\s*(\d+)", status)[1])
 
 
-def fail_pipeline(name, problems):
+def fail_with(name, problems):
     if problems:
-        title = f"PIPELINE {name}: {len(problems)} problems"
+        title = f"{name}: {len(problems)} problems"
         pytest.fail("\n".join([title, *problems[:12]]), pytrace=False)
 
 
@@ -66,7 +68,8 @@ class Run:
         self.began = time.monotonic()
         self.chance = random.Random(seed)
         self.producers, self.pipelines, self.group = [], [], None
-        self.registrars = []
+        self.registrars, self.members, self.delayed = [], [], None
+        self.deliveries = {topic: [] for topic in QUEUED}
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
@@ -76,7 +79,7 @@ class Run:
 
     def close(self):
         for worker in (*self.witness.fetchers, *self.producers,
-                       *self.registrars):
+                       *self.registrars, *self.members):
             worker.ended.set()
         for producer in self.producers:
             producer.client.kill()
@@ -93,7 +96,7 @@ class Run:
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
-                       *self.registrars):
+                       *self.registrars, *self.members):
             if worker.error:
                 raise worker.error
         for worker in self.faults.workers:
@@ -129,8 +132,12 @@ class Run:
         self.pipelines += start_pipelines(self.cluster)
         self.registrars += map(chaos_schemas.Registrar, self.cluster)
         self.group = ReadingGroup(self.cluster)
-        self.faults.workers += [w for p in (*self.pipelines, self.group)
-                                for w in p.workers]
+        self.delayed = DelayedGroup(self.cluster)
+        for group in *self.pipelines, self.group, self.delayed:
+            self.faults.workers += group.workers
+        self.members += (
+            RawMember(self.cluster, topic.name, deliveries, self.chance)
+            for topic, deliveries in self.deliveries.items() for _ in range(3))
         self.say(f"{len(self.cluster.nodes)} brokers with "
                  f"{self.cluster.settings['limits.loops']} loops; " +
                  "; ".join(producer.about for producer in self.producers))
@@ -142,10 +149,13 @@ class Run:
         answer = node.metadata()
         found = {(t["Name"], p["PartitionIndex"]): p
                  for t in answer["Topics"] for p in t["Partitions"]}
+        # The broker creates these topics when their queues start.
+        letters = [p for p in found for t in QUEUED if p[0] == f"{t.name}.dlq"]
         return len(answer["Brokers"]) == len(self.cluster.nodes) and all(
             (p := found.get(partition)) and p["LeaderId"] >= 0 and
             len(p["IsrNodes"]) == len(p["ReplicaNodes"])
-            == topic_of(partition).copies for partition in ALL_PARTITIONS)
+            == topic_of(partition).copies
+            for partition in ALL_PARTITIONS + letters)
 
     def is_verified(self):
         node = self.faults.bad_disk
@@ -239,6 +249,7 @@ class Run:
         self.check_ledger()
         self.check_group()
         self.check_views()
+        self.check_queues()
         return sum(unread.values())
 
     def check_views(self):
@@ -267,14 +278,30 @@ class Run:
         self.wait("the group is stable, with its protocol and its assignor",
                   self.group.is_stable)
 
-    def wait_consumed(self, group):
+    def check_queues(self):
+        for topic, deliveries in self.deliveries.items():
+            self.wait_consumed(topic.name, topic)
+            letters = {copy.value for name, index in topic.lanes() for copy in
+                       self.read_again((f"{name}.dlq", index), 0).values()}
+            fail_with(f"QUEUE {topic.name}", chaos_jobs.check_finished(
+                self.witness.stored([topic]), deliveries, letters
+            ) + chaos_jobs.check_order(
+                deliveries, topic.name == chaos_jobs.ORDERED,
+                self.faults.clocks_right_since))
+        stored = self.witness.stored([TOPICS[chaos_jobs.ORDERED]])
+        with contextlib.suppress(TimeoutError):  # the checker names the records
+            self.wait("all due records are read",
+                      lambda: not self.delayed.problems(stored))
+        fail_with(f"QUEUE {chaos_jobs.DELAYED}", self.delayed.problems(stored))
+
+    def wait_consumed(self, group, source=SOURCE):
         """Until the group has committed the end of the source."""
         def offsets():
             return dict(self.cluster[1].sql(
                 'select "partition", "offset" from offsets where group_id = ?',
                 group))
 
-        ends = {lane[1]: self.end_offset(lane) for lane in SOURCE.lanes()}
+        ends = {lane[1]: self.end_offset(lane) for lane in source.lanes()}
         while (before := offsets()) != ends:  # a backlog may be long
             self.wait(f"{group} goes on from {before} to {ends}",
                       lambda old=before: offsets() != old)
@@ -293,7 +320,7 @@ class Run:
         with contextlib.suppress(TimeoutError):  # the checker names the records
             self.wait("all timers have run", lambda: not problems())
         self.wait_read([BALANCES, REMINDERS])
-        fail_pipeline(chaos_ledger.NAME, problems())
+        fail_with(f"PIPELINE {chaos_ledger.NAME}", problems())
 
     def check_pipeline(self, pipeline):
         self.wait_consumed(pipeline.group)
@@ -307,7 +334,7 @@ class Run:
                     for copy in self.read_again(partition, 0).values()]
             for copies in (self.witness.stored([topic]), kept):
                 problems += chaos_sum.check_compacted(stored, copies)
-        fail_pipeline(pipeline.group, problems)
+        fail_with(f"PIPELINE {pipeline.group}", problems)
 
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process
@@ -380,6 +407,11 @@ class Run:
                 pipeline.counts.most_common()))
         self.say(f"the Lua pipeline summed {len(self.payments())} payments")
         self.say(self.group.summary())
+        for topic, deliveries in self.deliveries.items():
+            confirmed = sum(one.is_confirmed for one in deliveries)
+            self.say(f"the queue {topic.name} confirmed {confirmed} of "
+                     f"{len(deliveries) - confirmed} acknowledgements")
+        self.say(f"real share consumers read {len(self.delayed.read)} records")
         shown = sum(len(self.witness.seen[view]) for view in VIEW_PARTITIONS)
         self.say(f"the views showed {shown} records")
         self.say(f"all brokers have the {schemas} registered schemas")

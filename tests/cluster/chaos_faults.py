@@ -6,6 +6,7 @@ rolled back until the cluster is healthy again, and no replica outside the ISR
 is made leader."""
 import collections
 import contextlib
+import math
 import os
 import pathlib
 import shutil
@@ -70,10 +71,11 @@ class Faults:
 
     def __init__(self, cluster, chance, witness):
         self.cluster, self.chance, self.witness = cluster, chance, witness
-        self.workers = []  # of the pipelines and the reading group
+        self.workers = []  # of the pipelines and the groups
         self.history = []  # (time, text)
         self.counts = collections.Counter()
         self.active = []
+        self.clocks_right_since = 0
         self.requests = []  # threads
         self.bad_disk = None  # the broker whose disk may fail in this round
         self.may_refuse = False  # to start, since its metadata is damaged
@@ -103,6 +105,7 @@ class Faults:
                 worker_due = now + self.chance.choice(WORKER_INTERVALS)
             time.sleep(0.05)
         set_clock(self.bad_disk, 0)
+        self.clocks_right_since = min(self.clocks_right_since, time.monotonic())
         self.end_faults(float("inf"))
         while self.requests:
             self.requests.pop().join()
@@ -217,6 +220,7 @@ class Faults:
             (120, 7200, 40 * DAY))
         self.counts["wrong clock"] += 1
         self.note(f"the clock of {self.bad_disk.id} is off by {seconds} s")
+        self.clocks_right_since = math.inf
         set_clock(self.bad_disk, seconds)
 
     def harm_worker(self):

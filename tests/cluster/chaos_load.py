@@ -9,7 +9,7 @@ import chaos_security
 import records
 import txn
 from chaos_check import Sent, Stored
-from chaos_topics import (ALL_PARTITIONS, BALANCES, KEYS, PARTITIONS,
+from chaos_topics import (ALL_PARTITIONS, BALANCES, PARTITIONS, QUEUED,
                           REMINDERS, SOURCE, TARGETS, TOPICS, VIEW_PARTITIONS,
                           by_topic, topic_of)
 from node import Closed
@@ -59,7 +59,7 @@ class Producer(Worker):
 
     def send(self, lane, stays=False):
         """A batch that stays can overtake one that waits for another home."""
-        number, key = len(self.sent), self.chance.randrange(KEYS)
+        number, key = len(self.sent), self.chance.randrange(topic_of(lane).keys)
         if stays:
             key += lane[1] - key % topic_of(lane).width
         home, values = topic_of(lane).outcome(
@@ -109,6 +109,7 @@ def start_producers(cluster, chance):
          500),
         ("confluent-kafka", "confluent", lanes, chance.choice((2000, 30000))),
         ("confluent-kafka", "payer", SOURCE.lanes(), 2000),
+        ("franz-go", "jobs", [p for t in QUEUED for p in t.lanes()], 2000),
         ("java", "java", lanes, chance.choice((2000, 10000))),
         ("franz-go", "franz", lanes, chance.choice((1000, 10000))),
         ("kafka-python-3", "python", lanes, chance.choice((2000, 10000))),

@@ -5,6 +5,7 @@ import collections
 import dataclasses
 import shutil
 
+import chaos_jobs
 import chaos_ledger
 import chaos_security
 import chaos_views
@@ -14,7 +15,7 @@ from clients import ROOT
 PARTITIONS = 3
 KEYS = 3 * 5 * 7 * 11
 PLUGINS = {
-    "by-key": "return function(key, all) return tonumber(key) % #all end",
+    "modulo": "return function(key, all) return tonumber(key) % #all end",
     "sift": """return { api = 1, on_produce = function(record)
       if tonumber(record.key) % 5 == 0 then return tm.reject("bad") end
       if tonumber(record.key) % 11 == 0 then return tm.drop("unwanted") end
@@ -23,12 +24,13 @@ PLUGINS = {
       if tonumber(record.key) % 35 == 0 then return tm.reject("bad") end
     end }""",
     chaos_ledger.NAME: chaos_ledger.PLUGIN,
+    chaos_jobs.DELAYED: chaos_jobs.PLUGIN,
     "sevens": chaos_views.PLUGIN,
     **{f"stamp-{stamp}": f"""return {{ api = 1, on_produce = function(record)
       return record.value .. " {stamp}"
     end }}""" for stamp in "ab"},
 }
-MOVE = 'partitioner = "by-key"'
+MOVE = 'partitioner = "modulo"'
 SIFT = '{ "sift", on_error = "dead_letter" }'
 # The serializers of the topic "changed". All give the same verdicts.
 LINEUPS = (f'{SIFT}, "stamp-a"', f'"stamp-b", {SIFT}',
@@ -48,6 +50,7 @@ class Topic:
     name: str
     width: int = PARTITIONS  # its number of partitions
     copies: int = 3
+    keys: int = KEYS
     moves: bool = False
     sifts: bool = False
     stamps: bool = False
@@ -93,8 +96,9 @@ TARGETS = BOOKED, LATEST, ROUTED, BALANCES, REMINDERS, STATE = (
     Topic("routed", moves=True, sifts=True),
     Topic("balances"), Topic("reminders", moves=True),
     Topic(f"{chaos_ledger.NAME}.state", width=1, is_compacted=True))
+QUEUED = Topic(chaos_jobs.ORDERED, keys=6), Topic(chaos_jobs.UNORDERED)
 TOPICS = {topic.name: topic for topic in (
-    SOURCE, *TARGETS,
+    SOURCE, *TARGETS, *QUEUED,
     Topic("plain"),
     Topic("moved", moves=True),
     Topic("fragile", copies=2, moves=True),
@@ -132,11 +136,12 @@ def config(lineup=LINEUPS[0]):
             'topics = {}\n' +
             "".join(topic.declaration(lineup) for topic in TOPICS.values()
                     if topic != STATE) + chaos_ledger.CONFIG +
-            chaos_views.config(KEYS) + chaos_security.CONFIG)
+            chaos_views.config(KEYS) + chaos_jobs.CONFIG +
+            chaos_security.CONFIG)
 
 
 def write_plugins(folder):
-    for name in "msgpack", ASSIGNOR:
+    for name in "msgpack", "by-key", ASSIGNOR:
         shutil.copy(ROOT / f"plugins/{name}.lua", folder)
     for name, text in PLUGINS.items():
         (folder / f"{name}.lua").write_text(text + "\n")

@@ -4,11 +4,13 @@ import itertools
 
 import pytest
 
+import chaos_jobs
 import chaos_ledger
 import chaos_sum
 import chaos_views
 from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
 from chaos_topics import BOOKED, ROUTED
+from share import ACCEPT, REJECT, RELEASE
 
 LANE, OTHER, DLQ = ("t", 0), ("t", 1), ("t.dlq", 0)
 
@@ -196,3 +198,35 @@ def test_a_planted_fault_of_the_lua_pipeline_is_found(planted, kinds):
     problems = chaos_ledger.check([sent(5, LANE), sent(10, LANE)],
                                   **LEDGER | planted)
     assert [line.split(":")[0] for line in problems] == kinds
+
+
+def delivery(began, offset, kind=ACCEPT, is_confirmed=True):
+    return chaos_jobs.Delivery(began, began + 1, 0, offset, b"k", b"v", kind,
+                               is_confirmed)
+
+
+def test_wrong_deliveries_of_a_queue_are_found():
+    def found(*deliveries, is_by_key=True):
+        return [problem.partition(":")[0] for problem in
+                chaos_jobs.check_order(deliveries, is_by_key, -1)]
+
+    assert not found(delivery(0, 7, RELEASE), delivery(2, 7), delivery(4, 8),
+                     delivery(4, 7, is_confirmed=False))
+    assert not found(delivery(0, 8), delivery(0.5, 7), is_by_key=False)
+    assert found(delivery(0, 7), delivery(0.5, 8)) == ["held twice"]
+    assert found(delivery(0, 8), delivery(2, 7)) == ["out of order"]
+    assert found(delivery(0, 7, RELEASE), delivery(1, 7)) == ["too early"]
+    assert found(delivery(0, 7), delivery(2, 7)) == [
+        "delivered after its acknowledgement"]
+
+
+def test_wrongly_finished_records_of_a_queue_are_found():
+    def found(kind, *letters):
+        return [problem.partition(":")[0] for problem in
+                chaos_jobs.check_finished([Stored(LANE, 7, b"k", b"v")],
+                                          [delivery(0, 7, kind)], letters)]
+
+    assert found(ACCEPT) == found(REJECT, b"v") == []
+    assert found(RELEASE) == ["finished without an acknowledgement"]
+    assert found(REJECT) == ["no letter"]
+    assert found(ACCEPT, b"v") == ["wrong letter"]
