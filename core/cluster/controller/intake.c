@@ -195,6 +195,8 @@ void intake_propose(struct intake *intake, struct intake_item *item,
                                  .vital = intake_is_vital(command),
                                  .frugal = intake_is_frugal(command->type),
                                  .done = intake_proposed};
+    item->proposal.recurs = command->type == COMMAND_COMMIT_OFFSETS;
+    item->proposal.yields = command->type == COMMAND_CHANGE_QUEUES;
     item->proposal.waits_for_room =
         !intake->controller->is_clustered && !intake->controller->opened;
     if (item->proposal.vital) {

@@ -30,6 +30,7 @@ enum {
     /* Around the longest entry: its batch, and the longest membership. */
     QUORUM_SEGMENT_SLACK_BYTES = 65536,
     QUORUM_AHEAD_BYTES = 65536, /* zeros, enough for a hundred syncs or so */
+    QUORUM_YIELD_MS = 2,
 };
 
 static char quorum_nothing[8]; /* what a barrier says */
@@ -144,6 +145,10 @@ static void quorum_put(struct quorum *q, struct quorum_proposal *proposal)
 
 void quorum_propose(struct quorum *q, struct quorum_proposal *proposal)
 {
+    if (proposal->recurs) {
+        q->rhythm.proposed_ms = env_now_ms(q->env);
+        q->rhythm.is_prompt = q->rhythm.proposed_ms <= q->rhythm.due_ms;
+    }
     proposal->barrier = false;
     proposal->is_change = false;
     quorum_put(q, proposal);
@@ -175,6 +180,13 @@ void quorum_applied_to(struct quorum *q, uint64_t index)
             return;
         }
         must(proposal->index == index);
+        if (proposal->recurs) {
+            int64_t now_ms = env_now_ms(q->env);
+
+            /* A sender that pauses longer than a write takes is not awaited. */
+            q->rhythm.due_ms =
+                now_ms + MIN(now_ms - q->rhythm.proposed_ms, QUORUM_YIELD_MS);
+        }
         list_remove(&proposal->node);
         q->open_count--;
         q->open_bytes -= quorum_charge(proposal);
@@ -379,6 +391,33 @@ static void quorum_refuse_growth(struct quorum *q, enum storage_room room)
     quorum_refuse_all(q, &refused, ERR_FULL);
 }
 
+/* Whether the queue waits for a proposal that recurs. Otherwise a group that
+ * commits without a pause would find the disk busy each time, and get half its
+ * rate. */
+static bool quorum_yields(const struct quorum *q)
+{
+    bool is_expected = env_now_ms(q->env) <= q->rhythm.due_ms;
+
+    list_each(node, &q->queued)
+    {
+        if (!quorum_proposal_of(node)->yields) {
+            return false;
+        }
+    }
+    list_each(node, &q->submitted)
+    {
+        is_expected |= quorum_proposal_of(node)->recurs;
+    }
+    return is_expected && q->rhythm.is_prompt;
+}
+
+static void quorum_yielded(struct env_timer *timer)
+{
+    struct quorum *q = container_of(timer, struct quorum, rhythm.timer);
+
+    env_soon(q->env, &q->turn);
+}
+
 static void quorum_submit(struct quorum *q)
 {
     const struct quorum_limits *limits = &q->options.limits;
@@ -394,6 +433,11 @@ static void quorum_submit(struct quorum *q)
         raft_last_index(&q->raft) > q->raft.last_stored) {
         return; /* nothing to do, or a write is out */
     }
+    if (quorum_yields(q)) {
+        env_timer_set(q->env, &q->rhythm.timer, 1);
+        return;
+    }
+    env_timer_stop(q->env, &q->rhythm.timer);
     room = storage_room(q->storage, limits->disk_reserve_bytes,
                         limits->disk_floor_bytes);
     if (room != STORAGE_ROOM_ENOUGH) {
@@ -497,6 +541,7 @@ enum err quorum_open(struct env *env, const struct quorum_options *options,
     q->env = env;
     q->options = *options;
     q->timer.fire = step_timer_fire;
+    q->rhythm.timer.fire = quorum_yielded;
     q->turn.run = quorum_turn;
     quorum_checkpoint_init(q);
     list_init(&q->queued);
@@ -550,6 +595,7 @@ void quorum_close(struct quorum *q, void (*done)(void *arg), void *arg)
     q->closed = done;
     q->closed_arg = arg;
     env_timer_stop(q->env, &q->timer);
+    env_timer_stop(q->env, &q->rhythm.timer);
     env_timer_stop(q->env, &q->election.hurry);
     transfer_end(q, ERR_STOPPING);
     quorum_refuse_all(q, &q->queued, ERR_STOPPING);

@@ -166,6 +166,10 @@ struct quorum_proposal {
     /* It is never refused for lack of space, but waits for it: the node cannot
      * start without it. */
     bool waits_for_room;
+    /* Its sender may propose again as soon as it is answered. */
+    bool recurs;
+    /* It waits briefly for such a sender, and shares that sender's write. */
+    bool yields;
     /* Once, later. ERR_NONE: applied here, just before this call, at index.
      * Else index is 0. */
     void (*done)(struct quorum_proposal *proposal, enum err err,

@@ -62,6 +62,14 @@ struct quorum_images {
     bool is_installing;
 };
 
+/* The rhythm of the proposals that recur. */
+struct quorum_rhythm {
+    int64_t proposed_ms; /* the last one */
+    int64_t due_ms;      /* the next one is prompt until then */
+    bool is_prompt;      /* the last one was */
+    struct env_timer timer;
+};
+
 struct quorum {
     struct env *env;
     struct quorum_options options; /* limits: with the defaults filled in */
@@ -75,8 +83,9 @@ struct quorum {
     bool closing;
     bool has_changed;       /* options.on_change is due */
     struct env_timer timer; /* raft's */
-    struct env_task turn;   /* refusals, submits, checkpoints, the end */
-    uint64_t applied;       /* the machine has it, or it is no command */
+    struct quorum_rhythm rhythm;
+    struct env_task turn; /* refusals, submits, checkpoints, the end */
+    uint64_t applied;     /* the machine has it, or it is no command */
     uint64_t last_command;
     uint64_t confirmed; /* memberships up to here were confirmed to raft */
     int32_t lead_term;  /* the term in which raft leads; 0: it does not */
