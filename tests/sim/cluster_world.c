@@ -14,8 +14,8 @@
 enum { ROUNDS = 2, WARM_UP_MS = 4000, BUG_SEEDS = 600 };
 
 static const char *const bug_names[] = {
-    "none", "mark",      "clock", "defaults", "swap", "wal",
-    "sync", "tombstone", "place", "standby",  "block"};
+    "none",      "mark",  "clock",   "defaults", "swap", "wal", "sync",
+    "tombstone", "place", "standby", "block",    "ack",  "open"};
 
 static const struct topic_intent topics[] = {
     {.name = "kept", .partitions = 2, .replicas = 3, .rolls_rarely = true},
@@ -153,6 +153,9 @@ static void create_topic(const struct topic_intent *topic)
         snprintf(p->folder, sizeof(p->folder), "/data/log/%s-%d", topic->name,
                  index);
         clients_start(p);
+        if (world.has_workers) {
+            workers_start(p);
+        }
     }
 }
 
@@ -165,6 +168,7 @@ static void *world_main(void *arg)
     world.node_count = ANY_OF(node_counts);
     world.write_pause_ms = ANY_OF(write_pauses_ms);
     world.holds_level = chance(20);
+    world.has_workers = run.seed % 3 == 0;
     checks_open();
     nodes_start();
     sleep_ms(WARM_UP_MS);

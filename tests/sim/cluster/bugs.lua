@@ -20,6 +20,8 @@ local changes = {
   { "place", "io/loop/in_place.c", "work_run_timed(work);", "if (!BUG) &" },
   { "standby", "io/loop/standby.c", "while (standby->is_offered", "& || BUG" },
   { "block", "storage/wal/wal_files.c", "memmove(blocks,", "if (!BUG) &" },
+  { "ack", "server/queue/queue_store.c", "bool was_failing =", "if (BUG) change->err = change->refusals_count = 0; &" },
+  { "open", "metadata/model/stored_queue_core.c", "if (before.first < part.first", "& && !BUG" },
 }
 
 local file = arg[1]

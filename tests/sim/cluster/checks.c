@@ -339,10 +339,31 @@ static void await_writes(int64_t end_ms)
     }
 }
 
-void check_cluster(void)
+/* Only retention, a trim or compaction may take a record from the workers. */
+static void await_workers(const struct partition *p, int count)
 {
     int64_t end_ms = now_ms() + HEAL_MS;
 
+    for (int id = 0; id < count; id++) {
+        while (is_needed(p, id) && !p->records[id].is_accepted) {
+            if (now_ms() > end_ms) {
+                wrong("%s: no worker gets offset %lld", p->name,
+                      (long long)p->records[id].offset);
+            }
+            sleep_ms(LOOK_MS / 10);
+        }
+    }
+}
+
+void check_cluster(void)
+{
+    int64_t end_ms = now_ms() + HEAL_MS;
+    int counts[PARTITIONS_MAX] = {0};
+
+    each_partition(p)
+    {
+        counts[p - world.partitions] = world.has_workers ? p->record_count : 0;
+    }
     await_health(end_ms);
     await_writes(end_ms);
     each_partition(p)
@@ -367,6 +388,10 @@ void check_cluster(void)
                 check_replica(node, p);
             }
         }
+    }
+    each_partition(p)
+    {
+        await_workers(p, counts[p - world.partitions]);
     }
     each_node(node)
     {

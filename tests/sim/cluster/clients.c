@@ -1,28 +1,19 @@
 /* clients.c - a producer and a consumer for each partition, and an operator's
  * requests. All speak Kafka's protocol over the simulated network. */
-#include "sim/cluster/world.h"
+#include "sim/cluster/client.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/batch.h"
 #include "wire/delete_records.h"
 #include "wire/elect_leaders.h"
-#include "wire/envelope.h"
 #include "wire/fetch.h"
 #include "wire/init_producer_id.h"
 #include "wire/list_offsets.h"
 #include "wire/metadata.h"
 #include "wire/produce.h"
 
-enum { TIMEOUT_MS = 3000, RETRY_MS = 300, READ_PAUSE_MS = 1000, KEYS = 6 };
+enum { TIMEOUT_MS = 3000, READ_PAUSE_MS = 1000, KEYS = 6 };
 
-struct client {
-    int broker; /* 0: it is not connected */
-    int fd;
-    struct arena arena; /* holds an answer until the next request */
-    struct writer writer;
-    struct reader reader;
-};
-
-static void client_disconnect(struct client *client)
+void client_disconnect(struct client *client)
 {
     if (client->broker != 0) {
         world_close(client->fd);
@@ -30,7 +21,7 @@ static void client_disconnect(struct client *client)
     client->broker = 0;
 }
 
-static void client_connect(struct client *client, int broker)
+void client_connect(struct client *client, int broker)
 {
     if (client->broker != broker) {
         client_disconnect(client);
@@ -39,8 +30,8 @@ static void client_connect(struct client *client, int broker)
     }
 }
 
-static struct writer *client_begin(struct client *client, enum api_key key,
-                                   int16_t version)
+struct writer *client_begin(struct client *client, enum api_key key,
+                            int16_t version)
 {
     arena_reset(&client->arena);
     writer_init(&client->writer, &client->arena, 512);
@@ -52,8 +43,7 @@ static struct writer *client_begin(struct client *client, enum api_key key,
     return &client->writer;
 }
 
-static bool client_exchange(struct client *client, enum api_key key,
-                            int16_t version)
+bool client_exchange(struct client *client, enum api_key key, int16_t version)
 {
     int64_t deadline_ms = now_ms() + TIMEOUT_MS + RETRY_MS;
     int32_t correlation_id;
@@ -76,16 +66,6 @@ static bool client_exchange(struct client *client, enum api_key key,
     return false;
 }
 
-/* Sends the request `name`. False: no answer has come. */
-#define ASK(client, name, key, version, request, response)                     \
-    (name##_request_encode(client_begin(client, key, version), version,        \
-                           request),                                           \
-     name##_response_init(response),                                           \
-     client_exchange(client, key, version) &&                                  \
-         (name##_response_decode(&(client)->reader, &(client)->arena, version, \
-                                 response),                                    \
-          true))
-
 static const struct metadata_response_partition *
 client_describe(struct client *client, const struct partition *p)
 {
@@ -101,7 +81,7 @@ client_describe(struct client *client, const struct partition *p)
 }
 
 /* A client stays with its broker until that one fails or refuses. */
-static bool client_find_leader(struct client *client, const struct partition *p)
+bool client_find_leader(struct client *client, const struct partition *p)
 {
     if (client->broker == 0) {
         const struct metadata_response_partition *described =

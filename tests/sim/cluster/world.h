@@ -38,6 +38,9 @@ struct sent {
     int key;
     bool is_tombstone;
     bool is_replaced; /* a later record has its key */
+    bool is_accepted; /* by a worker, whatever the answer was */
+    int finished_by;  /* the broker that confirmed that; 0: none */
+    int64_t finished_ms;
 };
 
 struct partition {
@@ -81,6 +84,7 @@ struct world {
     int partition_count;
     int write_pause_ms; /* of each producer */
     int fault_count;
+    bool has_workers;
     bool holds_level;    /* brokers start at the previous feature level */
     bool had_slow_clock; /* by more than an hour */
     bool has_damage;     /* a fault has harmed a file, or a write has failed */
@@ -133,6 +137,9 @@ int64_t client_start_offset(const struct partition *p); /* -1: no answer */
 void client_trim(struct partition *p, int64_t offset);
 void client_elect(const struct partition *p);
 void client_move(const struct partition *p, int32_t *replicas);
+
+/* workers.c */
+void workers_start(struct partition *p);
 
 /* folders.c */
 struct paths {
