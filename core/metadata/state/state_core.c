@@ -6,10 +6,8 @@
  * order of a map. */
 #include "metadata/state/state_core.h"
 
-#include "base/array.h"
 #include "base/crc32c.h"
 #include "base/must.h"
-#include "base/mem.h"
 #include "base/fingerprint.h"
 #include "metadata/state/state_private.h"
 #include "wire/lane_id.h"
@@ -41,33 +39,6 @@ void state_fini(struct state *state)
     registry_unref(state->registry);
     arena_reset(&state->arena);
     *state = (struct state){0};
-}
-
-void state_result_fini(struct state_result *result)
-{
-    topic_unref(result->topic_before);
-    topic_unref(result->topic_after);
-    topic_unref(result->lanes_before);
-    topic_unref(result->lanes_after);
-    for (uint32_t i = 0; i < result->changes_count; i++) {
-        topic_unref(result->changes[i].before);
-        topic_unref(result->changes[i].after);
-    }
-    mem_free(result->changes);
-    arena_reset(&result->arena);
-    *result = (struct state_result){0};
-}
-
-void state_note_change(struct state_result *result, struct topic *before,
-                       struct topic *after)
-{
-    if (before == NULL && after == NULL) {
-        return;
-    }
-    *ARRAY_PUSH_LEAN(NULL, result->changes, result->changes_count) =
-        (struct state_change){.before =
-                                  before == NULL ? NULL : topic_ref(before),
-                              .after = after == NULL ? NULL : topic_ref(after)};
 }
 
 /* Hashes the small parts of the state: cluster, counters, coordinators and

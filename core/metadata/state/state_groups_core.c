@@ -2,7 +2,6 @@
  * state_core.c. */
 #include "metadata/state/state_private.h"
 
-#include "base/array.h"
 #include "metadata/model/mirror_core.h"
 #include "wire/consumer_protocol.h"
 
@@ -18,16 +17,6 @@ enum err state_fenced(struct state_step *step, struct str group_id)
     return why_set(&step->result->why, ERR_NOT_COORDINATOR,
                    "group \"%.*s\" has another coordinator by now",
                    STR_ARG(group_id));
-}
-
-/* The list of refusals doubles in the result's arena. */
-void state_refuse(struct state_result *result, uint32_t entry, enum err err)
-{
-    const struct state_refusal *added = ARRAY_PUSH_LEAN(
-        &result->arena, result->refusals, result->refusals_count);
-
-    *(struct state_refusal *)(uintptr_t)added =
-        (struct state_refusal){.entry = entry, .err = err};
 }
 
 /* One commit of a command. */
