@@ -8,10 +8,12 @@ import shutil
 import subprocess
 
 import backups
+import calls
 import clients
 import lanes
 import letters
 import pytest
+import share
 import test_apply_loads
 import test_recover
 import test_secret
@@ -313,6 +315,31 @@ def test_the_status_of_a_mirror_skips_a_released_broker(new_cluster):
     for args in ("mirror", "status"), ("sql", "select * from mirrors"):
         until("the problem", lambda a=args: "feature level 9" in node.cli(
             *a, "--json", "--data", node.data, status=None).stdout)
+
+
+@only_if(OLD < 9)
+def test_queues_wait_for_the_last_released_broker(new_cluster):
+    """The group was a consumer group of the released program."""
+    keys = {76, 77, 78, 79, 90, 91, 92}
+
+    def served(node):
+        return keys & {api["ApiKey"]
+                       for api in node.call("ApiVersions", 0)["ApiKeys"]}
+
+    cluster = released(new_cluster()).start()
+    cluster.produce(cluster.create("jobs"), [b"a", b"b", b"c", b"d"])
+    with cluster.controller().connect() as connection:
+        until("a commit", lambda: not calls.commit(connection, "g", "jobs", 1))
+    for node in cluster:
+        assert not any(map(served, cluster))
+        Rolling(cluster).restart(node, PROGRAM)
+    until("all serve queues", lambda: all(served(n) == keys for n in cluster))
+    with share.Member(cluster.bootstrap, "g", "jobs") as member:
+        jobs = member.take(3)
+        assert share.offsets(jobs) == [1, 2, 3]
+        member.acknowledge(jobs[1:2])
+        cluster.leader("jobs").kill()
+        assert share.offsets(member.take(2, seconds=60)) == [1, 3]
 
 
 @only_if(OLD < 9)
