@@ -7,7 +7,7 @@ import time
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
 FETCH, DELETE_RECORDS, CREATE_ACLS, INCREMENTAL_ALTER_CONFIGS = 1, 21, 30, 44
-TOPIC_RESOURCE = 2
+TOPIC_RESOURCE, GROUP_RESOURCE = 2, 32
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
     "0000000000000000000000390000000002dc16b1e2000000000000ffffffffff"
@@ -110,8 +110,8 @@ def create_topic(port, topic, configs, partitions=1, replicas=(), copies=1):
         raise RuntimeError(f"topic {topic} was not made: error {code}")
 
 
-def set_config(port, topic, name, value):
-    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic)
+def set_config(port, topic, name, value, resource=TOPIC_RESOURCE):
+    body = struct.pack(">ib", 1, resource) + text(topic)
     body += struct.pack(">i", 1) + text(name) + b"\0" + text(value) + b"\0"
     answer = ask(port, INCREMENTAL_ALTER_CONFIGS, 0, body)
     code = struct.unpack_from(">h", answer, 8)[0]

@@ -25,6 +25,7 @@ import options
 import partitions
 import pipelines
 import plugins
+import queues
 import records
 import results
 import schemas
@@ -63,6 +64,7 @@ CASES = {
     "view_source": views.run_source,
     "view_beside": views.run_beside,
     "pipelines": pipelines.run,
+    "queues": queues.run,
     "mirror": mirror.run,
     "schemas": schemas.run,
     "assignors": assignors.run,
