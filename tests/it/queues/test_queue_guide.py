@@ -28,5 +28,8 @@ def test_the_worker_keeps_key_order_and_sql_finds_the_stuck_job(
             reader.run("until tidemark sql 'select max(deliveries) from "
                        "queue_ranges' | grep 2; do sleep 0.1; done")
             reader.follow(stuck)
+            reader.run("sed -i s/by-key/give-up/ config.lua && "
+                       "tidemark apply --yes")
+            assert worker.stdout.readline() == "b'bob' b'invoice' delivery 1\n"
         finally:
             worker.kill()
