@@ -58,3 +58,15 @@ def test_a_worker_outlives_its_coordinator_and_a_leader(jobs, tmp_path):
         finally:
             worker.terminate()
     assert worker.returncode == 0
+
+
+@pytest.mark.slow
+def test_doctor_blames_no_group_for_the_reads_of_an_old_leader(jobs):
+    with share.Member(jobs.bootstrap, "work", "jobs") as member:
+        member.acknowledge(member.take(30))
+    jobs.leader("jobs").kill()
+    fill(jobs, 30, 33)
+    node = jobs.leader("jobs")
+    told = subprocess.run([node.program, "doctor", "--data", node.data],
+                          capture_output=True, text=True).stdout
+    assert "is down" in told and "began at the end" not in told

@@ -2,6 +2,7 @@
  * has committed, those of some topics, or those of the group's last change. */
 #include "server/admin/groups.h"
 #include "cluster/replica/replicas.h"
+#include "metadata/model/stored_queue_core.h"
 #include <stdlib.h>
 
 static const struct state *listing_state(const struct group_listing *o)
@@ -32,6 +33,8 @@ static struct group_listed *listing_add(struct group_listing *o,
         .partition = partition,
         .place = o->count++,
         .committed = committed == NULL ? -1 : committed->offset,
+        .queue_next =
+            committed && committed->queue ? committed->queue->next : -1,
         .first = -1,
         .end = -1,
         .stable = -1,

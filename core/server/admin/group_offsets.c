@@ -30,8 +30,6 @@ static void listing_head(const struct group_listing *o)
         JSON_WORD("last_change",
                   last == NULL ? NULL : correction_kind_name(last->kind)),
         JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
-        JSON_IF(groups_is_share(&state->groups, o->group_id),
-                JSON_BOOL("is_share", true)),
         JSON_NUMBER("lost", o->lost));
 }
 
@@ -49,6 +47,8 @@ static bool listing_row(struct admin_call *call)
         call, JSON_TEXT("topic", item->topic),
         JSON_NUMBER("partition", item->partition),
         JSON_NUMBER_OR_NULL("committed", item->committed),
+        JSON_IF(item->queue_next > item->committed,
+                JSON_NUMBER("queue_next", item->queue_next)),
         JSON_NUMBER_OR_NULL("first", item->first),
         JSON_NUMBER_OR_NULL("end", item->end),
         JSON_IF(item->stable < item->end,

@@ -10,6 +10,7 @@ struct group_listed {
     int32_t partition;
     size_t place; /* in the order in which they were found */
     int64_t committed;
+    int64_t queue_next; /* the first offset that its queue has not opened */
     int64_t first;
     int64_t end;
     int64_t stable;  /* the last stable offset */

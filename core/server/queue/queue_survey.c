@@ -43,6 +43,10 @@ static void survey_diagnose(const struct hosted_queue *queue,
                 .ptr;
         out->remedy =
             "start a member with such a client.id, or change the router";
+    } else if (out->stats.open > 0 && out->stats.events[QUEUE_TIMED_OUT] >
+                                          out->stats.events[QUEUE_ACCEPTED]) {
+        out->problem = "more records time out than are accepted";
+        out->remedy = "raise the queue's `lock`, or lower its `per_member`";
     } else if (is_starved && queue_room(queue->core) <= 0) {
         out->problem = "the window is full, so new records wait";
         out->remedy = "the SQL table queue_records shows why its records are "

@@ -114,7 +114,9 @@ static enum err member_refused(struct member *member, enum err err,
     return why_set(why, member_note(member, err),
                    "group \"%.*s\": could not %s: %s (%s)%s",
                    STR_ARG(member->group), what, err_text(err), err_name(err),
-                   client_remedy(err));
+                   err == ERR_INCONSISTENT_GROUP_PROTOCOL
+                       ? "; if it is a share group, use --queue"
+                       : client_remedy(err));
 }
 
 /* Begins a request to the coordinator, which is found first where it is not

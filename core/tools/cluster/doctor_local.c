@@ -28,13 +28,16 @@ static const char local_address[] =
     "(select cast(value as integer) from settings where name = 'node.id') "
     "order by place limit 1";
 
+#define LOCAL_IS_SHARE                                                         \
+    "group_id in (select group_id from groups where protocol_type = 'share') "
+
 /* A consumer that finds no record may never commit: then its membership tells
  * what it reads, once it has had the time to fetch. A pipeline leaves out
  * records only if it is declared to start at the end. Groups may have read a
- * mirrored topic at its source. */
+ * mirrored topic at its source, or a partition from its former leader. */
 static const char groups_query[] =
     "with unread as ("
-    "  select group_id, topic,"
+    "  select group_id, topic, partition,"
     "    min(\"offset\","
     "        ifnull(live_lowest_read(topic, partition), \"offset\"))"
     "    - max(live_log_start(topic, partition),"
@@ -44,7 +47,7 @@ static const char groups_query[] =
     "    where h.group_id = o.group_id and h.topic = o.topic"
     "    and h.partition = o.partition)"
     "  union all"
-    "  select m.group_id, a.key,"
+    "  select m.group_id, a.key, p.value,"
     "    ifnull(live_lowest_read(a.key, p.value),"
     "           live_high_watermark(a.key, p.value))"
     "    - live_log_start(a.key, p.value)"
@@ -52,14 +55,19 @@ static const char groups_query[] =
     "  where m.joined_at < ago('5s') and not exists (select 1 from offsets o"
     "    where o.group_id = m.group_id and o.topic = a.key"
     "    and o.partition = p.value))"
-    "select group_id, topic, sum(records) from unread where records > 0 "
+    "select group_id, topic, sum(records), " LOCAL_IS_SHARE
+    "from unread where records > 0 "
+    "and topic || '/' || partition not in (select topic || '/' || partition"
+    "  from partitions where leader_epoch > 0"
+    "  and (select count(*) from brokers) > 1) "
     "and group_id not glob '" PIPELINE_ID_PREFIX "*' "
     "and topic not in (select topic from topic_configs"
     "  where name = 'tidemark.mirror') "
     "group by group_id, topic order by group_id, topic";
 
 static const char lost_query[] =
-    "select group_id, topic, sum(lost) from lag where lost > 0 "
+    "select group_id, topic, sum(lost), " LOCAL_IS_SHARE
+    "from lag where lost > 0 "
     "group by group_id, topic order by group_id, topic";
 
 struct local {
@@ -112,11 +120,14 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
                      "has left out %s older record%s",
                      STR_ARG(group), STR_ARG(topic),
                      print_number(arena, records).ptr, records == 1 ? "" : "s"),
-        arena_printf(arena,
-                     "set auto.offset.reset=earliest in its consumers for new "
-                     "groups; to read these records now, stop them and run "
-                     "`tidemark group reset %s --topic %.*s --to first`",
-                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
+        arena_printf(
+            arena,
+            "set %s for new groups; to read these records now, stop %s and run "
+            "`tidemark group reset %s --topic %.*s --to first`",
+            values[3].whole ? "start = \"earliest\" in groups.NAME.queue"
+                            : "auto.offset.reset=earliest in its consumers",
+            values[3].whole ? "the workers" : "them",
+            shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
     return true;
 }
 
@@ -139,12 +150,16 @@ static bool lost_row(void *arg, const struct sql_value *values, size_t count)
             "\"%.*s\": %s record%s deleted before the group read %s",
             STR_ARG(group), STR_ARG(topic), print_number(arena, records).ptr,
             records == 1 ? " was" : "s were", records == 1 ? "it" : "them"),
-        arena_printf(arena,
-                     "raise the topic's retention or speed up the consumers; "
-                     "to continue, stop them and run `tidemark group reset "
-                     "%s --topic %.*s --shift 0`, or delete the group if "
-                     "nobody needs it",
-                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
+        values[3].whole
+            ? STR_LIT("raise the topic's retention or add workers; the queue "
+                      "continues at their next fetch")
+            : arena_printf(
+                  arena,
+                  "raise the topic's retention or speed up the consumers; "
+                  "to continue, stop them and run `tidemark group reset "
+                  "%s --topic %.*s --shift 0`, or delete the group if "
+                  "nobody needs it",
+                  shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
     return true;
 }
 

@@ -39,7 +39,6 @@ static void group_change_take_head(const struct group_change_answer *answer,
     struct group_changed *group = answer->group;
 
     group->exists = jsontree_member(row, "exists")->whole != 0;
-    group->is_share = jsontree_member(row, "is_share")->whole != 0;
     group->refusal =
         arena_str(answer->arena, jsontree_member(row, "refusal")->text);
     group->last_change =
@@ -69,6 +68,7 @@ static void group_change_take(void *arg, const struct jsontree *row,
                      : arena_str(answer->arena, topic),
         .partition = (int32_t)jsontree_number(row, "partition"),
         .committed = jsontree_number(row, "committed"),
+        .queue_next = jsontree_number(row, "queue_next"),
         .first = jsontree_number(row, "first"),
         .end = jsontree_number(row, "end"),
         .stable = jsontree_number(row, "stable"),

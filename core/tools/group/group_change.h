@@ -13,6 +13,7 @@ struct group_offset {
     struct str topic;
     int32_t partition;
     int64_t committed;
+    int64_t queue_next; /* only of a queue with open records */
     int64_t first;
     int64_t end;
     int64_t stable; /* where an open transaction begins; -1: none is open */
@@ -25,7 +26,6 @@ struct group_offset {
 struct group_changed {
     struct str name;
     bool exists;
-    bool is_share;          /* even the same offset resets a queue */
     struct str refusal;     /* why it cannot change now; null: it can */
     struct str last_change; /* "reset", "undo", "delete"; null: none is known */
     int64_t changed_at_ms;

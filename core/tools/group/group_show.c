@@ -5,17 +5,26 @@
 #include "base/jsonwrite.h"
 #include "tools/cli/print.h"
 
-/* How many records lie between the committed and the new offset; negative: they
- * are read again. */
-static int64_t group_show_distance(const struct group_offset *offset)
+/* How many records lie between `from` and the new offset; negative: the new
+ * offset is lower. */
+static int64_t group_show_distance(const struct group_offset *o, int64_t from)
 {
-    int64_t committed;
+    return from < 0 || o->wanted < 0 || o->end < 0
+               ? 0
+               : o->wanted - MIN(MAX(from, o->first), o->end);
+}
 
-    if (offset->committed < 0 || offset->wanted < 0 || offset->end < 0) {
-        return 0;
-    }
-    committed = MIN(MAX(offset->committed, offset->first), offset->end);
-    return offset->wanted - committed;
+static int64_t group_show_skipped(const struct group_offset *o)
+{
+    return MAX(group_show_distance(o, o->committed), INT64_C(0));
+}
+
+/* A queue has also finished records beyond its committed offset. */
+static int64_t group_show_repeated(const struct group_offset *o)
+{
+    int64_t from = MAX(o->committed, o->queue_next);
+
+    return MAX(-group_show_distance(o, from), INT64_C(0));
 }
 
 struct group_sum group_show_count(const struct group_change *change)
@@ -24,13 +33,11 @@ struct group_sum group_show_count(const struct group_change *change)
 
     for (const struct group_changed *g = change->groups; g; g = g->next) {
         for (const struct group_offset *o = g->offsets; o; o = o->next) {
-            int64_t distance = group_show_distance(o);
-
             sum.offsets++;
-            sum.changed += o->wanted != o->committed || g->is_share;
-            sum.has_queues |= g->is_share;
-            sum.skipped += MAX(distance, INT64_C(0));
-            sum.repeated += MAX(-distance, INT64_C(0));
+            sum.changed += o->wanted != o->committed || o->queue_next > 0;
+            sum.has_queues |= o->queue_next > 0;
+            sum.skipped += group_show_skipped(o);
+            sum.repeated += group_show_repeated(o);
         }
     }
     return sum;
@@ -54,15 +61,14 @@ static void group_show_table(struct group_change *change, FILE *out)
 
     for (const struct group_changed *g = change->groups; g; g = g->next) {
         for (const struct group_offset *o = g->offsets; o; o = o->next) {
-            int64_t distance = group_show_distance(o);
             struct str cells[] = {
                 g->name,
                 o->topic,
                 print_number(arena, o->partition),
                 group_show_cell(arena, o->committed, -1),
                 group_show_cell(arena, o->wanted, -1),
-                group_show_cell(arena, MAX(distance, INT64_C(0)), 0),
-                group_show_cell(arena, MAX(-distance, INT64_C(0)), 0)};
+                group_show_cell(arena, group_show_skipped(o), 0),
+                group_show_cell(arena, group_show_repeated(o), 0)};
 
             print_table_add(&table, cells);
         }
@@ -74,15 +80,13 @@ void group_show_json(const struct group_change *change)
 {
     for (const struct group_changed *g = change->groups; g; g = g->next) {
         for (const struct group_offset *o = g->offsets; o; o = o->next) {
-            int64_t distance = group_show_distance(o);
-
             JSON_ROW(stdout, JSON_TEXT("group", g->name),
                      JSON_TEXT("topic", o->topic),
                      JSON_NUMBER("partition", o->partition),
                      JSON_NUMBER_OR_NULL("committed", MAX(o->committed, -1)),
                      JSON_NUMBER_OR_NULL("offset", o->wanted),
-                     JSON_NUMBER("skipped", MAX(distance, INT64_C(0))),
-                     JSON_NUMBER("read_again", MAX(-distance, INT64_C(0))));
+                     JSON_NUMBER("skipped", group_show_skipped(o)),
+                     JSON_NUMBER("read_again", group_show_repeated(o)));
         }
     }
 }
@@ -115,6 +119,7 @@ void group_show(struct group_change *change, const struct group_sum *sum,
 {
     struct arena *arena = change->arena;
     const char *whose = group_show_whose(change);
+    const char *bound = sum->has_queues ? "at most " : "";
     struct str text;
 
     group_show_table(change, out);
@@ -123,13 +128,11 @@ void group_show(struct group_change *change, const struct group_sum *sum,
             arena, "%s would be deleted with %s\n", whose,
             group_show_many(arena, sum->offsets, "committed offset"));
     } else {
-        text =
-            arena_printf(arena,
-                         "%s of %s would change: %s skipped, %s read "
-                         "again\n",
-                         group_show_many(arena, sum->changed, "offset"), whose,
-                         group_show_many(arena, sum->skipped, "record"),
-                         group_show_many(arena, sum->repeated, "record"));
+        text = arena_printf(
+            arena, "%s of %s would change: %s%s skipped, %s%s read again\n",
+            group_show_many(arena, sum->changed, "offset"), whose, bound,
+            group_show_many(arena, sum->skipped, "record"), bound,
+            group_show_many(arena, sum->repeated, "record"));
     }
     print_text(out, text);
     if (sum->has_queues) {

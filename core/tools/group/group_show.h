@@ -11,7 +11,7 @@ struct group_sum {
     int64_t changed;
     int64_t skipped;  /* records */
     int64_t repeated; /* records that are read again */
-    bool has_queues;
+    bool has_queues;  /* with open records: both counts are upper bounds */
 };
 
 struct group_sum group_show_count(const struct group_change *change);

@@ -520,6 +520,9 @@ static void group_verb_row(
     if (member != NULL) {
         cells[5] = member->member_id;
         cells[6] = group_verb_host(member);
+    } else if (state->consumer != NULL && state->consumer->is_share &&
+               state->group->members_count > 0) {
+        cells[5] = STR_LIT("any");
     }
     if (member != NULL && state->consumer != NULL) {
         cells[7] = group_verb_cell(member->client_id);
@@ -574,6 +577,10 @@ static void group_verb_table(const struct group_state *state,
     if (is_idle &&
         state->consumer->members[0].assignment.topic_partitions_count == 0) {
         group_verb_subscription(&state->consumer->members[0]);
+    } else if (state->consumer->is_share) {
+        printf("COMMITTED is the oldest unfinished record; the SQL table %s "
+               "lists the open ones\n",
+               group->members_count > 0 ? "queue_records" : "queue_ranges");
     }
 }
 

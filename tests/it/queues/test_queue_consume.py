@@ -89,3 +89,8 @@ def test_wrong_flags_get_a_remedy(worker):
     assert "router" in run(*worker, "--where=key=a", code=2)
     assert "either" in run(*worker, "--release", "--reject", code=2)
     assert "--queue" in run(*worker[:3], *worker[5:], "--reject", code=2)
+
+
+def test_a_plain_consumer_is_told_of_the_flag(worker, topic):
+    run(*worker, "--count=1")
+    assert "--queue" in run(*worker[:3], *worker[5:], "--group", topic, code=1)

@@ -172,10 +172,12 @@ def test_tidemark_group_shows_resets_and_deletes(raw, bootstrap, worked):
     beat(raw, worked)
     assert re.search(rf"{worked} +Stable +share +1 +2 +share", run("list"))
     text = run("describe", worked)
-    assert re.search(rf"protocol: share.*{worked} +0 +1 +5 +2 .* m .*share\n$",
+    assert re.search(rf"protocol: share.*{worked} +0 +1 +5 +2 +any .* m .*SQL",
                      text, re.DOTALL), text
     assert json.loads(run("describe", worked, "--json"))["type"] == "share"
     beat(raw, worked, -1)
+    assert "at most 1 record skipped, at most 3 records read again" in run(
+        "reset", worked, "--shift", "1", "--dry-run")
     assert "forgets its acknowledgements" in run(
         "reset", worked, "--to", "1", "--yes")
     assert starts(raw, worked) == {0: (1, 4)}

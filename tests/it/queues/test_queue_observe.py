@@ -44,7 +44,7 @@ def join(site, name, values, **configs):
         calls.create(raw, name)
         for at in range(0, len(values), 10000):
             calls.append(raw, name, batch(values[at:at + 10000]))
-        share.configure(raw, name, start="earliest", **configs)
+        share.configure(raw, name, **{"start": "earliest", **configs})
     return share.Member(site.bootstrap, name, name,
                         connect=lambda _: site.connect(BOSS))
 
@@ -101,6 +101,31 @@ def test_a_full_window_is_a_problem_until_it_has_room(site):
         assert "raise the queue's `window`" in problem(site, member)
         member.acknowledge(jobs)
         assert not problem(site, member)
+
+
+def test_a_short_lock_is_a_problem_until_jobs_are_accepted(site):
+    with join(site, "short", [b"a"], lock_ms=1000, deliveries=100) as member:
+        member.take(1)
+        wait_for(lambda: "raise the queue's `lock`" in problem(site, member))
+        with site.connect(BOSS) as raw:
+            share.configure(raw, "short", lock_ms=None)
+        member.disconnect()
+        member.acknowledge(member.take(1))
+        assert not problem(site, member)
+
+
+def test_doctor_gives_share_groups_their_own_remedies(site):
+    def told():
+        return " ".join(site.remote().run("doctor")[1].split())
+
+    with join(site, "late", [b"a", b"b"], start="latest") as member:
+        wait_for(lambda: member.fetch() or rows(
+            site, "select * from lag where group_id = 'late' and offset = 2"))
+    assert 'older records -> set start = "earliest" in' in told()
+    with site.connect(BOSS) as raw:
+        calls.append(raw, "late", batch([b"c"]))
+    site.run("topic", "trim", "late", "--before", "end", "--yes")
+    assert "add workers" in (text := told()) and "--shift" not in text
 
 
 def test_a_missing_dead_letter_topic_is_a_problem(site):

@@ -36,7 +36,7 @@ async function loadPreview(request, signal) {
 }
 
 /** @param {Row[]} offsets */
-const countChanged = (offsets) => offsets.filter(({ committed, offset }) => committed !== offset).length;
+const countChanged = (offsets) => offsets.filter((row) => row.committed !== row.offset || row.read_again > 0).length;
 
 /** @param {Change} change @param {Row[]} offsets */
 function summaryOf(change, offsets) {
