@@ -176,27 +176,26 @@ static void alter_resources_broker(struct alter_resources *all,
     }
 }
 
-/* To choose the topic or the content of dead letters is to write there. */
+/* Only the request decides about rights: stored configs may change meanwhile.
+ */
 static void alter_resources_group(struct alter_resources *all,
                                   struct alter_resource *item)
 {
     const struct topic_alter_spec *spec = &item->spec;
-    const struct image *image =
-        controller_image(all->r->api->options.controller);
-    struct str target =
-        spec->replaces ? STR_NULL
-                       : image_queue_settings(image, spec->topic).letter_topic;
-    bool writes = false;
+    struct str target = STR_NULL;
+    bool ends_copies = spec->replaces;
+    bool copies = false;
 
     for (int32_t i = 0; i < spec->configs_count; i++) {
         const struct topic_alter_config *config = &spec->configs[i];
+        bool sets = config->operation != TOPIC_ALTER_DELETE;
 
-        if (str_eq(config->name, STR_LIT(QUEUE_LETTER_TOPIC))) {
-            target =
-                config->operation == TOPIC_ALTER_SET ? config->value : STR_NULL;
-            writes = true;
+        if (str_eq(config->name, STR_LIT(QUEUE_COPIES_RECORD))) {
+            copies |= sets && !str_eq(config->value, STR_LIT("false"));
+            ends_copies = !copies;
+        } else if (sets && str_eq(config->name, STR_LIT(QUEUE_LETTER_TOPIC))) {
+            target = config->value;
         }
-        writes |= str_eq(config->name, STR_LIT(QUEUE_COPIES_RECORD));
     }
     if (spec->topic.len == 0 || spec->topic.len > GROUP_CONFIG_BYTES_MAX ||
         spec->configs_count > TOPIC_OVERRIDES_MAX) {
@@ -206,8 +205,9 @@ static void alter_resources_group(struct alter_resources *all,
                          "expected a group id of 1 to %d bytes, and at most %d "
                          "configs; `groups` in config.lua takes patterns",
                          GROUP_CONFIG_BYTES_MAX, TOPIC_OVERRIDES_MAX));
-    } else if (writes && target.len > 0) {
-        item->err = authorize_write(all->r, target, &item->text);
+    } else if (copies || target.len > 0) {
+        item->err =
+            authorize_letters(all->r, target, !ends_copies, &item->text);
     }
     if (item->err == ERR_NONE) {
         defaults_alter_start_group(alter_resources_add(all, item));

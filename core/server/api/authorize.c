@@ -281,11 +281,20 @@ enum err authorize_creation(struct api_request *r, struct str topic)
                            ACL_CREATE, NULL);
 }
 
-enum err authorize_write(struct api_request *r, struct str topic,
-                         struct str *text)
+enum err authorize_letters(struct api_request *r, struct str topic,
+                           bool may_copy, struct str *text)
 {
-    return authorize_check(r, &(struct access){ACL_WRITE, ACL_TOPIC, topic},
-                           ACL_OPERATION_UNKNOWN, text);
+    struct access alter = access_to_cluster(ACL_ALTER);
+    struct access write = {ACL_WRITE, ACL_TOPIC, topic};
+
+    if (may_copy && authorize_check(r, &alter, ACL_OPERATION_UNKNOWN, text)) {
+        *text = arena_printf(r->arena, "%.*s, unless the request sets %s=false",
+                             STR_ARG(*text), QUEUE_COPIES_RECORD);
+        return ERR_CLUSTER_AUTHORIZATION_FAILED;
+    }
+    return topic.len == 0
+               ? ERR_NONE
+               : authorize_check(r, &write, ACL_OPERATION_UNKNOWN, text);
 }
 
 enum err authorize_deletion(struct api_request *r, struct str topic,

@@ -58,9 +58,11 @@ MUST_USE enum err authorize_security(struct api_request *r, struct str *text);
 MUST_USE enum err authorize_idempotence(struct api_request *r);
 /* For automatic creation: create on the cluster, else on the topic. */
 MUST_USE enum err authorize_creation(struct api_request *r, struct str topic);
-/* For a request that makes the broker write to the topic later. */
-MUST_USE enum err authorize_write(struct api_request *r, struct str topic,
-                                  struct str *text);
+/* For a group's dead letters: write on their topic, unless that is empty.
+ * Copies may come from any topic that the group reads later, so they also need
+ * alter on the cluster. text: not NULL. */
+MUST_USE enum err authorize_letters(struct api_request *r, struct str topic,
+                                    bool may_copy, struct str *text);
 /* For a deletion by name: delete on the cluster, else both delete and describe
  * on the topic. */
 MUST_USE enum err authorize_deletion(struct api_request *r, struct str topic,

@@ -17,7 +17,8 @@ from test_sqlite import select, wait_rows
 
 SET, DELETE, APPEND = range(3)
 FROM_FILE, FROM_DEFAULT, FROM_GROUP = 4, 5, 8
-TOPIC_DENIED, GROUP_DENIED, INVALID_CONFIG, INVALID_REQUEST = 29, 30, 40, 42
+TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED = 29, 30, 31
+INVALID_CONFIG, INVALID_REQUEST = 40, 42
 START, LOCK = share.CONFIGS["start"], share.CONFIGS["lock_ms"]
 LIMIT = share.CONFIGS["deliveries"]
 TARGET = "errors.deadletterqueue.topic.name"
@@ -115,7 +116,13 @@ def test_group_configs_are_bounded(start_broker):
 
 
 @pytest.mark.ours
-def test_a_dead_letter_topic_needs_the_right_to_write():
+def test_dead_letters_need_rights_for_their_topic_and_for_copies():
+    def name(target, *copies):
+        configs = [{"Name": TARGET, "Value": target},
+                   *({"Name": COPY, "Value": value} for value in copies)]
+        return ann.call("IncrementalAlterConfigs", 1, Resources=resource(
+            "g", Configs=configs))["Responses"][0]["ErrorCode"]
+
     with secure.running() as broker:
         broker.add_user("ann")
         broker.run("acl", "allow", "User:ann", "alter_configs", "describe",
@@ -124,13 +131,15 @@ def test_a_dead_letter_topic_needs_the_right_to_write():
         broker.run("acl", "allow", "User:ann", "write", "--topic", "hers")
         with broker.connect("ann") as ann, broker.connect(secure.BOSS) as boss:
             assert alter(ann, "h", LIMIT, "3") == GROUP_DENIED
-            assert alter(ann, "g", TARGET, "his") == TOPIC_DENIED
-            assert alter(ann, "g", TARGET, "hers") == 0
+            assert name("his", "false") == TOPIC_DENIED
+            assert name("hers", "false") == 0
+            assert name("hers") == name("hers", "TRUE") == CLUSTER_DENIED
+            assert name("hers", "true", "false") != 0
             assert alter(boss, "g", TARGET, "his") == 0
             assert alter(boss, "h", LIMIT, "3") == 0
-            assert alter(ann, "g", COPY, "true") == TOPIC_DENIED
+            assert alter(ann, "g", COPY, "true") == CLUSTER_DENIED
         assert len(broker.remote("ann").rows(
-            "select * from group_configs")) == 1
+            "select * from group_configs")) == 2
         wait_for(lambda: f"set {TARGET} to hers" in broker.run(
             "sql", "select reason from audit where resource = 'g'", "--json"))
 
