@@ -339,7 +339,7 @@
 ---It waits for older records with this key.
 ---@field key string?
 ---Not before: milliseconds since 1970.
----@field at integer?
+---@field at number?
 ---The client.id; it may end in "*".
 ---@field to string?
 

@@ -1,10 +1,16 @@
 """A router on three brokers."""
 import pytest
 
+import calls
+from cluster import until
 from share import Member, offsets
 
 CONFIG = """groups = { g = { queue = { start = "earliest",
   router = { "by-key", field = "id" } } } }"""
+SLOW = """return { api = 1, route = function(record)
+  if record.offset == 0 then tm.log.warn("the read is under way") end
+  for _ = 1, 30000 do end
+end }"""
 
 
 @pytest.mark.slow
@@ -22,3 +28,34 @@ def test_the_next_leader_keeps_the_order_of_a_key(new_cluster):
             jobs = member.take(2, seconds=90) + member.fetch()
             assert sorted(offsets(jobs)) == wanted
             member.acknowledge(jobs)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["leader", "topic"])
+def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
+    cluster = new_cluster(config="""groups = { g = { queue = {
+      start = "earliest", router = "slow" } } }""")
+    (cluster.plugins / "slow.lua").write_text(SLOW)
+    cluster.start().create("t", 1)
+    cluster.wait_in_sync("t")
+    values = [b"%d" % n for n in range(8000)]
+    with Member(cluster.bootstrap, "g", "t") as member:
+        member.fetch(wait=500)
+        leader = cluster.leader("t")
+        session, = member.sessions.values()
+        cluster.produce("t", values)
+        session.start_fetch({}, wait=30000)
+        leader.wait_says("the read is under way")
+        if fault == "leader":
+            leader.pause()
+            until("another broker leads", lambda: cluster.leader("t") != leader)
+            leader.resume()
+        else:
+            with leader.connect() as raw:
+                calls.delete(raw, "t")
+            cluster.create("t", 1)
+            cluster.produce("t", values)
+        session.finish_fetch()
+    with Member(cluster.bootstrap, "g", "t") as member:
+        assert [job.value for job in member.take(8000, 90)] == values
+    assert len(cluster.running()) == 3

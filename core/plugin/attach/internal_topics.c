@@ -339,7 +339,9 @@ static struct internal_topics topic_scan_wants(const struct topic_scan *scan,
 {
     struct internal_topics wanted = internal_topics_of(topic);
 
-    wanted.has_dead_letters |= map_find(&scan->queued, topic->name) != NULL;
+    wanted.has_dead_letters |=
+        map_find(&scan->queued, topic->name) != NULL &&
+        topic->name.len + strlen(".dlq") <= TOPIC_NAME_BYTES_MAX;
     return wanted;
 }
 

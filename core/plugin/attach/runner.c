@@ -384,19 +384,20 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
 }
 
 /* A disabled router stops its queues, and a few bad records must not do that.
- * So the breaker sees only a long series of new records that ran away. */
+ * So the breaker sees only a long series of records that ran away. Failed
+ * records stay open and form such a series after a restart: they count less. */
 static bool runner_count_runaway(struct runner *runner,
                                  const struct router_batch *batch)
 {
-    enum { FREE_RUNAWAYS = 7 };
+    enum { WEIGHT = 10, FREE_WEIGHT = 7 * WEIGHT };
+    int32_t weight = batch->may_have_failed ? 1 : WEIGHT;
 
     if (batch->count > batch->tally.failures) {
         atomic_store(&runner->runaways, 0);
         return false;
     }
-    return batch->is_new && batch->tally.failures > 0 &&
-           batch->tally.overruns.runaways > 0 &&
-           atomic_fetch_add(&runner->runaways, 1) >= FREE_RUNAWAYS;
+    return batch->tally.failures > 0 && batch->tally.overruns.count > 0 &&
+           atomic_fetch_add(&runner->runaways, weight) >= FREE_WEIGHT;
 }
 
 void runner_route(struct runner *runner, struct router_batch *batch,

@@ -6,6 +6,7 @@
 #include "plugin/host/plugin_private.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
+#include <math.h>
 
 /* In 1973. A smaller `at` is probably a delay, or a time in seconds. */
 #define ROUTER_LIKELY_MS_MIN INT64_C(100000000000)
@@ -15,8 +16,7 @@ struct router_pass {
     struct router_batch *batch;
     struct message_store store;
     struct record_iter iter;
-    struct record record;         /* the current one ... */
-    int32_t index;                /* ... with its place in the batch */
+    struct record record;         /* the current one */
     struct router_result *result; /* NULL: no call is running */
 };
 
@@ -49,8 +49,8 @@ static void router_read_key(lua_State *lua, const struct router_pass *pass)
 
 static void router_read_at(lua_State *lua, const struct router_pass *pass)
 {
-    int is_whole = 0;
-    int64_t ms = lua_tointegerx(lua, -1, &is_whole);
+    lua_Number rounded = ceil(lua_tonumber(lua, -1));
+    lua_Integer ms = lua_tointeger(lua, -1);
 
     if (lua_type(lua, -1) != LUA_TNUMBER) {
         router_refuse(pass,
@@ -58,10 +58,10 @@ static void router_read_at(lua_State *lua, const struct router_pass *pass)
                       "1970; tonumber() converts a string",
                       luaL_typename(lua, -1));
     }
-    if (!is_whole) {
+    if (!lua_isinteger(lua, -1) && !lua_numbertointeger(rounded, &ms)) {
         router_refuse(pass,
-                      "returned an `at` that is not whole milliseconds: round "
-                      "it with math.floor(), or limit it with math.min()",
+                      "returned an `at` that is too large or NaN: limit it "
+                      "with math.min()",
                       "");
     }
     if (ms > 0 && ms < ROUTER_LIKELY_MS_MIN &&
@@ -139,22 +139,18 @@ static void router_read(lua_State *lua, struct router_pass *pass)
     plugin_check_verdict(pass->plugin, result->fate != CHAIN_KEEP);
 }
 
-/* Moves to the next record that the hook must see. */
 static bool router_next(struct router_pass *pass)
 {
     struct router_batch *batch = pass->batch;
 
-    while (batch->halt == CHAIN_HALT_NONE &&
-           record_iter_next(&pass->iter, &pass->record)) {
-        pass->index++;
-        if (batch->is_hidden == NULL || !batch->is_hidden[pass->index]) {
-            pass->result = &batch->results[batch->count];
-            pass->result->offset =
-                batch->header->base_offset + pass->record.offset_delta;
-            return true;
-        }
+    if (batch->halt != CHAIN_HALT_NONE ||
+        !record_iter_next(&pass->iter, &pass->record)) {
+        return false;
     }
-    return false;
+    pass->result = &batch->results[batch->count];
+    pass->result->offset =
+        batch->header->base_offset + pass->record.offset_delta;
+    return true;
 }
 
 /* Sets the current record's fields in the ctx at the top. */
@@ -236,7 +232,7 @@ static bool router_fail(void *arg, struct str reason, bool is_overrun)
     }
     message_count(&batch->tally.reasons, pass->store.arena,
                   (struct message_group){.reason = reason,
-                                         .record = pass->index,
+                                         .record = batch->count - 1,
                                          .key = pass->record.key,
                                          .offset = offset});
     return true;
@@ -247,7 +243,7 @@ void router_run(struct plugin *plugin, struct router_batch *batch,
 {
     const struct batch_header *header = batch->header;
     struct router_pass pass = {
-        .plugin = plugin, .batch = batch, .store.arena = arena, .index = -1};
+        .plugin = plugin, .batch = batch, .store.arena = arena};
     struct plugin_loop loop = {
         .run = router_call,
         .fail = router_fail,

@@ -30,11 +30,10 @@ struct router_batch {
     int32_t partition;
     /* The records' failed deliveries. It may cover other batches too. */
     struct queue_ranges history;
-    bool is_new;             /* the records are not open yet */
-    const bool *is_hidden;   /* for each record; NULL: all are routed */
+    bool may_have_failed;    /* they may be open because a router failed */
     int64_t last_try_offset; /* an overrun up to this record is a failure */
     bool keeps_keys;
-    /* Out: a result for each record below end_offset that is not hidden. */
+    /* Out: a result for each record below end_offset. */
     struct router_result *results;
     int32_t count;
     int64_t end_offset;
@@ -42,8 +41,7 @@ struct router_batch {
     struct chain_tally tally;
 };
 
-/* batch: its outputs must be zero. The results and all texts are in the arena.
- */
+/* The batch's outputs must be zero. Results and texts are in the arena. */
 void router_run(struct plugin *plugin, struct router_batch *batch,
                 struct arena *arena);
 

@@ -220,7 +220,7 @@ static void types_router(struct writer *out)
     types_class(out, "Routing", "How a queue delivers a record.");
     types_field(out, "key", "string?",
                 "It waits for older records with this key.");
-    types_field(out, "at", "integer?", "Not before: milliseconds since 1970.");
+    types_field(out, "at", "number?", "Not before: milliseconds since 1970.");
     types_field(out, "to", "string?", "The client.id; it may end in \"*\".");
     types_add(out,
               "\n---@alias tidemark.Route fun(record: tidemark.Record, ctx: { "

@@ -113,7 +113,8 @@ static enum err filter_run_chain(struct filter_run *run,
     input.record_bytes_max = limits->record_bytes_max;
     input.view = &run->state;
     err = chain_fetch(&input, run->arena, &result, NULL);
-    if (!err && run->filter->lists_failures && result.fates[CHAIN_DROP] > 0) {
+    if (!err && run->filter->wanted.count > 0 &&
+        chain == &run->filter->source && result.fates[CHAIN_DROP] > 0) {
         filter_list_failures(run, result.verdicts);
     }
     if (!err && !str_is_null(result.batch)) {

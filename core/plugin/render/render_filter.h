@@ -27,7 +27,6 @@ struct render_filter {
     int64_t last_try_offset; /* as in struct chain_view */
     bool keeps_failures;     /* likewise */
     bool takes_zstd;
-    bool lists_failures;        /* of the source's plugins */
     struct queue_ranges wanted; /* other records are left out; empty: none is */
     enum render_form form;
 };
@@ -42,7 +41,7 @@ struct render_filtered {
     int64_t shown_end;          /* behind the last shown record; 0: none */
     struct batch_header header; /* of the shown records ... */
     struct str payload;         /* ... which are not compressed here */
-    struct routed_list failed;  /* only with lists_failures */
+    struct routed_list failed;  /* with `wanted`: in the source's plugins */
     /* The records that `select` failed for, and the first of them. */
     int32_t failures;
     int32_t failed_record;

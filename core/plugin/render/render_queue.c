@@ -73,7 +73,7 @@ static void render_queue_route(struct render_queue *queue,
                                  .group = queue->group,
                                  .partition = filter->own.partition,
                                  .history = queue->wanted,
-                                 .is_new = queue->is_new,
+                                 .may_have_failed = queue->may_have_failed,
                                  .last_try_offset = filter->last_try_offset};
 
     runner_route(queue->router, &batch, now_ms, &arena);

@@ -2,7 +2,7 @@
  * some offsets, and gets a verdict about each, from its router if it has one.
  *
  * If a topic's codec or mask fails for a record, the verdict is ROUTED_FAILED.
- * In a view, on_error decides. */
+ * A view's on_error can stop there instead, but skips only its own failures. */
 #ifndef RENDER_RENDER_QUEUE_H
 #define RENDER_RENDER_QUEUE_H
 
@@ -12,7 +12,7 @@
 
 struct render_queue {
     struct queue_ranges wanted; /* not empty */
-    bool is_new;                /* they are not open yet */
+    bool may_have_failed;       /* as in struct router_batch */
     enum render_form form;
     struct runner *router; /* NULL: none */
     struct str group;

@@ -140,7 +140,6 @@ static void view_begin(struct view_run *run)
         run->filter.form = render->queue->form;
         run->source.only_decodes = run->filter.form == RENDER_UNMASKED;
         run->filter.keeps_failures = run->source.only_decodes;
-        run->filter.lists_failures = !is_view && !run->source.only_decodes;
     }
     run->until_ns = watchdog_cpu_ns() + VIEW_CPU_NS;
 }

@@ -6,13 +6,14 @@
 #include "plugin/route/delivery.h"
 #include "plugin/route/letter_core.h"
 
+#define LETTERS_REMEDY ": name another in the group's " QUEUE_LETTER_TOPIC
+
 enum { LETTERS_BYTES = 1 << 20 };
 
 struct letters_run {
     struct queue_letters *letters;
     struct queue_read read;
     struct letter_queue form;
-    bool hides_reasons; /* a plugin's text may quote the record */
     size_t plain_bytes_max;
     size_t bytes_max;
     struct work work;
@@ -32,7 +33,7 @@ static void letters_finish(struct letters_run *run, enum err err)
     letters->done(letters);
 }
 
-/* Kafka's texts, where it has one. */
+/* The first two texts are Kafka's. A plugin's reason may quote the record. */
 static void letters_explain(struct letters_run *run, int64_t offset)
 {
     static const char *const texts[] = {
@@ -46,7 +47,7 @@ static void letters_explain(struct letters_run *run, int64_t offset)
     run->form.single.offset = offset;
     run->form.deliveries = dead->ranges.items[at].deliveries;
     run->form.single.cause.reason =
-        run->hides_reasons || dead->reasons[at].len == 0
+        !run->form.has_record || dead->reasons[at].len == 0
             ? str_of(texts[dead->ranges.items[at].death])
             : dead->reasons[at];
 }
@@ -168,17 +169,22 @@ static enum err letters_find_target(struct letters_run *run,
     int32_t index = letters->place->partition;
     const char *problem = NULL;
 
+    if (name.len > TOPIC_NAME_BYTES_MAX) {
+        return why_set(&letters->why, ERR_INVALID_CONFIG,
+                       "the name of TOPIC.dlq is too long" LETTERS_REMEDY);
+    }
     if (target == NULL) {
         problem = "does not exist: create it";
     } else if (target == source || topic_check_writable(target, NULL)) {
-        problem =
-            "is the queue's topic, a view or a mirror's copy: use another";
+        problem = "is read-only, or the queue reads it" LETTERS_REMEDY;
+    } else if ((target->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0) {
+        problem = "is compacted, and would lose letters" LETTERS_REMEDY;
     } else if (is_own && index >= target->partitions_count) {
         problem = "has fewer partitions than its topic: add partitions";
     } else if (!is_own && !target->settings.takes_dead_letters) {
         problem = "needs errors.deadletterqueue.group.enable=true";
     } else if (!is_own && topic_has_plugins(target)) {
-        problem = "has plugins: detach them, or use another topic";
+        problem = "has plugins" LETTERS_REMEDY;
     }
     if (problem != NULL) {
         return why_set(&letters->why, ERR_INVALID_CONFIG,
@@ -205,9 +211,9 @@ static void letters_describe(struct letters_run *run,
     const struct topic *topic = source->topic;
     int32_t flags = topic->serializers == NULL ? 0 : topic->serializers->flags;
     bool is_own = str_is_null(letters->settings->letter_topic);
+    bool is_masked =
+        source->named != topic || (flags & ATTACHMENT_HAS_ON_FETCH) != 0;
 
-    run->hides_reasons = !is_own && (source->named != topic ||
-                                     (flags & ATTACHMENT_HAS_ON_FETCH) != 0);
     run->form = (struct letter_queue){
         .single = {.topic = arena_str(&letters->arena, topic->name),
                    .partition = letters->place->partition,
@@ -218,7 +224,7 @@ static void letters_describe(struct letters_run *run,
         .group = letters->place->group_id,
         .has_notes = is_own,
         .has_record =
-            is_own || (letters->settings->copies_record && !run->hides_reasons),
+            is_own || (letters->settings->copies_record && !is_masked),
         .keys_may_change = (flags & ATTACHMENT_ALLOWS_KEY_CHANGE) != 0};
 }
 

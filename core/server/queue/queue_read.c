@@ -441,6 +441,8 @@ static struct read_run *read_begin(struct queue_read *read,
                                        .group = read->place->group_id,
                                        .arena = read->arena,
                                        .found = read->found};
+    run->queue.may_have_failed =
+        read->kind == QUEUE_READ_ROUTES && !read->settings->has_dead_letters;
     if (read->kind == QUEUE_READ_NEW) {
         int64_t least =
             topic_is_view(source->named) ? READ_VIEW_OFFSETS_MIN : 1;
@@ -451,7 +453,6 @@ static struct read_run *read_begin(struct queue_read *read,
 
         run->fresh.first = read->from;
         run->fresh.last = read->from + count - 1;
-        run->queue.is_new = true;
         run->queue.wanted = (struct queue_ranges){&run->fresh, count > 0};
     }
     return run;

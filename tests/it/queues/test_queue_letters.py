@@ -1,13 +1,14 @@
 """The dead letters of queues: in Kafka's form, and in TOPIC.dlq."""
 import json
+import pathlib
 import random
 
 import calls
+import mirrors
 import pytest
 import records
 import share
 from conftest import Broker
-from mirrors import starter
 from share import REJECT, RELEASE
 from test_queue_read import MASK, ROUTER, await_start, delete_records
 from txn import until
@@ -17,17 +18,19 @@ from views import Site
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
 CONFIG = """
 topics = {
-  jobs = {},
+  jobs = {}, twice = {},
+  viewed = { serializers = { "mask" } },
   keyed = { config = { ["cleanup.policy"] = "compact" } },
   masked = { serializers = { "mask" } },
   private = { serializers = { "mask" } },
   coded = { serializers = { "msgpack" } },
 }
-views = { ids = { from = "coded", select = { "id" } } }
+views = { ids = { from = "coded", select = { "id" } },
+          all = { from = "viewed" } }
 groups = {
   ["own*"] = { queue = { start = "earliest", dead_letter = true } },
-  routed = { queue = { start = "earliest", dead_letter = true,
-                       router = "picky" } },
+  ["routed*"] = { queue = { start = "earliest", dead_letter = true,
+                            router = "picky" } },
 }
 """
 
@@ -51,6 +54,12 @@ def name_target(raw, group, copies="true", **more):
         "errors.deadletterqueue.topic.name": f"dlq.{group}",
         "errors.deadletterqueue.copy.record.enable": copies})
     return f"dlq.{group}"
+
+
+def await_problem(broker, text):
+    until(lambda: text in str(calls.ask(
+        pathlib.Path(broker.dir(), "admin.sock"), {"verb": "live.problems"})),
+        20)
 
 
 @pytest.mark.parametrize("copies", ["false", "true"])
@@ -79,7 +88,7 @@ def test_letters_have_the_form_of_kafka(bootstrap, raw, create, topic, copies):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with starter(Broker) as start:
+    with mirrors.starter(Broker) as start:
         yield Site(tmp_path_factory.mktemp("letters"), mask=MASK,
                    picky=ROUTER).start(start, CONFIG)
 
@@ -139,6 +148,68 @@ class TestOurLetters:
         with share.Member(bootstrap, "private", "private") as member:
             member.acknowledge(member.take(1), REJECT)
             assert "secret" not in str(letters(raw, target, 2))
+
+    def test_a_failed_mask_below_a_view_makes_a_letter(self, bootstrap, raw):
+        put(raw, "viewed", [b"secret fail"])
+        with share.Member(bootstrap, "own-all", "all") as member:
+            await_start(member, raw, 1)
+        assert letters(raw, "viewed.dlq", 1)[0][1] == b"secret fail"
+
+    def test_a_reason_goes_only_with_its_record(self, bootstrap, raw):
+        calls.create(raw, "quoted")
+        calls.create(raw, "dlq.routed-quoted", **ENABLED)
+        target = name_target(raw, "routed-quoted", "false")
+        put(raw, "quoted", [b"dead"])
+        with share.Member(bootstrap, "routed-quoted", "quoted") as member:
+            await_start(member, raw, 1)
+        assert "it is dead" not in str(letters(raw, target, 1))
+
+    @pytest.mark.slow
+    def test_groups_share_them_and_can_read_them(self, site, bootstrap, raw):
+        put(raw, "twice", [b"v"])
+        for n, topic in enumerate(["twice", "twice", "twice.dlq"]):
+            with share.Member(bootstrap, f"own{n}", topic) as member:
+                member.acknowledge(member.take(1), REJECT)
+                until(lambda: calls.committed(raw, member.group) == {
+                    (member.topics[0], 0): 1})
+        assert [[json.loads(line)["group"] for line in site.run(
+            "dlq", "show", topic, "--json").splitlines()]
+            for topic in ("twice", "twice.dlq.dlq")] == [
+                ["own0", "own1"], ["own2"]]
+
+    @pytest.mark.slow
+    @pytest.mark.parametrize("topic,other,text", [
+        ("a" * 249, "unused", "too long"),
+        ("b" * 248, "b" * 248 + ".", "too long"),
+        ("mine", "mine.dlq", "is compacted"),
+        ("dlq.own-d", "spare", "the queue reads")], ids=lambda text: text[:9])
+    def test_an_unfit_target_is_named(self, site, raw, topic, other, text):
+        group = "own-" + topic[0]
+        calls.create(raw, topic, 1 + (text == "too long"), **ENABLED)
+        calls.create(raw, other, **{"cleanup.policy": "compact"})
+        if topic.startswith("dlq."):
+            name_target(raw, group)
+        put(raw, topic, [b"v"])
+        with share.Member(site.broker.bootstrap, group, topic) as member:
+            member.acknowledge(member.take(1), REJECT)
+            assert member.fetch(wait=1000) == []
+            await_problem(site.broker, text)
+        assert calls.fetch(raw, other, partition=1)["ErrorCode"]
+        calls.delete(raw, topic)
+
+    @pytest.mark.slow
+    def test_a_copy_has_its_own_letters(self, tmp_path, start_broker):
+        source = mirrors.Site(tmp_path / "source", start_broker)
+        with source.connect() as raw:
+            calls.create(raw, "t")
+            put(raw, "t", [b"v"])
+        copy = mirrors.Site(tmp_path / "copy", start_broker, mirrors.setting(
+            source.bootstrap) + """ groups = { g = { queue = {
+            start = "earliest", dead_letter = true } } }""")
+        with (share.Member(copy.bootstrap, "g", "t") as member,
+              copy.connect() as raw):
+            member.acknowledge(member.take(1), REJECT)
+            assert letters(raw, "t.dlq", 1)[0][1] == b"v"
 
     def test_a_record_waits_for_its_target(self, site, bootstrap, raw):
         calls.create(raw, "waits")

@@ -212,6 +212,41 @@ def test_only_a_long_series_of_endless_loops_disables_a_router(queue):
         member.take(14 + 21)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("more,size,most", [
+    ("dead_letter = true", 1, 10), ("dead_letter = true", 20000, 10),
+    ("", 1, 100)])
+def test_open_records_wait_for_an_endless_router(queue, more, size, most):
+    queue.plugin("obeys", GIVES_TO % "nobody")
+    queue.serve("'obeys'", more)
+    queue.send(*[b"v" * size] * 2 * most)
+    with queue.member() as member:
+        idles_until(member, lambda: queue.stats()["records"] == 2 * most)
+        queue.plugin("obeys", OBEYS.replace('value == "loop"', "true"))
+        queue.cli("apply", "--yes")
+        idles_until(member, lambda: queue.stats()["left_alone"] or
+                    queue.stats()["failed"] > most)
+        assert queue.stats()["failed"] <= most
+        queue.plugin("obeys", GIVES_TO % "*")
+        queue.cli("apply", "--yes")
+        member.take(most)
+
+
+@pytest.mark.slow
+def test_a_plugin_may_have_the_name_of_a_shipped_router(queue):
+    queue.plugin("by-key", """return { api = 1,
+      partition = function() return 0 end }""")
+    queue.plugin("not-before", """return { api = 1,
+      options = { route = { type = "string" } },
+      on_produce = function() return "mine" end }""")
+    queue.config("""topics = { t = { partitioner = "by-key",
+      serializers = { { "not-before", route = "x" } } } }""")
+    queue.start()
+    queue.send(b"v")
+    assert "mine" in queue.cli("consume", "t", "--count", "1").stdout
+    assert "mine" in queue.kit("run", "not-before", lines="v\n")
+
+
 def test_the_kit_shows_each_answer(queue):
     lines = '{"key":"k","at":1801386000000,"to":"w*"}\nx\ndrop\n{"at":"5"}\n'
     told = queue.kit("run", "obeys", lines=lines + '{"at":5}\n', status=1)

@@ -71,7 +71,7 @@ static void fields_and_verdicts_are_read(void **state)
     build("abacde");
     got = route("if r.value == 'd' then return tm.drop('old') end "
                 "if r.value == 'e' then return tm.dead_letter('bad') end "
-                "return ({ a = { key = '', at = 2 ^ 4, to = 'w*' }, "
+                "return ({ a = { key = '', at = 15.1, to = 'w*' }, "
                 "b = { key = 'b' }, "
                 "c = { key = tm.NULL, at = -1, to = false } })[r.value]");
     assert_int_equal(f.batch.end_offset, 106);
@@ -95,9 +95,8 @@ static void a_mistake_fails_only_its_record(void **state)
         {"{ key = 7 }", "a number as `key`: use tostring()"},
         {"{ key = {} }", "a table as `key`"},
         {"{ at = '5' }", "a string as `at`"},
-        {"{ at = 1.5 }", "math.floor()"},
         {"{ at = 2 ^ 63 }", "math.min()"},
-        {"{ at = 0 / 0 }", "not whole"},
+        {"{ at = 0 / 0 }", "NaN"},
         {"{ to = 1 }", "a number as `to`"},
         {"{ to = '' }", "1 to 255 bytes"},
         {"{ to = '\\255' }", "of UTF-8"},
@@ -126,24 +125,22 @@ static void a_mistake_fails_only_its_record(void **state)
     }
 }
 
-static void ctx_has_the_history_of_each_shown_record(void **state)
+static void ctx_has_the_history_of_each_record(void **state)
 {
     struct queue_range ranges[] = {
         {.first = 5, .last = 6, .deliveries = 9},
         {.first = 99, .last = 101, .deliveries = 2, .failed_at_ms = 77},
         {.first = 102, .last = 102}};
-    const bool is_hidden[] = {true, false, false};
     const struct router_result *got;
 
     build("abc");
-    f.batch.is_hidden = is_hidden;
     f.batch.history = (struct queue_ranges){ranges, 3};
     got = route("return { to = ('%s '):rep(7):format(ctx.group, ctx.topic, "
                 "r.partition, r.offset, ctx.deliveries, ctx.failed_at, "
                 "ctx.client_id) }");
-    assert_int_equal(f.batch.count, 2);
-    assert_string_equal(got[0].text.ptr, "g t 3 101 2 77 nil ");
-    assert_string_equal(got[1].text.ptr, "g t 3 102 0 nil nil ");
+    assert_int_equal(f.batch.count, 3);
+    assert_string_equal(got[1].text.ptr, "g t 3 101 2 77 nil ");
+    assert_string_equal(got[2].text.ptr, "g t 3 102 0 nil nil ");
 }
 
 static void an_overrun_fails_a_record_only_at_its_last_try(void **state)
@@ -172,7 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fields_and_verdicts_are_read),
         cmocka_unit_test(a_mistake_fails_only_its_record),
-        cmocka_unit_test(ctx_has_the_history_of_each_shown_record),
+        cmocka_unit_test(ctx_has_the_history_of_each_record),
         cmocka_unit_test(an_overrun_fails_a_record_only_at_its_last_try),
     };
 

@@ -210,10 +210,11 @@ static void filter_shows_hooks_only_the_wanted_records(void **state)
 static void queue_gets_ascending_verdicts_up_to_a_halt(void **state)
 {
     struct render_queue queue = {.arena = &f.arena};
+    struct queue_range all = {.last = 500};
 
     (void)state;
     attach(&f.filter.source);
-    f.filter.lists_failures = true;
+    f.filter.wanted = (struct queue_ranges){&all, 1};
     f.filter.form = RENDER_VERDICTS;
     assert_string_equal(filter("fail a mark a loop fail"), "<110");
     render_queue_take(&queue, &f.filter, &f.filtered, 1);
