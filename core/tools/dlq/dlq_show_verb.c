@@ -42,6 +42,19 @@ static void dlq_show_write_fixed(struct json *row, struct dlq_show *show,
     jsonwrite_end(&object);
 }
 
+/* The group of a queue's letter, with the record's history; or null. */
+static struct str dlq_show_group(const struct record *letter, struct str group,
+                                 struct arena *arena)
+{
+    struct str offset = dlq_letter_note(letter, "errors.offset");
+    struct str count = dlq_letter_note(letter, "errors.delivery.count");
+
+    return group.len == 0
+               ? STR_NULL
+               : arena_printf(arena, "%.*s (offset %.*s, deliveries %.*s)",
+                              STR_ARG(group), STR_ARG(offset), STR_ARG(count));
+}
+
 static void dlq_show_print(struct dlq_show *show,
                            const struct receiver_record *in)
 {
@@ -80,7 +93,7 @@ static void dlq_show_print(struct dlq_show *show,
         dlq_verb_print_line(
             "client", group.len > 0 ? STR_NULL
                                     : dlq_letter_note(in->record, "client_id"));
-        dlq_verb_print_line("group", group);
+        dlq_verb_print_line("group", dlq_show_group(in->record, group, &arena));
         dlq_verb_print_line("held", dlq_letter_note(in->record, "held"));
         dlq_verb_print(dlq_letter_note(in->record, "reason"), &record,
                        &show->fix.schemas);

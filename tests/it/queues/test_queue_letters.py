@@ -108,6 +108,7 @@ class TestOurLetters:
             await_start(member, raw, 1)
         assert "jobs" in site.run("dlq", "list")
         assert "rejected by client" in site.run("dlq", "reasons", "jobs")
+        assert "own (offset 0, deliveries 1)" in site.run("dlq", "show", "jobs")
         row = json.loads(site.run("dlq", "show", "jobs", "--json"))
         assert (row["stage"], row["group"], row["value"]) == (
             "queue", "own", "v")
