@@ -81,3 +81,13 @@ def test_a_backup_has_the_open_records(cluster, tmp_path):
     member.close()
     with restored(tmp_path / "backup") as node:
         assert finish(node.bootstrap, 3) == {1: 1, 2: 1, 7: 2}
+
+
+def test_a_leader_without_a_majority_stops_with_unstored_changes(cluster):
+    member, jobs = work(cluster)
+    leader = cluster.leader("t")
+    for node in cluster.others(leader):
+        node.kill()
+    assert all(member.try_acknowledge(jobs[1:3]).values())
+    leader.stop(60)
+    member.disconnect()

@@ -412,7 +412,9 @@ void election_restart(const struct election *e, int32_t broker_id,
     struct ids broker = IDS_ONE(broker_id);
 
     if (ids_eq(r.replicas, broker)) {
-        r.needs_epoch = loss == ELECTION_LOST_ALL;
+        /* From level 9 on, readers can tell new records from a lost tail. */
+        r.needs_epoch = loss == ELECTION_LOST_ALL ||
+                        (loss == ELECTION_LOST_TAIL && e->shares_start);
     } else if (ids_have(r.replicas, broker_id)) {
         /* Followers may have copied records that it had not flushed. */
         r.needs_epoch = r.leader == broker_id;

@@ -262,6 +262,7 @@ static enum err state_change_group(struct state_step *step,
                                    const struct command_change_groups_group *c)
 {
     struct state *state = step->state;
+    bool was_share = groups_is_share(&state->groups, c->group_id);
     enum group_type type = c->is_share ? GROUP_TYPE_SHARE : GROUP_TYPE_CONSUMER;
     struct stored_change change = {
         .head = {.group_id = c->group_id,
@@ -289,6 +290,9 @@ static enum err state_change_group(struct state_step *step,
         }
     }
     groups_change(&state->groups, &change, step->rows);
+    if (!was_share && groups_is_share(&state->groups, c->group_id)) {
+        state_start_queues(step, c->group_id);
+    }
     return ERR_NONE;
 }
 

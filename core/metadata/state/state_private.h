@@ -102,6 +102,8 @@ enum err state_change_queues(struct state_step *step,
 /* Commits or resets an offset. The queue of a share group starts anew there. */
 void state_put_offset(struct state_step *step, const struct offset_place *place,
                       const struct offset *value, struct str metadata);
+/* Gives each offset of a new share group its queue. */
+void state_start_queues(struct state_step *step, struct str group_id);
 /* Call it before a group or its offsets are deleted, so that no late change
  * creates their queues again. */
 void state_fence_queues(struct state_step *step, struct str group_id);

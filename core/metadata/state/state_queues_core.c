@@ -37,6 +37,21 @@ void state_fence_queues(struct state_step *step, struct str group_id)
     }
 }
 
+static void state_reset_queue(struct state_step *step,
+                              const struct offset_place *place,
+                              struct offset *offset)
+{
+    const struct topic *source =
+        state_queue_source(step->state, place->topic_id);
+    struct stored_queue_edit edit = state_edit_queue(step, place, offset);
+
+    stored_queue_clear(&edit);
+    edit.queue->next = offset->offset;
+    edit.queue->next_epoch = source->partitions[place->partition].leader_epoch;
+    edit.queue->generation = (int64_t)step->result->index;
+    stored_queue_end(&edit);
+}
+
 void state_put_offset(struct state_step *step, const struct offset_place *place,
                       const struct offset *value, struct str metadata)
 {
@@ -45,13 +60,27 @@ void state_put_offset(struct state_step *step, const struct offset_place *place,
 
     if (offset->queue != NULL ||
         groups_is_share(&step->state->groups, place->group_id)) {
-        struct stored_queue_edit edit = state_edit_queue(step, place, offset);
+        state_reset_queue(step, place, offset);
+    }
+}
 
-        stored_queue_clear(&edit);
-        edit.queue->next = value->offset;
-        edit.queue->next_epoch = -1;
-        edit.queue->generation = (int64_t)step->result->index;
-        stored_queue_end(&edit);
+void state_start_queues(struct state_step *step, struct str group_id)
+{
+    const struct offsets_group *group =
+        offsets_find_group(&step->state->offsets, group_id);
+
+    for (int32_t t = 0; group != NULL && t < group->count; t++) {
+        const struct offsets_topic *topic = &group->topics[t];
+        struct str name =
+            topics_find_id(&step->state->topics, topic->topic_id)->name;
+
+        for (int32_t i = 0; i < topic->count; i++) {
+            struct offset_place place = {group_id, topic->topic_id, name,
+                                         topic->items[i].partition};
+
+            state_supersede(step, &place);
+            state_reset_queue(step, &place, &topic->items[i]);
+        }
     }
 }
 
@@ -76,7 +105,7 @@ static void state_apply_queue(struct state_step *step,
                                  r->deliveries, r->skips_backoff,
                                  r->is_finished, (enum queue_death)r->death});
     }
-    queue->next_epoch = c->next_epoch;
+    queue->next_epoch = c->next_epoch < 0 ? c->leader_epoch : c->next_epoch;
     queue->generation = c->generation;
     queue->number = c->number;
     stored_queue_end(&edit);
@@ -120,10 +149,8 @@ static enum err state_change_queue(struct state_step *step, int64_t at_ms,
         return ERR_FENCED_STATE_EPOCH;
     }
     place.topic_name = topics_find_id(&state->topics, c->topic_id)->name;
-    if (queue == &none) { /* a converted group may have pending offsets */
-        state_supersede(step, &place);
-    }
     if (offset == NULL) {
+        state_supersede(step, &place); /* a consumer's offset may be pending */
         offset = offsets_put(&state->offsets, &place,
                              &(struct offset){.offset = -1}, STR_LIT(""), NULL);
     }

@@ -88,22 +88,21 @@ static void store_read(struct call *call)
     const struct state *state = controller_state(writer->store->controller);
     const struct offset *offset = offsets_find(
         &state->offsets, place->group_id, place->topic_id, place->partition);
+    const struct stored_queue *queue = offset == NULL ? NULL : offset->queue;
     struct queue_loaded *out = &load->loaded;
 
     writer->generation = (int64_t)state->index;
-    writer->number = offset && offset->queue ? offset->queue->number : 0;
+    writer->number = queue == NULL ? 0 : queue->number;
     out->stored.next_epoch = -1;
     if (!groups_is_share(&state->groups, place->group_id)) {
         out->err = ERR_GROUP_ID_NOT_FOUND;
-    } else if (offset == NULL || offset->offset < 0) {
+    } else if (queue == NULL || queue->next < 0) {
         out->is_new = true;
         out->is_added = place->partition >=
                         offsets_first_partitions(
                             &state->offsets, place->group_id, place->topic_id);
-    } else if (offset->queue == NULL) { /* a consumer group committed it */
-        out->stored.next = offset->offset;
     } else {
-        store_copy(offset->queue, &out->stored);
+        store_copy(queue, &out->stored);
     }
     mail_send(load->home, &load->mail);
 }

@@ -1,0 +1,71 @@
+"""A log loses its tail, and new records take those offsets before a member
+loads the queue again."""
+import random
+
+import pytest
+
+import calls
+import records
+import share
+from cluster import until
+from node import Node
+from share_calls import alter
+
+pytestmark = pytest.mark.slow
+
+
+def work(bootstrap, count, unfinished=0):
+    with share.Member(bootstrap, "t", "t") as member:
+        jobs = member.take(count, seconds=10)
+        member.acknowledge(jobs[unfinished:])
+    return sorted(share.offsets(jobs))
+
+
+@pytest.mark.parametrize("how", ["work", "reset", "conversion"])
+def test_after_a_power_cut(how):
+    with Node() as node:
+        with node.start(journal=True).connect() as raw:
+            calls.create(raw, "t", **{"tidemark.flush": "async"})
+            calls.append(raw, "t", records.batch([b"lost"] * 5))
+            if how == "conversion":
+                assert calls.commit(raw, "t", "t", 5) == 0
+                share.Member(node.bootstrap, "t", "t").close()
+            else:
+                assert alter(raw, "t", 5 if how == "reset" else 0) == 0
+        if how == "work":
+            work(node.bootstrap, 5)
+        node.restore(node.power_cut().left("nothing", random.Random(0)))
+        with node.start().connect() as raw:
+            first = calls.produce(raw, "t", records.batch([b"new"] * 8))
+        if first["BaseOffset"] > 0:
+            pytest.skip("the log was synced before the cut")
+        assert work(node.bootstrap, 8) == list(range(8))
+
+
+@pytest.mark.parametrize("how", ["election", "recover"])
+def test_with_a_replica_that_is_behind(cluster, how):
+    cluster.create("t", factor=2, **{"min.insync.replicas": "1"})
+    cluster.wait_in_sync("t")
+    cluster.produce("t", [b"kept"] * 2)
+    leader = cluster.leader("t")
+    behind, = (node for node in cluster.others(leader)
+               if (node.data / "log" / "t-0").exists())
+    behind.stop()
+    cluster.produce("t", [b"lost"] * 3)
+    with leader.connect() as raw:
+        share.configure(raw, "t", start="earliest")
+    work(cluster.bootstrap, 5, unfinished=1)
+    leader.stop()
+    behind.start()
+    until("it has the queue", lambda: behind.sql(
+        "select next_offset, open_records from queue_positions") == [(5, 1)])
+    if how == "recover":
+        for node in cluster.running():
+            node.stop()
+        behind.cli("cluster", "recover", "--yes", "--data", behind.data)
+        behind.start()
+    else:
+        cluster.controller().cli("cluster", "elect", "t", "--partition", 0,
+                                 "--broker", behind.id, "--yes")
+    cluster.produce("t", [b"new"] * 4)
+    assert work(behind.bootstrap, 5) == [0, 2, 3, 4, 5]
