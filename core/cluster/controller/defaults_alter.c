@@ -153,7 +153,7 @@ static enum err defaults_alter_prepare_group(struct controller_change *change,
     const struct topic_alter_spec *spec =
         container_of(change, struct topic_alter, change)->spec;
     struct command_alter_defaults *command = &change->command.alter_defaults;
-    enum err err = state_allows_queues(state, why);
+    enum err err = ERR_NONE;
 
     change->command.type = COMMAND_ALTER_DEFAULTS;
     *command = (struct command_alter_defaults){.group_id = spec->topic,
@@ -181,7 +181,7 @@ static enum err defaults_alter_prepare_group(struct controller_change *change,
                              command->configs_count) = out;
         }
     }
-    return err;
+    return err ? err : state_allows_queues(state, why);
 }
 
 void defaults_alter_start_group(struct topic_alter *alter)

@@ -698,8 +698,10 @@ void reconcile_start(const struct reconcile_options *options)
     }
     if (options->occasion != RECONCILE_AUTO_CREATE &&
         options->settings->has_queues && level < STATE_SCHEMA_OF_QUEUES) {
-        reconcile_log_level(options->settings, "groups with queues",
-                            STATE_SCHEMA_OF_QUEUES, level);
+        reconcile_log_level(options->settings, "queues", STATE_SCHEMA_OF_QUEUES,
+                            level);
+        trace(TRACE_WARN, "until then, no change of `groups` is applied, and "
+                          "the stored assignors stay in use");
         reconcile->result.awaited_level = STATE_SCHEMA_OF_QUEUES;
     }
     if (options->occasion != RECONCILE_AUTO_CREATE &&

@@ -133,7 +133,9 @@ static void reconcile_log_line(void *arg, const struct plan_line *line)
 void reconcile_log_warnings(const struct plan_item *item)
 {
     for (size_t i = 0; i < item->warnings_count; i++) {
-        trace(TRACE_WARN, "%ss.%s: %s", plan_item_noun(item), item->topic.ptr,
+        trace(TRACE_WARN, "%s%s%.*s: %s",
+              item->topic.len > 0 ? plan_item_noun(item) : "groups",
+              item->topic.len > 0 ? "s." : "", STR_ARG(item->topic),
               item->warnings[i].ptr);
     }
 }

@@ -2,6 +2,7 @@
  * their pattern. */
 #include "config/plan/plan_failures_core.h"
 #include "config/plan/plan_private.h"
+#include "metadata/model/stored_queue_core.h"
 
 /* The place in now of the item that wanted->items[place] replaces; -1: none. */
 static int32_t plan_find_forerunner(const struct lineup *now,
@@ -131,6 +132,57 @@ plan_settle_retention(struct plan_work *work,
     return copy;
 }
 
+/* The open records of a group that these settings drop. */
+static int64_t plan_count_dropped(const struct state *state,
+                                  const struct lineup *lineup,
+                                  const struct offsets_group *group)
+{
+    struct queue_settings settings =
+        queue_settings_of(lineup, &state->group_configs,
+                          str_sub(group->group_id, group->group_id_bytes));
+    int64_t count = 0;
+
+    for (int32_t t = 0; !settings.has_dead_letters && t < group->count; t++) {
+        for (int32_t i = 0; i < group->topics[t].count; i++) {
+            count += stored_queue_count_dead(group->topics[t].items[i].queue,
+                                             settings.deliveries);
+        }
+    }
+    return count;
+}
+
+static void plan_warn_of_queues(struct plan_work *work, struct plan_item *item,
+                                const struct settings_lineup *wanted)
+{
+    const struct state *state = work->input->state;
+    struct attachment *items =
+        arena_array(work->arena, (size_t)wanted->count, sizeof(*items));
+    struct lineup after = {.items = items, .count = wanted->count};
+    const struct offsets_group *group;
+    int64_t count = 0;
+
+    for (int32_t i = 0; i < wanted->count; i++) {
+        items[i].stage = wanted->items[i].spec.stage;
+        items[i].pattern = wanted->items[i].spec.pattern;
+        items[i].queue = wanted->items[i].spec.queue;
+    }
+    for (size_t at = 0; offsets_next(&state->offsets, &at, &group);) {
+        int64_t more = plan_count_dropped(state, &after, group) -
+                       plan_count_dropped(state, item->lineup_now, group);
+
+        count += MAX(more, 0);
+    }
+    if (count > 0) {
+        plan_warn(
+            work->arena, item,
+            arena_printf(work->arena,
+                         "this drops %lld open record%s that failed too often "
+                         "or await a dead letter (see the SQL table "
+                         "queue_ranges): set dead_letter = true to keep them",
+                         (long long)count, count == 1 ? "" : "s"));
+    }
+}
+
 void plan_compare_lineup(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic)
@@ -168,6 +220,9 @@ void plan_compare_lineup(struct plan_work *work,
     item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
                     is_view ? NULL : part);
     plan_fill_lineup(work, item, lineup, now);
+    if (wanted == NULL && has_queues && item->plugins_count > 0) {
+        plan_warn_of_queues(work, item, lineup);
+    }
     if (now != NULL) {
         item->failure = plan_failures_claim(
             work->input->failures, now->topic,
@@ -196,7 +251,7 @@ void plan_list_group_configs(struct plan_work *work)
         item->why = arena_printf(
             work->arena,
             "%.*s: %.*s=%.*s (drift: set by a client, wins over the file; "
-            "`kafka-configs --delete-config` removes it)",
+            "delete it with an admin client or kafka-configs)",
             STR_ARG(config->group_id), STR_ARG(config->name),
             STR_ARG(config->value));
     }

@@ -161,15 +161,26 @@ static enum err coordinator_convert(const struct group *from,
     return err;
 }
 
-static void coordinator_tell_conversion(const struct hosted *classic)
+static void coordinator_tell_conversion(const struct hosted *classic,
+                                        bool is_share)
 {
+    struct coordinator *coordinator = classic->coordinator;
+    const struct state *state =
+        controller_state(coordinator->options.controller);
     const struct group *group = classic->group;
     uint32_t held;
 
-    if (group->members_count > 0 &&
-        trace_gate_pass(&classic->coordinator->conversions,
-                        hosted_now_ms(classic), COORDINATOR_LINES_A_SECOND,
-                        &held)) {
+    if (is_share && !groups_is_share(&state->groups, group->id) &&
+        offsets_find_group(&state->offsets, group->id) != NULL) {
+        trace_gated(&coordinator->conversions, hosted_now_ms(classic),
+                    COORDINATOR_LINES_A_SECOND,
+                    "group \"%.*s\" becomes a share group at its committed "
+                    "offsets, and now refuses other consumers",
+                    STR_ARG(group->id));
+    } else if (group->members_count > 0 &&
+               trace_gate_pass(&coordinator->conversions,
+                               hosted_now_ms(classic),
+                               COORDINATOR_LINES_A_SECOND, &held)) {
         trace(TRACE_INFO,
               "group \"%.*s\" moves to the consumer protocol; classic members: "
               "%u",
@@ -201,7 +212,7 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
         coordinator_ask_answer(coordinator_redeem(call.token), err);
         return;
     }
-    coordinator_tell_conversion(classic);
+    coordinator_tell_conversion(classic, beat->is_share);
     list_init(&ready);
     /* Every client repeats a parked join after this error. librdkafka, franz-go
      * and aiokafka pass Kafka's REBALANCE_IN_PROGRESS to the application. */

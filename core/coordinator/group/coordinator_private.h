@@ -31,7 +31,9 @@ enum {
 };
 
 #define COORDINATOR_IS_SHARE                                                   \
-    "the group is a share group: use another group.id, or delete the group"
+    "the group is a share group: use another group.id; or stop its members, "  \
+    "and run `tidemark group delete` and then `tidemark group undo`, which "   \
+    "keeps its offsets"
 
 /* The passes of group_refresh.c. */
 struct group_refresh {

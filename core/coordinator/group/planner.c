@@ -8,6 +8,8 @@
 #include "coordinator/group/coordinator_private.h"
 #include "plugin/host/assignor.h"
 
+enum { PLANNER_SURVEY_MS = 200 };
+
 static void planner_free(struct planner *planner)
 {
     runner_unref(planner->runner);
@@ -180,6 +182,7 @@ static void planner_survey(struct work *work)
     planner->survey = (struct survey){.node = &planner->coordinator->options,
                                       .seating = planner->seating,
                                       .arena = planner->arena,
+                                      .wait_ms = PLANNER_SURVEY_MS,
                                       .done = planner_surveyed};
     err = err ? err : survey_start(&planner->survey, &planner->problem);
     if (err) {

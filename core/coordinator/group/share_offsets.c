@@ -5,6 +5,8 @@
 #include "coordinator/group/survey.h"
 #include "metadata/model/stored_queue_core.h"
 
+enum { SHARE_SURVEY_MS = 2000 };
+
 struct share_survey {
     struct share_offsets *offsets;
     struct describe_share_group_offsets_response_group *group;
@@ -44,23 +46,27 @@ static void share_offsets_release(struct share_offsets *offsets)
     }
 }
 
-/* The survey has counted all records from the committed offset on. */
-static int64_t share_offsets_lag(const struct seating_partition *p,
-                                 const struct offset *offset)
+static void
+share_offsets_fill(const struct share_survey *s, struct uuid topic_id,
+                   const struct seating_partition *p,
+                   struct describe_share_group_offsets_response_partition *out)
 {
-    if (offset == NULL || p->committed < 0 || p->lag < 0) {
-        return -1;
+    const struct state *state = controller_state(s->survey.node->controller);
+    const struct offset *offset =
+        offsets_find(&state->offsets, s->group->group_id, topic_id, p->id);
+    const struct stored_queue *queue = offset == NULL ? NULL : offset->queue;
+
+    out->start_offset = offset == NULL ? -1 : offset->offset;
+    out->leader_epoch = queue == NULL ? 0 : queue->next_epoch;
+    out->lag = out->start_offset < 0 || p->committed < 0 ? -1 : p->lag;
+    if (queue != NULL && out->lag >= 0) { /* it may have moved meanwhile */
+        out->lag = queue->open + MAX(p->committed + p->lag - queue->next, 0);
     }
-    return offset->queue == NULL
-               ? p->lag
-               : offset->queue->open +
-                     MAX(p->committed + p->lag - offset->queue->next, 0);
 }
 
 static void share_offsets_surveyed(struct survey *survey)
 {
     struct share_survey *s = container_of(survey, struct share_survey, survey);
-    const struct state *state = controller_state(survey->node->controller);
 
     for (int32_t t = 0; t < s->group->topics_count; t++) {
         for (int32_t i = 0; i < s->group->topics[t].partitions_count; i++) {
@@ -70,12 +76,8 @@ static void share_offsets_surveyed(struct survey *survey)
                 seating_find_partition(&s->seating, t, out->partition_index);
 
             if (at != SEATING_NONE && out->error_code == 0) {
-                const struct seating_partition *p = &s->seating.partitions[at];
-
-                out->start_offset = p->committed;
-                out->lag = share_offsets_lag(
-                    p, offsets_find(&state->offsets, s->group->group_id,
-                                    s->group->topics[t].topic_id, p->id));
+                share_offsets_fill(s, s->group->topics[t].topic_id,
+                                   &s->seating.partitions[at], out);
             }
         }
     }
@@ -116,6 +118,7 @@ share_offsets_survey(struct share_offsets *offsets,
         {.node = &coordinator->options,
          .seating = &s->seating,
          .arena = arena,
+         .wait_ms = SHARE_SURVEY_MS,
          .done = share_offsets_surveyed}};
     for (int32_t t = 0; t < group->topics_count; t++) {
         s->seating.topics[t].name = group->topics[t].topic_name;

@@ -5,6 +5,7 @@
  * of the records for each, which older brokers neither send nor read. */
 #include "coordinator/group/survey.h"
 
+#include "metadata/model/stored_queue_core.h"
 #include "cluster/rpc/mesh.h"
 #include <math.h>
 
@@ -210,7 +211,7 @@ static void survey_visit(const struct survey *survey, const struct topic *topic,
     p->leader = from->leader;
     survey_find_racks(survey, from, p);
     if (offset != NULL && !offset_is_expired(offset, wall_ms)) {
-        p->committed = offset->offset;
+        p->committed = offset->queue ? offset->queue->next : offset->offset;
     }
     if (p->leader == controller_node_id(survey->node->controller)) {
         survey_note(p, survey_measure(survey->node, source->id, p->id));
@@ -237,7 +238,7 @@ static int32_t survey_list_brokers(struct survey *survey)
             .rack = arena_str(survey->arena, all->items[i].rack),
             .call = {.to = all->items[i].id,
                      .purpose = MESH_SURVEY,
-                     .timeout_ms = SURVEY_WAIT_MS,
+                     .timeout_ms = survey->wait_ms,
                      .done = survey_called}};
     }
     return count;

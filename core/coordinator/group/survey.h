@@ -2,20 +2,19 @@
  *
  * Only a partition's leader knows its end and its rate, so other brokers get
  * one call each. Without a timely reply, these numbers stay unknown.
- * Control loop. */
+ * A queue's next offset counts as committed. Control loop. */
 #ifndef COORD_SURVEY_H
 #define COORD_SURVEY_H
 
 #include "coordinator/group/coordinator.h"
 #include "plugin/tm/seating_core.h"
 
-enum { SURVEY_WAIT_MS = 200 };
-
 /* Caller's memory, in use until done. */
 struct survey {
     const struct coordinator_options *node;
     struct seating *seating;             /* has the names of the topics */
     struct arena *arena;                 /* that of the seating */
+    int32_t wait_ms;                     /* for other brokers */
     void (*done)(struct survey *survey); /* once; perhaps at once */
 
     struct survey_broker *brokers; /* private from here on */

@@ -30,7 +30,7 @@ const struct queue_config queue_configs[QUEUE_CONFIGS] = {
      FIELD(session_timeout_ms), 1000, 1800000},
 };
 
-const struct queue_config *queue_config_find(struct str name)
+static const struct queue_config *queue_config_find(struct str name)
 {
     for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
         if (str_eq(name, str_of(queue_configs[i].name))) {

@@ -55,8 +55,6 @@ struct queue_config {
 
 extern const struct queue_config queue_configs[QUEUE_CONFIGS];
 
-/* NULL: no config has this name. */
-const struct queue_config *queue_config_find(struct str name);
 /* settings: may borrow the value. Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err queue_config_set(struct queue_settings *settings,
                                    struct str name, struct str value,

@@ -126,6 +126,22 @@ void stored_queue_copy(const struct stored_queue *queue,
     }
 }
 
+int64_t stored_queue_count_dead(const struct stored_queue *queue,
+                                int32_t deliveries)
+{
+    int64_t count = 0;
+
+    for (struct treap_node *node = queue == NULL ? NULL : queue->ranges.first;
+         node != NULL; node = treap_next(node)) {
+        const struct queue_range *range = &stored_range_of(node)->range;
+
+        if (range->death != QUEUE_ALIVE || range->deliveries >= deliveries) {
+            count += range->last - range->first + 1;
+        }
+    }
+    return count;
+}
+
 /* The range that has this offset, or else the next range; NULL: none. */
 static struct stored_range *stored_queue_seek(const struct stored_queue *queue,
                                               int64_t offset)

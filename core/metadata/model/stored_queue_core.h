@@ -9,12 +9,12 @@
 #include "metadata/model/queue_range_core.h"
 
 struct stored_queue {
-    int64_t next; /* negative: its first change decides where it starts */
-    int32_t next_epoch;
-    int32_t partitions;  /* of the topic, when the group began to read it */
-    int64_t generation;  /* the log index at its last writer's load, or reset */
-    int64_t number;      /* of its last change */
-    int64_t open;        /* records in the ranges */
+    int64_t next;       /* negative: its first change decides where it starts */
+    int32_t next_epoch; /* no record below `next` has a later leader epoch */
+    int32_t partitions; /* of the topic, when the group began to read it */
+    int64_t generation; /* the log index at its last writer's load, or reset */
+    int64_t number;     /* of its last change */
+    int64_t open;       /* records in the ranges */
     struct treap ranges; /* by their first offsets; neighbours differ */
     int32_t ranges_count;
     uint64_t ranges_digest;
@@ -42,6 +42,9 @@ void stored_queue_free(struct stored_queue *queue);
 /* out: has room for all ranges. */
 void stored_queue_copy(const struct stored_queue *queue,
                        struct queue_range *out);
+/* The open records that are dead with this limit. queue: may be NULL. */
+int64_t stored_queue_count_dead(const struct stored_queue *queue,
+                                int32_t deliveries);
 
 /* Opens records. None of them may be open already. */
 void stored_queue_add(const struct stored_queue_edit *edit,

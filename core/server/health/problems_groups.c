@@ -35,6 +35,18 @@ void problems_find_many_groups(struct problems *problems)
 /* The texts name no partition, so the queues of a topic share a line. */
 void problems_find_queues(struct problems *problems)
 {
+    if (image_queue_settings(controller_image(problems->options->controller),
+                             STR_LIT(""))
+            .is_pending) {
+        problems_add(
+            problems,
+            &(struct problem){
+                .kind = PROBLEM_QUEUE,
+                .text = STR_LIT("share groups get no records, because `groups` "
+                                "of config.lua is not applied"),
+                .remedy = STR_LIT(
+                    "`tidemark plan` shows why; then run `tidemark apply`")});
+    }
     for (const struct queue_report *at = problems->options->queues; at != NULL;
          at = at->next) {
         struct problem problem = {.kind = PROBLEM_QUEUE,

@@ -2,6 +2,7 @@
 import re
 
 import pytest
+from confluent_kafka import admin
 
 import calls
 import secure
@@ -238,6 +239,37 @@ def test_a_queue_does_not_start_with_the_defaults(tmp_path, start_broker):
         calls.append(raw, "t", batch([b"a"]))
     with share.Member(folder.broker.bootstrap, "g", "t") as member:
         assert member.fetch() == []
+        assert "share groups get no records" in run(
+            tmp_path, "cluster", "status", "--server",
+            folder.broker.bootstrap).stdout
         folder.plugin("deal", PLUGINS["deal"])
         folder.hang_up("read .* again")
         member.take(1)
+
+
+@pytest.mark.ours
+def test_the_plan_warns_of_dropped_records(site):
+    config = "groups = { d = { queue = { start = 'earliest', %s } } }"
+    site.config(config % "")
+    site.run("apply", "--yes")
+    with site.connect() as raw:
+        calls.create(raw, "d")
+        calls.append(raw, "d", batch([b"a"] * 3))
+    with share.Member(site.broker.bootstrap, "d", "d") as member:
+        member.acknowledge(member.take(3), share.RELEASE)
+    for harmless in "deliveries = 2", "deliveries = 1, dead_letter = true":
+        site.config(config % harmless)
+        assert "drops" not in site.run("plan", code=2)[0]
+    site.config(config % "deliveries = 1")
+    assert "this drops 3 open records" in site.run("plan", code=2)[0]
+    site.hang_up("groups: this drops 3")
+
+
+def test_python_deletes_a_group_config(raw, bootstrap, topic):
+    share.configure(raw, topic, deliveries=4)
+    client = admin.AdminClient({"bootstrap.servers": bootstrap})
+    entry = admin.ConfigEntry(
+        LIMIT, None, incremental_operation=admin.AlterConfigOpType.DELETE)
+    group = admin.ConfigResource("group", topic, incremental_configs=[entry])
+    client.incremental_alter_configs([group])[group].result()
+    wait_for(lambda: described(raw, topic, LIMIT) == ("5", FROM_DEFAULT))

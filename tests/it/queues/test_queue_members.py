@@ -189,6 +189,26 @@ def test_tidemark_group_shows_resets_and_deletes(raw, bootstrap, worked):
 
 
 @pytest.mark.ours
+def test_a_group_that_was_converted_by_mistake_comes_back(
+        raw, bootstrap, group):
+    assert calls.commit(raw, group, group, 2) == 0
+    with share.Member(bootstrap, group, group) as member:
+        member.take(3)
+    for verb in "delete", "undo":
+        Cli(bootstrap).run("group", verb, group, "--yes")
+    assert calls.committed(raw, group) == {(group, 0): 2}
+    assert heartbeats.Member(raw, group, [group]).error() == 0
+
+
+@pytest.mark.ours
+def test_new_records_are_lag_after_a_trim(raw, worked):
+    calls.append(raw, worked, records.batch([b"new"] * 10))
+    raw.call("DeleteRecords", 1, TimeoutMs=10000, Topics=[{
+        "Name": worked, "Partitions": [{"PartitionIndex": 0, "Offset": 5}]}])
+    assert starts(raw, worked)[0][1] >= 10
+
+
+@pytest.mark.ours
 def test_sql_shows_members_and_rebalances(raw, data_dir, group):
     beat(raw, group)
     select(data_dir, "select type, member_id, epoch, reason, "
