@@ -56,24 +56,27 @@ static struct str log_partitioner(const struct step *step, struct arena *arena)
 static struct str log_lineup(const struct step *step, struct arena *arena)
 {
     const struct plugin_attach_lineup *lineup = &step->to.lineup;
-    struct str text =
-        arena_printf(arena, "%ss set to%s",
-                     attachment_stage_name(lineup_stage(step->topic, STR_NULL)),
-                     lineup->count == 0 ? " none" : "");
+    const char *noun =
+        attachment_stage_name(lineup_stage(step->topic, STR_NULL));
+    struct str text = str_of(lineup->count == 0 ? " none" : "");
 
     for (int32_t i = 0; i < MIN(lineup->count, STEPS_LOG_PLUGINS_MAX); i++) {
         const struct attachment_spec *item = &lineup->items[i];
         struct str plugin = log_plugin(item, arena);
 
+        if (item->stage == ATTACHMENT_ROUTER) {
+            noun = "setting";
+            plugin = arena_printf(arena, "queue %.*s (router %.*s)",
+                                  STR_ARG(item->queue), STR_ARG(plugin));
+        }
         text = arena_printf(arena, "%s%s %.*s", text.ptr, i == 0 ? "" : ",",
                             STR_ARG(plugin));
         if (!str_is_null(item->pattern)) {
-            text = arena_printf(
-                arena, "%s %s \"%.*s\"", text.ptr,
-                item->queue.len > 0 ? "as the router of the queue" : "for",
-                STR_ARG(item->pattern));
+            text = arena_printf(arena, "%s for \"%.*s\"", text.ptr,
+                                STR_ARG(item->pattern));
         }
     }
+    text = arena_printf(arena, "%ss set to%s", noun, text.ptr);
     return lineup->count <= STEPS_LOG_PLUGINS_MAX
                ? text
                : arena_printf(arena, "%s and %d more", text.ptr,

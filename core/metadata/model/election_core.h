@@ -64,7 +64,7 @@ enum election_loss {
 };
 
 /* The broker has registered again. If it still leads other replicas afterwards,
- * it does so in a new leader epoch. */
+ * or has lost records of its only replica, it leads in a new leader epoch. */
 void election_restart(const struct election *e, int32_t broker_id,
                       enum election_loss loss);
 
