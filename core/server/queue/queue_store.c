@@ -31,6 +31,7 @@ struct store_loop {
     struct call visit;
     struct env_task take;
     struct call answer;
+    bool is_take_delayed; /* until the last round's answer arrives */
 };
 
 struct queue_store {
@@ -241,6 +242,12 @@ static void store_take(struct env_task *task)
     struct queue_store *store = loop->store;
     unsigned bit = 1U << loop_index(loop_current());
 
+    /* The last round's answer may still be in the mail. It would report the
+     * new changes as stored, too. */
+    loop->is_take_delayed = !list_is_empty(&loop->taken);
+    if (loop->is_take_delayed) {
+        return;
+    }
     store_take_changes(loop, __builtin_popcount(store_unvisited(store)));
     store->visited |= bit;
     store->contributed |= list_is_empty(&loop->taken) ? 0 : bit;
@@ -278,11 +285,15 @@ static struct env *store_env(const struct queue_store *store)
 /* The store may be freed as soon as the last writer has its answer. */
 static void store_answer(struct call *call)
 {
+    struct store_loop *loop = container_of(call, struct store_loop, answer);
     struct list taken;
     struct list *node;
 
+    if (loop->is_take_delayed) {
+        env_soon(loop_env(loop_current()), &loop->take);
+    }
     list_init(&taken);
-    list_move(&container_of(call, struct store_loop, answer)->taken, &taken);
+    list_move(&loop->taken, &taken);
     while ((node = list_pop(&taken)) != NULL) {
         struct queue_writer *writer =
             container_of(node, struct queue_writer, node);
