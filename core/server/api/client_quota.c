@@ -68,9 +68,12 @@ static int32_t client_quota_measure(const struct api_request *r,
 
 static int32_t client_quota_mute(struct api_request *r, int32_t ms)
 {
+    /* A ShareFetch counts as a Fetch. */
+    int key = r->key == API_PRODUCE ? API_PRODUCE : API_FETCH;
+
     if (ms > 0) {
-        counter_add(&r->counts->throttled[r->key], 1);
-        counter_add(&r->counts->throttled_ms[r->key], (uint64_t)ms);
+        counter_add(&r->counts->throttled[key], 1);
+        counter_add(&r->counts->throttled_ms[key], (uint64_t)ms);
         conn_mute(r->request->conn, ms);
     }
     return ms;
