@@ -410,7 +410,7 @@ static void client_act(struct leader *l)
         s->client_id = ids[s - l->sessions];
         s->member = queue_join(l->queue, str_of(s->client_id),
                                str_of(s->client_id), &s->taken);
-        queue_confirm(l->queue);
+        queue_confirm(l->queue, s->member);
     } else if (fault(CRASH, 300)) { /* it may still send its old answers */
         say("%s disconnects", s->client_id);
         queue_leave(s->member, clock_of(l));

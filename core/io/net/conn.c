@@ -264,6 +264,11 @@ void conn_keep_open(struct conn *conn)
     env_timer_stop(conn->net_loop->env, &conn->expiry);
 }
 
+void conn_allow_idle(struct conn *conn, int64_t ms)
+{
+    conn->idle_until_ms = MAX(conn->idle_until_ms, conn_now(conn) + ms);
+}
+
 /* Noticed while the connection is not read from: what it sent before is still
  * read, when its turn comes. */
 static void conn_hung_up(struct conn *conn)

@@ -110,6 +110,8 @@ void conn_close_later(struct conn *conn, int64_t ms,
                       void *arg);
 /* Cancels conn_close_later(), if it was called. */
 void conn_keep_open(struct conn *conn);
+/* The idle timeout does not close the connection within the next ms. */
+void conn_allow_idle(struct conn *conn, int64_t ms);
 /* True if all earlier requests of the connection are answered, or if it is
  * closed. */
 bool conn_has_turn(const struct request *request);

@@ -182,7 +182,8 @@ static void net_loop_reap(struct env_timer *timer)
             break;
         }
         /* One that waits for an answer of ours is not idle. */
-        if (conn->running == 0 || conn_out_is_due(conn)) {
+        if ((conn->running == 0 && now >= conn->idle_until_ms) ||
+            conn_out_is_due(conn)) {
             conn_close(conn);
         }
         conn->active_ms = now;

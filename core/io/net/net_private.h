@@ -94,6 +94,7 @@ struct conn {
     uint32_t unsent;        /* answered requests that are still here */
     uint64_t output_bytes;  /* of answers, that have not left */
     int64_t active_ms;      /* something came or left */
+    int64_t idle_until_ms;  /* see conn_allow_idle() */
     int64_t half_heard_ms;  /* in halves: when the last bytes came */
     int64_t half_begun_ms;  /* since when half_bytes are counted */
     uint64_t half_bytes;

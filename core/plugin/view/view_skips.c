@@ -40,9 +40,7 @@ uint64_t view_skips_reader(struct str principal)
     return reader;
 }
 
-/* Whether two readers may get different records. Any plugin may look at
- * ctx.principal, also one that masks the source. */
-static bool view_skips_are_by_reader(const struct view_skips_place *place)
+bool view_skips_are_by_reader(const struct view_skips_place *place)
 {
     const struct topic_view *rules = view_read_topic(place->view);
 

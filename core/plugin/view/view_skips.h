@@ -25,6 +25,9 @@ void view_skips_close(struct view_skips *skips);
 /* The number that stands for a principal, such as "User:ann". Commands store
  * it, so it must never change. */
 uint64_t view_skips_reader(struct str principal);
+/* Whether two readers may get different records. Any plugin may look at
+ * ctx.principal, also one that masks the source. */
+bool view_skips_are_by_reader(const struct view_skips_place *place);
 
 /* Notes that the reader got none of the offsets from `first` up to `end`,
  * without `end`. */

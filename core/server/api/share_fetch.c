@@ -157,11 +157,15 @@ static void share_fetch_answer_item(struct api_request *r,
 
     out->partition_index = item->partition;
     out->error_code = err_wire(denied ? denied : item->err);
+    if (!denied && item->message != NULL) {
+        out->error_message = str_of(item->message);
+    }
     out->acknowledge_error_code = err_wire(item->ack_err);
     if (item->ack_err == ERR_INVALID_RECORD_STATE) {
         out->acknowledge_error_message = STR_LIT(
-            "the member does not hold all of these records; if their lock has "
-            "ended, raise the queue's `lock` or take fewer records at a time");
+            "the member does not hold all of these records; locks end when "
+            "the leader changes or they time out (then raise the queue's "
+            "`lock`, or take fewer records at a time)");
     } else if (item->ack_err == ERR_TOPIC_AUTHORIZATION_FAILED) {
         out->acknowledge_error_message = out->error_message;
     }
@@ -188,6 +192,10 @@ static struct share_fetch_response share_fetch_response(struct share_fetch *f)
         .acquisition_lock_timeout_ms = request->lock_ms,
         .responses = arena_array(request->arena, count, sizeof(*topic))};
 
+    /* The end of the connection would end the locks. */
+    if (request->bytes > 0 || (request->is_renewal && !request->err)) {
+        conn_allow_idle(f->r->request->conn, request->lock_ms);
+    }
     if (count > 1) {
         qsort(request->items, count, sizeof(struct share_item *),
               share_fetch_compare);
@@ -223,8 +231,9 @@ static void share_fetch_done(struct share_request *request)
         request->err =
             authorize(f->r, ACL_GROUP, request->group_id, &request->message);
     }
-    if (f->quota.rate > 0 && request->bytes > 0) {
-        client_quota_fetched(f->r, f->quota, request->bytes);
+    if (f->quota.rate > 0) {
+        client_quota_fetched(f->r, f->quota,
+                             request->bytes + request->scanned_bytes);
     }
     response = share_fetch_response(f);
     API_ANSWER(f->r, share_fetch, &response,

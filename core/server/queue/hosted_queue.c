@@ -2,10 +2,14 @@
 #include "server/queue/queues_private.h"
 
 #include "base/mem.h"
+#include <stdarg.h>
+#include <stdio.h>
 
 enum {
     LETTERS_AT_ONCE = 500,
     LETTERS_PAUSE_MS = 500,
+    LETTERS_FIRST_WARNING = 4, /* failures; a new target takes a moment */
+    LETTERS_NEXT_WARNING = 120,
     FENCED_PAUSE_MS = 20,
 };
 
@@ -110,42 +114,57 @@ struct hosted_queue *hosted_queue_open(struct share_group *group,
     return queue;
 }
 
-static void hosted_queue_warn(struct hosted_queue *queue, int64_t records,
-                              const char *text)
+void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...)
 {
     struct share_group *group = queue->group;
     const struct queue_place *place = &queue->writer.place;
     const struct topic *topic =
-        records > 0 ? image_find_topic_id(group->image, place->topic_id) : NULL;
+        image_find_topic_id(group->image, place->topic_id);
+    char text[1024];
+    va_list args;
 
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
     if (topic != NULL) {
         trace_gated(&group->loop->gate, env_now_ms(group->loop->env), 2,
-                    "group \"%s\", %s-%d, %lld record%s: %s", group->id.ptr,
-                    topic->name.ptr, (int)place->partition, (long long)records,
-                    records == 1 ? "" : "s", text);
+                    "group \"%s\", %s-%d: %s", group->id.ptr, topic->name.ptr,
+                    (int)place->partition, text);
     }
 }
 
-/* Adds the core's news to the broker's totals. */
+/* Adds the core's new events and memory to the broker's totals. */
 static void hosted_queue_count(struct hosted_queue *queue)
 {
+    static const char *const causes[] = {
+        [QUEUE_DEATH_LIMIT] = "reached the limit of deliveries",
+        [QUEUE_DEATH_REJECTED] = "was rejected by a member",
+        [QUEUE_DEATH_VERDICT] = "was rejected by the router",
+        [QUEUE_DEATH_FAILURE] = "made a plugin fail"};
     struct queues_loop *loop = queue->group->loop;
     struct queue_stats stats = queue_stats(queue->core);
-    int64_t more[QUEUE_EVENT_COUNT];
 
     for (int i = 0; i < QUEUE_EVENT_COUNT; i++) {
-        more[i] = stats.events[i] - queue->counted.events[i];
-        counter_add(&loop->events[i], (uint64_t)more[i]);
+        long long more = stats.events[i] - queue->counted.events[i];
+
+        counter_add(&loop->events[i], (uint64_t)more);
+        if (more > 0 && i == QUEUE_DISCARDED) {
+            hosted_queue_warn(
+                queue,
+                "dropped %lld dead record%s (offset %lld %s); to keep such "
+                "records, give the group's queue dead_letter = true",
+                more, more == 1 ? "" : "s", (long long)stats.discarded.last,
+                causes[stats.discarded.death]);
+        } else if (more > 0 && i == QUEUE_LOST) {
+            hosted_queue_warn(queue,
+                              "retention deleted %lld open record%s; raise the "
+                              "topic's retention",
+                              more, more == 1 ? "" : "s");
+        }
     }
     loop->queues->record_bytes +=
         (int64_t)stats.bytes - (int64_t)queue->counted.bytes;
     queue->counted = stats;
-    hosted_queue_warn(queue, more[QUEUE_DISCARDED],
-                      "dead and dropped; to keep such records, give the "
-                      "group's queue dead_letter = true");
-    hosted_queue_warn(queue, more[QUEUE_LOST],
-                      "deleted from the log while still open; raise the "
-                      "topic's retention");
 }
 
 /* The reads that are under way will have no effect. */
@@ -230,11 +249,9 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
     if (queue->image_index != group->image->index) {
         hosted_queue_configure(queue, out);
     }
-    if (queue_stats(queue->core).start < replica_start_offset(out->replica)) {
-        queue_trim(queue->core, replica_start_offset(out->replica));
-        if (queue_has_changes(queue->core) && !queue->is_busy) {
-            hosted_queue_touch(queue);
-        }
+    queue_trim(queue->core, replica_start_offset(out->replica));
+    if (queue_has_changes(queue->core) && !queue->is_busy) {
+        hosted_queue_touch(queue);
     }
     queue->end = hosted_queue_end(queue, out);
     return ERR_NONE;
@@ -254,6 +271,13 @@ static void hosted_queue_letters_done(struct queue_letters *attempt)
         queue->letters_problem = mem_dupz(attempt->why.text);
         queue->letters_at_ms =
             env_now_ms(queue->group->loop->env) + LETTERS_PAUSE_MS;
+    }
+    queue->letters_failures = attempt->err ? queue->letters_failures + 1 : 0;
+    if (queue->core != NULL && queue->letters_failures % LETTERS_NEXT_WARNING ==
+                                   LETTERS_FIRST_WARNING) {
+        hosted_queue_warn(queue, "cannot write dead letters, will retry: %s",
+                          attempt->why.text);
+        queue_confirm(queue->core, NULL); /* the group may have been deleted */
     }
     arena_reset(&attempt->arena);
     mem_free(queue->letters);

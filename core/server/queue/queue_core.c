@@ -80,7 +80,6 @@ void queue_close(struct queue *queue)
     }
     heap_fini(&queue->timers);
     heap_fini(&queue->early);
-    mem_free(queue->buckets);
     map_fini(&queue->names);
     map_fini(&queue->prefixes);
     mem_free(queue);
@@ -123,6 +122,7 @@ struct queue_stats queue_stats(const struct queue *queue)
         .start = first == NULL ? queue->next : first->key,
         .next = queue->next,
         .bytes = sizeof(*queue) + queue->bytes,
+        .discarded = queue->discarded,
     };
 
     for (int stage = 0; stage < SPAN_FINISHED; stage++) {
@@ -133,8 +133,7 @@ struct queue_stats queue_stats(const struct queue *queue)
     return stats;
 }
 
-static void queue_expire(struct queue *queue, const struct heap *heap,
-                         int64_t now_ms)
+static void queue_expire(struct queue *queue, struct heap *heap, int64_t now_ms)
 {
     struct heap_node *node;
 
@@ -144,6 +143,9 @@ static void queue_expire(struct queue *queue, const struct heap *heap,
         } else {
             span_settle(queue, SPAN_OF(node, timer));
         }
+    }
+    if (node == NULL) {
+        heap_fini(heap); /* it may have been large */
     }
 }
 
@@ -196,6 +198,11 @@ void queue_trim(struct queue *queue, int64_t log_start)
         span_finish(queue, queue_extend(queue, log_start - 1), QUEUE_UNCOUNTED);
         queue->next_epoch = -1;
     }
+}
+
+int64_t queue_next(const struct queue *queue)
+{
+    return queue->next;
 }
 
 int64_t queue_room(const struct queue *queue)
@@ -298,9 +305,12 @@ void queue_route(struct queue *queue, struct queue_ranges asked,
 
 /* --- storing --- */
 
-void queue_confirm(struct queue *queue)
+void queue_confirm(struct queue *queue, struct queue_member *member)
 {
     queue->needs_confirm = true;
+    if (member != NULL) {
+        member->awaited_changes = queue->taken_changes + 1;
+    }
 }
 
 bool queue_has_changes(const struct queue *queue)
@@ -339,10 +349,8 @@ struct queue_change queue_take_change(struct queue *queue, int32_t max_ranges,
 {
     struct queue_ranges ranges = {0};
 
-    queue->is_confirming = queue->needs_confirm;
     queue->needs_confirm = false;
-    if (!queue->has_taken) {
-        queue->has_taken = true;
+    if (queue->taken_changes++ == 0) {
         return (struct queue_change){queue->taken_next, queue->first_epoch,
                                      ranges};
     }
@@ -369,7 +377,7 @@ struct queue_change queue_take_change(struct queue *queue, int32_t max_ranges,
 void queue_stored(struct queue *queue, struct queue_time time)
 {
     queue->time = time;
-    queue->is_confirming = false;
+    queue->stored_changes = queue->taken_changes;
     queue->stored_ticket = queue->taken_ticket;
     list_each_safe(node, &queue->journal)
     {

@@ -56,6 +56,7 @@ struct queue_stats {
     int64_t states[QUEUE_STATE_COUNT]; /* records */
     int64_t events[QUEUE_EVENT_COUNT]; /* records, since queue_open() */
     size_t bytes;                      /* of memory */
+    struct queue_range discarded;      /* the latest, with the cause of death */
 };
 
 /* stored: its `next` and all open ranges. Ranges at or above `next` are cut.
@@ -84,6 +85,7 @@ void queue_trim(struct queue *queue, int64_t log_start);
 
 /* --- scans --- */
 
+int64_t queue_next(const struct queue *queue);
 /* How many new records the window has room for. */
 int64_t queue_room(const struct queue *queue);
 /* Opens the records of a scan that began at or below `next`, while there is
@@ -130,12 +132,13 @@ struct queue_ranges queue_deliver(struct queue_member *member,
                                   const struct routed_list *read,
                                   struct queue_time time, struct arena *arena);
 
-enum queue_ack_type { /* Kafka's numbers */
-                      QUEUE_ACK_GAP,
-                      QUEUE_ACK_ACCEPT,
-                      QUEUE_ACK_RELEASE,
-                      QUEUE_ACK_REJECT,
-                      QUEUE_ACK_RENEW,
+/* Kafka's numbers. */
+enum queue_ack_type {
+    QUEUE_ACK_GAP,
+    QUEUE_ACK_ACCEPT,
+    QUEUE_ACK_RELEASE,
+    QUEUE_ACK_REJECT,
+    QUEUE_ACK_RENEW,
 };
 
 /* As the client sent it, unchecked. */
@@ -156,8 +159,9 @@ MUST_USE enum err queue_acknowledge(struct queue_member *member,
 
 /* --- storing --- */
 
-/* Delivers nothing until a change that is taken after this call is stored. */
-void queue_confirm(struct queue *queue);
+/* Asks for a change, even an empty one. The member, which may be NULL, gets no
+ * records until that change is stored. */
+void queue_confirm(struct queue *queue, struct queue_member *member);
 /* Whether anything waits for queue_take_change(). Merely admitted records wait
  * for a change that has another cause. */
 bool queue_has_changes(const struct queue *queue);

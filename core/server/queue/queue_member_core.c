@@ -101,7 +101,7 @@ static struct span *queue_oldest_ready(const struct queue *queue,
 bool queue_has_ready(const struct queue *queue)
 {
     return queue->records[SPAN_READY] > 0 && queue->stale == 0 &&
-           !queue->needs_confirm && !queue->is_confirming &&
+           queue->stored_changes > 0 &&
            queue->stored_ticket >= queue->awaited_ticket;
 }
 
@@ -110,7 +110,8 @@ static int64_t queue_allowance(const struct queue_member *member)
 {
     int32_t limit = member->queue->settings.per_member;
 
-    if (!queue_has_ready(member->queue)) {
+    if (!queue_has_ready(member->queue) ||
+        member->queue->stored_changes < member->awaited_changes) {
         return 0;
     }
     return limit == 0 ? INT32_MAX : limit - *member->taken;

@@ -294,6 +294,9 @@ static bool read_scan(struct read_run *run, const struct read_piece *piece,
     writer_raw(out, render.batches, render.bytes);
     *end = MAX(*end, render.scanned_end);
     run->sent_count += render.shown_count;
+    if (read->kind == QUEUE_READ_NEW && topic_is_view(render.view)) {
+        read->scanned_bytes += (int64_t)render.scanned_bytes;
+    }
     read->err = render.err ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
     read->waits_for = halts[render.halt];
     return !render.err && !render.is_full && render.halt == CHAIN_HALT_NONE &&

@@ -63,6 +63,7 @@ struct queue_read {
      * with err or waits_for. */
     struct routed_list found;
     const char *waits_for; /* static; not NULL: try again after a pause */
+    int64_t scanned_bytes; /* of a view, in search of new records */
     /* The batches with all open records of `found`; the caller unpins them. */
     struct log_range range;
     const char *rendered; /* not NULL: range.bytes are here, not in a file */

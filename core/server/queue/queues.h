@@ -23,6 +23,7 @@ struct share_item {
     /* Out. */
     enum err ack_err;
     enum err err;
+    const char *message; /* for err; may be NULL */
     struct queue_ranges acquired;
     struct log_range range; /* the caller unpins it */
     const char *rendered;   /* not NULL: range.bytes are here, not in a file */
@@ -70,6 +71,7 @@ struct share_request {
     struct str message; /* may be null */
     int32_t lock_ms;
     uint32_t bytes;
+    int64_t scanned_bytes; /* of views, for the quota */
 
     struct mail mail; /* private from here on */
     struct loop *home;

@@ -73,6 +73,7 @@ struct hosted_queue {
     const char *waits_for;          /* of its last read; may be NULL */
     struct hosted_letters *letters; /* NULL: none are under way */
     int64_t letters_at_ms;          /* of the next attempt */
+    int64_t letters_failures;       /* in a row */
     char *letters_problem;          /* of the last attempt; may be NULL */
     struct queue_stats counted;     /* in the totals */
     struct replica_waiter waiter;
@@ -84,6 +85,7 @@ struct share_session {
     struct share_group *group;
     struct str key;
     struct str member_id;
+    struct str principal;
     struct str client_id;
     int32_t epoch; /* of the next request */
     int64_t held;  /* records */
@@ -141,6 +143,9 @@ void share_group_close_if_idle(struct share_group *group);
 struct hosted_queue *hosted_queue_open(struct share_group *group,
                                        const struct share_item *item);
 void hosted_queue_touch(struct hosted_queue *queue);
+/* Logs a line that begins with the queue's name. */
+PRINTF_LIKE(2, 3)
+void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...);
 /* The high watermark, or the last stable offset. */
 int64_t hosted_queue_end(const struct hosted_queue *queue,
                          const struct queue_source *source);
@@ -169,6 +174,9 @@ struct share_session *share_session_enter(struct share_group *group,
  */
 void share_session_prune(struct share_session *session);
 void share_session_close(struct share_session *session);
+/* Its member begins to fetch. If the group was reset before, the queue's next
+ * change is refused, so the member waits for one. */
+void share_session_confirm(struct session_partition *partition);
 /* Ends the partition's reservation, if it has one. */
 void share_session_give_back(struct session_partition *partition);
 

@@ -5,12 +5,19 @@
  * the answer has. A pass without records is repeated when a queue has work. */
 #include "server/queue/queues_private.h"
 
+#include "plugin/view/view_skips.h"
+
 enum {
     PASS_MS = 250, /* the first records' locks run meanwhile */
     HOLDER_WAIT_MS_MIN = 5,
     READ_PAUSE_MS = 50,
     ROUTES_AT_ONCE = 10000,
+    NEW_RECORDS_WHEN_FULL = 100,
 };
+
+static const char second_user[] =
+    "another user reads this view in the same share group, and may see other "
+    "records; run all members as one user, or give each user its own group";
 
 static void share_delivery_run(struct share_request *request);
 
@@ -24,15 +31,22 @@ static int64_t share_delivery_room(const struct share_request *request)
                            : MIN(room, per_member - request->session->held);
 }
 
+/* How many new records the queue may open. */
+static int64_t share_delivery_new_room(const struct hosted_queue *queue)
+{
+    if (!queues_are_full(queue->group->loop->queues)) {
+        return queue_room(queue->core);
+    }
+    return queue_stats(queue->core).open > 0
+               ? 0
+               : MIN(queue_room(queue->core), NEW_RECORDS_WHEN_FULL);
+}
+
 static bool share_delivery_can_scan(const struct hosted_queue *queue)
 {
-    struct queue_stats stats = queue_stats(queue->core);
-
-    return queue->scanner == NULL &&
-           (queue_has_unrouted(queue->core) ||
-            (stats.next < queue->end && queue_room(queue->core) > 0 &&
-             (stats.open == 0 ||
-              !queues_are_full(queue->group->loop->queues))));
+    return queue->scanner == NULL && (queue_has_unrouted(queue->core) ||
+                                      (queue_next(queue->core) < queue->end &&
+                                       share_delivery_new_room(queue) > 0));
 }
 
 /* A scan also fills up an answer, or one busy key would keep later keys out.
@@ -40,13 +54,15 @@ static bool share_delivery_can_scan(const struct hosted_queue *queue)
 static bool share_delivery_wants_scan(const struct session_partition *partition)
 {
     const struct hosted_queue *queue = partition->queue;
-    struct queue_stats stats = queue_stats(queue->core);
-    bool has_few = stats.states[QUEUE_READY] <
-                   share_delivery_room(partition->session->fetch);
+    struct queue_stats stats;
+    bool has_few;
 
     if (!share_delivery_can_scan(queue)) {
         return false;
     }
+    stats = queue_stats(queue->core);
+    has_few = stats.states[QUEUE_READY] <
+              share_delivery_room(partition->session->fetch);
     if (queue->group->settings.router == NULL) {
         return has_few;
     }
@@ -203,6 +219,7 @@ static void share_delivery_end_read(struct share_request *request)
                share_delivery_current(session)->is_reserved) {
         share_delivery_take(request, share_delivery_current(session));
     }
+    request->scanned_bytes += request->pass.read.scanned_bytes;
     log_range_unpin(&request->pass.read.range);
     arena_reset(&request->pass.scratch);
     request->pass.reading = NULL;
@@ -237,8 +254,8 @@ static void share_delivery_read(struct share_request *request,
         .settings = &queue->group->settings,
         .kind = kind,
         .reader = request->reader,
-        .from = queue_stats(queue->core).next,
-        .max_records = queue_room(queue->core),
+        .from = queue_next(queue->core),
+        .max_records = share_delivery_new_room(queue),
         .wanted = wanted,
         .max_bytes = request->max_bytes - request->bytes,
         .whole_first = pass->records == 0,
@@ -267,11 +284,9 @@ static void share_delivery_scan(struct share_request *request,
 static void share_delivery_reserve(struct share_request *request,
                                    struct session_partition *partition)
 {
-    const struct queue_settings *settings = &partition->queue->group->settings;
     struct queue_reservation reservation = {
         .max_records = (int32_t)share_delivery_room(request),
-        .to_batch_end = request->to_batch_end && settings->router == NULL &&
-                        settings->per_member == 0,
+        .to_batch_end = request->to_batch_end,
         .is_first = request->pass.records == 0};
 
     queue_reserve(partition->member, &reservation, &request->pass.scratch);
@@ -286,6 +301,28 @@ static void share_delivery_reserve(struct share_request *request,
                         reservation.ranges);
 }
 
+/* A record that a view hides from one member is finished for all. So the first
+ * user of such a queue keeps other users out. */
+static bool share_delivery_is_second_user(const struct session_partition *own,
+                                          const struct queue_source *source)
+{
+    struct view_skips_place place = {.view = source->named,
+                                     .source = source->topic};
+
+    list_each(node, &own->queue->partitions)
+    {
+        const struct session_partition *first =
+            container_of(node, struct session_partition, queue_node);
+
+        if (first->member != NULL) {
+            return !str_eq(first->session->principal,
+                           own->session->principal) &&
+                   view_skips_are_by_reader(&place);
+        }
+    }
+    return false;
+}
+
 /* Loads and joins the partition's queue. Returns whether it has work. */
 static bool share_delivery_prepare(struct share_request *request,
                                    struct session_partition *partition)
@@ -297,6 +334,12 @@ static bool share_delivery_prepare(struct share_request *request,
                                            queue->writer.place.topic_id);
 
     err = err ? err : hosted_queue_refresh(queue, &source);
+    if (!err && topic_is_view(source.named) &&
+        share_delivery_is_second_user(partition, &source)) {
+        err = ERR_TOPIC_AUTHORIZATION_FAILED;
+        share_delivery_item(partition)->message = second_user;
+        hosted_queue_warn(queue, "%s", second_user);
+    }
     if (err) {
         share_delivery_fail(partition, err);
         return false;
@@ -308,8 +351,7 @@ static bool share_delivery_prepare(struct share_request *request,
         partition->member = queue_join(queue->core, session->member_id,
                                        session->client_id, &session->held);
         partition->last_err = ERR_NONE;
-        queue_confirm(queue->core); /* the group may have been reset */
-        hosted_queue_touch(queue);
+        share_session_confirm(partition);
     }
     return queue->core != NULL && share_delivery_has_work(partition);
 }
@@ -373,6 +415,7 @@ static void share_delivery_run(struct share_request *request)
         }
     }
     if (pass->records > 0 || pass->has_new_error ||
+        request->scanned_bytes >= request->max_bytes ||
         share_delivery_is_over(request) ||
         env_now_ms(request->loop->env) >= pass->deadline_ms ||
         budget_is_over(request->queues->budget)) {
@@ -401,7 +444,9 @@ static void share_delivery_time_out(struct env_timer *timer)
         container_of(timer, struct share_request, timer);
 
     request->pass.deadline_ms = 0;
-    share_delivery_resume(request);
+    if (share_delivery_is_waiting(request)) {
+        share_request_answer(request);
+    }
 }
 
 void share_delivery_begin(struct share_request *request)
@@ -441,7 +486,7 @@ void share_delivery_end(struct share_session *session)
     }
 }
 
-/* Has the log wake the queue when it grows, or when its leader changes. */
+/* The log will wake the queue when it grows, or when its leader changes. */
 static void share_delivery_watch(struct hosted_queue *queue,
                                  const struct queue_source *source)
 {

@@ -161,8 +161,9 @@ static void share_request_use(struct share_request *request,
         share_session_prune(session);
         session->fetch = request;
         request->session = session;
-    } else if (session->fetch != NULL) {
-        share_delivery_resume(session->fetch); /* per_member has room again */
+    } else if (session->fetch != NULL &&
+               session->group->settings.per_member > 0) {
+        share_delivery_resume(session->fetch); /* it has room again */
     }
 }
 

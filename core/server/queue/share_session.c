@@ -104,6 +104,12 @@ void share_session_give_back(struct session_partition *partition)
     }
 }
 
+void share_session_confirm(struct session_partition *partition)
+{
+    queue_confirm(partition->queue->core, partition->member);
+    hosted_queue_touch(partition->queue);
+}
+
 static void share_session_remove(struct session_partition *partition)
 {
     struct queues_loop *loop = partition->session->group->loop;
@@ -170,6 +176,8 @@ share_session_open(struct share_group *group,
     session->group = group;
     session->key = str_sub(texts, key.len);
     session->member_id = str_sub(texts, request->member_id.len);
+    session->principal = str_sub(texts + request->member_id.len + 1,
+                                 key.len - request->member_id.len - 1);
     session->client_id = str_sub(texts + key.len, client_id.len);
     list_init(&session->partitions);
     map_put(&group->sessions, key, session);
@@ -203,6 +211,9 @@ static bool share_session_update(struct share_session *session,
         list_push(&partition->queue->partitions, &partition->queue_node);
     }
     if (partition != NULL) {
+        if (!partition->is_fetched && partition->member != NULL) {
+            share_session_confirm(partition);
+        }
         partition->is_fetched = !item->is_forgotten;
         partition->item = item;
     }

@@ -117,7 +117,11 @@ static void span_leave_key(struct queue *queue, struct span *span)
         return;
     }
     *span_key_link(queue, key->hash) = key->next;
-    queue->key_count--;
+    if (--queue->key_count == 0) {
+        mem_free(queue->buckets);
+        queue->buckets = NULL;
+        queue->bucket_count = 0;
+    }
     queue->bytes -= SPAN_KEY_BYTES;
     mem_free(key);
 }
@@ -356,6 +360,10 @@ static void span_kill(struct queue *queue, struct span *span,
         span_set_route(queue, span, STR_NULL);
         span->needs_route = true;
     } else {
+        queue->discarded = span->range;
+        if (span->range.death == QUEUE_ALIVE) {
+            queue->discarded.death = death;
+        }
         span_finish(queue, span, QUEUE_DISCARDED);
     }
 }

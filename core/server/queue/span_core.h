@@ -79,7 +79,8 @@ struct queue_member {
     struct str member_id;
     struct str client_id;
     int64_t *taken;
-    struct list reserved; /* they ascend */
+    int64_t awaited_changes; /* it gets nothing until so many are stored */
+    struct list reserved;    /* they ascend */
     struct list held;
 };
 
@@ -113,12 +114,13 @@ struct queue {
     int64_t awaited_ticket; /* nothing is delivered until it is stored */
     int64_t taken_next;
     int32_t first_epoch; /* of the first change */
-    bool has_taken;
     bool needs_confirm;
-    bool is_confirming;
+    int64_t taken_changes;
+    int64_t stored_changes;
 
     int64_t records[SPAN_STAGE_COUNT];
     int64_t events[QUEUE_EVENT_COUNT + 1];
+    struct queue_range discarded;
     size_t bytes;
 };
 

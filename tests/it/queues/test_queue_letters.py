@@ -9,6 +9,7 @@ import pytest
 import records
 import share
 from conftest import Broker
+from secure import wait_for
 from share import REJECT, RELEASE
 from test_queue_read import MASK, ROUTER, await_start, delete_records
 from txn import until
@@ -212,6 +213,7 @@ class TestOurLetters:
             member.acknowledge(member.take(1), REJECT)
             assert letters(raw, "t.dlq", 1)[0][1] == b"v"
 
+    @pytest.mark.slow
     def test_a_record_waits_for_its_target(self, site, bootstrap, raw):
         calls.create(raw, "waits")
         calls.create(raw, "dlq.waits", **ENABLED)
@@ -222,6 +224,8 @@ class TestOurLetters:
         with share.Member(bootstrap, "waits", "waits") as member:
             member.acknowledge(member.take(2), REJECT)
             assert member.fetch(wait=300) == letters(raw, target, 0) == []
+            wait_for(lambda: "waits-0: cannot write dead letters"
+                     in site.broker.log())
             delete_records(raw, "waits", 1)
             site.run("topic", "alter", target, "--config",
                      "errors.deadletterqueue.group.enable=true")

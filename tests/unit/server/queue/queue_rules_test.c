@@ -133,11 +133,12 @@ static void deliveries_wait_for_a_confirming_change(void **state)
     ADMIT(10, RANGE(5, 9));
     is(fetch(ann, 9), "");
     assert_int_equal(queue_take_change(queue, 9, &arena).next, 7);
-    queue_confirm(queue);
+    queue_confirm(queue, ann);
     queue_stored(queue, now);
     is(fetch(ann, 9), "");
+    is(fetch(bob, 2), "7-8"); /* or a stream of new members would starve all */
     is(store(9), "10:");
-    is(fetch(ann, 9), "7-9");
+    is(fetch(ann, 9), "9");
     assert_false(queue_has_changes(queue));
 }
 
