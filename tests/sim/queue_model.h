@@ -205,9 +205,11 @@ static void check_delivery(const struct leader *l, const struct session *s,
 static void check_stored(const struct leader *l)
 {
     bool is_open[RECORDS] = {0};
+    struct queue_range ranges[RECORDS];
 
-    for (int32_t i = 0; i < w.stored.ranges.count; i++) {
-        const struct queue_range *range = sorted_list_at(&w.stored.ranges, i);
+    stored_queue_copy(&w.stored, ranges);
+    for (int32_t i = 0; i < w.stored.ranges_count; i++) {
+        const struct queue_range *range = &ranges[i];
 
         for (int64_t o = range->first; o <= range->last; o++) {
             expect(!is_marker(o), o, "is a marker, and is stored as open");

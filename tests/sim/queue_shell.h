@@ -59,7 +59,7 @@ static void leader_replace(void)
     struct leader *l = &w.leaders[w.current == w.leaders];
     struct queue_range ranges[RECORDS];
     struct queue_change stored = {
-        MAX(w.stored.next, 0), 0, {ranges, w.stored.ranges.count}};
+        MAX(w.stored.next, 0), 0, {ranges, w.stored.ranges_count}};
 
     say("leader %td loads up to %ld", l - w.leaders, stored.next);
     leader_close(l);
@@ -67,10 +67,7 @@ static void leader_replace(void)
     l->settings = w.settings;
     l->plugins = w.plugins;
     l->number = w.stored.number;
-    for (int32_t i = 0; i < stored.ranges.count; i++) {
-        memcpy(&ranges[i], sorted_list_at(&w.stored.ranges, i),
-               sizeof(*ranges));
-    }
+    stored_queue_copy(&w.stored, ranges);
     each_offset(o, stored.ranges)
     {
         l->records[o] = (struct shadow){
@@ -515,7 +512,7 @@ static void end(void)
     queue_close(empty);
     leader_close(&w.leaders[0]);
     leader_close(&w.leaders[1]);
-    sorted_list_fini(&w.stored.ranges);
+    stored_queue_clear(&(struct stored_queue_edit){.queue = &w.stored});
     arena_reset(&w.arena);
 }
 
