@@ -102,6 +102,13 @@ def drain(broker: Broker, workers: list[Worker], count: int) -> Figures:
     return figures
 
 
+def lower_priority(pid: int) -> None:
+    """A driver has its own session, which Linux may schedule as one group."""
+    os.setpriority(os.PRIO_PGRP, pid, 19)
+    with contextlib.suppress(FileNotFoundError):
+        pathlib.Path(f"/proc/{pid}/autogroup").write_text("19")
+
+
 class QueueCase(Case):
     sync, floor, kafka = True, False, False
 
@@ -197,7 +204,7 @@ class Beside(QueueCase):
               ThreadPoolExecutor() as pool):
             driver = workers[0].driver
             # The members must not take the core from the committing client.
-            os.setpriority(os.PRIO_PGRP, driver.process.pid, 19)
+            lower_priority(driver.process.pid)
             fill(broker, 500_000, batch=10)
             alone = commit_rate()
             beside = pool.submit(commit_rate)
