@@ -114,7 +114,9 @@ void take_unknown(struct settings_work *work, const struct taken *taken,
             parent[0] == '\0' ? "setting" : "key", STR_ARG(key), nearest);
         return;
     }
-    if (parent[0] == '\0') {
+    if (str_eq(key, STR_LIT("queue")) || str_eq(key, STR_LIT("queues"))) {
+        hint = ": write groups = { NAME = { queue = { ... } } }";
+    } else if (parent[0] == '\0') {
         const char *instead = settings_kafka_hint(key, taken->source);
 
         hint = instead == NULL

@@ -7,6 +7,7 @@ from confluent_kafka import admin
 import calls
 import secure
 import share
+from pages import Reader
 from records import batch
 from secure import wait_for
 from serving import serving
@@ -143,6 +144,15 @@ def test_dead_letters_need_rights_for_their_topic_and_for_copies():
             "select * from group_configs")) == 2
         wait_for(lambda: f"set {TARGET} to hers" in broker.run(
             "sql", "select reason from audit where resource = 'g'", "--json"))
+
+
+@pytest.mark.ours
+@pytest.mark.parametrize("text", ["queues = {}", "topics = {a = {queue = {}}}"])
+def test_a_misplaced_queue_gets_its_place(tmp_path, text):
+    (tmp_path / "wrong.lua").write_text(text)
+    Reader(tmp_path).run(
+        "tidemark config check --config wrong.lua 2>&1  # exits with 1",
+        "write groups = { NAME = { queue")
 
 
 @pytest.mark.ours
