@@ -105,7 +105,7 @@ void queue_configure(struct queue *queue, const struct queue_settings *settings,
     for (struct span *span = span_find(queue, 0), *next; span != NULL;
          span = next) {
         next = span_next(span);
-        if (has_new_plugins) {
+        if (has_new_plugins && span->range.first >= queue->log_start) {
             queue_forget_route(queue, span);
         }
         if (span->stage < SPAN_RESERVED &&
@@ -190,7 +190,8 @@ void queue_trim(struct queue *queue, int64_t log_start)
     queue->log_start = MAX(from, log_start);
     while ((span = span_within(queue, from, log_start - 1)) != NULL) {
         from = span->range.last + 1;
-        if (span->stage < SPAN_RESERVED) { /* the others settle later */
+        queue_mark_stale(queue, span, false); /* no router can see it now */
+        if (span->stage < SPAN_RESERVED) {    /* the others settle later */
             span_settle(queue, span);
         }
     }
@@ -262,7 +263,8 @@ struct queue_ranges queue_unrouted(struct queue *queue, int32_t max_records,
     struct queue_ranges ranges = {0};
     int64_t left = max_records;
 
-    for (const struct span *span = span_find(queue, queue->stale_from);
+    for (const struct span *span =
+             span_find(queue, MAX(queue->stale_from, queue->log_start));
          span != NULL && span->is_stale && left > 0; span = span_next(span)) {
         span_list(&ranges, queue_portion(span, &left), arena);
     }

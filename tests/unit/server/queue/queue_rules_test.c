@@ -353,6 +353,18 @@ static void retention_spares_held_records_until_they_fail(void **state)
     assert_int_equal(queue_stats(queue).events[QUEUE_LOST], 4);
 }
 
+static void a_new_router_need_not_see_a_deleted_record(void **state)
+{
+    begin(true);
+    ADMIT(3, ONE(0, .key = 1), ONE(1, .key = 1), ONE(2, .key = 2));
+    is(fetch(ann, 1), "0");
+    queue_trim(queue, 1);
+    queue_configure(queue, &settings, true, now);
+    is(show(queue_unrouted(queue, 9, &arena)), "1-2");
+    ROUTE(3, ONE(1, .key = 1), ONE(2, .key = 2));
+    is(fetch(bob, 9), "2");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -372,6 +384,7 @@ int main(void)
         TEST(a_record_whose_mask_fails_lets_its_key_go_on),
         TEST(a_record_that_fails_during_a_scan_is_routed_again),
         TEST(a_route_beyond_the_limit_fails_its_record),
+        TEST(a_new_router_need_not_see_a_deleted_record),
         TEST(retention_spares_held_records_until_they_fail),
     };
 
