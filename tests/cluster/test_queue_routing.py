@@ -1,5 +1,8 @@
 """A router on three brokers."""
+import contextlib
+
 import pytest
+from confluent_kafka import ShareConsumer
 
 import calls
 from cluster import until
@@ -59,3 +62,20 @@ def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
     with Member(cluster.bootstrap, "g", "t") as member:
         assert [job.value for job in member.take(8000, 90)] == values
     assert len(cluster.running()) == 3
+
+
+@pytest.mark.slow
+def test_librdkafka_does_not_wait_at_brokers_without_work(new_cluster):
+    """Otherwise each job would cost two waits, and the test would time out."""
+    cluster = new_cluster(config=CONFIG)
+    cluster.start().create("t", 3)
+    cluster.wait_in_sync("t")
+    cluster.produce("t", [b'{"id":1}'] * 1000, 0)
+    seen = []
+    with contextlib.closing(ShareConsumer({
+            "bootstrap.servers": cluster.bootstrap, "group.id": "g",
+            "fetch.wait.max.ms": 2000})) as worker:
+        worker.subscribe(["t"])
+        while len(seen) < 1000:
+            seen += [job.offset() for job in worker.poll(1)]
+    assert seen == list(range(1000))

@@ -111,6 +111,10 @@ struct state_result {
     struct topic *lanes_before; /* deleted or grown with it; NULL: none */
     struct topic *lanes_after;  /* have grown with topic_after; NULL: none */
     struct str seal_key;        /* of create_seal_key; in the arena */
+    /* Of change_queues, until the next command; and the broker that sent it. */
+    struct command_change_queues queues;
+    int32_t queues_leader;
+    bool queues_reset; /* or deleted */
     bool auth_changed;
     bool defaults_changed;
     bool plugins_changed;

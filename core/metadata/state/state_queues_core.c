@@ -32,6 +32,7 @@ void state_fence_queues(struct state_step *step, struct str group_id)
 {
     if (groups_is_share(&step->state->groups, group_id)) {
         step->state->queue_fence = (int64_t)step->result->index;
+        step->result->queues_reset = true;
         rows_add(step->rows, ROW_QUEUE_FENCE_PUT);
         rows_i64(step->rows, step->state->queue_fence);
     }
@@ -45,6 +46,7 @@ static void state_reset_queue(struct state_step *step,
         state_queue_source(step->state, place->topic_id);
     struct stored_queue_edit edit = state_edit_queue(step, place, offset);
 
+    step->result->queues_reset = true;
     stored_queue_clear(&edit);
     edit.queue->next = offset->offset;
     edit.queue->next_epoch = source->partitions[place->partition].leader_epoch;
@@ -154,6 +156,7 @@ static enum err state_change_queue(struct state_step *step, int64_t at_ms,
         offset = offsets_put(&state->offsets, &place,
                              &(struct offset){.offset = -1}, STR_LIT(""), NULL);
     }
+    step->result->queues_leader = source->partitions[c->partition].leader;
     state_apply_queue(step, &place, offset, at_ms, c);
     return ERR_NONE;
 }
@@ -162,6 +165,8 @@ static enum err state_change_queue(struct state_step *step, int64_t at_ms,
 enum err state_change_queues(struct state_step *step,
                              const struct command_change_queues *c)
 {
+    step->result->queues = *c;
+    step->result->queues_leader = -1;
     for (int32_t i = 0; i < c->queues_count; i++) {
         enum err err = state_change_queue(step, c->at_ms, &c->queues[i]);
 

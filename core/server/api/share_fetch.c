@@ -297,6 +297,8 @@ void handle_share_fetch(struct api_request *r)
     }
     share_fetch_limit(f, &body);
     f->request.client = *client;
+    f->request.asks_brokers_in_turn =
+        conn_mark(r->request->conn) == API_CLIENT_LIBRDKAFKA;
     f->request.is_renewal = body.is_renew_ack;
     f->request.done = share_fetch_done;
     r->request->gone = share_fetch_gone;

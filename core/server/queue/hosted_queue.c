@@ -233,6 +233,7 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
 {
     struct share_group *group = queue->group;
     struct queue_place place = queue->writer.place;
+    uint32_t resets = queue_store_resets(queue->writer.store);
     enum err err;
 
     share_group_refresh(group);
@@ -248,6 +249,10 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
     }
     if (queue->image_index != group->image->index) {
         hosted_queue_configure(queue, out);
+    }
+    if (queue->resets != resets) {
+        queue->resets = resets;
+        queue_confirm(queue->core, NULL);
     }
     queue_trim(queue->core, replica_start_offset(out->replica));
     if (queue_has_changes(queue->core) && !queue->is_busy) {

@@ -7,6 +7,7 @@
 #include "server/queue/queue_store.h"
 
 #include "base/array.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "metadata/model/stored_queue_core.h"
@@ -18,6 +19,7 @@ enum {
     STORE_SHARE_MIN = 32, /* ranges of one queue in a command */
     STORE_RANGES_MAX = 1000000,
     STORE_RETRY_MS = 100,
+    STORE_GROUP_SLOTS = 1024,
     /* Flags. Each lower bit stands for a loop that has waiting writers. */
     STORE_BUSY = 1 << LOOPS_MAX,
     STORE_FREED = STORE_BUSY << 1,
@@ -39,6 +41,8 @@ struct queue_store {
     struct loops *loops;
     _Atomic unsigned flags;
     _Atomic bool is_full;
+    _Atomic uint32_t resets;
+    _Atomic int64_t elsewhere_ms[STORE_GROUP_SLOTS];
     struct store_loop by_loop[LOOPS_MAX];
 
     /* These belong to the loop that has the command. */
@@ -362,11 +366,36 @@ static void store_count_ranges(struct controller_watch *watch)
         STORE_RANGES_MAX;
 }
 
+static uint32_t store_slot(struct str group_id)
+{
+    return crc32c(0, group_id.ptr, group_id.len) % STORE_GROUP_SLOTS;
+}
+
 static void store_applied(struct controller_watch *watch,
                           const struct state_result *result)
 {
-    (void)result;
+    struct queue_store *store = container_of(watch, struct queue_store, watch);
+    bool is_elsewhere =
+        result->queues_leader >= 0 &&
+        result->queues_leader != controller_node_id(store->controller);
+
+    for (int32_t i = 0; is_elsewhere && i < result->queues.queues_count; i++) {
+        store->elsewhere_ms[store_slot(result->queues.queues[i].group_id)] =
+            env_now_ms(store_env(store));
+    }
+    store->resets += result->queues_reset;
     store_count_ranges(watch);
+}
+
+uint32_t queue_store_resets(const struct queue_store *store)
+{
+    return store->resets;
+}
+
+int64_t queue_store_elsewhere_ms(const struct queue_store *store,
+                                 struct str group_id)
+{
+    return store->elsewhere_ms[store_slot(group_id)];
 }
 
 bool queue_store_is_full(const struct queue_store *store)

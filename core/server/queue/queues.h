@@ -61,6 +61,7 @@ struct share_request {
     uint32_t max_bytes;
     bool to_batch_end;
     bool is_renewal;
+    bool asks_brokers_in_turn; /* its client does, as librdkafka */
     /* On the group's loop. */
     bool (*may_read)(struct share_request *request, struct str topic);
     void (*done)(struct share_request *request); /* on the loop that asked */

@@ -59,6 +59,7 @@ struct share_group {
 struct hosted_queue {
     struct share_group *group;
     uint32_t number;            /* in the roster */
+    uint32_t resets;            /* queue_store_resets() at the last refresh */
     struct queue_writer writer; /* has its place */
     struct queue *core;         /* NULL: it is not loaded */
     struct list partitions;     /* of sessions */

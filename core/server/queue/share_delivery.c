@@ -449,10 +449,12 @@ static void share_delivery_time_out(struct env_timer *timer)
     }
 }
 
-void share_delivery_begin(struct share_request *request)
+static int64_t share_delivery_wait_ms(const struct share_request *request,
+                                      int64_t now_ms)
 {
-    struct share_session *session = request->session;
-    int64_t now_ms = env_now_ms(request->loop->env);
+    const struct share_session *session = request->session;
+    int64_t elsewhere_ms =
+        queue_store_elsewhere_ms(request->queues->store, session->group->id);
     int64_t wait_ms =
         list_is_empty(&session->partitions) ? 0 : request->max_wait_ms;
 
@@ -461,11 +463,26 @@ void share_delivery_begin(struct share_request *request)
         wait_ms = MIN(wait_ms, MAX((now_ms - session->delivered_ms) / 4,
                                    HOLDER_WAIT_MS_MIN));
     }
+    /* A wait here would keep such a client from the broker that has the work.
+     * Together, the members ask at most once a millisecond. */
+    if (request->asks_brokers_in_turn && elsewhere_ms > 0) {
+        wait_ms =
+            MIN(wait_ms, MAX((now_ms - elsewhere_ms) / 4,
+                             (int64_t)map_count(&session->group->sessions)));
+    }
+    return wait_ms;
+}
+
+void share_delivery_begin(struct share_request *request)
+{
+    int64_t now_ms = env_now_ms(request->loop->env);
+    int64_t wait_ms = share_delivery_wait_ms(request, now_ms);
+
     request->pass.deadline_ms = now_ms + wait_ms;
     request->pass.scratch.budget = request->queues->budget;
     request->timer.fire = share_delivery_time_out;
     env_timer_set(request->loop->env, &request->timer, wait_ms);
-    list_push(&session->group->line, &request->node);
+    list_push(&request->session->group->line, &request->node);
     share_delivery_resume(request);
 }
 

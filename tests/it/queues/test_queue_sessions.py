@@ -121,7 +121,8 @@ def test_the_log_names_a_dropped_record(site, boss, topic):
     site.secure.await_log("dropped 1 dead record (offset 1 was rejected by a")
 
 
-def test_a_reopened_session_sees_a_reset_and_loses_its_locks(site, boss, topic):
+@pytest.mark.parametrize("reopens", [True, False])
+def test_a_session_sees_a_reset_and_loses_its_locks(site, boss, topic, reopens):
     where = calls.create(boss, topic)["TopicId"], 0
     put(boss, topic, [b"a", b"b"])
     join(site, topic).close()
@@ -130,7 +131,8 @@ def test_a_reopened_session_sees_a_reset_and_loses_its_locks(site, boss, topic):
     assert got(second.fetch({where: ()}, 1, FOREVER)) == new(1, 2)
     boss.call("AlterShareGroupOffsets", 0, GroupId=topic,
               Topics=[{"TopicName": topic, "Partitions": [{}]}])
-    first.epoch = 0
+    if reopens:
+        first.epoch = 0
     assert wait_for(lambda: got(first.fetch({where: ()}, 1))) == new(1)
     assert errors(second.acknowledge({where: [(1, 1, share.ACCEPT)]})) == {
         where: share.INVALID_RECORD_STATE}
