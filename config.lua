@@ -125,7 +125,11 @@ topics = {
 -- mirrors = { old = { servers = "127.0.0.1:19092", topics = { "shop.*" } } }
 
 -- Assignors decide which member of a consumer group reads which partitions.
--- groups = { ["billing*"] = { assignor = "lag-aware" } }
+-- Queues hand records to workers as jobs. See core/docs/queues.md.
+-- groups = {
+--   ["billing*"] = { assignor = "lag-aware" },
+--   mail = { queue = { start = "earliest", backoff = { "1s", "1m" } } },
+-- }
 
 -- for _, region in ipairs { "eu", "us", "ap" } do
 --   topics["events." .. region] = { partitions = 3 }
