@@ -73,7 +73,9 @@ const struct setting settings_scalars[] = {
             "Number of this node in its cluster. Do not change it once the "
             "data folder holds data."),
     SETTING("node.rack", TEXT, node.rack, "", 0, 255, "broker.rack", "eu-1a",
-            "Rack or availability zone of this node, as clients see it."),
+            "Rack or availability zone of this node. Replicas are spread over "
+            "the racks, and consumers with client.rack read from a replica in "
+            "theirs."),
     SETTING("node.data_dir", TEXT, node.data_dir, "./data", 1, 4000, NULL,
             "/srv/tidemark",
             "Folder for all data. A relative path starts at the folder of the "
@@ -217,7 +219,7 @@ const struct setting settings_scalars[] = {
             "to detect duplicates. It forgets the one that was silent "
             "longest."),
     SETTING("limits.groups", INT, limits.groups, "50000", 1, MILLION, NULL,
-            "1000", "Largest number of consumer groups."),
+            "1000", "Largest number of consumer groups and share groups."),
     SETTING("limits.transactional_ids", INT, limits.transactional_ids,
             "1000000", 1, 100 * MILLION, NULL, "5000000",
             "Largest number of transactional ids. A million take about 400 MB "
@@ -254,7 +256,7 @@ const struct setting settings_scalars[] = {
         "limits.plugin_memory", SIZE, limits.plugin_memory_bytes, "4MiB",
         256 * KIB, 1 << 30, NULL, "16MiB",
         "Memory that a partitioner may use for a topic, on each thread that "
-        "runs plugins. A serializer or an assignor may use 8 times as much."),
+        "runs plugins. Other kinds of plugins may use 8 times as much."),
 
     {.path = "plugins.path",
      .type = SETTING_FOLDERS,
@@ -285,13 +287,13 @@ const struct setting settings_scalars[] = {
     SETTING("coordinator.consumer_session", DURATION,
             coordinator.consumer_session_ms, "45s", 1, INT32_MAX,
             "group.consumer.session.timeout.ms", "20s",
-            "A member with group.protocol=consumer is removed from its group "
-            "after this time without a heartbeat."),
+            "A member of a share group, or with group.protocol=consumer, is "
+            "removed after this time without a heartbeat."),
     SETTING(
         "coordinator.consumer_heartbeat", DURATION,
         coordinator.consumer_heartbeat_ms, "1s", 1, INT32_MAX,
         "group.consumer.heartbeat.interval.ms", "3s",
-        "Time between the heartbeats of a member with "
+        "Time between the heartbeats of a member of a share group, or with "
         "group.protocol=consumer. A partition takes about as long to move."),
     SETTING("coordinator.group_members", INT, coordinator.group_members, "5000",
             1, MILLION, "group.max.size", "100",
