@@ -351,7 +351,7 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_consume_options),
      .run = consume_verb},
     {.name = "plan",
-     .about = "Compares the topics of a config with the cluster. Prints what "
+     .about = "Compares a config with the cluster. Prints what "
               "`tidemark apply`\nwould change, and changes nothing itself. "
               "Topics that the config does not\nmention are unmanaged, and "
               "stay as they are.\n\n"
@@ -365,7 +365,7 @@ static const struct args_command cli_table[] = {
      .operands = "[FILE]",
      .operands_max = 1,
      .about =
-         "Makes the topics of the cluster what a config declares. Prints "
+         "Changes the cluster so that it matches a config. Prints "
          "the plan and\nasks first. What `tidemark plan` does not show is "
          "never changed: where\nsomebody has changed a topic since, its "
          "change is refused.\n\n"
@@ -382,7 +382,8 @@ static const struct args_command cli_table[] = {
      .operands_max = ARGS_ANY,
      .about =
          "Prints the cluster as a config whose plan is empty. It has the "
-         "topics with\ntheir configs and plugins, the assignors, and the "
+         "topics with\ntheir configs and plugins, views, pipelines, assignors, "
+         "queues, defaults,\nand the "
          "source of your own plugins.\n"
          "With names or patterns such as 'orders.*', it prints only those "
          "topics.\n\n"

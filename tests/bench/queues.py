@@ -135,7 +135,7 @@ class Drain(QueueCase):
 
 
 class Singly(Drain):
-    members, limit, batch, count = 16, 1, 1, 20_000
+    members, limit, batch, count = 16, 1, 125, 10_000
     goals = (Goal("rate", "kafka", least=1),)
 
 

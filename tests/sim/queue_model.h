@@ -254,11 +254,14 @@ static void check_rows(const struct leader *l)
         stats.states[row.state]--;
         expect((row.state == QUEUE_HELD) == (l->records[o].holder != NULL), o,
                "has a wrong lock");
-        expect(row.state != QUEUE_BLOCKED || l->is_writing ||
-                   queue_has_changes(l->queue) ||
-                   (l->records[row.blocked_by].key == l->records[o].key &&
-                    (row.blocked_by < o || is_taken(l, row.blocked_by))),
-               o, "is blocked without a reason");
+        expect(
+            row.state != QUEUE_BLOCKED || l->is_writing ||
+                queue_has_changes(l->queue) ||
+                /* A deleted record keeps the key of an earlier router. */
+                (row.blocked_by < w.log_start && is_taken(l, row.blocked_by)) ||
+                (l->records[row.blocked_by].key == l->records[o].key &&
+                 (row.blocked_by < o || is_taken(l, row.blocked_by))),
+            o, "is blocked without a reason");
     }
     for (int state = 0; state < QUEUE_STATE_COUNT; state++) {
         if (stats.states[state] != 0) {

@@ -579,9 +579,10 @@ enum err plan_file_check(const struct plan_file *file,
             continue;
         }
         return name.len == 0
-                   ? why_set(why, ERR_INVALID,
-                             "the saved plan is stale: the assignors have "
-                             "changed since; run `tidemark plan --out` again")
+                   ? why_set(
+                         why, ERR_INVALID,
+                         "the saved plan is stale: assignors or queues have "
+                         "changed since; run `tidemark plan --out` again")
                    : why_set(why, ERR_INVALID,
                              "the saved plan is stale: %s \"%.*s\" has changed "
                              "since; run `tidemark plan --out` again",

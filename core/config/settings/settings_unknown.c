@@ -44,15 +44,22 @@ static const char *take_elsewhere(struct str key)
     return NULL;
 }
 
-/* Whether key is a topic config that belongs one table deeper, or another
+/* Whether key is a queue or a topic config in the wrong table, or another
  * tool's name for a key of a topic; then it complains. */
-static bool take_is_config(struct settings_work *work,
-                           const struct taken *taken, const char *parent,
-                           struct str key)
+static bool take_is_misplaced(struct settings_work *work,
+                              const struct taken *taken, const char *parent,
+                              struct str key)
 {
     const char *config = settings_hint_config(key);
     const char *field = settings_hint_field(key);
 
+    if (str_eq(key, STR_LIT("queue")) || str_eq(key, STR_LIT("queues"))) {
+        complaint_add(&work->complaints, taken->value->place,
+                      take_null_if_empty(parent),
+                      "a queue belongs to a group: write groups = { NAME = { "
+                      "queue = { ... } } }");
+        return true;
+    }
     if ((config == NULL && field == NULL) ||
         (strcmp(parent, "defaults") != 0 &&
          strncmp(parent, "topics.", strlen("topics.")) != 0)) {
@@ -101,7 +108,7 @@ void take_unknown(struct settings_work *work, const struct taken *taken,
     const char *hint = "";
 
     if (take_is_nameless(work, taken, parent, key) ||
-        take_is_config(work, taken, parent, key)) {
+        take_is_misplaced(work, taken, parent, key)) {
         return;
     }
     if (nearest == NULL) {
@@ -114,9 +121,7 @@ void take_unknown(struct settings_work *work, const struct taken *taken,
             parent[0] == '\0' ? "setting" : "key", STR_ARG(key), nearest);
         return;
     }
-    if (str_eq(key, STR_LIT("queue")) || str_eq(key, STR_LIT("queues"))) {
-        hint = ": write groups = { NAME = { queue = { ... } } }";
-    } else if (parent[0] == '\0') {
+    if (parent[0] == '\0') {
         const char *instead = settings_kafka_hint(key, taken->source);
 
         hint = instead == NULL
@@ -151,7 +156,7 @@ void take_unknown_field(struct settings_work *work, const struct taken *taken,
     const char *nearest;
 
     if (take_is_nameless(work, taken, parent, key) ||
-        take_is_config(work, taken, parent, key)) {
+        take_is_misplaced(work, taken, parent, key)) {
         return;
     }
     for (size_t i = 0; i < count; i++) {

@@ -171,8 +171,9 @@ static const struct args_command ops_table[] = {
      .operands_max = 1,
      .about =
          "Copies a running broker or cluster into a folder. Copies "
-         "records, topics,\nplugins and committed offsets. From another "
-         "machine it needs a superuser's\nprofile. A later run copies only "
+         "records, topics,\nplugins, schemas, offsets, queues, users and "
+         "ACLs.\nFrom another "
+         "machine it needs a superuser's profile.\nA later run copies only "
          "the changes.\n"
          "A run that fails leaves the earlier backup whole.\n\n"
          "Exits with 0 if the backup is complete, otherwise with 1.",

@@ -193,7 +193,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         title = section.partition("\n")[0]
         examples[title] = re.findall(r"^\| `.*\| `([^`]*)` \| [^|]*\|$", section,
                                      re.M)
-    assignor, unassigned = examples.pop("Groups")
+    queue, assignor, unassigned = examples.pop("Groups")
     retention, = examples.pop("Dead letters")
     *pipeline, deleted = examples.pop("Pipelines")
     on_error, = examples.pop("Processors")
@@ -203,7 +203,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
                  "mirror.key"):
         (tmp_path / name).write_text("a password\n")
     (tmp_path / "order.proto").write_text("message Order {}")
-    assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
+    assert [len(lines) > 2 for lines in examples.values()] == [True] * 11
     join = ", ".join
     who, *resources, allow, deny, host = examples["ACLs"]
     acls = [f"{{ {who}, {what}, {deny}, {host} }}" for what in resources]
@@ -257,7 +257,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"pipelines = {{ p = {{ {join(pipeline)} }}, q = {{ {deleted} }},",
         "  r = { from = 'items', to = 'large',",
         f"    processor = {{ 'split', {on_error} }} }} }}",
-        f"groups = {{ a = {{ {assignor} }},",
+        f"groups = {{ a = {{ {assignor}, {queue} }},",
+        f"  q = {{ queue = {{ {join(examples['Queues'])} }} }},",
         f"  b = {{ assignor = {{ 'lag-aware', {unassigned} }} }} }}"]))
     done = run(tmp_path, "config", "check")
     assert (done.returncode, done.stderr) == (0, ""), done.stderr
