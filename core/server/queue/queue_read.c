@@ -357,14 +357,17 @@ static bool read_pin_pieces(struct read_run *run, struct replica *replica)
 {
     int64_t offset = run->queue.found.end;
     uint32_t bytes = READ_SPARE_BYTES;
+    /* Routed records should still be in the CPU cache at their delivery. */
+    uint32_t most =
+        run->read->kind == QUEUE_READ_NEW ? READ_BYTES / 4 : READ_BYTES;
     uint32_t total = 0;
 
-    while (offset != INT64_MAX && total < READ_BYTES &&
+    while (offset != INT64_MAX && total < most &&
            run->pieces_count < READ_PIECES_MAX) {
         struct read_piece piece = {.offset = offset};
         int64_t end;
 
-        if (!read_pin(run, replica, MIN(bytes, READ_BYTES - total), &piece)) {
+        if (!read_pin(run, replica, MIN(bytes, most - total), &piece)) {
             read_unpin(&piece);
             break;
         }

@@ -19,6 +19,8 @@ enum {
     STORE_SHARE_MIN = 32, /* ranges of one queue in a command */
     STORE_RANGES_MAX = 1000000,
     STORE_RETRY_MS = 100,
+    STORE_PACE_MS = 6,
+    STORE_BUSY_COMMITS = 4, /* commands within that time */
     STORE_GROUP_SLOTS = 1024,
     /* Flags. Each lower bit stands for a loop that has waiting writers. */
     STORE_BUSY = 1 << LOOPS_MAX,
@@ -60,6 +62,11 @@ struct queue_store {
     struct controller_change change;
     struct controller_watch watch;
     struct env_timer timer;
+    int64_t proposed_ms;
+    struct env_timer pause;
+    int64_t commits_ms[STORE_BUSY_COMMITS]; /* of the last ones; a ring */
+    unsigned oldest_commit;
+    bool is_pausing;
     bool is_failing;
     bool is_stopping;
 };
@@ -306,6 +313,32 @@ static void store_answer(struct call *call)
     }
 }
 
+static void store_resume(struct env_timer *timer)
+{
+    struct queue_store *store = container_of(timer, struct queue_store, pause);
+
+    store->is_pausing = false;
+    store_end_round(store);
+}
+
+/* Members that take one record at a time can use a whole core. So while groups
+ * commit without a pause, rounds keep a distance and gather more changes. */
+static void store_pace(struct queue_store *store)
+{
+    int64_t pause_ms =
+        store->proposed_ms + STORE_PACE_MS - env_now_ms(store_env(store));
+
+    store->is_pausing =
+        pause_ms > 0 && !store->is_stopping &&
+        store->proposed_ms - store->commits_ms[store->oldest_commit] <
+            STORE_PACE_MS;
+    if (store->is_pausing) {
+        env_timer_set(store_env(store), &store->pause, pause_ms);
+    } else {
+        store_end_round(store);
+    }
+}
+
 static void store_done(struct controller_change *change)
 {
     struct queue_store *store =
@@ -334,13 +367,14 @@ static void store_done(struct controller_change *change)
             call_start(&store->by_loop[at].answer, loops_at(store->loops, at));
         }
     }
-    store_end_round(store);
+    store_pace(store);
 }
 
 static void store_propose(struct env_timer *timer)
 {
     struct queue_store *store = container_of(timer, struct queue_store, timer);
 
+    store->proposed_ms = env_now_ms(store_env(store));
     store->command.at_ms = env_wall_ms(store_env(store));
     store->change =
         (struct controller_change){.controller = store->controller,
@@ -383,6 +417,11 @@ static void store_applied(struct controller_watch *watch,
         store->elsewhere_ms[store_slot(result->queues.queues[i].group_id)] =
             env_now_ms(store_env(store));
     }
+    if (result->type == COMMAND_COMMIT_OFFSETS) {
+        store->commits_ms[store->oldest_commit++] =
+            env_now_ms(store_env(store));
+        store->oldest_commit %= STORE_BUSY_COMMITS;
+    }
     store->resets += result->queues_reset;
     store_count_ranges(watch);
 }
@@ -412,6 +451,7 @@ struct queue_store *queue_store_open(struct controller *controller,
     store->loops = loops;
     store->send.run = store_send;
     store->timer.fire = store_propose;
+    store->pause.fire = store_resume;
     store->watch.applied = store_applied;
     store->watch.installed = store_count_ranges;
     for (unsigned at = 0; at < LOOPS_MAX; at++) {
@@ -431,6 +471,10 @@ void queue_store_stop(struct queue_store *store)
 {
     store->is_stopping = true;
     controller_unwatch(&store->watch);
+    if (store->is_pausing) {
+        env_timer_stop(store_env(store), &store->pause);
+        store_resume(&store->pause);
+    }
 }
 
 /* A round may still be ending. It frees the store then. */
