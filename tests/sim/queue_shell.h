@@ -365,7 +365,7 @@ static int32_t choose_acks(struct session *s, struct queue_ack *acks,
 static void client_acknowledge(struct leader *l, struct session *s)
 {
     static const int64_t far[] = {INT64_MIN, -1, RECORDS, INT64_MAX, 0};
-    struct queue_ack items[RECORDS + 1];
+    struct queue_ack items[RECORDS + 1] = {0};
     int8_t types[RECORDS] = {0};
     struct {
         struct queue_ack *items;

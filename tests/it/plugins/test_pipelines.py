@@ -286,7 +286,7 @@ def test_slips_get_a_hint(op):
     until(lambda: "record.timestamp + 60000" in op.broker.log())
     assert "keeps the state" in op.apply(config("processor = 'dedup'"))
     assert "it stays until you write" in op.apply(config(None))
-    with pytest.raises(AssertionError, match="on_record and on_due"):
+    with pytest.raises(AssertionError, match="on_record, on_due"):
         op.apply(config(), s="return { api = 1, process = function() end }")
 
 

@@ -12,6 +12,7 @@ import subprocess
 import pytest
 
 import clients
+import share
 from calls import append, ask, commit, create, delete, producer_id
 from consumers import Consumer, assignment, rebalance
 from mirrors import setting
@@ -42,6 +43,16 @@ def promote_a_copy(site):
             "sql", "select * from mirrors where seen_at is null"))
 
 
+def open_a_queue(site, raw):
+    """Its session stays. Its records are released, so no time changes."""
+    share.configure(raw, "5", start="earliest")
+    with share.Member(site.broker.bootstrap, "5", "7") as member:
+        where, = member.assigned
+    session = share.Session(raw, "5")
+    wait_for(lambda: share.jobs_of(session.fetch({where: ()}, 2, 100)))
+    session.acknowledge({where: [(0, 1, share.RELEASE)]})
+
+
 def fill(site, raw):
     """Gives the tables rows. Some names look like numbers."""
     promote_a_copy(site)
@@ -70,6 +81,7 @@ def fill(site, raw):
     for group in ("billing", "7"):
         rebalance([Consumer(raw, group, ["orders"])],
                   assignment({"orders": [0, 1]}))
+    open_a_queue(site, raw)
     socket = os.path.join(site.broker.dir(), "admin.sock")
     ask(socket, {"verb": "console.link"})  # starts the history
     wait_for(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
