@@ -277,8 +277,13 @@ enum err repair_core_shared_end(struct repair_history damaged,
             break;
         }
     }
-    if (from >= *out) {
-        return from < committed ? ERR_CORRUPT : ERR_NONE;
+    if (from >= *out && from < committed) {
+        return ERR_CORRUPT;
+    }
+    if (from >= *out) { /* a fork, unless the guess has missed an epoch */
+        return from < MIN(damaged.guessed_end, source.end)
+                   ? ERR_OFFSET_NOT_AVAILABLE
+                   : ERR_NONE;
     }
     if (damaged_end <= damaged.guessed_end) {
         *out = MIN(*out, committed);

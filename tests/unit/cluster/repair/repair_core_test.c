@@ -288,6 +288,9 @@ static void below_a_guessed_end_only_committed_records_count(void **unused)
     assert_int_equal(shared_with_guess(rebuilt, 70, "1\n1 0", 40), 50);
     assert_int_equal(shared_with_guess(rebuilt, 70, "1\n1 0", 50), -1);
     assert_int_equal(shared_with_guess(rebuilt, 70, "2\n1 0\n2 60", 50), 90);
+    /* The guess has missed an epoch that the source has. */
+    assert_int_equal(shared_with_guess("2\n1 0\n3 70", 70, "2\n1 0\n2 60", 60),
+                     -1);
 }
 
 int main(void)
