@@ -42,6 +42,8 @@ def test_each_user_and_payment_is_stored_once_where_the_plugins_say(
     request.addfinalizer(producer.kill)
     printed = []
     with Program(cluster.bootstrap, "consumer.py", "crew") as consumer:
+        # kafka-python does not retry its first lookup of the topic.
+        until("the consumer has started", consumer.names)
         for node, step in zip(cluster, STEPS, strict=True):
             printed += [producer.stdout.readline() for _ in range(EACH)]
             assert producer.poll() is None
