@@ -10,7 +10,7 @@
 #include "wire/alter_share_group_offsets.h"
 #include "wire/delete_share_group_offsets.h"
 
-struct share_request {
+struct share_offsets_request {
     struct api_request *r;
     struct str denial; /* of the group */
     union {
@@ -35,7 +35,8 @@ static struct committed_topic share_find_topic(struct api_request *r,
 }
 
 /* False: the request has been answered. */
-static bool share_admit(struct share_request *s, struct coordinator_ask *ask)
+static bool share_admit(struct share_offsets_request *s,
+                        struct coordinator_ask *ask)
 {
     enum err err = authorize(s->r, ACL_GROUP, ask->group_id, &s->denial);
 
@@ -50,8 +51,8 @@ static bool share_admit(struct share_request *s, struct coordinator_ask *ask)
 /* A hidden topic stays only if the request named it, and then has no id. */
 static void share_describe_done(struct coordinator_ask *ask)
 {
-    struct share_request *s =
-        container_of(ask, struct share_request, offsets.ask);
+    struct share_offsets_request *s =
+        container_of(ask, struct share_offsets_request, offsets.ask);
 
     for (int32_t i = 0; i < s->offsets.response.groups_count; i++) {
         struct describe_share_group_offsets_response_group *g =
@@ -88,7 +89,8 @@ static struct describe_share_group_offsets_response_topic share_describe_topic(
 
 void handle_describe_share_group_offsets(struct api_request *r)
 {
-    struct share_request *s = ARENA_NEW(r->arena, struct share_request);
+    struct share_offsets_request *s =
+        ARENA_NEW(r->arena, struct share_offsets_request);
     struct describe_share_group_offsets_request body;
     struct describe_share_group_offsets_response_group *g;
 
@@ -116,8 +118,8 @@ void handle_describe_share_group_offsets(struct api_request *r)
 
 static void share_alter_done(struct coordinator_ask *ask)
 {
-    struct share_request *s =
-        container_of(ask, struct share_request, commit.ask);
+    struct share_offsets_request *s =
+        container_of(ask, struct share_offsets_request, commit.ask);
     struct alter_share_group_offsets_response response = {
         .error_code = err_wire(ask->err),
         .error_message = s->denial,
@@ -143,7 +145,8 @@ static void share_alter_done(struct coordinator_ask *ask)
 
 void handle_alter_share_group_offsets(struct api_request *r)
 {
-    struct share_request *s = ARENA_NEW(r->arena, struct share_request);
+    struct share_offsets_request *s =
+        ARENA_NEW(r->arena, struct share_offsets_request);
     struct alter_share_group_offsets_request body;
 
     if (!API_DECODE(r, alter_share_group_offsets, &body)) {
@@ -183,8 +186,8 @@ void handle_alter_share_group_offsets(struct api_request *r)
 
 static void share_delete_done(struct coordinator_ask *ask)
 {
-    struct share_request *s =
-        container_of(ask, struct share_request, removal.ask);
+    struct share_offsets_request *s =
+        container_of(ask, struct share_offsets_request, removal.ask);
     struct delete_share_group_offsets_response response = {
         .error_code = err_wire(ask->err),
         .error_message = s->denial,
@@ -203,7 +206,8 @@ static void share_delete_done(struct coordinator_ask *ask)
 
 void handle_delete_share_group_offsets(struct api_request *r)
 {
-    struct share_request *s = ARENA_NEW(r->arena, struct share_request);
+    struct share_offsets_request *s =
+        ARENA_NEW(r->arena, struct share_offsets_request);
     struct delete_share_group_offsets_request body;
 
     if (!API_DECODE(r, delete_share_group_offsets, &body)) {

@@ -22,7 +22,7 @@ static void queues_follow(struct env_task *task)
     struct list touched;
     struct list *node;
 
-    /* A queue that was freed in this round may have asked for another round. */
+    /* A loop closes in a round of its own, so that this task is not queued. */
     if (loop->is_closing && map_count(&loop->groups) == 0) {
         map_fini(&loop->groups);
         roster_fini(&loop->roster);
