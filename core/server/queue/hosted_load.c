@@ -69,7 +69,7 @@ static void hosted_load_new(struct hosted_queue *queue,
 {
     struct env *env = queue->group->loop->env;
     struct log *log = replica_log(source->replica);
-    int64_t end = hosted_queue_end(queue, source);
+    int64_t end = queue_source_end(source, &queue->group->settings);
     struct start_search *search;
 
     if (start_ms < 0) {

@@ -220,14 +220,6 @@ static void hosted_queue_configure(struct hosted_queue *queue,
     hosted_queue_touch(queue);
 }
 
-int64_t hosted_queue_end(const struct hosted_queue *queue,
-                         const struct queue_source *source)
-{
-    return queue_source_is_stable(source, &queue->group->settings)
-               ? replica_last_stable_offset(source->replica)
-               : replica_high_watermark(source->replica);
-}
-
 enum err hosted_queue_refresh(struct hosted_queue *queue,
                               struct queue_source *out)
 {
@@ -258,7 +250,7 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
     if (queue_has_changes(queue->core) && !queue->is_busy) {
         hosted_queue_touch(queue);
     }
-    queue->end = hosted_queue_end(queue, out);
+    queue->end = queue_source_end(out, &group->settings);
     return ERR_NONE;
 }
 

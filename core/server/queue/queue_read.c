@@ -77,6 +77,14 @@ bool queue_source_is_stable(const struct queue_source *source,
     return settings->reads_committed || source->topic->settings.committed_only;
 }
 
+int64_t queue_source_end(const struct queue_source *source,
+                         const struct queue_settings *settings)
+{
+    return queue_source_is_stable(source, settings)
+               ? replica_last_stable_offset(source->replica)
+               : replica_high_watermark(source->replica);
+}
+
 /* The version of the view, codecs and masks; 0: there are none. */
 static uint64_t queue_source_masks(const struct queue_source *source)
 {
@@ -452,9 +460,7 @@ static struct read_run *read_begin(struct queue_read *read,
     if (read->kind == QUEUE_READ_NEW) {
         int64_t least =
             topic_is_view(source->named) ? READ_VIEW_OFFSETS_MIN : 1;
-        int64_t end = run->is_stable
-                          ? replica_last_stable_offset(source->replica)
-                          : replica_high_watermark(source->replica);
+        int64_t end = queue_source_end(source, read->settings);
         int64_t count = MIN(MAX(read->max_records, least), end - read->from);
 
         run->fresh.first = read->from;

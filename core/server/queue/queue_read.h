@@ -32,6 +32,9 @@ MUST_USE enum err queue_source_find(const struct queue_options *options,
 /* Whether the queue reads only up to the last stable offset. */
 bool queue_source_is_stable(const struct queue_source *source,
                             const struct queue_settings *settings);
+/* The high watermark, or the last stable offset. */
+int64_t queue_source_end(const struct queue_source *source,
+                         const struct queue_settings *settings);
 /* A number that changes with the router, the view and the masks. */
 uint64_t queue_source_plugins(const struct queue_source *source,
                               const struct queue_settings *settings);

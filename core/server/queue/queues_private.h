@@ -147,9 +147,6 @@ void hosted_queue_touch(struct hosted_queue *queue);
 /* Logs a line that begins with the queue's name. */
 PRINTF_LIKE(2, 3)
 void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...);
-/* The high watermark, or the last stable offset. */
-int64_t hosted_queue_end(const struct hosted_queue *queue,
-                         const struct queue_source *source);
 /* Takes over the log's ends and new settings. It unloads a queue whose leader
  * epoch has ended. Errors: those of queue_source_find(). */
 MUST_USE enum err hosted_queue_refresh(struct hosted_queue *queue,
