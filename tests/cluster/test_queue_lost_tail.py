@@ -4,12 +4,14 @@ import random
 
 import pytest
 
+import backups
 import calls
 import records
 import share
 from cluster import until
 from node import Node
 from share_calls import alter
+from test_queue_routing import SLOW
 
 pytestmark = pytest.mark.slow
 
@@ -42,8 +44,7 @@ def test_after_a_power_cut(how):
         assert work(node.bootstrap, 8) == list(range(8))
 
 
-@pytest.mark.parametrize("how", ["election", "recover"])
-def test_with_a_replica_that_is_behind(cluster, how):
+def stop_the_follower(cluster):
     cluster.create("t", factor=2, **{"min.insync.replicas": "1"})
     cluster.wait_in_sync("t")
     cluster.produce("t", [b"kept"] * 2)
@@ -51,6 +52,19 @@ def test_with_a_replica_that_is_behind(cluster, how):
     behind, = (node for node in cluster.others(leader)
                if (node.data / "log" / "t-0").exists())
     behind.stop()
+    return leader, behind
+
+
+def elect(cluster, node):
+    until("the partition is offline", lambda: node.sql(
+        "select 1 from partitions where topic = 't' and leader > 0") == [])
+    cluster.controller().cli("cluster", "elect", "t", "--partition", 0,
+                             "--broker", node.id, "--yes")
+
+
+@pytest.mark.parametrize("how", ["election", "recover"])
+def test_with_a_replica_that_is_behind(cluster, how):
+    leader, behind = stop_the_follower(cluster)
     cluster.produce("t", [b"lost"] * 3)
     with leader.connect() as raw:
         share.configure(raw, "t", start="earliest")
@@ -65,7 +79,46 @@ def test_with_a_replica_that_is_behind(cluster, how):
         behind.cli("cluster", "recover", "--yes", "--data", behind.data)
         behind.start()
     else:
-        cluster.controller().cli("cluster", "elect", "t", "--partition", 0,
-                                 "--broker", behind.id, "--yes")
+        elect(cluster, behind)
     cluster.produce("t", [b"new"] * 4)
     assert work(behind.bootstrap, 5) == [0, 2, 3, 4, 5]
+
+
+def test_after_the_restore_of_a_partial_backup(cluster, tmp_path):
+    cluster.create("t", factor=1)
+    cluster.produce("t", [b"kept"] * 2)
+    leader, folder = cluster.leader("t"), tmp_path / "backup"
+    backups.backup(leader, folder)
+    cluster.produce("t", [b"lost"] * 3)
+    with leader.connect() as raw:
+        share.configure(raw, "t", start="earliest")
+    work(cluster.bootstrap, 5, unfinished=1)
+    leader.stop()
+    backups.refused(cluster.controller(), folder, "--partial",
+                    "--timeout", "2s")
+    with backups.restored(folder) as node:
+        backups.write(node, "t", *[b"new"] * 4)
+        assert work(node.bootstrap, 5) == [0, 2, 3, 4, 5]
+
+
+def test_while_the_old_leader_still_routes_that_tail(new_cluster):
+    cluster = new_cluster(config="""groups = { t = { queue = {
+      start = "earliest", router = "slow" } } }""")
+    (cluster.plugins / "slow.lua").write_text(SLOW)
+    cluster.start()
+    leader, behind = stop_the_follower(cluster)
+    with share.Member(leader.bootstrap, "t", "t") as member:
+        member.acknowledge(member.take(2))
+        session, = member.sessions.values()
+        cluster.produce("t", [b"lost"] * 8000)
+        session.start_fetch({}, wait=30000)
+        leader.wait_says("the read is under way")
+        leader.pause()
+        behind.start()
+        elect(cluster, behind)
+        cluster.produce("t", [b"new"] * 4)
+        leader.resume()
+        member.try_acknowledge(share.jobs_of(session.finish_fetch()))
+    cluster.wait_in_sync("t")
+    behind.stop()
+    assert work(leader.bootstrap, 4) == [2, 3, 4, 5]

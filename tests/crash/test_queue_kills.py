@@ -1,6 +1,8 @@
 """Queues through kills, power cuts and a full volume."""
+import contextlib
 import itertools
 import random
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -11,6 +13,7 @@ from node import Node
 from suite import FAST
 from test_full import fill, soon
 from test_full_transactions import start_on_a_volume
+from wire import Closed
 
 pytestmark = pytest.mark.slow
 STEP = 5 if FAST else 1
@@ -68,6 +71,28 @@ def test_a_confirmed_acknowledgement_survives(how):
     kills = sum(1 for _ in itertools.takewhile(
         lambda at: work_with_a_kill(at, how), itertools.count(1, STEP)))
     assert kills >= 8 // STEP
+
+
+def commit_until_the_stop(node, group):
+    with contextlib.suppress(OSError, Closed), node.connect() as raw:
+        for offset in itertools.count():
+            calls.commit(raw, group, "t", offset)
+
+
+def test_groups_that_commit_without_a_pause_only_delay_a_queue(node):
+    member = join(node.start())
+    jobs = member.take(COUNT)
+    with ThreadPoolExecutor() as pool, node.connect() as raw:
+        try:
+            for group in "abcd":
+                pool.submit(commit_until_the_stop, node, group)
+            soon(lambda: calls.committed(raw, "d"))
+            for job in jobs:
+                member.acknowledge([job])
+        finally:
+            node.stop()
+    member.disconnect()
+    assert deliveries(node.start()) == {COUNT: 1}
 
 
 def test_queues_work_at_the_reserve_and_wait_without_any_space(node):
