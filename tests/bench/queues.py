@@ -8,6 +8,7 @@ import sys
 import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from statistics import harmonic_mean
 
 import apache_kafka
 import ask
@@ -195,10 +196,11 @@ class Beside(QueueCase):
 
     def run(self, broker: Broker, scale: float) -> Figures:
         def commit_rate() -> float:
-            count = int(20_000 * scale)
+            count = int(10_000 * scale)
             return cases.client(broker, count, "requests", "commit",
                                 broker.port, broker.topic, count)["rate"]
 
+        idle, busy = [], []
         broker.begin(partitions=12)
         with (joined(broker, "busy", members=16, limit=1) as workers,
               ThreadPoolExecutor() as pool):
@@ -206,12 +208,16 @@ class Beside(QueueCase):
             # The members must not take the core from the committing client.
             lower_priority(driver.process.pid)
             fill(broker, 500_000, batch=10)
-            alone = commit_rate()
-            beside = pool.submit(commit_rate)
-            while not beside.done():
-                expect(driver.do("drain", 500_000, 1000) != ["0"], True,
-                       "the queue is busy")
-        return {"rate": beside.result(), "of_idle": beside.result() / alone}
+            # The disk's speed drifts, so idle and busy times alternate.
+            for _ in range(10):
+                idle.append(commit_rate())
+                beside = pool.submit(commit_rate)
+                while not beside.done():
+                    expect(driver.do("drain", 500_000, 500) != ["0"], True,
+                           "the queue is busy")
+                busy.append(beside.result())
+        return {"rate": harmonic_mean(busy),
+                "of_idle": harmonic_mean(busy) / harmonic_mean(idle)}
 
 
 class Idle(QueueCase):

@@ -19,8 +19,8 @@ enum {
     STORE_SHARE_MIN = 32, /* ranges of one queue in a command */
     STORE_RANGES_MAX = 1000000,
     STORE_RETRY_MS = 100,
-    STORE_PACE_MS = 6,
-    STORE_BUSY_COMMITS = 4, /* commands within that time */
+    STORE_PACE_MS = 10,
+    STORE_BUSY_COMMITS = 6, /* commands within that time */
     STORE_GROUP_SLOTS = 1024,
     /* Flags. Each lower bit stands for a loop that has waiting writers. */
     STORE_BUSY = 1 << LOOPS_MAX,
