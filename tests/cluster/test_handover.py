@@ -149,7 +149,8 @@ def test_producers_and_admins_work_just_after_it(cluster, end, some):
     node = cluster.controller()
     cluster.create("t", 3, factor=2)
     for client in some:
-        client.produce(node.bootstrap, "t", [Record(b"k", b"v", [])] * 6)
+        client.produce(node.bootstrap, "t", [Record(b"k", b"v", [])] * 6,
+                       acks="all")
         if client.admin:
             assert ["t"] in client.run("admin", node.bootstrap, "list")
         if client.groups:
