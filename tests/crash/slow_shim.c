@@ -61,14 +61,24 @@ static _Atomic int64_t busy_until_us; /* when all reads so far have ended */
     }                                                                          \
     __typeof__(name) *next = __extension__(__typeof__(name) *) found
 
-__attribute__((constructor)) static void slow_start(void)
+/* Whether this process runs the program that the shim is for. */
+static bool is_for_us(void)
 {
     const char *program = getenv("SLOW_PROGRAM");
+    char exe[PATH_MAX] = "";
+
+    syscall(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", exe, sizeof exe - 1);
+    const char *name = strrchr(exe, '/');
+    return name != NULL &&
+           strcmp(name + 1, program == NULL ? "tidemark" : program) == 0;
+}
+
+__attribute__((constructor)) static void slow_start(void)
+{
     const char *path = getenv("SLOW_CONTROL");
     const char *log = getenv("SLOW_LOG");
 
-    if (path == NULL || strcmp(program_invocation_short_name,
-                               program == NULL ? "tidemark" : program) != 0) {
+    if (path == NULL || !is_for_us()) {
         return;
     }
     int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDWR);
