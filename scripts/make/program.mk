@@ -29,7 +29,7 @@ HOT := $(addprefix base/,arena array budget map mem str) \
     $(addprefix gen/wire/,apis copies header parts produce receipts) \
     $(addprefix io/loop/,call env flow loop watch) $(addprefix io/net/,block conn conn_about conn_in conn_out) \
     $(addprefix storage/log/,flush% log log_append log_txn retain_core segment view) \
-    storage/files/epochs_core storage/producer/producer_state_core storage/wal/wal storage/wal/%_core \
+    storage/files/epochs_core storage/producer/producer_state_core $(addprefix storage/wal/,wal wal_writer %_core) \
     metadata/model/topic_trie metadata/state/image \
     $(addprefix cluster/replica/,replica replica_append replica_core replica_retain replica_role replicas) \
     $(addprefix plugin/route/,cut_core delivery homes lane_host lane_host_effects lane_effects_core \

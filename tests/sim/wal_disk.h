@@ -27,6 +27,16 @@ static struct partition *partition_of(const char *path)
     return NULL;
 }
 
+static int loop_of(const struct partition *p)
+{
+    return p->number / 2 % LOOPS;
+}
+
+static struct partition *partition_named(struct str name)
+{
+    return &w.partitions[name.ptr[name.len - 1] - '0'];
+}
+
 static bool is_wal_path(const char *path, struct wal_name *name)
 {
     return wal_name_parse(strrchr(path, '/') + 1, name);
@@ -78,15 +88,32 @@ static enum err disk_sync_volume(struct file *folder, struct why *why)
                                 : honest_disk->sync_volume(folder, why);
 }
 
-/* Whether the planted bug leaves out the WAL_FORGET of this log. */
-static bool skips_forget(struct str name)
+static enum err disk_read(struct file *file, uint64_t position, void *into,
+                          size_t bytes, size_t *got, struct why *why)
+{
+    struct partition *p = partition_of(file->path);
+
+    if (p != NULL && p->log != NULL && names_ends_with(file->path, NAMES_LOG) &&
+        position == p->log->flush.flushed.position &&
+        position + bytes == p->log->flush.written.position) {
+        p->read_back_end = position + bytes;
+    }
+    return honest_disk->read(file, position, into, bytes, got, why);
+}
+
+/* Whether the planted bug leaves this record out. */
+static bool skips_record(const struct wal_record *record)
 {
     static const enum bug bugs[] = {[IDLE] = BUG_ROLL,
                                     [CUTTING] = BUG_CUT,
                                     [CLOSING] = BUG_CLOSE,
                                     [REMOVING] = BUG_REMOVE};
+    const struct partition *p = partition_named(record->name);
 
-    return w.bug == bugs[w.partitions[name.ptr[name.len - 1] - '0'].activity];
+    return record->kind == WAL_FORGET
+               ? w.bug == bugs[p->activity]
+               : w.bug == BUG_WAITING &&
+                     record->point.position == p->read_back_end;
 }
 
 /* The new records in the blocks of a write at this position. */
@@ -107,7 +134,7 @@ static struct iovec new_records(const struct iovec *part, uint64_t position,
 }
 
 /* Gives such records another topic id, and seals the write again. */
-static void spoil_forgets(const struct iovec *part, uint64_t salt,
+static void spoil_records(const struct iovec *part, uint64_t salt,
                           uint32_t position)
 {
     uint8_t *bytes = part->iov_base;
@@ -118,7 +145,7 @@ static void spoil_forgets(const struct iovec *part, uint64_t salt,
     wal_reader_init(&reader, str_sub(bytes, part->iov_len), salt);
     for (size_t at = 0; wal_reader_next(&reader, &record);
          at += wal_record_head_bytes(&record) + record.batches.len) {
-        if (record.kind == WAL_FORGET && skips_forget(record.name)) {
+        if (skips_record(&record)) {
             bytes[at + RECORD_TOPIC_AT] ^= 0xff;
         }
     }
@@ -152,7 +179,7 @@ static enum err disk_write(struct file *file, uint64_t position,
         size_t kept =
             (size_t)((char *)records.iov_base - (char *)parts->iov_base);
 
-        spoil_forgets(&records, name.salt, (uint32_t)(position + kept));
+        spoil_records(&records, name.salt, (uint32_t)(position + kept));
         if (w.bug == BUG_BLOCK) {
             memset(parts->iov_base, 0, kept);
         }
@@ -211,6 +238,7 @@ static void disk_init(void)
     honest_disk = w.fault.disk.ops;
     ops = *honest_disk;
     ops.open = disk_open;
+    ops.read = disk_read;
     ops.write = disk_write;
     ops.sync = disk_sync;
     ops.sync_volume = disk_sync_volume;
@@ -234,6 +262,26 @@ static void checkpoint_without_point(struct wal_member *member)
     }
 }
 
+static void checkpoint_on_first_loop(struct wal_member *member)
+{
+    if (loop_of(partition_named(member->name)) == 0) {
+        honest_calls->checkpoint(member);
+    } else {
+        wal_checkpointed(member);
+    }
+}
+
+static enum err sync_on_cutting_loop(struct wal_member *member, struct why *why)
+{
+    for (int i = 0; i < w.count; i++) {
+        if (w.partitions[i].activity == CUTTING &&
+            w.wals[loop_of(&w.partitions[i])] != member->wal) {
+            return ERR_NONE;
+        }
+    }
+    return honest_calls->sync_now(member, why);
+}
+
 static void plant_in_log(struct log *log)
 {
     static struct wal_calls calls;
@@ -246,6 +294,10 @@ static void plant_in_log(struct log *log)
         calls.checkpoint = wal_checkpointed;
     } else if (w.bug == BUG_WATERMARK) {
         calls.checkpoint = checkpoint_without_point;
+    } else if (w.bug == BUG_LOOP) {
+        calls.checkpoint = checkpoint_on_first_loop;
+    } else if (w.bug == BUG_FULL) {
+        calls.sync_now = sync_on_cutting_loop;
     }
     log->flush.wal.member.calls = &calls;
 }

@@ -43,6 +43,9 @@ enum bug {
     BUG_WATERMARK,
     BUG_BARRIER,
     BUG_BLOCK,
+    BUG_LOOP,
+    BUG_FULL,
+    BUG_WAITING,
     BUG_COUNT,
 };
 
@@ -60,9 +63,10 @@ struct partition {
     int32_t ids[OFFSETS_MAX]; /* of the latest append at each offset */
     int64_t acked_end;
     int64_t opened_end;
-    int64_t committed_end; /* the highest high watermark; compaction's limit */
-    int64_t stored_end;    /* a start must find this high watermark */
-    bool has_appended;     /* since it was opened or cut */
+    int64_t committed_end;  /* the highest high watermark; compaction's limit */
+    int64_t stored_end;     /* a start must find this high watermark */
+    uint64_t read_back_end; /* the position behind appends that had waited */
+    bool has_appended;      /* since it was opened or cut */
     /* A cut or a removal has not ended. Until the next acknowledgement, a power
      * cut may still bring the old records back. */
     bool is_half_cut;

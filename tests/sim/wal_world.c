@@ -1,4 +1,4 @@
-/* wal_world.c - several logs that share write-ahead logs, under random faults.
+/* wal_world.c - the logs of two loops share a write-ahead log, under faults.
  *
  *   wal_world FIRST LAST     prints a line for each seed that fails
  *   wal_world SEED SEED      also prints the trace of that seed
@@ -30,7 +30,10 @@
  *   topic      a replay ignores the topic id
  *   point      a replay ignores the flushed point
  *   barrier    a sync of the volume does nothing
- *   block      a write loses the earlier bytes of its first block */
+ *   block      a write loses the earlier bytes of its first block
+ *   loop       a checkpoint does not wait for the second loop
+ *   full       a cut on a full disk removes files that another loop needs
+ *   waiting    appends that waited behind a direct sync are not stored */
 #include "base/arena.h"
 #include "base/trace.h"
 #include "storage/offline/redo.h"
@@ -50,7 +53,9 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_REMOVE] = "remove",   [BUG_CLOSE] = "close",
     [BUG_ROLL] = "roll",       [BUG_TOPIC] = "topic",
     [BUG_POINT] = "point",     [BUG_WATERMARK] = "watermark",
-    [BUG_BARRIER] = "barrier", [BUG_BLOCK] = "block"};
+    [BUG_BARRIER] = "barrier", [BUG_BLOCK] = "block",
+    [BUG_LOOP] = "loop",       [BUG_FULL] = "full",
+    [BUG_WAITING] = "waiting"};
 
 static struct partition *any_partition(void)
 {
@@ -304,7 +309,7 @@ static void open_log(struct partition *p, bool is_clean)
                                   .topic_id = p->topic_id,
                                   .config = p->config,
                                   .producers = p->producers,
-                                  .wal = w.wals[p->number / 3],
+                                  .wal = w.wals[loop_of(p)],
                                   .clean = is_clean,
                                   .failed = failed};
     uint64_t fault_at = w.fault.at;
@@ -363,6 +368,7 @@ static void start(bool is_clean)
     for (int i = 0; i < LOOPS; i++) {
         w.wals[i] = wal_open(&(struct wal_options){.env = simenv_env(w.simenv),
                                                    .folder = ROOT,
+                                                   .sibling = w.wals[0],
                                                    .limits = w.limits,
                                                    .failed = failed});
     }
@@ -586,6 +592,19 @@ static void shortage(void)
     }
 }
 
+/* The cut finds no room for its record, so it removes the write-ahead files. */
+static void cut_on_full_disk(struct partition *p)
+{
+    w.is_full = w.had_shortage = true;
+    for (int i = 0; i < w.count; i++) {
+        w.partitions[i].stored_end = 0;
+    }
+    simdisk_limit(w.sim, simdisk_used_bytes(w.sim));
+    act(do_truncate, p);
+    simdisk_limit(w.sim, UINT64_MAX);
+    w.is_full = false;
+}
+
 /* All appends get flushed, and the high watermarks get stored. */
 static void settle(void)
 {
@@ -642,6 +661,9 @@ static void step(void)
     } else if (what < 38) {
         arm_fault(chance(50) ? 12 : 100, chance(50) ? FAULT_SYNC : FAULT_ALL);
     } else if (what < 41) {
+        crash();
+    } else if (what < 42) {
+        cut_on_full_disk(p);
         crash();
     }
     if (chance(80)) {

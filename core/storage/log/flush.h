@@ -88,7 +88,10 @@ struct flush_wal {
     int64_t added_end;        /* the same as added, but a refusal keeps it */
     int64_t checkpoint_end;   /* a checkpoint waits for this synced end */
     int64_t visible;          /* in the last record */
-    bool keeps_file_open;     /* has called open_files_reserve() */
+    int64_t offered_end;      /* of the last flush_offer() */
+    /* Has the added bytes that are not synced; NULL: there are none. It holds a
+     * reference, and a place of open_files_reserve(). */
+    struct segment *segment;
 };
 
 struct flush {

@@ -1,7 +1,8 @@
 /* flush_wal.c - a log's side of the write-ahead log (storage/wal/wal.h).
  *
  * Only plain appends go there. A new segment, folder or leader epoch needs a
- * direct sync, and so does everything behind bytes that wait for one.
+ * direct sync. Appends behind it wait until it has ended, and then go to the
+ * write-ahead log. Otherwise a busy log would sync directly for ever.
  *
  * Invariants:
  * 1. All bytes below wal.added are synced, or in records without a gap.
@@ -10,6 +11,8 @@
  *    watermark, unless the log is removed or space or descriptors are lacking.
  */
 #include "storage/log/flush_private.h"
+
+#include "base/mem.h"
 
 static const struct view_mark flush_no_mark = {.offset = -1};
 
@@ -66,21 +69,19 @@ static void flush_wal_checkpoint(struct wal_member *member)
 static enum err flush_wal_sync_now(struct wal_member *member, struct why *why)
 {
     struct flush *flush = flush_of(member);
-    enum err err;
+    struct flush_item item = {.segment = flush->wal.segment};
 
-    if (flush->synced.offset >= flush->wal.added_end) {
-        return ERR_NONE;
-    }
-    err = flush_sync_logs(flush, flush->job.items, flush->job.item_count, why);
-    return err ? err
-               : flush_sync_logs(flush, flush->items, flush->item_count, why);
+    return item.segment == NULL ? ERR_NONE
+                                : flush_sync_logs(flush, &item, 1, why);
 }
 
 /* The file of the active segment may be closed again, once it is synced. */
 static void flush_wal_unreserve(struct flush_wal *wal)
 {
-    if (wal->keeps_file_open) {
-        wal->keeps_file_open = false;
+    if (wal->segment != NULL) {
+        wal_segment_synced(&wal->member);
+        segment_unref(wal->segment);
+        wal->segment = NULL;
         open_files_unreserve();
     }
 }
@@ -89,7 +90,7 @@ static void flush_wal_reset(struct flush_wal *wal)
 {
     flush_wal_unreserve(wal);
     wal->added = wal->syncing = flush_no_mark;
-    wal->added_end = wal->checkpoint_end = -1;
+    wal->added_end = wal->checkpoint_end = wal->offered_end = -1;
 }
 
 static void flush_wal_released(struct wal_member *member)
@@ -175,31 +176,95 @@ static void flush_wal_add(struct flush *flush,
     flush->wal.visible = point.visible;
 }
 
-void flush_offer(struct flush *flush, int64_t from, const struct iovec *batches,
-                 int count)
+/* All bytes below it are flushed, or in records. */
+static struct view_mark flush_wal_covered(const struct flush *flush)
+{
+    return flush->wal.added.offset > flush->flushed.offset ? flush->wal.added
+                                                           : flush->flushed;
+}
+
+/* Whether the write-ahead log takes all bytes behind the covered ones. */
+static bool flush_wal_takes_rest(struct flush *flush)
+{
+    return flush->wal.member.wal != NULL && !flush->broken &&
+           flush->written.base == flush->synced.base &&
+           !flush_waits_with_files(flush) && !flush_runs_with_files(flush) &&
+           wal_takes(&flush->wal.member, flush->written.position -
+                                             flush_wal_covered(flush).position);
+}
+
+/* The segment of the last write, which no sync has captured yet. */
+static struct segment *flush_last_segment(const struct flush *flush)
+{
+    return flush->items[flush->item_count - 1].segment;
+}
+
+/* Adds these bytes, unless the segment's file cannot stay open. */
+static void flush_wal_add_rest(struct flush *flush, const struct iovec *batches,
+                               int count)
 {
     struct flush_wal *wal = &flush->wal;
     struct small_files_point point;
-    size_t bytes = 0;
 
-    if (wal->member.wal == NULL || flush->broken ||
-        from != MAX(flush->flushed.offset, wal->added.offset) ||
-        flush->written.base != flush->synced.base ||
-        flush_waits_with_files(flush) || flush_runs_with_files(flush)) {
-        return;
+    if (wal->segment == NULL) {
+        if (!open_files_reserve()) {
+            return;
+        }
+        wal->segment = flush_last_segment(flush);
+        segment_ref(wal->segment);
     }
-    for (int i = 0; i < count; i++) {
-        bytes += batches[i].iov_len;
-    }
-    if (!wal_takes(&wal->member, bytes) ||
-        !(wal->keeps_file_open || open_files_reserve())) {
-        return;
-    }
-    wal->keeps_file_open = true;
     wal->added = flush->written;
     wal->added_end = wal->added.offset;
     point = flush_point_at(flush, wal->added);
     flush_wal_add(flush, &point, batches, count);
+}
+
+void flush_offer(struct flush *flush, int64_t from, const struct iovec *batches,
+                 int count)
+{
+    flush->wal.offered_end = flush->written.offset;
+    if (from == flush_wal_covered(flush).offset &&
+        flush_wal_takes_rest(flush)) {
+        flush_wal_add_rest(flush, batches, count);
+    }
+}
+
+/* Reads batches that were just written. They are checked, because the kernel
+ * may drop pages whose write has failed. */
+static bool flush_read_back(struct segment *segment, uint64_t position,
+                            struct iovec into)
+{
+    struct lazy_handle *handle = NULL;
+    struct batch_header batch = {0};
+    enum err err = segment_take(segment, &handle, NULL);
+
+    if (!err) {
+        err = file_read_whole(handle->file, position, into.iov_base,
+                              into.iov_len, NULL);
+    }
+    lazy_handle_unref(handle);
+    for (size_t at = 0; !err && at < into.iov_len; at += (size_t)batch.bytes) {
+        err =
+            batch_parse((char *)into.iov_base + at, into.iov_len - at, &batch);
+    }
+    return !err;
+}
+
+/* Offers the appends again that have waited behind a direct sync. */
+static void flush_offer_waiting(struct flush *flush)
+{
+    struct view_mark from = flush_wal_covered(flush);
+    struct iovec batches = {.iov_len = flush->written.position - from.position};
+
+    if (flush->closing || flush->wal.offered_end != flush->written.offset ||
+        from.offset == flush->written.offset || !flush_wal_takes_rest(flush)) {
+        return;
+    }
+    batches.iov_base = mem_alloc(batches.iov_len);
+    if (flush_read_back(flush_last_segment(flush), from.position, batches)) {
+        flush_wal_add_rest(flush, &batches, 1);
+    }
+    mem_free(batches.iov_base);
 }
 
 void flush_wal_shown(struct flush *flush, int64_t visible)
@@ -257,6 +322,7 @@ void flush_wal_synced(struct flush *flush)
             wal_forget(&wal->member);
         }
     }
+    flush_offer_waiting(flush);
 }
 
 /* The checkpoint must not wait for space: a removal, which would free some, may

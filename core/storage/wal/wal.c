@@ -1,11 +1,11 @@
-/* wal.c - group commit over many logs, and checkpoints.
+/* wal.c - one loop's logs in the group commit and in checkpoints.
  *
  * Happy path:
  * 1. wal_add() copies a record to the queue.
- * 2. At the end of the turn, or when the running job ends, a job takes the
- *    queue, writes it and syncs it. Its logs hear synced().
- * 3. A checkpoint begins a new file, and asks the logs of the old one to sync
- *    their segments, a few at a time. Then a job discards the old file.
+ * 2. At the end of the turn, or when the running job ends, a job submits the
+ *    queue to the writer, and waits for its sync. Its logs hear synced().
+ * 3. When the writer has begun a new file, the logs of the old one sync their
+ *    segments, a few at a time. Then a job of the last loop discards that file.
  *
  * If a write lacks space or descriptors, its logs and all that are queued sync
  * directly, and a checkpoint removes the file. Any other failure ends the
@@ -16,15 +16,12 @@
  *    before another record of the same log, unless that log was refused().
  * 2. A log is in `current` or in a list of the checkpoint for as long as a file
  *    on disk may have appends of it that are not obsolete.
- * 3. Only the holder of `lock` touches the files or the job's buffer, unless no
- *    job runs. */
+ * 3. The loop has records in at most one write at a time. */
 #include "storage/wal/wal.h"
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "base/trace.h"
-#include "storage/wal/wal_files.h"
-#include <pthread.h>
+#include "storage/wal/wal_writer.h"
 #include <stdatomic.h>
 
 enum {
@@ -38,30 +35,24 @@ enum {
     WAL_FORGET_COPIES = 2,
 };
 
-struct wal_buffer {
-    uint8_t *bytes;
-    size_t count;
-    size_t capacity;
-};
-
 struct wal_job {
     struct work work;
-    struct wal_buffer records;
     bool discards;
-    bool keeps_spare;
-    enum err write_err;
     enum err discard_err;
-    struct why why;
+};
+
+enum wal_checkpoint {
+    CHECKPOINT_NONE,
+    CHECKPOINT_SYNCING,    /* this loop's logs */
+    CHECKPOINT_WAITING,    /* for another loop */
+    CHECKPOINT_DISCARDING, /* this loop was the last */
 };
 
 struct wal {
     struct wal_options options;
     struct env *env;
-    char *folder;
-    struct wal_policy policy;
-    struct wal_counts counts;
-    pthread_mutex_t lock;
-    struct wal_files files;
+    struct wal_loop loop;
+    struct wal_writer_state state; /* as last polled */
     struct wal_buffer queue;
     struct wal_job job;
     struct env_task task;
@@ -76,43 +67,15 @@ struct wal {
     struct barrier *barrier; /* may be NULL */
     uint32_t checkpoint_width;
     uint32_t checkpointing_count;
-    int direct_count;
+    enum wal_checkpoint checkpoint;
     bool is_busy;
     bool is_timer_set;
     bool is_queue_due;
-    bool wants_checkpoint;
-    bool has_checkpoint;
     bool delays_discard;
     bool is_broken;
     void (*closed)(void *arg);
     void *closed_arg;
 };
-
-static void wal_lock(struct wal *wal)
-{
-    must(pthread_mutex_lock(&wal->lock) == 0);
-}
-
-static void wal_unlock(struct wal *wal)
-{
-    must(pthread_mutex_unlock(&wal->lock) == 0);
-}
-
-static void wal_buffer_free(struct wal_buffer *buffer)
-{
-    mem_free(buffer->bytes);
-    *buffer = (struct wal_buffer){0};
-}
-
-/* Under the lock. Empties the buffer, also if the write fails. */
-static enum err wal_buffer_write(struct wal *wal, struct wal_buffer *buffer,
-                                 struct why *why)
-{
-    size_t count = buffer->count;
-
-    buffer->count = 0;
-    return wal_files_write(&wal->files, buffer->bytes, count, why);
-}
 
 /* ---- members ---- */
 
@@ -139,11 +102,27 @@ void wal_checkpointed(struct wal_member *member)
     }
 }
 
+void wal_segment_synced(struct wal_member *member)
+{
+    if (member->is_unsynced) {
+        wal_writer_track(&member->wal->loop, member, false);
+    }
+}
+
+static void wal_leave_current(struct wal_member *member)
+{
+    if (!list_is_empty(&member->current)) {
+        list_remove(&member->current);
+        member->wal->loop.totals->logs--;
+    }
+}
+
 void wal_member_abandon(struct wal_member *member)
 {
+    wal_segment_synced(member);
+    wal_leave_current(member);
     list_remove(&member->queued);
     list_remove(&member->syncing);
-    list_remove(&member->current);
     list_remove(&member->previous);
     member->queued_bytes = 0;
     member->has_appends = false;
@@ -161,6 +140,7 @@ static void wal_refuse_all(struct wal *wal)
 {
     struct list *node;
 
+    wal->loop.totals->queue_bytes -= wal->queue.count;
     wal->queue.count = 0;
     while ((node = list_pop(&wal->syncing)) != NULL) {
         struct wal_member *member =
@@ -205,6 +185,7 @@ void wal_fail(struct wal *wal, const struct why *why)
 {
     if (!wal->is_broken) {
         wal->is_broken = true;
+        wal_writer_fail(&wal->loop, why);
         wal->options.failed(wal->options.arg, why);
         env_soon(wal->env, &wal->task);
     }
@@ -212,7 +193,7 @@ void wal_fail(struct wal *wal, const struct why *why)
 
 void wal_count_direct(struct wal *wal, int change)
 {
-    wal->direct_count += change;
+    wal->loop.totals->direct_syncs += change;
 }
 
 /* ---- the queue ---- */
@@ -226,33 +207,29 @@ bool wal_is_allowed(const struct wal *wal)
 bool wal_takes(struct wal_member *member, size_t bytes)
 {
     struct wal *wal = member->wal;
+    const struct wal_totals *totals = wal->loop.totals;
     struct wal_offer offer = {.log_bytes = member->queued_bytes + bytes,
-                              .queue_bytes = wal->queue.count + bytes,
-                              .overlaps = wal->direct_count > 0,
+                              .queue_bytes = totals->queue_bytes + bytes,
+                              .overlaps = totals->direct_syncs,
                               .now_ms = env_now_ms(wal->env)};
 
     return !wal->is_broken && member->name.len <= WAL_NAME_BYTES_MAX &&
-           wal_is_allowed(wal) && wal_policy_takes(&wal->policy, &offer);
+           wal_is_allowed(wal) && wal_writer_takes(&wal->loop, &offer);
 }
 
 /* Queues the head of a record. Returns the place for its batches. */
 static uint8_t *wal_queue(struct wal_member *member, struct wal_record *record)
 {
     struct wal *wal = member->wal;
-    struct wal_buffer *queue = &wal->queue;
-    size_t at = queue->count;
+    uint8_t *into;
     size_t head;
 
     record->name = member->name;
     record->topic_id = member->topic_id;
     head = wal_record_head_bytes(record);
-    queue->count += head + record->batches.len;
-    if (queue->count > queue->capacity) {
-        queue->capacity = MAX(queue->count, 2 * queue->capacity);
-        queue->bytes = mem_realloc(queue->bytes, queue->capacity);
-    }
-    wal_record_encode(record, queue->bytes + at);
-    wal_policy_note(&wal->policy, queue->count - at, env_now_ms(wal->env));
+    into = wal_buffer_grow(&wal->queue, head + record->batches.len);
+    wal->loop.totals->queue_bytes += head + record->batches.len;
+    wal_record_encode(record, into);
     if (record->kind == WAL_FORGET || record->batches.len > 0) {
         wal->is_queue_due = true;
     } else if (list_is_empty(&wal->queued)) {
@@ -263,9 +240,10 @@ static uint8_t *wal_queue(struct wal_member *member, struct wal_record *record)
     }
     if (list_is_empty(&member->current)) {
         list_push(&wal->current, &member->current);
+        wal->loop.totals->logs++;
     }
     env_soon(wal->env, &wal->task);
-    return queue->bytes + at + head;
+    return into + head;
 }
 
 void wal_add(struct wal_member *member, const struct wal_point *point,
@@ -284,7 +262,10 @@ void wal_add(struct wal_member *member, const struct wal_point *point,
     }
     member->queued_bytes += record.batches.len;
     member->has_appends = true;
-    counter_add(&member->wal->counts.appends, (uint64_t)count);
+    if (count > 0 && !member->is_unsynced) {
+        wal_writer_track(&member->wal->loop, member, true);
+    }
+    counter_add(&member->wal->loop.counts.appends, (uint64_t)count);
 }
 
 static void wal_queue_forget(struct wal_member *member)
@@ -293,6 +274,7 @@ static void wal_queue_forget(struct wal_member *member)
         (void)wal_queue(member, &(struct wal_record){.kind = WAL_FORGET});
     }
     member->has_appends = false;
+    wal_segment_synced(member);
     wal_checkpointed(member);
 }
 
@@ -303,45 +285,19 @@ void wal_forget(struct wal_member *member)
     }
 }
 
-/* Syncs the segments of the logs in a list. at: the node's place in a member.
- */
-static enum err wal_sync_members(struct list *list, size_t at, struct why *why)
+/* Stores the records in flight, and then the queue. Blocks. */
+static enum err wal_write_now(struct wal *wal)
 {
-    enum err err = ERR_NONE;
+    enum err err;
 
-    for (struct list *node = list->next; !err && node != list;
-         node = node->next) {
-        struct wal_member *member = (void *)((char *)node - at);
-
-        if (member->has_appends) {
-            err = member->calls->sync_now(member, why);
-        }
+    wal_writer_sync(&wal->loop);
+    err = wal_writer_result(&wal->loop);
+    if (err) {
+        return err;
     }
-    return err;
-}
-
-/* A checkpoint of all files at once, for when no record can be written. */
-static enum err wal_discard_now(struct wal *wal, struct why *why)
-{
-    size_t previous = offsetof(struct wal_member, previous);
-    enum err err = wal_sync_members(&wal->current,
-                                    offsetof(struct wal_member, current), why);
-
-    err = err ? err : wal_sync_members(&wal->unasked, previous, why);
-    err = err ? err : wal_sync_members(&wal->asked, previous, why);
-    wal_lock(wal);
-    err = err ? err : wal_files_discard(&wal->files, false, why);
-    if (!err) {
-        wal_files_rotate(&wal->files);
-        err = wal_files_discard(&wal->files, false, why);
-    }
-    wal_unlock(wal);
-    if (!err) {
-        wal_policy_checkpoint(&wal->policy, 0, 0, env_now_ms(wal->env));
-        wal_policy_pause(&wal->policy, env_now_ms(wal->env));
-        wal_release_all(wal);
-    }
-    return err;
+    (void)wal_writer_submit(&wal->loop, &wal->queue, false);
+    wal_writer_sync(&wal->loop);
+    return wal_writer_result(&wal->loop);
 }
 
 enum err wal_forget_now(struct wal_member *member, struct why *why)
@@ -361,45 +317,39 @@ enum err wal_forget_now(struct wal_member *member, struct why *why)
     }
     wal_queue_forget(member);
     wal_member_abandon(member);
-    wal_lock(wal);
-    err = wal_buffer_write(wal, &wal->job.records, why);
-    err = err ? err : wal_buffer_write(wal, &wal->queue, why);
-    wal_unlock(wal);
-    if (file_err_passes(err)) {
-        err = wal_discard_now(wal, why);
+    if (wal_write_now(wal) == ERR_NONE) {
+        return ERR_NONE;
     }
+    wal_writer_pause(&wal->loop);
+    err = wal_writer_discard_all(&wal->loop, why);
     if (err) {
         wal_fail(wal, why);
+    } else {
+        wal_release_all(wal);
     }
     return err;
 }
 
 /* ---- checkpoints ---- */
 
-/* Logs with queued records stay in `current`: those go to the new file. */
+/* Logs that wait for a sync stay in `current`, because their records may go to
+ * the new file. */
 static void wal_begin_checkpoint(struct wal *wal)
 {
-    uint32_t logs = 0;
-
     list_each_safe(node, &wal->current)
     {
         struct wal_member *member =
             container_of(node, struct wal_member, current);
 
         list_push(&wal->unasked, &member->previous);
-        if (list_is_empty(&member->queued)) {
-            list_remove(node);
+        if (list_is_empty(&member->queued) && list_is_empty(&member->syncing)) {
+            wal_leave_current(member);
         }
-        logs++;
     }
-    wal_files_rotate(&wal->files);
-    wal_policy_checkpoint(&wal->policy, logs, wal->queue.count,
-                          env_now_ms(wal->env));
-    wal->checkpoint_width = barrier_serves(wal->barrier, logs / 2)
+    wal->checkpoint_width = barrier_serves(wal->barrier, wal->state.logs / 2)
                                 ? WAL_CHECKPOINT_SHARED_WIDTH
                                 : WAL_CHECKPOINT_WIDTH;
-    wal->wants_checkpoint = false;
-    wal->has_checkpoint = true;
+    wal->checkpoint = CHECKPOINT_SYNCING;
 }
 
 static void wal_ask_members(struct wal *wal)
@@ -418,14 +368,18 @@ static void wal_ask_members(struct wal *wal)
             member->calls->checkpoint(member);
         }
     }
+    if (wal->checkpointing_count == 0) {
+        wal->checkpoint = wal_writer_checkpointed(&wal->loop)
+                              ? CHECKPOINT_DISCARDING
+                              : CHECKPOINT_WAITING;
+    }
 }
 
 static void wal_end_checkpoint(struct wal *wal)
 {
     struct list *node;
 
-    wal->has_checkpoint = false;
-    counter_add(&wal->counts.checkpoints, 1);
+    wal->checkpoint = CHECKPOINT_NONE;
     while ((node = list_pop(&wal->asked)) != NULL) {
         struct wal_member *member =
             container_of(node, struct wal_member, previous);
@@ -433,6 +387,32 @@ static void wal_end_checkpoint(struct wal *wal)
         if (!wal_holds(member)) {
             wal_release(member);
         }
+    }
+}
+
+static enum wal_wish wal_wish(const struct wal *wal)
+{
+    if (wal->closed != NULL) {
+        return WAL_WISH_CLOSE;
+    }
+    return list_is_empty(&wal->current) ? WAL_WISH_NONE : WAL_WISH_RELEASE;
+}
+
+/* Follows the writer's checkpoints, and its failure. */
+static void wal_poll(struct wal *wal)
+{
+    struct wal_writer_state old = wal->state;
+
+    wal->state = wal_writer_poll(&wal->loop, wal_wish(wal));
+    if (wal->state.failure != NULL) {
+        wal_fail(wal, wal->state.failure);
+        return;
+    }
+    if (wal->state.ended > old.ended) {
+        wal_end_checkpoint(wal);
+    }
+    if (wal->state.begun > old.begun) {
+        wal_begin_checkpoint(wal);
     }
 }
 
@@ -468,14 +448,9 @@ static void wal_job_run(struct work *work)
     struct wal *wal = container_of(work, struct wal, job.work);
     struct wal_job *job = &wal->job;
 
-    wal_lock(wal);
-    job->write_err = wal_buffer_write(wal, &job->records, &job->why);
-    job->discard_err = ERR_NONE;
-    if (job->discards && (!job->write_err || file_err_passes(job->write_err))) {
-        job->discard_err =
-            wal_files_discard(&wal->files, job->keeps_spare, &job->why);
-    }
-    wal_unlock(wal);
+    wal_writer_sync(&wal->loop);
+    job->discard_err =
+        job->discards ? wal_writer_discard(&wal->loop) : ERR_NONE;
 }
 
 static void wal_tell_synced(struct wal *wal)
@@ -494,85 +469,78 @@ static void wal_tell_synced(struct wal *wal)
     }
 }
 
-static bool wal_is_fatal(enum err err)
-{
-    return err && !file_err_passes(err);
-}
-
 static void wal_job_done(struct work *work)
 {
     struct wal *wal = container_of(work, struct wal, job.work);
-    struct wal_job *job = &wal->job;
+    enum err err = wal_writer_result(&wal->loop);
 
     wal->is_busy = false;
     env_soon(wal->env, &wal->task);
-    if (wal_is_fatal(job->write_err) || wal_is_fatal(job->discard_err)) {
-        wal_fail(wal, &job->why);
-    }
+    wal_poll(wal); /* first, because the write may have gone to a new file */
     if (wal->is_broken) {
         return;
     }
-    if (job->write_err) {
-        trace(TRACE_DEBUG, "partitions sync one by one: %s", job->why.text);
-        wal_policy_pause(&wal->policy, env_now_ms(wal->env));
-        wal->wants_checkpoint = true;
+    if (err) {
+        wal_writer_pause(&wal->loop);
         wal_refuse_all(wal);
     }
     wal_tell_synced(wal);
-    if (job->discard_err) {
+    if (wal->job.discard_err) {
         wal->delays_discard = true;
         env_timer_set(wal->env, &wal->retry, WAL_RETRY_MS);
-    } else if (job->discards) {
-        wal_end_checkpoint(wal);
+    }
+}
+
+static void wal_submit(struct wal *wal, bool is_in_flight)
+{
+    struct list *node;
+
+    if (!wal_writer_submit(&wal->loop, &wal->queue, is_in_flight)) {
+        return;
+    }
+    wal->is_queue_due = false;
+    while ((node = list_pop(&wal->queued)) != NULL) {
+        struct wal_member *member =
+            container_of(node, struct wal_member, queued);
+
+        member->queued_bytes = 0;
+        list_remove(&member->syncing);
+        list_push(&wal->syncing, &member->syncing);
+        member->calls->syncing(member);
     }
 }
 
 /* The job takes the queue as late as it can. */
 static void wal_job_begin(struct work *work)
 {
-    struct wal *wal = container_of(work, struct wal, job.work);
-    struct wal_buffer empty = wal->job.records;
-    struct list *node;
-
-    wal->job.records = wal->queue;
-    wal->queue = empty;
-    wal->is_queue_due = false;
-    counter_add(&wal->counts.syncs, wal->job.records.count > 0);
-    counter_add(&wal->counts.bytes, wal->job.records.count);
-    while ((node = list_pop(&wal->queued)) != NULL) {
-        struct wal_member *member =
-            container_of(node, struct wal_member, queued);
-
-        member->queued_bytes = 0;
-        list_push(&wal->syncing, &member->syncing);
-        member->calls->syncing(member);
-    }
+    wal_submit(container_of(work, struct wal, job.work), false);
 }
 
 static void wal_job_start(struct wal *wal, bool discards)
 {
     wal->job.discards = discards;
-    wal->job.keeps_spare = wal->policy.is_on;
     wal->job.work.is_small_sync =
-        !discards && wal->queue.count <= WAL_SMALL_SYNC_BYTES;
+        !discards && wal->loop.totals->queue_bytes <= WAL_SMALL_SYNC_BYTES;
     wal->is_busy = true;
     env_work(wal->env, &wal->job.work);
 }
 
 /* ---- the next step ---- */
 
-void wal_abandon(struct wal *wal)
+static void wal_free(struct wal *wal)
 {
     barrier_close(wal->barrier);
-    wal_files_close(&wal->files);
     wal_buffer_free(&wal->queue);
-    wal_buffer_free(&wal->job.records);
-    (void)pthread_mutex_destroy(&wal->lock);
-    mem_free(wal->folder);
     mem_free(wal);
 }
 
-static void wal_free(struct wal *wal)
+void wal_abandon(struct wal *wal)
+{
+    (void)wal_writer_detach(&wal->loop, true);
+    wal_free(wal);
+}
+
+static void wal_finish_close(struct wal *wal)
 {
     void (*closed)(void *arg) = wal->closed;
     void *arg = wal->closed_arg;
@@ -580,33 +548,27 @@ static void wal_free(struct wal *wal)
     env_timer_stop(wal->env, &wal->timer);
     env_timer_stop(wal->env, &wal->retry);
     env_timer_stop(wal->env, &wal->points);
-    wal_abandon(wal);
+    wal_free(wal);
     closed(arg);
 }
 
 /* No job runs and none is due. */
 static void wal_rest(struct wal *wal)
 {
-    if (wal->is_broken || !wal_files_exist(&wal->files)) {
+    bool is_unused = !wal->state.has_files && list_is_empty(&wal->current) &&
+                     wal->checkpoint == CHECKPOINT_NONE;
+
+    if (wal->is_broken || is_unused) {
         wal_buffer_free(&wal->queue);
-        wal_buffer_free(&wal->job.records);
-        if (wal->closed != NULL && barrier_drain(wal->barrier, &wal->task)) {
-            wal_free(wal);
+        if (wal->closed != NULL && !wal->task.queued &&
+            barrier_drain(wal->barrier, &wal->task) &&
+            wal_writer_detach(&wal->loop, false)) {
+            wal_finish_close(wal);
         }
     } else if (!wal->is_timer_set) {
         wal->is_timer_set = true;
-        env_timer_set(wal->env, &wal->timer, wal->policy.limits.idle_ms);
+        env_timer_set(wal->env, &wal->timer, wal->options.limits.idle_ms);
     }
-}
-
-static bool wal_must_checkpoint(struct wal *wal)
-{
-    bool is_due =
-        wal_files_exist(&wal->files) &&
-        (wal->closed != NULL ||
-         wal_policy_wants_checkpoint(&wal->policy, env_now_ms(wal->env)));
-
-    return !wal->has_checkpoint && (is_due || wal->wants_checkpoint);
 }
 
 /* At the end of each turn in which something has changed. */
@@ -615,20 +577,19 @@ static void wal_step(struct env_task *task)
     struct wal *wal = container_of(task, struct wal, task);
     bool discards;
 
-    if (wal->is_broken && wal->closed == NULL) {
+    wal_poll(wal);
+    if (wal->is_broken) {
+        wal->checkpoint = CHECKPOINT_NONE;
         wal_release_all(wal);
-        return; /* a callback may have queued this task again, by wal_close() */
     }
-    if (!wal->is_broken && !wal->is_busy && wal_must_checkpoint(wal)) {
-        wal_begin_checkpoint(wal);
+    if (wal->checkpoint == CHECKPOINT_SYNCING) {
+        wal_ask_members(wal);
     }
-    wal_ask_members(wal);
+    discards = wal->checkpoint == CHECKPOINT_DISCARDING && !wal->delays_discard;
     if (wal->is_busy) {
-        return;
-    }
-    discards = wal->has_checkpoint && !wal->delays_discard && !wal->is_broken &&
-               wal->checkpointing_count == 0;
-    if (discards || (wal->is_queue_due && !list_is_empty(&wal->queued))) {
+        wal_submit(wal, true);
+    } else if (discards ||
+               (wal->is_queue_due && !list_is_empty(&wal->queued))) {
         wal_job_start(wal, discards);
     } else if (list_is_empty(&wal->queued)) {
         wal_rest(wal);
@@ -638,29 +599,21 @@ static void wal_step(struct env_task *task)
 struct wal *wal_open(const struct wal_options *options)
 {
     struct wal *wal = MEM_NEW(struct wal);
-    uint64_t margin = options->reserve_bytes == 0
-                          ? 0
-                          : 2 * (uint64_t)options->limits.checkpoint_bytes;
+    const struct wal *sibling = options->sibling;
 
     wal->options = *options;
     wal->env = options->env;
-    wal->folder = mem_dupz(options->folder);
-    wal->policy.limits = options->limits;
-    wal->barrier =
-        barrier_open(wal->env, wal->folder, options->limits.barrier_jobs_min,
-                     options->limits.barrier_slow_ms);
-    wal->files =
-        (struct wal_files){.disk = options->env->disk,
-                           .folder = wal->folder,
-                           .free_bytes = options->reserve_bytes + margin,
-                           .grow_bytes = options->limits.grow_bytes,
-                           .block_bytes = MAX(options->limits.block_bytes, 1U)};
-    env_random(wal->env, &wal->files.salt, sizeof(wal->files.salt));
-    must(pthread_mutex_init(&wal->lock, NULL) == 0);
+    wal->barrier = barrier_open(wal->env, options->folder,
+                                options->limits.barrier_jobs_min,
+                                options->limits.barrier_slow_ms);
+    wal->loop = (struct wal_loop){.env = wal->env, .task = &wal->task};
+    wal_writer_attach(&wal->loop, sibling == NULL ? NULL : &sibling->loop,
+                      options);
+    /* With one key, the jobs of all loops need only one thread. */
     wal->job.work = (struct work){.begin = wal_job_begin,
                                   .run = wal_job_run,
                                   .done = wal_job_done,
-                                  .key = (uint64_t)(uintptr_t)wal,
+                                  .key = (uint64_t)(uintptr_t)wal->loop.totals,
                                   .client = WORK_URGENT};
     wal->task.run = wal_step;
     wal->timer.fire = wal_timer_fire;
@@ -679,7 +632,6 @@ void wal_close(struct wal *wal, void (*done)(void *arg), void *arg)
     must(wal_first_held(wal) == NULL);
     wal->closed = done;
     wal->closed_arg = arg;
-    wal->policy.is_on = false;
     env_soon(wal->env, &wal->task);
 }
 
@@ -690,5 +642,5 @@ struct barrier *wal_barrier(const struct wal *wal)
 
 const struct wal_counts *wal_counts(const struct wal *wal)
 {
-    return &wal->counts;
+    return &wal->loop.counts;
 }

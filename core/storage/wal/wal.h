@@ -1,4 +1,4 @@
-/* wal.h - the write-ahead log of one loop: many partitions share one sync.
+/* wal.h - a loop's side of the write-ahead log: partitions share one sync.
  *
  * A log writes an append to its segment, and offers a copy here. At the end of
  * the turn, one write and one sync store the copies of all logs. A checkpoint
@@ -9,8 +9,8 @@
  * remove bytes of its segments then, because a start would bring the old bytes
  * back: it calls wal_forget() or wal_forget_now() first.
  *
- * A log of one name and topic id must always use the same write-ahead log,
- * because a replay knows no order between the files of different loops.
+ * All loops share the files. A log of one name and topic id must always use the
+ * same loop, because only the records of one loop keep their order.
  *
  * All calls and callbacks happen on the loop of the env. */
 #ifndef WAL_WAL_H
@@ -35,6 +35,8 @@ struct wal_counts {
 struct wal_options {
     struct env *env;
     const char *folder; /* that of all logs; copied */
+    /* That of another loop, not used yet; shares its files. NULL: the first. */
+    const struct wal *sibling;
     struct wal_limits limits;
     uint64_t reserve_bytes; /* of the volume; the files stay well above it */
     /* Appends are taken only while it is true. Borrowed; NULL: always. */
@@ -62,7 +64,7 @@ void wal_count_direct(struct wal *wal, int change);
 
 /* What the write-ahead log tells a log, and asks of it. */
 struct wal_calls {
-    /* A sync begins, with all that the log has added so far. */
+    /* The next sync has all that the log has added so far. */
     void (*syncing)(struct wal_member *member);
     /* That sync has ended. */
     void (*synced)(struct wal_member *member);
@@ -70,7 +72,8 @@ struct wal_calls {
     void (*refused)(struct wal_member *member);
     /* Sync the segments and store the point, then call wal_checkpointed(). */
     void (*checkpoint)(struct wal_member *member);
-    /* Sync the segments now; blocks. */
+    /* Sync the segment now; blocks. Any loop may call it, from wal_add() of
+     * batches until wal_segment_synced(). */
     enum err (*sync_now)(struct wal_member *member, struct why *why);
     /* The log is no longer held, and may be freed. */
     void (*released)(struct wal_member *member);
@@ -86,7 +89,9 @@ struct wal_member {
     struct list syncing;  /* waits for the running sync */
     struct list current;  /* has records in the current file */
     struct list previous; /* has records in the file of the checkpoint */
+    struct list unsynced; /* under the writer's lock */
     size_t queued_bytes;
+    bool is_unsynced;      /* is in that list */
     bool has_appends;      /* since it last asked to forget them */
     bool is_checkpointing; /* owes a call of wal_checkpointed() */
 };
@@ -106,6 +111,8 @@ bool wal_takes(struct wal_member *member, size_t bytes);
  * it waits a moment for the sync of other batches. */
 void wal_add(struct wal_member *member, const struct wal_point *point,
              const struct iovec *parts, int count);
+/* The segment has all that was added, on disk. */
+void wal_segment_synced(struct wal_member *member);
 /* The segments have all that was added before checkpoint(). */
 void wal_checkpointed(struct wal_member *member);
 

@@ -24,7 +24,7 @@
 #define WAL_MARK ".expected"
 
 struct wal_name {
-    uint64_t number; /* rises from file to file of one loop; 0: no file */
+    uint64_t number; /* rises from file to file; 0: no file */
     uint64_t salt;
 };
 

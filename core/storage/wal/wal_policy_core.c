@@ -1,7 +1,16 @@
 /* wal_policy_core.c - counts overlaps, bytes and time. */
 #include "storage/wal/wal_policy_core.h"
 
-enum { WAL_WINDOW_MS = 1000, WAL_TINY_BYTES = 16 << 10 };
+enum {
+    WAL_WINDOW_MS = 1000,
+    WAL_TINY_BYTES = 16 << 10,
+    /* So many direct syncs at once turn the log on. A very slow disk would
+     * never reach a number of appends in a second. */
+    WAL_QUEUED_SYNCS = 8,
+    WAL_GATHER_PARTS = 4,
+    WAL_GATHER_US_MIN = 50, /* a thread cannot sleep for less */
+    WAL_GATHER_US_MAX = 2500,
+};
 
 struct wal_limits wal_limits_default(void)
 {
@@ -35,7 +44,8 @@ bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer)
         offer->now_ms < policy->paused_until_ms) {
         return false;
     }
-    if (!policy->is_on && (offer->overlaps || limits->overlaps_min == 0) &&
+    policy->is_on = policy->is_on || offer->overlaps >= WAL_QUEUED_SYNCS;
+    if (!policy->is_on && (offer->overlaps > 0 || limits->overlaps_min == 0) &&
         wal_window_add(&policy->overlaps, offer->now_ms) >=
             limits->overlaps_min) {
         policy->overlaps.count = 0;
@@ -88,4 +98,11 @@ void wal_policy_pause(struct wal_policy *policy, int64_t now_ms)
 {
     policy->is_on = false;
     policy->paused_until_ms = now_ms + policy->limits.idle_ms;
+}
+
+int64_t wal_policy_gather_us(int64_t write_us)
+{
+    int64_t us = MIN(write_us / WAL_GATHER_PARTS, (int64_t)WAL_GATHER_US_MAX);
+
+    return us < WAL_GATHER_US_MIN ? 0 : us;
 }

@@ -2,10 +2,10 @@
  * checkpoint is due.
  *
  * The log is off until small appends have repeatedly met the sync of another
- * partition, or tiny appends are frequent: their sync is quicker here than in a
- * growing segment. It is off again when a checkpoint finds it idle, or used by
- * only one partition without frequent tiny appends. So a quiet broker has no
- * write-ahead file.
+ * partition, one has met a queue of syncs, or tiny appends are frequent: their
+ * sync is quicker here than in a growing segment. It is off again when a
+ * checkpoint finds it idle, or used by only one partition without frequent tiny
+ * appends. So a quiet broker has no write-ahead file.
  *
  * Pure. */
 #ifndef WAL_WAL_POLICY_CORE_H
@@ -55,7 +55,7 @@ struct wal_policy {
 struct wal_offer {
     size_t log_bytes;   /* queued for its log, with this append */
     size_t queue_bytes; /* queued for all logs, with this append */
-    bool overlaps;      /* another log is being synced directly */
+    int overlaps;       /* other logs that are being synced directly */
     int64_t now_ms;
 };
 
@@ -71,5 +71,8 @@ void wal_policy_checkpoint(struct wal_policy *policy, uint32_t logs,
                            size_t queue_bytes, int64_t now_ms);
 /* A write lacked space or descriptors: turns the log off for a while. */
 void wal_policy_pause(struct wal_policy *policy, int64_t now_ms);
+/* How long a write waits for the records of other busy loops, if the last one
+ * took write_us. */
+int64_t wal_policy_gather_us(int64_t write_us);
 
 #endif

@@ -1,8 +1,12 @@
-/* wals.c - opens the write-ahead logs, and closes each on its own loop. */
+/* wals.c - opens each loop's side of the log, and closes it on that loop. */
 #include "storage/wal/wals.h"
 
 #include "base/mem.h"
 #include "io/loop/call.h"
+
+/* More loops fill a file faster, so it may be larger. A replay reads files of
+ * up to 256 MiB. */
+enum { WALS_FILE_SCALE_MAX = 3 };
 
 struct wals_loop {
     struct wals *wals;
@@ -27,10 +31,12 @@ struct wals *wals_open(struct loops *loops, const struct wal_options *options)
     struct wal_options own = *options;
 
     wals->loops = loops;
+    own.limits.checkpoint_bytes *= MIN(count, (unsigned)WALS_FILE_SCALE_MAX);
     own.is_allowed = &wals->is_allowed;
     for (unsigned i = 0; i < count; i++) {
         own.env = loop_env(loops_at(loops, i));
         wals->each[i] = (struct wals_loop){.wals = wals, .wal = wal_open(&own)};
+        own.sibling = wals->each[0].wal;
     }
     return wals;
 }

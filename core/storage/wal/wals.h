@@ -1,4 +1,4 @@
-/* wals.h - a write-ahead log for each loop of the process. */
+/* wals.h - the write-ahead log of the process, with a side for each loop. */
 #ifndef WAL_WALS_H
 #define WAL_WALS_H
 
@@ -11,7 +11,7 @@ struct wals;
  * take no append before wals_allow(). */
 struct wals *wals_open(struct loops *loops, const struct wal_options *options);
 void wals_allow(struct wals *wals);
-/* Any loop: its own write-ahead log. */
+/* Any loop: its own side. */
 struct wal *wals_here(struct wals *wals);
 /* Any thread. Adds the counts of all loops to out. */
 void wals_count(const struct wals *wals, struct wal_counts *out);

@@ -97,11 +97,12 @@ static struct log_recovery open_log(struct partition *p, struct wal *wal)
     return report;
 }
 
-static void start(void *arg)
+static void open_wal(void *arg)
 {
     struct share *share = arg;
     struct wal_options options = {.env = loop_env(loop_current()),
                                   .folder = "/",
+                                  .sibling = shares[0].wal,
                                   .limits = wal_limits_default(),
                                   .failed = must_not_fail};
 
@@ -110,6 +111,12 @@ static void start(void *arg)
     options.limits.checkpoint_bytes = 2000;
     options.limits.grow_bytes = 500;
     share->wal = wal_open(&options);
+}
+
+static void start(void *arg)
+{
+    struct share *share = arg;
+
     for (int i = 0; i < LOGS; i++) {
         struct partition *p = &share->partitions[i];
 
@@ -147,6 +154,9 @@ static void wait_for_log(struct partition *p)
 static void truncations_race_with_syncs_and_checkpoints(void **state)
 {
     sim = simdisk_open();
+    for (unsigned loop = 0; loop < LOOPS; loop++) {
+        backstage_run(loop, open_wal, &shares[loop]);
+    }
     for (unsigned loop = 0; loop < LOOPS; loop++) {
         backstage_run(loop, start, &shares[loop]);
     }

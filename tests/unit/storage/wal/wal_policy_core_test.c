@@ -15,7 +15,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static bool takes(size_t log_bytes, size_t queue_bytes, bool overlaps,
+static bool takes(size_t log_bytes, size_t queue_bytes, int overlaps,
                   int64_t now_ms)
 {
     return wal_policy_takes(
@@ -40,6 +40,20 @@ static void only_frequent_small_overlaps_turn_it_on(void **state)
     }
     turn_on(10000);
     assert_true(takes(1, 1, false, 10000));
+}
+
+static void a_queue_of_syncs_turns_it_on_at_any_rate(void **state)
+{
+    assert_false(takes(1, 1, 7, 0));
+    assert_false(takes(101, 101, 8, 10000));
+    assert_true(takes(1, 1, 8, 20000));
+}
+
+static void a_write_waits_for_other_loops_only_on_a_slow_disk(void **state)
+{
+    assert_int_equal(wal_policy_gather_us(100), 0);
+    assert_int_equal(wal_policy_gather_us(2000), 500);
+    assert_int_equal(wal_policy_gather_us(60000000), 2500);
 }
 
 static void it_takes_no_more_than_its_limits(void **state)
@@ -110,6 +124,9 @@ static void frequent_tiny_appends_of_one_log_keep_it_on(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_queue_of_syncs_turns_it_on_at_any_rate,
+                               set_up),
+        cmocka_unit_test(a_write_waits_for_other_loops_only_on_a_slow_disk),
         cmocka_unit_test_setup(frequent_tiny_appends_of_one_log_keep_it_on,
                                set_up),
         cmocka_unit_test_setup(only_frequent_small_overlaps_turn_it_on, set_up),
