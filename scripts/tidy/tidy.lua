@@ -44,7 +44,7 @@ local UNCALLED = {
         "reserve_is_held",
     ["the text of a transcript"] = "row_kind_name",
     ["a step of the simulator or of a fuzzer"] =
-        "log_abandon group_effects_clear",
+        "log_abandon wal_abandon group_effects_clear",
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
