@@ -17,6 +17,7 @@ import time
 
 import folders
 import injuries
+import slow
 from chaos_topics import (ALL_PARTITIONS, LINEUPS, SOURCE, by_topic, config,
                           topic_of)
 from node import Closed
@@ -104,6 +105,8 @@ class Faults:
                 self.harm_worker()
                 worker_due = now + self.chance.choice(WORKER_INTERVALS)
             time.sleep(0.05)
+        for node in self.cluster:
+            node.volume.set()
         set_clock(self.bad_disk, 0)
         self.clocks_right_since = min(self.clocks_right_since, time.monotonic())
         self.end_faults(float("inf"))
@@ -113,7 +116,8 @@ class Faults:
 
     def inject(self):
         changes = (self.move, self.elect, self.elect, self.trim,
-                   self.replace_serializers, self.shift_clock)
+                   self.replace_serializers, self.shift_clock,
+                   self.slow_volumes, self.slow_volumes)
         failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
                     self.pause, self.isolate, self.cut, self.cut_one_way,
                     self.cut_one_way, self.slow_disk, self.harm_disk,
@@ -255,6 +259,18 @@ class Faults:
                 self.elect([SOURCE.name])
 
     # Disks
+
+    def slow_volumes(self):
+        """Until the round ends, some brokers have slow syncs and cold reads."""
+        nodes = self.cluster.nodes
+        sync_ms = self.chance.choice((2, 2, 10, 40))
+        self.counts["slow volume"] += 1
+        for node in self.chance.sample(nodes, self.chance.randint(1, len(nodes))):
+            self.note(f"syncs of {node.id} take {sync_ms} ms, and its cache is cold")
+            node.volume.set(sync_ms, read_mb=10)
+            with contextlib.suppress(FileNotFoundError):
+                paths = list(node.data.glob("log/*/0*"))
+                slow.evict(self.chance.sample(paths, min(len(paths), 100)))
 
     def harm_disk(self):
         node = self.bad_disk

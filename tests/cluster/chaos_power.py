@@ -11,6 +11,7 @@ import threading
 
 import injuries
 import power
+import slow
 from cluster import Broker, Cluster
 
 PIPE_BYTES = 1 << 20
@@ -65,6 +66,7 @@ class PoweredBroker(Broker):
         self.pipe = None  # a writing end, which keeps the journal open
         self.error = None  # of the thread
         (self.folder / "clock").write_bytes(bytes(8))
+        self.volume = slow.SlowDisk(self.folder, logs=False)
 
     def spawn(self, before=(), **how):
         if self.check_model() != []:
@@ -82,7 +84,8 @@ class PoweredBroker(Broker):
         self.player.start()
         super().spawn(before, POWER_ROOT=self.model.root,
                       POWER_JOURNAL=self.journal,
-                      CLOCK_FILE=self.folder / "clock", **how)
+                      CLOCK_FILE=self.folder / "clock", **self.volume.env,
+                      **how)
 
     def play(self, reading):
         self.error = None
