@@ -149,6 +149,9 @@ enum err log_aborts_check(struct log *log, int64_t offset, uint64_t *read_bytes,
         struct segment *segment = log->segments[i];
         int64_t high = log_segment_end(log, i);
         int64_t end = segment_aborts_summary(segment).end;
+        /* The replay adds all entries of a later segment. A power cut may have
+         * left zeros there, which read as an abort at offset 0. */
+        int64_t kept_end = segment->base < offset ? offset : 0;
 
         if (end <= offset) { /* Kafka's snapshot does not tell */
             ledger->markers_end = MAX(ledger->markers_end, end);
@@ -156,8 +159,8 @@ enum err log_aborts_check(struct log *log, int64_t offset, uint64_t *read_bytes,
         if (!segment->has_unchecked_aborts) {
             continue;
         }
-        if (end > offset) {
-            err = segment_aborts_load(segment, offset, why);
+        if (end > kept_end) {
+            err = segment_aborts_load(segment, kept_end, why);
         }
         if (err || segment->base >= offset || log_aborts_agree(log, i)) {
             continue;

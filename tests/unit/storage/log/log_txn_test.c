@@ -56,6 +56,32 @@ static void a_log_without_aborts_has_no_index(void **state)
     copy_end(&one);
 }
 
+/* A power cut can keep the length of a file without its bytes. */
+static void zeros_in_the_index_of_a_new_segment_abort_nothing(void **state)
+{
+    char zeros[100] = {0};
+    char path[NAMES_PATH_BYTES];
+    struct aborted_list found = {0};
+    struct file *file = NULL;
+    struct one_log one;
+
+    copy_open(&one, 1, 1 << 20);
+    txn_write(&one, "1ax 1+ |");
+    one_kill(&one);
+    names_path(path, ONE_FOLDER, 2, TXN_INDEX_SUFFIX);
+    assert_false(
+        file_open(simdisk_disk(one.sim), path, FILE_WRITE, &file, NULL));
+    assert_false(
+        file_write(file, 0, &(struct iovec){zeros, sizeof(zeros)}, 1, NULL));
+    file_close(file);
+    one_open(&one, false);
+    txn_write(&one, "1ay 1!");
+    one_show(&one);
+    assert_int_equal(log_find_aborted(one.log, 0, 2, &found), ERR_NONE);
+    assert_int_equal(found.count, 0);
+    copy_end(&one);
+}
+
 /* The roll stores no state, so the log forgets where both transactions began.
  */
 static void a_roll_on_a_full_disk_changes_no_outcome(void **state)
@@ -81,6 +107,7 @@ static void a_roll_on_a_full_disk_changes_no_outcome(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(zeros_in_the_index_of_a_new_segment_abort_nothing),
         cmocka_unit_test(a_search_gives_only_the_overlapping_aborts),
         cmocka_unit_test(a_changed_index_fails_the_read_until_it_is_rebuilt),
         cmocka_unit_test(a_log_without_aborts_has_no_index),
