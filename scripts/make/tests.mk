@@ -88,6 +88,6 @@ else
 endif
 unit-programs: $(UNIT)
 	$(check_plain_unit)
-bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(LOADS)
+bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(LOADS) $(OUT)/crash/slow_shim.so
 fuzzers: $(filter $(OUT)/fuzz/$(or $(T),%),$(FUZZERS))
 	@tests/lib/fuzz $(or $(S),60) $^

@@ -31,6 +31,8 @@ import results
 import schemas
 import scrub
 import security
+import sizing
+import slow_disk
 import splitting
 import transactions
 import validators
@@ -40,6 +42,7 @@ import wide_cluster
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINGLES, TRIOS = compare.Singles(), cluster.Trios()
 SECURE = compare.Singles(security.SecureTidemark, security.SecureKafka)
+SLOW = compare.Singles(slow_disk.Tidemark, slow_disk.Kafka)
 SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES,
                 **transactions.SINGLE_CASES}
 # Each function gives the rows of its case. They run in this order.
@@ -48,6 +51,9 @@ CASES = {
     **{name: partial(SECURE.run, case)
        for name, case in security.CASES.items()},
     "acls": security.run_acls,
+    **{name: partial(SLOW.run, case) for name, case in slow_disk.CASES.items()},
+    "sizing_writes": sizing.run_writes,
+    "sizing_commits": sizing.run_commits,
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
     "read_committed": transactions.run_reads,
     "cluster_wide": wide_cluster.run,
@@ -58,6 +64,7 @@ CASES = {
     "java_split100": partial(splitting.run, 1, 100, client=splitting.JAVA),
     "java_split1000": partial(splitting.run, 1, 1000,
                               client=splitting.WIDE_JAVA),
+    "murmur2_named": splitting.run_named,
     "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
     "validators": validators.run,
     "views": views.run,
@@ -98,6 +105,8 @@ def stop_brokers(but_for=None):
         SINGLES.close()
     if but_for not in security.CASES:
         SECURE.close()
+    if but_for not in slow_disk.CASES:
+        SLOW.close()
     if but_for not in cluster.CASES:
         TRIOS.close()
 

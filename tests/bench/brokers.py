@@ -196,10 +196,14 @@ class Kafka(Process):
     def command(self):
         return apache_kafka.prepare(self.dir, 1, self.port, {1: free_port()})
 
+    def variants(self):
+        """The set-ups of this process that take turns in a case."""
+        return [self]
+
     def begin(self, topic_configs=None, partitions=1):
         self.end()
         self.count += 1
-        self.topic = f"t{self.count}"
+        self.topic = f"{self.name[0]}{self.count}"
         ask.create_topic(self.port, self.topic, topic_configs or {}, partitions)
         ask.wait_for_leader(self.port, self.topic, partitions)
 

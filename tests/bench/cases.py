@@ -1,5 +1,6 @@
 """What is measured: each case gives the figures of one run of one broker."""
 import contextlib
+import functools
 import os
 import re
 import shutil
@@ -13,7 +14,7 @@ import ask
 import brokers
 import warmup
 from brokers import CLIENT_CPU
-from options import FIFO, OUT, TMP
+from options import FIFO, OUT, ROOT, TMP
 from results import expect
 
 CLIENT_S = 900  # a cold Kafka on a busy machine needs minutes for a run
@@ -84,6 +85,19 @@ def client(broker, units, program, *words, prints=("rate",), env=None):
 def load(broker, mode, count, size, *properties):
     return client(broker, count, "load", mode, broker.boot, broker.topic, count,
                   size, *getattr(broker, "properties", ()), *properties)
+
+
+@functools.cache
+def python_clients():
+    """Installs the Python clients of tests/it, and returns their folder."""
+    subprocess.run([ROOT / "tests/it/setup", "new"], check=True)
+    return ROOT / "build/it/new"
+
+
+def confluent(broker, mode, count, *numbers, topic=None, prints="rate"):
+    return client(broker, count, python_clients() / "bin/python",
+                  ROOT / "tests/bench/confluent_load.py", mode, broker.boot,
+                  topic or broker.topic, count, *numbers, prints=(prints,))
 
 
 @contextlib.contextmanager

@@ -17,6 +17,12 @@ FIGURES = {
     "median_ms": "median, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms",
     "start_syncs": "syncs of a start", "sync_ms": "one sync of the disk, ms",
     "pause_ms": "until the next write, ms",
+    "worst_ms": "longest wait of a producer, ms",
+    "of_fetch": "that wait as a share of one cold fetch",
+    "of_disk": "the consumer's share of the disk's rate",
+    "sudden_ms": "median after a sudden start, ms",
+    "gentle_ms": "median after a gentle start, ms",
+    "of_gentle": "ratio of sudden to gentle",
     "router_ns": "CPU ns each, beyond no router",
     "of_idle": "ratio to the rate beside an idle queue",
     "memory_bytes": "memory, bytes each",
@@ -24,7 +30,8 @@ FIGURES = {
     "idle_private_mb": "idle memory, private, MiB",
     "idle_rss_mb": "idle memory, resident, MiB",
     "idle_wakeups_s": "idle wake-ups a second"}
-BROKERS = {"tidemark": "Tidemark", "kafka": "Kafka", "floor": "floor"}
+BROKERS = {"tidemark": "Tidemark", "kafka": "Kafka",
+           "synced": "synced Kafka", "floor": "floor"}
 
 
 def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
@@ -38,7 +45,7 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
                 for name in BROKERS}
         ratios = {name: [turn["tidemark"][figure] / turn[name][figure]
                          for turn in turns if turn.get(name, {}).get(figure)]
-                  for name in ("kafka", "floor")}
+                  for name in BROKERS if name != "tidemark"}
         cells = {"work": title, "figure": FIGURES[figure]}
         for name, some in runs.items():
             cells[BROKERS[name]] = (short(statistics.median(some))
@@ -86,7 +93,7 @@ class Singles:
             if WITH_KAFKA and case.kafka:
                 if not self.kafka:
                     self.start_kafka()
-                members.append(self.kafka)
+                members += self.kafka.variants()
                 is_warm = warmup.before_case(
                     self.kafka.pids, lambda: once(self.kafka, case.warm))
             count = (LONG_PAIRS if case.is_long

@@ -1,7 +1,9 @@
 /* requests.c - small requests, faster than a client library can send them.
  *
  *   requests produce PORT TOPIC COUNT   one record of 100 B in each, acks=1
- *   requests commit PORT TOPIC COUNT    one offset in each, by 16 groups
+ *   requests commit PORT TOPIC COUNT [GROUPS]
+ *                                       one offset in each, by 16 groups or
+ *                                       up to 256
  *
  * Both use partition 0 of a broker on loopback. Prints the requests a second,
  * or fails at the first answer with an error. */
@@ -20,7 +22,8 @@ enum {
     VALUE_BYTES = 100,
     BURST = 50,      /* produce requests in one write */
     IN_FLIGHT = 200, /* produce requests; a group has one commit in flight */
-    GROUPS = 16,
+    GROUPS_DEFAULT = 16,
+    GROUPS_MAX = 256,
     ANSWER_BYTES_MAX = 512,
     TIMEOUT_MS = 60000,
     RETRY_MS = 50,
@@ -212,24 +215,25 @@ static void send_commit(struct connection *c, size_t offset)
 }
 
 /* Returns the seconds that it took. */
-static double commit(size_t count)
+static double commit(size_t count, int groups_count)
 {
-    static struct connection groups[GROUPS];
-    struct pollfd fds[GROUPS];
+    static struct connection groups[GROUPS_MAX];
+    struct pollfd fds[GROUPS_MAX];
     size_t sent = 0, answered = 0;
     double began;
 
-    for (int i = 0; i < GROUPS; i++) {
+    for (int i = 0; i < groups_count; i++) {
         open_group(&groups[i], arena_printf(&arena, "group%d", i));
         fds[i] = (struct pollfd){.fd = groups[i].fd, .events = POLLIN};
     }
     began = now_seconds();
-    for (int i = 0; i < GROUPS && sent < count; i++) {
+    for (int i = 0; i < groups_count && sent < count; i++) {
         send_commit(&groups[i], ++sent);
     }
     while (answered < count) {
-        check(poll(fds, GROUPS, TIMEOUT_MS) > 0, "the broker did not answer");
-        for (int i = 0; i < GROUPS; i++) {
+        check(poll(fds, (nfds_t)groups_count, TIMEOUT_MS) > 0,
+              "the broker did not answer");
+        for (int i = 0; i < groups_count; i++) {
             if (fds[i].revents == 0) {
                 continue;
             }
@@ -245,20 +249,25 @@ static double commit(size_t count)
 
 int main(int count, char **words)
 {
-    bool commits = count == 5 && strcmp(words[1], "commit") == 0;
+    bool commits =
+        (count == 5 || count == 6) && strcmp(words[1], "commit") == 0;
     bool produces = count == 5 && strcmp(words[1], "produce") == 0;
-    int64_t number, requests;
+    int64_t number, requests, groups = GROUPS_DEFAULT;
     double seconds;
 
     if (!(commits || produces) || !str_to_i64(str_of(words[2]), &number) ||
         number < 1 || number > UINT16_MAX ||
-        !str_to_i64(str_of(words[4]), &requests) || requests < 1) {
-        fprintf(stderr, "usage: requests produce|commit PORT TOPIC COUNT\n");
+        !str_to_i64(str_of(words[4]), &requests) || requests < 1 ||
+        (count == 6 && !str_to_i64(str_of(words[5]), &groups)) || groups < 1 ||
+        groups > GROUPS_MAX) {
+        fprintf(stderr,
+                "usage: requests produce|commit PORT TOPIC COUNT [GROUPS]\n");
         return 2;
     }
     port = (uint16_t)number;
     topic = str_of(words[3]);
-    seconds = commits ? commit((size_t)requests) : produce((size_t)requests);
+    seconds = commits ? commit((size_t)requests, (int)groups)
+                      : produce((size_t)requests);
     printf("%.1f\n", (double)requests / seconds);
     return 0;
 }

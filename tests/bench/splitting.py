@@ -11,13 +11,15 @@ import tempfile
 from collections.abc import Callable, Iterator
 
 import brokers
+from cases import confluent
 from options import PAIRS, ROOT, SCALE, TMP
-from partitions import Brokers, bursts, java_stream, open_topic
+from partitions import Brokers, bursts, java_stream, open_topic, storing
 from results import Row, above, progress, short, spread
 from trios import TidemarkTrio
 
 GOAL_PARTITIONS = 100
 GOAL_RATIOS = {1: 0.5, 3: 0.33}  # by the number of brokers
+GOAL_NAMED_RATIO = 0.8
 GOAL_PART_NS, GOAL_JAVA_RECORD_NS = 4000, 15_000
 TOPICS = {"plain": "without", "split": "with"}
 CONFIG = """
@@ -37,6 +39,21 @@ class Client:
     records: int
 
 
+def python_bursts(broker: Brokers, count: int,
+                  partition: int = -1) -> dict[str, float]:
+    brokers.touch_memory(200 * count)
+    with storing(broker, count):
+        return confluent(broker, "bursts", count, partition)
+
+
+def named_bursts(broker: Brokers, count: int) -> dict[str, float]:
+    """Without the plugin, the client must still place the keys itself."""
+    return python_bursts(broker, count, 0 if broker.topic == "split" else -1)
+
+
+CONFLUENT = Client("confluent-kafka", python_bursts, "murmur2", 300_000)
+NAMED = dataclasses.replace(CONFLUENT, send=named_bursts,
+                            name="confluent-kafka, names one partition")
 LIBRDKAFKA = Client("librdkafka", bursts, "murmur2", 200_000)
 JAVA = Client("Java", java_stream, "crc32", 300_000)
 WIDE_JAVA = dataclasses.replace(JAVA, records=60_000)
@@ -97,6 +114,11 @@ def missed_goals(count: int, client: Client, turns: list[dict],
                  ratio: float) -> list[str]:
     cpu_ns, part_ns = (statistics.median(turn["split"][name] for turn in turns)
                        for name in ("cpu_ns", "part_ns"))
+    if client is CONFLUENT:  # it is only the reference for NAMED
+        return []
+    if client is NAMED:
+        return ([f"a second >= {GOAL_NAMED_RATIO} x no plugin"]
+                * (ratio < GOAL_NAMED_RATIO))
     if client is not LIBRDKAFKA:
         return above(cpu_ns, GOAL_JAVA_RECORD_NS, "CPU ns for a record")
     least = GOAL_RATIOS[count]
@@ -139,3 +161,8 @@ def run(count: int, *partitions: int,
         client: Client = LIBRDKAFKA) -> Iterator[Row]:
     for some in partitions:
         yield make_row(client, count, some)
+
+
+def run_named() -> Iterator[Row]:
+    for client in (CONFLUENT, NAMED):
+        yield make_row(client, 1, GOAL_PARTITIONS)

@@ -1,10 +1,8 @@
 """Small transactions beside Kafka, and the cost of `read_committed`.
 
 Both brokers have their defaults: Tidemark syncs each step, and Kafka none."""
-import functools
 import os
 import statistics
-import subprocess
 from collections.abc import Iterator
 
 import apache_kafka
@@ -12,8 +10,8 @@ import ask
 import brokers
 import layout
 import partitions
-from cases import Case, Goal, client, load
-from options import PAIRS, ROOT, SCALE
+from cases import Case, Goal, client, load, python_clients
+from options import PAIRS, SCALE
 from results import Row, expect, progress, spread
 
 SMALL, LARGE = 10, 10_000  # records of a transaction
@@ -23,14 +21,12 @@ READ_RATIO_MIN = 0.95
 Figures = dict[str, float]
 
 
-@functools.cache
 def librdkafka() -> dict[str, str]:
     """The environment in which a load program uses the library of the tests'
     confluent-kafka. Debian 12's spins for a millisecond in each transaction,
     and so would limit both brokers alike."""
-    subprocess.run([ROOT / "tests/it/setup", "new"], check=True)
-    library, = ROOT.glob("build/it/new/lib/*/site-packages/"
-                         "confluent_kafka.libs/librdkafka-*")
+    library, = python_clients().glob(
+        "lib/*/site-packages/confluent_kafka.libs/librdkafka-*")
     return {"LD_PRELOAD": str(library)}
 
 
