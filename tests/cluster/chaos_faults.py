@@ -261,12 +261,13 @@ class Faults:
     # Disks
 
     def slow_volumes(self):
-        """Until the round ends, some brokers have slow syncs and cold reads."""
+        """Some brokers get slow syncs and cold reads until the round ends."""
         nodes = self.cluster.nodes
         sync_ms = self.chance.choice((2, 2, 10, 40))
         self.counts["slow volume"] += 1
-        for node in self.chance.sample(nodes, self.chance.randint(1, len(nodes))):
-            self.note(f"syncs of {node.id} take {sync_ms} ms, and its cache is cold")
+        count = self.chance.randint(1, len(nodes))
+        for node in self.chance.sample(nodes, count):
+            self.note(f"slow volume {node.id}: {sync_ms} ms a sync")
             node.volume.set(sync_ms, read_mb=10)
             with contextlib.suppress(FileNotFoundError):
                 paths = list(node.data.glob("log/*/0*"))

@@ -1,4 +1,5 @@
-"""Drives slow_shim.c, which makes one broker's disk behave like a rented volume."""
+"""Drives slow_shim.c, which makes a disk behave like a rented volume."""
+
 import collections
 import os
 import pathlib
@@ -14,11 +15,15 @@ def now():
 
 
 def on_loops(calls):
-    return [call for call in calls if call.thread.startswith(("main", "loop", "standby"))]
+    return [
+        call
+        for call in calls
+        if call.thread.startswith(("main", "loop", "standby"))
+    ]
 
 
 def in_series(calls):
-    """The largest number of calls of which each began after the one before had ended."""
+    """The length of the longest chain of calls that do not overlap."""
     count, free_at = 0, 0
     for call in sorted(calls, key=lambda call: call.ended):
         if call.began >= free_at:
@@ -48,9 +53,11 @@ class SlowDisk:
         self.set(sync_ms, read_mb)
 
     def set(self, sync_ms=0, read_mb=0):
-        """Sets the delay of each sync, and the MB a second of cold reads; 0: no delay."""
+        """read_mb: the MB a second of cold reads. 0 means no delay."""
         with open(self.control, "r+b") as file:
-            file.write(struct.pack("qq", int(sync_ms * 1000), int(read_mb * 1e6)))
+            file.write(
+                struct.pack("qq", int(sync_ms * 1000), int(read_mb * 1e6))
+            )
 
     def sync_count(self):
         return struct.unpack_from("q", self.control.read_bytes(), 16)[0]
@@ -59,9 +66,14 @@ class SlowDisk:
         return struct.unpack_from("q", self.control.read_bytes(), 24)[0]
 
     def calls(self, since=0):
-        rows = (line.split(" ", 5) for line in self.log.read_text().split("\n")[:-1])
-        return [Call(int(began), int(ended), name, thread, int(size), path)
-                for began, ended, name, thread, size, path in rows if int(began) >= since]
+        rows = (
+            line.split(" ", 5) for line in self.log.read_text().split("\n")[:-1]
+        )
+        return [
+            Call(int(began), int(ended), name, thread, int(size), path)
+            for began, ended, name, thread, size, path in rows
+            if int(began) >= since
+        ]
 
     def syncs(self, since=0):
         return [call for call in self.calls(since) if call.name != "read"]

@@ -1,4 +1,5 @@
 """On a slow disk, partitions and loops share their syncs under any load."""
+
 import contextlib
 import itertools
 import random
@@ -32,8 +33,9 @@ class Rush:
     def __init__(self, node):
         with node.connect() as connection:
             create(connection, "t", PARTITIONS)
-        self.producers = [Producer({"bootstrap.servers": node.bootstrap})
-                          for _ in range(4)]
+        self.producers = [
+            Producer({"bootstrap.servers": node.bootstrap}) for _ in range(4)
+        ]
         self.acked = []  # partition, offset, value
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.send)
@@ -41,7 +43,9 @@ class Rush:
 
     def report(self, error, message):
         if error is None:
-            self.acked.append((message.partition(), message.offset(), message.value()))
+            self.acked.append(
+                (message.partition(), message.offset(), message.value())
+            )
 
     def send(self):
         numbers = itertools.count()
@@ -69,15 +73,22 @@ class Rush:
         for _ in range(10):
             since = slow.now()
             self.wait_for(WINDOW)
-            direct = [call for call in disk.syncs(since) if call.path.endswith(".log")]
+            direct = [
+                call for call in disk.syncs(since) if call.path.endswith(".log")
+            ]
             if not direct:
                 return
-        pytest.fail(f"{WINDOW} records still need {len(direct)} syncs of segments")
+        pytest.fail(
+            f"{WINDOW} records still need {len(direct)} syncs of segments"
+        )
 
     def check(self, node):
         with node.connect() as connection:
-            stored = {(p, offset, value) for p in range(PARTITIONS)
-                      for offset, value in read_all(connection, "t", p)}
+            stored = {
+                (p, offset, value)
+                for p in range(PARTITIONS)
+                for offset, value in read_all(connection, "t", p)
+            }
         assert not set(self.acked) - stored
 
 
@@ -108,8 +119,10 @@ def crash(node, disk):
     node.start(120, **disk.env)
 
 
-@pytest.mark.parametrize("event", (
-    burst, stall, pytest.param(checkpoint, marks=pytest.mark.slow), crash))
+@pytest.mark.parametrize(
+    "event",
+    (burst, stall, pytest.param(checkpoint, marks=pytest.mark.slow), crash),
+)
 def test_partitions_share_syncs_after_a_sudden_start_and_after(node, event):
     disk = start(node, 2)
     disk.set(SYNC_MS)
@@ -130,13 +143,17 @@ def test_appends_that_waited_for_a_sync_survive_a_power_cut(node, how):
     node.restore(node.power_cut().left(how, random.Random(1)))
     if how == "nothing":
         assert len(rush.acked) > sum(
-            batch.last_delta + 1 for p in range(PARTITIONS)
-            for batch in on_disk(node.data / "log", "t", p))
+            batch.last_delta + 1
+            for p in range(PARTITIONS)
+            for batch in on_disk(node.data / "log", "t", p)
+        )
     rush.check(node.start())
 
 
 @pytest.mark.parametrize("loops, partitions", ((8, 30), (8, 8), (16, 48)))
-def test_a_request_needs_at_most_two_syncs_with_many_loops(node, loops, partitions):
+def test_a_request_needs_at_most_two_syncs_with_many_loops(
+    node, loops, partitions
+):
     disk = start(node, loops)
     with node.connect(timeout=60) as connection:
         wide = Wide.create(connection, partitions=partitions)
