@@ -21,6 +21,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/sync_pace_core.h"
 #include "storage/wal/wal_writer.h"
 #include <stdatomic.h>
 
@@ -448,9 +449,12 @@ static void wal_job_run(struct work *work)
     struct wal *wal = container_of(work, struct wal, job.work);
     struct wal_job *job = &wal->job;
 
-    wal_writer_sync(&wal->loop);
-    job->discard_err =
-        job->discards ? wal_writer_discard(&wal->loop) : ERR_NONE;
+    job->discard_err = ERR_NONE;
+    if (job->discards) {
+        job->discard_err = wal_writer_discard(&wal->loop);
+    } else {
+        wal_writer_sync(&wal->loop);
+    }
 }
 
 static void wal_tell_synced(struct wal *wal)
@@ -513,14 +517,21 @@ static void wal_submit(struct wal *wal, bool is_in_flight)
 /* The job takes the queue as late as it can. */
 static void wal_job_begin(struct work *work)
 {
-    wal_submit(container_of(work, struct wal, job.work), false);
+    struct wal *wal = container_of(work, struct wal, job.work);
+
+    if (!wal->job.discards) {
+        wal_submit(wal, false);
+    }
 }
 
 static void wal_job_start(struct wal *wal, bool discards)
 {
     wal->job.discards = discards;
+    /* A loop cannot judge the disk by its own jobs: they end at once if another
+     * loop's job has written their records. */
     wal->job.work.is_small_sync =
-        !discards && wal->loop.totals->queue_bytes <= WAL_SMALL_SYNC_BYTES;
+        !discards && wal->state.write_us < SYNC_PACE_QUICK_US &&
+        wal->loop.totals->queue_bytes <= WAL_SMALL_SYNC_BYTES;
     wal->is_busy = true;
     env_work(wal->env, &wal->job.work);
 }

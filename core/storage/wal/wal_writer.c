@@ -1,7 +1,8 @@
 /* wal_writer.c - one queue, one policy and one set of files for all loops.
  *
- * `files_lock` is held over disk calls, and is taken first. `lock` is held only
- * for a moment, except by wal_writer_discard_all().
+ * Threads take turns at the files, in the order of their arrival. With a plain
+ * mutex, a busy disk thread could keep a loop waiting for many syncs. The lock
+ * is not held over disk calls, except by wal_writer_discard_all().
  *
  * Invariants:
  * 1. A write that starts after a checkpoint has begun goes to the new file.
@@ -25,15 +26,17 @@ enum {
 struct wal_writer {
     struct wal_totals totals;
     char *folder;
-    pthread_mutex_t files_lock; /* guards: */
+    /* For the thread whose turn it is: */
     struct wal_files files;
     struct wal_buffer writing;
     uint64_t rotations;
-    int64_t write_us;        /* how long the last write took */
     pthread_mutex_t lock;    /* guards the rest, and each wal_loop */
     pthread_cond_t gathered; /* all busy loops have submitted */
-    struct list loops;       /* wal_loop.node */
-    struct list unsynced;    /* wal_member.unsynced */
+    pthread_cond_t turn_ended;
+    uint64_t turn;
+    uint64_t next_turn;
+    struct list loops;    /* wal_loop.node */
+    struct list unsynced; /* wal_member.unsynced */
     struct wal_buffer queue;
     uint64_t next_write;
     struct wal_policy policy;
@@ -43,14 +46,33 @@ struct wal_writer {
     bool wants_checkpoint;
 };
 
-static void wal_lock(pthread_mutex_t *lock)
+static void wal_lock(struct wal_writer *writer)
 {
-    must(pthread_mutex_lock(lock) == 0);
+    must(pthread_mutex_lock(&writer->lock) == 0);
 }
 
-static void wal_unlock(pthread_mutex_t *lock)
+static void wal_unlock(struct wal_writer *writer)
 {
-    must(pthread_mutex_unlock(lock) == 0);
+    must(pthread_mutex_unlock(&writer->lock) == 0);
+}
+
+/* Takes the lock, and waits for the files. */
+static void wal_turn_begin(struct wal_writer *writer)
+{
+    uint64_t turn;
+
+    wal_lock(writer);
+    turn = writer->next_turn++;
+    while (writer->turn != turn) {
+        must(pthread_cond_wait(&writer->turn_ended, &writer->lock) == 0);
+    }
+}
+
+static void wal_turn_end(struct wal_writer *writer)
+{
+    writer->turn++;
+    (void)pthread_cond_broadcast(&writer->turn_ended);
+    wal_unlock(writer);
 }
 
 static struct wal_loop *wal_loop_of(struct list *node)
@@ -93,9 +115,9 @@ static void wal_writer_deliver(struct mail *mail)
 {
     struct wal_loop *loop = container_of(mail, struct wal_loop, mail);
 
-    wal_lock(&loop->writer->lock);
+    wal_lock(loop->writer);
     loop->has_mail = false;
-    wal_unlock(&loop->writer->lock);
+    wal_unlock(loop->writer);
     env_soon(loop->env, loop->task);
 }
 
@@ -131,7 +153,7 @@ static struct wal_writer *wal_writer_create(const struct wal_options *options)
     env_random(options->env, &writer->files.salt, sizeof(writer->files.salt));
     list_init(&writer->loops);
     list_init(&writer->unsynced);
-    must(pthread_mutex_init(&writer->files_lock, NULL) == 0);
+    must(pthread_cond_init(&writer->turn_ended, NULL) == 0);
     must(pthread_mutex_init(&writer->lock, NULL) == 0);
     must(pthread_condattr_init(&clock) == 0);
     must(pthread_condattr_setclock(&clock, CLOCK_MONOTONIC) == 0);
@@ -147,7 +169,7 @@ static void wal_writer_free(struct wal_writer *writer)
     wal_buffer_free(&writer->writing);
     (void)pthread_cond_destroy(&writer->gathered);
     (void)pthread_mutex_destroy(&writer->lock);
-    (void)pthread_mutex_destroy(&writer->files_lock);
+    (void)pthread_cond_destroy(&writer->turn_ended);
     mem_free(writer->folder);
     mem_free(writer);
 }
@@ -168,30 +190,37 @@ bool wal_writer_detach(struct wal_loop *loop, bool has_crashed)
     bool leaves;
     bool was_last;
 
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     leaves = has_crashed || !loop->has_mail;
     if (leaves) {
         list_remove(&loop->node);
     }
     was_last = list_is_empty(&writer->loops);
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     if (was_last) {
         wal_writer_free(writer);
     }
     return leaves;
 }
 
-void wal_writer_fail(struct wal_loop *loop, const struct why *why)
+/* Under the lock. */
+static void wal_writer_note_failure(struct wal_loop *loop,
+                                    const struct why *why)
 {
     struct wal_writer *writer = loop->writer;
 
-    wal_lock(&writer->lock);
     if (writer->state.failure == NULL) {
         writer->failure = *why;
         writer->state.failure = &writer->failure;
         wal_writer_wake_others(loop);
     }
-    wal_unlock(&writer->lock);
+}
+
+void wal_writer_fail(struct wal_loop *loop, const struct why *why)
+{
+    wal_lock(loop->writer);
+    wal_writer_note_failure(loop, why);
+    wal_unlock(loop->writer);
 }
 
 /* ---- writes ---- */
@@ -200,12 +229,12 @@ bool wal_writer_takes(struct wal_loop *loop, const struct wal_offer *offer)
 {
     bool takes;
 
-    wal_lock(&loop->writer->lock);
+    wal_lock(loop->writer);
     takes = wal_policy_takes(&loop->writer->policy, offer);
     if (takes) {
         wal_policy_note(&loop->writer->policy, 0, offer->now_ms);
     }
-    wal_unlock(&loop->writer->lock);
+    wal_unlock(loop->writer);
     return takes;
 }
 
@@ -229,7 +258,7 @@ bool wal_writer_submit(struct wal_loop *loop, struct wal_buffer *records,
     struct wal_writer *writer = loop->writer;
     bool takes;
 
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     takes = !is_in_flight || loop->write == writer->next_write;
     if (takes && records->count > 0) {
         wal_policy_note(&writer->policy, records->count, env_now_ms(loop->env));
@@ -239,7 +268,7 @@ bool wal_writer_submit(struct wal_loop *loop, struct wal_buffer *records,
             (void)pthread_cond_signal(&writer->gathered);
         }
     }
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     return takes;
 }
 
@@ -251,12 +280,12 @@ static int64_t wal_clock_us(void)
     return (int64_t)now.tv_sec * WAL_SECOND_US + now.tv_nsec / 1000;
 }
 
-/* Under both locks. The parts of one request reach their loops at slightly
+/* In a turn. The parts of one request reach their loops at slightly
  * different times. Without this wait, the first part would get a sync of its
  * own, and the request would wait for two. */
 static void wal_writer_gather(struct wal_writer *writer)
 {
-    int64_t wait_us = wal_policy_gather_us(writer->write_us);
+    int64_t wait_us = wal_policy_gather_us(writer->state.write_us);
 
     if (wait_us > 0 && wal_writer_misses_busy_loop(writer)) {
         int64_t until_us = wal_clock_us() + wait_us;
@@ -267,7 +296,7 @@ static void wal_writer_gather(struct wal_writer *writer)
     }
 }
 
-/* Under both locks, before a disk call. Errors: ERR_DISK. */
+/* In a turn, before a disk call. Errors: ERR_DISK. */
 static enum err wal_writer_prepare_files(struct wal_writer *writer,
                                          struct why *why)
 {
@@ -281,7 +310,7 @@ static enum err wal_writer_prepare_files(struct wal_writer *writer,
     return ERR_NONE;
 }
 
-/* Under both locks; releases `lock` meanwhile. */
+/* In a turn; releases the lock meanwhile. */
 static void wal_writer_write(struct wal_loop *own)
 {
     struct wal_writer *writer = own->writer;
@@ -293,7 +322,7 @@ static void wal_writer_write(struct wal_loop *own)
 
     wal_buffer_move(&writer->queue, records);
     writer->totals.queue_bytes -= records->count;
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     counter_add(&own->counts.syncs, 1);
     counter_add(&own->counts.bytes, records->count);
     if (!err) {
@@ -301,14 +330,14 @@ static void wal_writer_write(struct wal_loop *own)
                               &why);
     }
     records->count = 0;
-    writer->write_us = wal_clock_us() - began_us;
     if (file_err_passes(err)) {
         trace(TRACE_DEBUG, "partitions sync one by one: %s", why.text);
     } else if (err) {
         wal_writer_fail(own, &why);
     }
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     writer->state.has_files = wal_files_exist(&writer->files);
+    writer->state.write_us = wal_clock_us() - began_us;
     list_each(node, &writer->loops)
     {
         if (wal_loop_of(node)->write == number) {
@@ -321,14 +350,12 @@ void wal_writer_sync(struct wal_loop *loop)
 {
     struct wal_writer *writer = loop->writer;
 
-    wal_lock(&writer->files_lock);
-    wal_lock(&writer->lock);
+    wal_turn_begin(writer);
     if (loop->write == writer->next_write) {
         wal_writer_gather(writer);
         wal_writer_write(loop);
     }
-    wal_unlock(&writer->lock);
-    wal_unlock(&writer->files_lock);
+    wal_turn_end(writer);
 }
 
 enum err wal_writer_result(struct wal_loop *loop)
@@ -336,19 +363,19 @@ enum err wal_writer_result(struct wal_loop *loop)
     struct wal_writer *writer = loop->writer;
     enum err err;
 
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     err = loop->err;
     loop->err = ERR_NONE;
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     return err;
 }
 
 void wal_writer_pause(struct wal_loop *loop)
 {
-    wal_lock(&loop->writer->lock);
+    wal_lock(loop->writer);
     wal_policy_pause(&loop->writer->policy, env_now_ms(loop->env));
     loop->writer->wants_checkpoint = true;
-    wal_unlock(&loop->writer->lock);
+    wal_unlock(loop->writer);
 }
 
 /* ---- checkpoints ---- */
@@ -375,7 +402,7 @@ struct wal_writer_state wal_writer_poll(struct wal_loop *loop,
     int64_t now_ms = env_now_ms(loop->env);
     struct wal_writer_state state;
 
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     if (wish == WAL_WISH_CLOSE) {
         writer->policy.is_on = false;
     }
@@ -392,7 +419,7 @@ struct wal_writer_state wal_writer_poll(struct wal_loop *loop,
         wal_writer_wake_others(loop);
     }
     state = writer->state;
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     return state;
 }
 
@@ -400,9 +427,9 @@ bool wal_writer_checkpointed(struct wal_loop *loop)
 {
     bool is_last;
 
-    wal_lock(&loop->writer->lock);
+    wal_lock(loop->writer);
     is_last = --loop->writer->owing_count == 0;
-    wal_unlock(&loop->writer->lock);
+    wal_unlock(loop->writer);
     return is_last;
 }
 
@@ -413,16 +440,15 @@ enum err wal_writer_discard(struct wal_loop *loop)
     bool keeps_spare;
     enum err err;
 
-    wal_lock(&writer->files_lock);
-    wal_lock(&writer->lock);
+    wal_turn_begin(writer);
     err = wal_writer_prepare_files(writer, &why);
     keeps_spare = writer->policy.is_on;
-    wal_unlock(&writer->lock);
+    wal_unlock(writer);
     err = err ? err : wal_files_discard(&writer->files, keeps_spare, &why);
     if (err && !file_err_passes(err)) {
         wal_writer_fail(loop, &why);
     }
-    wal_lock(&writer->lock);
+    wal_lock(writer);
     writer->state.has_files = wal_files_exist(&writer->files);
     if (!err) {
         writer->state.ended++;
@@ -433,8 +459,7 @@ enum err wal_writer_discard(struct wal_loop *loop)
         wal_buffer_free(&writer->queue);
         wal_buffer_free(&writer->writing);
     }
-    wal_unlock(&writer->lock);
-    wal_unlock(&writer->files_lock);
+    wal_turn_end(writer);
     return err;
 }
 
@@ -442,13 +467,13 @@ void wal_writer_track(struct wal_loop *loop, struct wal_member *member,
                       bool is_unsynced)
 {
     member->is_unsynced = is_unsynced;
-    wal_lock(&loop->writer->lock);
+    wal_lock(loop->writer);
     if (is_unsynced) {
         list_push(&loop->writer->unsynced, &member->unsynced);
     } else {
         list_remove(&member->unsynced);
     }
-    wal_unlock(&loop->writer->lock);
+    wal_unlock(loop->writer);
 }
 
 enum err wal_writer_discard_all(struct wal_loop *loop, struct why *why)
@@ -456,8 +481,7 @@ enum err wal_writer_discard_all(struct wal_loop *loop, struct why *why)
     struct wal_writer *writer = loop->writer;
     enum err err;
 
-    wal_lock(&writer->files_lock);
-    wal_lock(&writer->lock);
+    wal_turn_begin(writer);
     err = wal_writer_prepare_files(writer, why);
     list_each(node, &writer->unsynced)
     {
@@ -471,7 +495,9 @@ enum err wal_writer_discard_all(struct wal_loop *loop, struct why *why)
         wal_files_rotate(&writer->files);
         err = wal_files_discard(&writer->files, false, why);
     }
-    wal_unlock(&writer->lock);
-    wal_unlock(&writer->files_lock);
+    if (err) {
+        wal_writer_note_failure(loop, why);
+    }
+    wal_turn_end(writer);
     return err;
 }

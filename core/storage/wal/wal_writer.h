@@ -48,7 +48,8 @@ struct wal_loop {
 struct wal_writer_state {
     uint64_t begun; /* checkpoints so far */
     uint64_t ended;
-    uint32_t logs; /* of the last checkpoint */
+    uint32_t logs;    /* of the last checkpoint */
+    int64_t write_us; /* how long the last write took */
     bool has_files;
     const struct why *failure; /* NULL: none */
 };
