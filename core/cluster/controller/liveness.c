@@ -6,6 +6,7 @@
 #include "cluster/controller/controller_private.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/liveness_core.h"
+#include "io/loop/stall.h"
 
 struct liveness {
     struct controller *controller;
@@ -114,6 +115,25 @@ void liveness_review(struct liveness *liveness)
     }
 }
 
+static void liveness_log_cut_off(struct controller *controller)
+{
+    struct stall stall =
+        stall_of_loop(controller_loop(controller), LIVENESS_SILENT_MS);
+
+    if (stall.lasted_ms > 0) {
+        trace(TRACE_WARN,
+              "this broker leads no partition until it hears from a majority "
+              "again: it stalled for %.1f s, because %s",
+              (double)stall.lasted_ms / 1000,
+              stall_core_words(stall.cause)->reason);
+    } else {
+        trace(TRACE_WARN,
+              "this broker cannot reach a majority of the cluster, and leads "
+              "no partition until it can: check the other brokers and the "
+              "network");
+    }
+}
+
 /* Tells the operator and the other modules whether this node is fit. */
 static void liveness_tell(struct liveness *liveness)
 {
@@ -125,10 +145,7 @@ static void liveness_tell(struct liveness *liveness)
         return;
     }
     if (core->is_cut_off && !liveness->told.is_cut_off) {
-        trace(TRACE_WARN,
-              "this broker cannot reach a majority of the cluster, and leads "
-              "no partition until it can: check the other brokers and the "
-              "network");
+        liveness_log_cut_off(controller);
     } else if (!core->is_cut_off && liveness->told.is_cut_off) {
         trace(TRACE_INFO, "this broker reaches the majority again");
     }

@@ -33,7 +33,8 @@ static void isr_warn_if_left_out(struct copy *copy, int32_t node,
                 copy_name(copy, name), node,
                 node == copy->replica->core.node
                     ? "its disk is slow, full or damaged"
-                    : "it has fallen behind; check its disk and network");
+                    : "it has fallen behind; see its log and `tidemark cluster "
+                      "status`");
 }
 
 static void isr_warn_of_conflict(struct copy *copy,

@@ -12,6 +12,7 @@
 #include "io/loop/file.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "io/loop/disk_meter.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -94,7 +95,8 @@ static enum err real_open(struct disk *disk, const char *path,
         [FILE_WRITE] = O_RDWR | O_CREAT,
         [FILE_CREATE] = O_RDWR | O_CREAT | O_EXCL,
     };
-    int fd = (int)TEMP_FAILURE_RETRY(
+    int fd = (int)DISK_METER(
+        DISK_CALL_PLAIN,
         open(path, flags[mode] | O_CLOEXEC | O_NOCTTY, FILE_MODE));
     struct file *file;
 
@@ -136,8 +138,9 @@ static bool real_read_direct(struct file *file, uint64_t position, void *into,
     char *memory = mem_alloc(span + FILE_DIRECT_BYTES);
     char *block =
         memory + FILE_DIRECT_BYTES - (uintptr_t)memory % FILE_DIRECT_BYTES;
-    ssize_t count = TEMP_FAILURE_RETRY(
-        pread(file->fd, block, span, (off_t)(position - before)));
+    ssize_t count =
+        DISK_METER(DISK_CALL_PLAIN,
+                   pread(file->fd, block, span, (off_t)(position - before)));
     int number = count < 0 ? errno : 0;
 
     if (count > (ssize_t)before) {
@@ -164,8 +167,9 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
         real_use_cache(file);
     }
     while (*got < bytes) {
-        ssize_t count = TEMP_FAILURE_RETRY(
-            pread(file->fd, at + *got, bytes - *got, (off_t)(position + *got)));
+        ssize_t count =
+            DISK_METER(DISK_CALL_PLAIN, pread(file->fd, at + *got, bytes - *got,
+                                              (off_t)(position + *got)));
 
         if (count < 0) {
             return real_failed("read", file->path, why);
@@ -184,8 +188,8 @@ static enum err real_write_rest(struct file *file, uint64_t *position,
 {
     real_use_cache(file); /* the rest is not aligned */
     while (bytes > 0) {
-        ssize_t count =
-            TEMP_FAILURE_RETRY(pwrite(file->fd, at, bytes, (off_t)*position));
+        ssize_t count = DISK_METER(
+            DISK_CALL_PLAIN, pwrite(file->fd, at, bytes, (off_t)*position));
 
         if (real_wrote_nothing(count)) {
             return real_failed("write", file->path, why);
@@ -207,8 +211,10 @@ static enum err real_write(struct file *file, uint64_t position,
     int at = 0;
 
     while (at < count) {
-        ssize_t written = TEMP_FAILURE_RETRY(pwritev(
-            file->fd, &parts[at], MIN(count - at, IOV_MAX), (off_t)position));
+        ssize_t written = DISK_METER(
+            file->is_direct ? DISK_CALL_DIRECT_WRITE : DISK_CALL_PLAIN,
+            pwritev(file->fd, &parts[at], MIN(count - at, IOV_MAX),
+                    (off_t)position));
         size_t rest;
 
         if (written < 0 && errno == EINVAL && file->is_direct) {
@@ -240,7 +246,7 @@ static enum err real_write(struct file *file, uint64_t position,
 
 static enum err real_sync(struct file *file, struct why *why)
 {
-    if (TEMP_FAILURE_RETRY(fdatasync(file->fd)) != 0) {
+    if (DISK_METER(DISK_CALL_SYNC, fdatasync(file->fd)) != 0) {
         return real_failed("sync", file->path, why);
     }
     return ERR_NONE;
@@ -249,7 +255,7 @@ static enum err real_sync(struct file *file, struct why *why)
 static enum err real_truncate(struct file *file, uint64_t bytes,
                               struct why *why)
 {
-    if (TEMP_FAILURE_RETRY(ftruncate(file->fd, (off_t)bytes)) != 0) {
+    if (DISK_METER(DISK_CALL_PLAIN, ftruncate(file->fd, (off_t)bytes)) != 0) {
         return real_failed("truncate", file->path, why);
     }
     return ERR_NONE;
@@ -303,14 +309,16 @@ static enum err real_remove(struct disk *disk, const char *path,
                             struct why *why)
 {
     (void)disk;
-    return unlink(path) == 0 ? ERR_NONE : real_failed("remove", path, why);
+    return DISK_METER(DISK_CALL_PLAIN, unlink(path)) == 0
+               ? ERR_NONE
+               : real_failed("remove", path, why);
 }
 
 static enum err real_make_folder(struct disk *disk, const char *path,
                                  struct why *why)
 {
     (void)disk;
-    return mkdir(path, FILE_FOLDER_MODE) == 0
+    return DISK_METER(DISK_CALL_PLAIN, mkdir(path, FILE_FOLDER_MODE)) == 0
                ? ERR_NONE
                : real_failed("make the folder", path, why);
 }
@@ -319,23 +327,24 @@ static enum err real_remove_folder(struct disk *disk, const char *path,
                                    struct why *why)
 {
     (void)disk;
-    return rmdir(path) == 0 ? ERR_NONE
-                            : real_failed("remove the folder", path, why);
+    return DISK_METER(DISK_CALL_PLAIN, rmdir(path)) == 0
+               ? ERR_NONE
+               : real_failed("remove the folder", path, why);
 }
 
 /* A folder's own fsync: names that were made or removed in it. */
 static enum err real_sync_folder(struct disk *disk, const char *path,
                                  struct why *why)
 {
-    int fd =
-        (int)TEMP_FAILURE_RETRY(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    int fd = (int)DISK_METER(DISK_CALL_PLAIN,
+                             open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     enum err err = ERR_NONE;
 
     (void)disk;
     if (fd < 0) {
         return real_failed("open the folder", path, why);
     }
-    if (TEMP_FAILURE_RETRY(fsync(fd)) != 0) {
+    if (DISK_METER(DISK_CALL_SYNC, fsync(fd)) != 0) {
         err = real_failed("sync the folder", path, why);
     }
     close(fd);
@@ -408,7 +417,7 @@ static uint64_t real_free_bytes(struct disk *disk, const char *path)
     struct statvfs info;
 
     (void)disk;
-    if (TEMP_FAILURE_RETRY(statvfs(path, &info)) != 0) {
+    if (DISK_METER(DISK_CALL_PLAIN, statvfs(path, &info)) != 0) {
         return UINT64_MAX;
     }
     if (info.f_blocks == 0) {
@@ -428,7 +437,8 @@ static uint64_t real_total_bytes(struct disk *disk, const char *path)
     struct statvfs info;
 
     (void)disk;
-    if (TEMP_FAILURE_RETRY(statvfs(path, &info)) != 0 || info.f_blocks == 0) {
+    if (DISK_METER(DISK_CALL_PLAIN, statvfs(path, &info)) != 0 ||
+        info.f_blocks == 0) {
         return UINT64_MAX;
     }
     return (uint64_t)info.f_blocks * info.f_frsize;
@@ -479,10 +489,12 @@ static enum err real_open_volume(struct disk *disk, const char *folder,
 }
 
 /* On ext4 without a journal, syncfs() writes metadata after it has flushed the
- * device's cache. fsync() flushes the cache again. */
+ * device's cache. fsync() flushes the cache again. syncfs() is not measured,
+ * because it also waits for the data of other programs. */
 static enum err real_sync_volume(struct file *folder, struct why *why)
 {
-    if (syncfs(folder->fd) != 0 || TEMP_FAILURE_RETRY(fsync(folder->fd)) != 0) {
+    if (syncfs(folder->fd) != 0 ||
+        DISK_METER(DISK_CALL_SYNC, fsync(folder->fd)) != 0) {
         return real_failed("sync the volume of", folder->path, why);
     }
     return ERR_NONE;

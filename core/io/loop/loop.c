@@ -57,6 +57,7 @@ static void loop_prepare(uv_prepare_t *prepare)
     env_soon_run(loop);
     env_fences_leave(loop); /* those that waited for postponed tasks */
     in_place_prepare(loop);
+    stall_check(loop, loop->armed_ms);
 }
 
 static void loop_check(uv_check_t *check)
@@ -65,6 +66,7 @@ static void loop_check(uv_check_t *check)
 
     env_soon_run(loop);
     env_fences_leave(loop);
+    stall_check(loop, 0);
 }
 
 static void loop_wake(uv_async_t *wake)

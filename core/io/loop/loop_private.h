@@ -2,10 +2,13 @@
 #ifndef RUN_LOOP_PRIVATE_H
 #define RUN_LOOP_PRIVATE_H
 
+#include "io/loop/disk_limit_core.h"
 #include "io/loop/loop.h"
+#include "io/loop/stall.h"
 #include "io/loop/sync_pace_core.h"
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 #include <uv.h>
 
 enum { LOOPS_SIGNALS = 4 };
@@ -33,6 +36,13 @@ struct in_place {
     bool is_running;
 };
 
+/* See stall.c. */
+struct loop_stalls {
+    int64_t checked_ms; /* 0: never */
+    int64_t sleeps_until_ms;
+    struct stall last;
+};
+
 struct loop {
     struct env env;
     struct loops *loops;
@@ -55,6 +65,7 @@ struct loop {
     struct mail *undelivered; /* left by a long turn; oldest first */
     uint64_t jobs;            /* submitted here and not done yet */
     struct in_place in_place;
+    struct loop_stalls stalls;
     _Atomic(struct mail *) in; /* newest first */
 };
 
@@ -83,6 +94,19 @@ static inline int64_t loop_clock_us(void)
 {
     return (int64_t)(uv_hrtime() / 1000);
 }
+
+/* Cheaper than loop_clock_us(), and some milliseconds behind it. */
+static inline int64_t loop_coarse_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* stall.c: notes a stall since the last call. sleeps_until_ms: the loop may now
+ * sleep until then; 0: it does not sleep before the next call. */
+void stall_check(struct loop *loop, int64_t sleeps_until_ms);
 
 /* in_place.c. False: the caller gives the job to a disk thread. */
 bool in_place_hold(struct loop *loop, struct work *work);
@@ -119,6 +143,7 @@ void work_pool_set_niceness(struct work_pool *pool, int niceness);
 /* Runs what is queued, then joins the threads. */
 void work_pool_close(struct work_pool *pool);
 struct work_load work_pool_load(struct work_pool *pool);
+struct disk_queue work_pool_queue(struct work_pool *pool);
 void work_submit(struct work_pool *pool, struct work *work);
 /* Reserves the job's key, so that its loop can run it. NULL: other jobs keep
  * the disk busy, or an earlier job of the key may not be done. */

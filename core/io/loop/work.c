@@ -79,8 +79,10 @@ struct work_pool {
     struct work_queue queues[1 << WORK_QUEUE_BITS]; /* without a client */
     struct work_queue *clients[1 << WORK_QUEUE_BITS];
     struct list turns;
-    size_t ready_count; /* lanes in all queues */
-    struct list urgent; /* ready lanes that are in none of them */
+    size_t ready_count;  /* lanes in all queues */
+    int64_t queued_ms;   /* since then, ready_count has not been 0 */
+    int64_t taken_count; /* of lanes, in that time */
+    struct list urgent;  /* ready lanes that are in none of them */
     size_t urgent_count;
     unsigned running_count; /* jobs that are not urgent */
     unsigned running_urgent_count;
@@ -202,7 +204,10 @@ static void work_lane_ready(struct work_pool *pool, struct work_lane *lane)
         list_push(&pool->turns, &queue->turn);
     }
     list_push(&queue->lanes, &lane->ready);
-    pool->ready_count++;
+    if (pool->ready_count++ == 0) {
+        pool->queued_ms = loop_coarse_ms();
+        pool->taken_count = 0;
+    }
 }
 
 /* How many of the ready lanes may run now. */
@@ -227,6 +232,7 @@ static struct work_lane *work_lane_take(struct work_pool *pool)
     queue = container_of(list_pop(&pool->turns), struct work_queue, turn);
     ready = list_pop(&queue->lanes);
     pool->ready_count--;
+    pool->taken_count++;
     if (!list_is_empty(&queue->lanes)) {
         list_push(&pool->turns, &queue->turn);
     } else if (queue->client != 0) {
@@ -437,6 +443,20 @@ struct work_load work_pool_load(struct work_pool *pool)
     }
     work_unlock(pool);
     return load;
+}
+
+struct disk_queue work_pool_queue(struct work_pool *pool)
+{
+    struct disk_queue queue = {0};
+
+    work_lock(pool);
+    if (pool->ready_count > 0) {
+        queue.waiting = (int64_t)pool->ready_count;
+        queue.lasted_ms = loop_coarse_ms() - pool->queued_ms;
+        queue.taken = pool->taken_count;
+    }
+    work_unlock(pool);
+    return queue;
 }
 
 struct work_pool *work_pool_open(const char *name, unsigned threads_max)

@@ -14,15 +14,17 @@ static void cluster_write_member(struct admin_call *call,
                                  const struct controller_member *member)
 {
     const struct controller *controller = call->options->controller;
-    bool is_reachable = member->node_id == controller_node_id(controller) ||
-                        mesh_state(controller_mesh(controller), member->node_id,
-                                   MESH_RAFT) == MESH_UP;
+    enum mesh_state link = member->node_id == controller_node_id(controller)
+                               ? MESH_UP
+                               : mesh_state(controller_mesh(controller),
+                                            member->node_id, MESH_RAFT);
     bool has_lost_disk = membership_has_lost_disk(
         controller_membership(controller), member->node_id);
 
     ADMIN_ROW(call, JSON_NUMBER("id", member->node_id),
               JSON_BOOL("voter", member->is_voter),
-              JSON_BOOL("reachable", is_reachable),
+              JSON_BOOL("reachable", link == MESH_UP),
+              JSON_IF(link == MESH_SILENT, JSON_BOOL("silent", true)),
               JSON_IF(has_lost_disk, JSON_BOOL("lost_disk", true)));
 }
 

@@ -16,6 +16,7 @@ void live_gather_problems(struct problems *problems,
 
     *parts =
         (struct problems_options){.data_folder = options->data_folder,
+                                  .reserve_bytes = options->reserve_bytes,
                                   .controller = options->controller,
                                   .replicas = options->replicas,
                                   .replica_manager = options->replica_manager,
@@ -42,6 +43,7 @@ static bool problems_write_row(struct admin_call *call)
     problems->first = p->next;
     ADMIN_ROW(
         call, JSON_WORD("problem", problem_kind_name(p->kind)),
+        JSON_OPTIONAL(JSON_WORD("cause", p->cause)),
         JSON_TEXT("topic", p->topic),
         JSON_NUMBER_OR_NULL("partition",
                             str_is_null(p->topic) ? -1 : p->partition),
@@ -73,7 +75,7 @@ void live_problems(struct admin_call *call)
     survey->queues = call->options->queues;
     survey->arena = &call->arena;
     survey->done = live_problems_surveyed;
-    queue_survey_start(survey);
+    problems_survey_queues(survey);
 }
 
 /* In the arena of the call. */

@@ -30,6 +30,7 @@
 #include "plugin/view/view_skips.h"
 #include "config/settings/machine.h"
 #include "base/libraries.h"
+#include "io/loop/stall.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -141,6 +142,7 @@ static void broker_count_topics(struct server *server)
 static void broker_serve_clients(struct server *server)
 {
     server->ready = true;
+    stall_watch();
     net_start(server->net);
     admin_http_serve(server->http, &server->admin_options);
     console_serve(server->console, server->admin, &server->admin_options,

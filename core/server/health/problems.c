@@ -4,6 +4,8 @@
 static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_conflicts,
     problems_find_damaged_metadata,
+    problems_find_disk,
+    problems_find_stall,
     problems_find_damage,
     problems_find_plugins,
     problems_find_pipelines,
@@ -37,6 +39,8 @@ static const struct {
     [PROBLEM_UNCONFIRMED] = {"unconfirmed", true},
     [PROBLEM_ADVERTISE] = {"advertise", true},
     [PROBLEM_DAMAGED] = {"damaged", false},
+    [PROBLEM_DISK] = {"disk", false},
+    [PROBLEM_STALL] = {"stall", false},
     [PROBLEM_PLUGIN] = {"plugin", false},
     [PROBLEM_PIPELINE] = {"pipeline", false},
     [PROBLEM_MIRROR] = {"mirror", false},

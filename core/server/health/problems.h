@@ -8,9 +8,11 @@
 
 #include "cluster/controller/controller.h"
 #include "cluster/replica/replicas.h"
+#include "io/loop/disk_meter.h"
 
 struct issuer;
 struct plugin_manager;
+struct queue_survey;
 struct repair;
 struct replica_manager;
 struct scrub;
@@ -21,6 +23,7 @@ struct workers;
 /* The parts of the broker that the sources ask; all borrowed. */
 struct problems_options {
     const char *data_folder;
+    uint64_t reserve_bytes; /* with less free space, the disk is full */
     struct controller *controller;
     struct replicas *replicas;
     struct replica_manager *replica_manager;
@@ -44,6 +47,8 @@ enum problem_kind {
     PROBLEM_UNCONFIRMED, /* after a crash, a leader awaits another replica */
     PROBLEM_ADVERTISE,   /* another live broker advertises the same address */
     PROBLEM_DAMAGED,     /* this copy lacks these offsets */
+    PROBLEM_DISK,        /* it is full, slow or saturated, or it blocks */
+    PROBLEM_STALL,       /* a loop has stalled for another reason */
     PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
     PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
@@ -66,6 +71,7 @@ enum problem_kind {
 /* Its texts are constant, or in the arena of the list. */
 struct problem {
     enum problem_kind kind;
+    const char *cause; /* a word that narrows the kind; may be NULL */
     struct str topic;  /* null: it concerns no partition */
     int32_t partition; /* with a topic */
     int64_t from;      /* the offsets [from, to); both 0: none */
@@ -82,6 +88,9 @@ struct problems {
     const struct problems_options *options;
     struct arena *arena;
     int64_t counts[PROBLEM_KINDS];
+    struct disk_reading disk; /* problems_find_disk() sets these three */
+    bool is_disk_full;
+    bool is_disk_slow;
     struct problem *first; /* private from here on */
     struct problem **end;
 };
@@ -90,6 +99,9 @@ struct problems {
 void problems_gather(struct problems *problems,
                      const struct problems_options *options,
                      struct arena *arena);
+/* Starts the survey for problems_options.queues. While the disk hangs, a loop
+ * may not answer: then done() is called at once, and the survey is empty. */
+void problems_survey_queues(struct queue_survey *survey);
 /* For a source. The struct is copied. */
 void problems_add(struct problems *problems, const struct problem *problem);
 /* "lost" */
@@ -104,6 +116,8 @@ void problems_log_listeners(const struct settings *settings);
 void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
+void problems_find_disk(struct problems *problems);
+void problems_find_stall(struct problems *problems);
 void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);
 void problems_find_mirrors(struct problems *problems);

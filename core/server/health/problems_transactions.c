@@ -79,6 +79,7 @@ static void problems_add_held(struct problems *problems,
 {
     struct held held = problems_find_held(problems->options, it);
     struct problem problem = {.kind = PROBLEM_TRANSACTION,
+                              .cause = "old",
                               .partition = held.partition,
                               .from = held.stable,
                               .to = held.high_watermark};
@@ -121,7 +122,7 @@ static void problems_add_pending(struct problems *problems,
                                  const struct transaction *it, int64_t age_ms)
 {
     const struct txn_offset *offset = problems_find_pending(it);
-    struct problem problem = {.kind = PROBLEM_TRANSACTION};
+    struct problem problem = {.kind = PROBLEM_TRANSACTION, .cause = "old"};
     struct arena *arena = problems->arena;
 
     if (offset == NULL) {
@@ -149,6 +150,9 @@ void problems_find_slow_transactions(struct problems *problems)
         env_stamp_now(loop_env(controller_loop(options->controller)));
     const struct transaction *it = NULL;
 
+    if (problems->is_disk_full) {
+        return; /* their producers wait for space */
+    }
     while ((it = transactions_next_active(all, it)) != NULL) {
         int64_t age_ms = now_ms - it->head.started_at_ms;
 

@@ -10,6 +10,7 @@
 #include "server/metrics/metrics_private.h"
 
 #include "base/mem.h"
+#include "server/health/problems.h"
 
 /* In the order of the turns. */
 static bool (*const metrics_steps[])(struct metrics *m) = {
@@ -76,7 +77,7 @@ static void metrics_looked(struct work *work)
     m->queues.queues = m->options->queues;
     m->queues.arena = &m->arena;
     m->queues.done = metrics_surveyed;
-    queue_survey_start(&m->queues);
+    problems_survey_queues(&m->queues);
 }
 
 void metrics_answer(const struct admin_options *options, struct http_conn *conn,
@@ -100,8 +101,10 @@ void metrics_answer(const struct admin_options *options, struct http_conn *conn,
     m->lag.controller = options->controller;
     m->lag.replicas = options->replicas;
     lag_walk_begin(&m->lag, STR_NULL, &m->arena);
+    /* Urgent, because the page must also report a disk that hangs. */
     m->work = (struct work){.run = metrics_look,
                             .done = metrics_looked,
+                            .client = WORK_URGENT,
                             .key = (uint64_t)(uintptr_t)m};
     env_work(loop_env(controller_loop(options->controller)), &m->work);
 }

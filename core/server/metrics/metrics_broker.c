@@ -8,6 +8,7 @@
 #include "cluster/repair/scrub.h"
 #include "coordinator/txn/txn.h"
 #include "storage/wal/wal.h"
+#include "io/loop/stall.h"
 #include "io/net/net.h"
 #include "io/net/tls_server.h"
 #include "config/settings/settings.h"
@@ -103,7 +104,6 @@ void metrics_gather_process(struct metrics *m)
         free_bytes == UINT64_MAX ? NAN : (double)free_bytes;
     m->broker[BROKER_DISK_SIZE] =
         size_bytes == UINT64_MAX ? NAN : (double)size_bytes;
-    m->broker[BROKER_DISK_FULL] = free_bytes < m->options->reserve_bytes;
 }
 
 static void metrics_gather_wal(struct metrics *m)
@@ -180,6 +180,20 @@ bool metrics_gather_broker(struct metrics *m)
     return false;
 }
 
+static void metrics_gather_disk(struct metrics *m,
+                                const struct problems *problems)
+{
+    const struct disk_reading *disk = &problems->disk;
+
+    m->broker[BROKER_DISK_FULL] = problems->is_disk_full;
+    m->broker[BROKER_DISK_SLOW] = problems->is_disk_slow;
+    m->broker[BROKER_DISK_SATURATED] = disk_limit_is_saturated(disk->queue);
+    m->broker[BROKER_DISK_WAITING] = (double)disk->queue.waiting;
+    m->broker[BROKER_DISK_SYNCS] = (double)disk->syncs;
+    m->broker[BROKER_DISK_SYNC_SECONDS] = (double)disk->sync_us / 1e6;
+    m->broker[BROKER_STALLED_SECONDS] = (double)stall_total_ms() / 1000;
+}
+
 bool metrics_gather_problems(struct metrics *m)
 {
     struct problems problems;
@@ -192,6 +206,7 @@ bool metrics_gather_problems(struct metrics *m)
         m->broker[BROKER_REPAIRED_BYTES] = (double)counts.repaired_bytes;
     }
     live_gather_problems(&problems, m->options, &m->queues);
+    metrics_gather_disk(m, &problems);
     for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++) {
         struct str name = str_of(problem_kind_name(kind));
 
@@ -204,6 +219,9 @@ bool metrics_gather_problems(struct metrics *m)
 
 bool metrics_gather_queues(struct metrics *m)
 {
+    if (!m->queues.is_complete) {
+        return false;
+    }
     for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
         *metrics_add(
             m, METRICS_QUEUES,

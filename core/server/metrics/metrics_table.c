@@ -55,6 +55,26 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_DISK_FULL] = {"tidemark_disk_full", "gauge",
                           "1: the volume is full and records are refused.",
                           NULL},
+    [BROKER_DISK_SLOW] = {"tidemark_disk_slow", "gauge",
+                          "1: for 10 s, most syncs have taken 50 ms or more, "
+                          "or a call to the disk has not returned.",
+                          NULL},
+    [BROKER_DISK_SATURATED] =
+        {"tidemark_disk_saturated", "gauge",
+         "1: for 10 s, syncs have waited in a long queue.", NULL},
+    [BROKER_DISK_WAITING] =
+        {"tidemark_disk_waiting_jobs", "gauge",
+         "Syncs and other jobs that wait for a disk thread.", NULL},
+    [BROKER_DISK_SYNCS] =
+        {"tidemark_disk_syncs_total", "counter",
+         "Syncs of files and folders, without those of SQLite.", NULL},
+    [BROKER_DISK_SYNC_SECONDS] =
+        {"tidemark_disk_sync_seconds_total", "counter",
+         "Time that syncs of files and folders have taken.", NULL},
+    [BROKER_STALLED_SECONDS] =
+        {"tidemark_stalled_seconds_total", "counter",
+         "Time in stalls, in which a loop served nobody for a second or more.",
+         NULL},
     [BROKER_SCAN_BYTES] = {"tidemark_scan_read_bytes_total", "counter",
                            "Bytes that the background scan and `cluster "
                            "verify` have read.",

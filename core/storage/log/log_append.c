@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "io/loop/disk_meter.h"
 #include "storage/files/names.h"
 #include "storage/log/retain_core.h"
 
@@ -91,6 +92,7 @@ static _Atomic bool log_volume_is_full;
  * takes. */
 static void log_tell_full(struct log *log)
 {
+    disk_meter_set_refusing(true);
     if (atomic_exchange(&log_volume_is_full, true)) {
         return;
     }
@@ -117,6 +119,7 @@ static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
     if (log->room_bytes == wanted &&
         atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
         atomic_exchange(&log_volume_is_full, false)) {
+        disk_meter_set_refusing(false);
         trace(TRACE_INFO, "appends are accepted: there is space again");
     }
 }

@@ -60,7 +60,57 @@ static void health_add(struct health *h, struct str text, struct str remedy)
     h->end = &(*h->end)->next;
 }
 
-static void health_check_quorum(struct health *h)
+#define HEALTH_STALL_HINT                                                      \
+    "`ps -o stat -C tidemark` on its machine shows whether it is paused (T), " \
+    "blocked by its disk (D) or short of CPU (R)"
+
+/* Whether that broker has reported a hindrance; -1: any broker. */
+static bool health_is_hindered(const struct cluster_problem *reported,
+                               int32_t id)
+{
+    for (; reported != NULL; reported = reported->next) {
+        if ((id < 0 || reported->broker == id) &&
+            cluster_faults_is_hindrance(reported)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct str health_quorum_remedy(struct health *h,
+                                       const struct cluster_problem *reported,
+                                       bool has_majority)
+{
+    const struct cluster_view *view = h->view;
+    bool has_silent = false;
+
+    if (has_majority && health_is_hindered(reported, -1)) {
+        return STR_LIT("a disk or a stall holds brokers back: see below");
+    }
+    for (const struct cluster_problem *p = reported; p != NULL; p = p->next) {
+        if (p->broker == view->self && (str_eq(p->kind, STR_LIT("stall")) ||
+                                        str_eq(p->cause, STR_LIT("blocked")))) {
+            return STR_LIT(
+                "ask again in a moment: this broker reconnects after a stall");
+        }
+    }
+    for (int32_t i = 0; i < view->members_count; i++) {
+        has_silent |= view->members[i].is_silent;
+    }
+    return arena_printf(
+        h->arena,
+        "%sstart the other brokers with their data, or repair "
+        "the network to their peer ports; an empty broker has "
+        "no vote. If too many disks are lost, stop this broker "
+        "and run `tidemark cluster recover --data %s`",
+        has_silent ? "a silent broker may be stalled: " HEALTH_STALL_HINT
+                     ". Otherwise "
+                   : "",
+        ask_is_remote(view->folder) ? "FOLDER" : view->folder);
+}
+
+static void health_check_quorum(struct health *h,
+                                const struct cluster_problem *reported)
 {
     const struct cluster_view *view = h->view;
     int voters = 0;
@@ -74,13 +124,16 @@ static void health_check_quorum(struct health *h)
             member->is_voter && member->is_reachable && !member->has_lost_disk;
     }
     if (!view->is_running) {
-        health_add(h,
-                   arena_printf(h->arena,
-                                "the broker of \"%s\" does not answer; this is "
-                                "its last stored state",
-                                view->folder),
-                   STR_LIT("start it; if it runs, its log names the peers that "
-                           "it waits for"));
+        health_add(
+            h,
+            arena_printf(h->arena,
+                         "the broker of \"%s\" does not answer; this is "
+                         "its last stored state",
+                         view->folder),
+            view->is_stalled
+                ? STR_LIT("its process is stalled: " HEALTH_STALL_HINT)
+                : STR_LIT("start it; if it runs, its log names the peers that "
+                          "it waits for"));
     } else if (view->controller < 0) {
         health_add(
             h,
@@ -89,13 +142,7 @@ static void health_check_quorum(struct health *h)
                 "there is no controller: broker %d reaches %d of %d voters and "
                 "needs %d; leaders and replicas may be out of date",
                 view->self, reached, voters, voters / 2 + 1),
-            arena_printf(
-                h->arena,
-                "start the other brokers with their data, or repair "
-                "the network to their peer ports; an empty broker has "
-                "no vote. If too many disks are lost, stop this broker "
-                "and run `tidemark cluster recover --data %s`",
-                ask_is_remote(view->folder) ? "FOLDER" : view->folder));
+            health_quorum_remedy(h, reported, reached > voters / 2));
     }
 }
 
@@ -107,6 +154,10 @@ static struct str health_down_remedy(struct health *h,
 {
     bool is_awaited = false;
 
+    if (health_is_hindered(reported, id)) {
+        return STR_LIT("it runs, and returns automatically when its problem "
+                       "below has ended");
+    }
     for (; reported != NULL; reported = reported->next) {
         if (reported->other_broker != id) {
             continue;
@@ -117,7 +168,10 @@ static struct str health_down_remedy(struct health *h,
         is_awaited |= str_eq(reported->kind, STR_LIT("unconfirmed"));
     }
     return arena_printf(
-        h->arena, "start it, with an empty folder if its disk is lost; %s",
+        h->arena, "%sstart it, with an empty folder if its disk is lost; %s",
+        cluster_view_member(h->view, id).is_silent
+            ? "it may be stalled: " HEALTH_STALL_HINT ". If it has ended, "
+            : "",
         is_awaited
             ? "partitions wait for it: see below"
             : arena_printf(h->arena,
@@ -230,7 +284,7 @@ const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
     struct health h = {.view = view, .arena = &view->arena, .end = &h.first};
     struct cluster_problem *reported = cluster_faults_read(view);
 
-    health_check_quorum(&h);
+    health_check_quorum(&h, reported);
     health_check_brokers(&h, reported);
     health_check_partitions(&h, CLUSTER_OFFLINE,
                             "clients can neither read nor write");

@@ -213,6 +213,7 @@ static void status_print_problem_json(const struct cluster_problem *p)
              JSON_TEXT("remedy", p->remedy),
              JSON_IF(!str_is_null(p->kind), JSON_TEXT("problem", p->kind),
                      JSON_NUMBER("broker", p->broker)),
+             JSON_OPTIONAL(JSON_TEXT("cause", p->cause)),
              JSON_IF(!str_is_null(p->topic), JSON_TEXT("topic", p->topic),
                      JSON_NUMBER("partition", p->partition)),
              JSON_IF(!str_is_null(p->kind) && p->first_offset >= 0,

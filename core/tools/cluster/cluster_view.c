@@ -22,6 +22,7 @@ static void view_take_quorum(void *arg, const struct jsontree *row,
             .id = (int32_t)jsontree_number(row, "id"),
             .is_voter = jsontree_member(row, "voter")->whole != 0,
             .is_reachable = jsontree_member(row, "reachable")->whole != 0,
+            .is_silent = jsontree_member(row, "silent")->whole != 0,
             .has_lost_disk = jsontree_member(row, "lost_disk")->whole != 0};
     }
 }
@@ -83,16 +84,23 @@ static enum err view_load(struct cluster_view *view, struct why *why)
 enum err cluster_view_read(struct cluster_view *view, struct why *why)
 {
     struct why unused;
-    enum err err = ask_sync(view->folder, why);
+    struct str quorum = STR_LIT("{\"verb\":\"cluster.quorum\"}");
+    /* Unlike a sync, this verb needs no disk. */
+    bool is_stalled =
+        !view->is_running && !ask_is_remote(view->folder) &&
+        ask(view->folder, quorum, NULL, NULL, &unused) == ERR_TIMEOUT;
+    enum err err = is_stalled ? why_set(why, ERR_TIMEOUT, "%s", unused.text)
+                              : ask_sync(view->folder, why);
+    bool waits_for_disk = err == ERR_TIMEOUT && !is_stalled;
     enum err next = ERR_NONE;
 
     cluster_view_close(view);
-    if (!err || err == ERR_NOT_CONTROLLER) {
-        next = ask(view->folder, STR_LIT("{\"verb\":\"cluster.quorum\"}"),
-                   view_take_quorum, view, why);
+    view->is_stalled = is_stalled;
+    if (!err || err == ERR_NOT_CONTROLLER || waits_for_disk) {
+        next = ask(view->folder, quorum, view_take_quorum, view, why);
     }
     err = next ? next : err;
-    if (err) {
+    if (next || (err && !waits_for_disk)) {
         view->controller = -1;
     }
     /* meta.db needs the higher right, so its denial is the one to report. */

@@ -13,6 +13,7 @@ struct cluster_member {
     int32_t id;
     bool is_voter;
     bool is_reachable;  /* from the broker of this view */
+    bool is_silent;     /* it neither answers nor refuses connections */
     bool has_lost_disk; /* it runs with another data folder, so cannot vote */
 };
 
@@ -32,6 +33,7 @@ struct cluster_view {
     const char *folder; /* borrowed */
     bool is_loaded;     /* the state and the partitions are there */
     bool is_running;
+    bool is_stalled; /* it accepts connections, but does not answer */
     bool has_peers;
     int32_t self;       /* -1: the broker does not run */
     int32_t controller; /* -1: none */

@@ -118,9 +118,10 @@ static const struct {
                     "use the port of a Kafka listener; 9092 is usual"},
     [DOCTOR_STRANGER] = {"something else than a Kafka broker answers",
                          "use the port of a Kafka listener; 9092 is usual"},
-    [DOCTOR_SILENT] = {"the server accepts connections and says nothing",
-                       "check that it is a Kafka broker; if it is, its output "
-                       "says what it waits for"},
+    [DOCTOR_SILENT] =
+        {"the server accepts connections and says nothing",
+         "check that it is a Kafka broker; if it is, its output "
+         "says what it waits for, unless it is paused or blocked by its disk"},
 };
 
 /* Whether a Kafka broker is there; if not, says what it is. */
