@@ -8,7 +8,7 @@ from cluster import Cluster
 from records import batch
 
 PARTITIONS, WINDOW = 12, 5
-TOPICS = ("plain", "idempotent", "advised")
+TOPICS = ("plain", "idempotent", "advised", "spread")
 CONFIG = "topics = {}\n" + "\n".join(
     f'topics.{topic} = {{ partitions = {PARTITIONS}, partitioner = "placed" }}'
     for topic in TOPICS)
@@ -71,3 +71,20 @@ def test_the_advice_of_several_brokers_is_shown_once(cluster: Cluster) -> None:
         text = node.cli(*command, "--server", node.bootstrap).stdout
         assert text.count('topic "advised"') == 1, text
         assert "(and on 2 more)" in text
+
+
+def test_one_broker_can_rule_out_a_fixed_partition(cluster: Cluster) -> None:
+    leaders = [cluster.leader("spread", lane) for lane in range(PARTITIONS)]
+    node = leaders[0]
+    own = [lane for lane, leader in enumerate(leaders) if leader is node]
+    data = batch([b"%d" % home for home in range(PARTITIONS)])
+    for lane in own:
+        cluster.read("spread", lane)
+    with node.connect() as connection:
+        for lane in own * 30:
+            send(connection, "spread", data, partition=lane)
+            assert receive(connection)["ErrorCode"] == 0
+    doctor = ("doctor", "--server", node.bootstrap)
+    assert node.cli(*doctor).stdout.count("name one fixed partition") == 1
+    cluster.produce("spread", [b"stays"], leaders.index(cluster.others(node)[0]))
+    assert "name one fixed partition" not in node.cli(*doctor).stdout

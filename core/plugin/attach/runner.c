@@ -35,8 +35,9 @@ struct runner {
     struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
     _Atomic uint64_t counters[RUNNER_COUNTERS];
     _Atomic int32_t runaways; /* of a router, since its last good record */
-    struct work work;         /* the end */
-    pthread_mutex_t lock;     /* guards all below */
+    atomic_bool uses_client_choice;
+    struct work work;     /* the end */
+    pthread_mutex_t lock; /* guards all below */
     struct breaker breaker;
     struct splits splits;
     struct why last_failure;
@@ -479,6 +480,19 @@ struct splits runner_splits(struct runner *runner)
     splits = runner->splits;
     must(pthread_mutex_unlock(&runner->lock) == 0);
     return splits;
+}
+
+void runner_note_client_choice(struct runner *runner)
+{
+    if (!runner->uses_client_choice) {
+        runner->uses_client_choice = true;
+    }
+}
+
+bool runner_uses_client_choice(const struct runner *runner)
+{
+    return runner->uses_client_choice || runner->keep_clients_count > 0 ||
+           runner->attachment.apply_to != ATTACHMENT_ALL;
 }
 
 bool runner_may_log(struct runner *runner, int64_t now_ms)

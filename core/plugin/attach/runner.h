@@ -101,6 +101,10 @@ bool runner_is_failing(struct runner *runner, struct why *why);
 void runner_note_split(struct runner *runner, const struct splits_batch *batch);
 /* Any thread. The recent ones of these batches. */
 struct splits runner_splits(struct runner *runner);
+/* Any thread. Notes that the client's choice of a partition has mattered for a
+ * record. That is never forgotten, because such records may be rare. */
+void runner_note_client_choice(struct runner *runner);
+bool runner_uses_client_choice(const struct runner *runner);
 
 enum runner_counter {
     RUNNER_BATCHES, /* assignors: rebalances */

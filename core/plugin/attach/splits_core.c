@@ -1,6 +1,8 @@
 /* splits_core.c - counts badly split batches, and words the advice. */
 #include "plugin/attach/splits_core.h"
 
+enum { SPLITS_SAMPLE_BATCHES = 4096 };
+
 /* The settings of a family of clients. */
 struct splits_family {
     const char *software; /* a part of the name that its clients announce */
@@ -32,12 +34,40 @@ static bool splits_are_old(const struct splits *splits, int64_t now_ms)
     return now_ms - splits->last_ms >= SPLITS_FORGET_MS;
 }
 
+/* Follows a sample of the senders, which is renewed from time to time. */
+static void splits_note_sender(struct splits *splits,
+                               const struct splits_batch *batch)
+{
+    size_t at = 0;
+
+    if (splits->batches % SPLITS_SAMPLE_BATCHES == 0) {
+        memset(splits->senders, 0, sizeof(splits->senders));
+    }
+    while (at < SPLITS_SENDERS && splits->senders[at].id != batch->sender &&
+           splits->senders[at].id != 0) {
+        at++;
+    }
+    if (at == SPLITS_SENDERS) {
+        return;
+    }
+    if (splits->senders[at].id != 0 &&
+        splits->senders[at].lane != batch->lane) {
+        splits->switches++;
+        splits->steady_batches = 0;
+    } else if (++splits->steady_batches == SPLITS_STEADY_BATCHES) {
+        splits->switches = 0;
+    }
+    splits->senders[at].id = batch->sender;
+    splits->senders[at].lane = batch->lane;
+}
+
 void splits_note(struct splits *splits, const struct splits_batch *batch)
 {
     if (splits_are_old(splits, batch->now_ms)) {
         *splits = (struct splits){0};
     }
     splits->batches++;
+    splits_note_sender(splits, batch);
     splits->records += batch->records;
     splits->parts += batch->parts;
     splits->last_ms = MAX(splits->last_ms, batch->now_ms);
@@ -83,7 +113,7 @@ struct splits_advice splits_advise(const struct splits *splits, int64_t now_ms,
                                    struct arena *arena)
 {
     if (splits->parts < SPLITS_REPORT_PARTS || splits_are_old(splits, now_ms)) {
-        return (struct splits_advice){STR_NULL, STR_NULL};
+        return (struct splits_advice){STR_NULL, STR_NULL, false};
     }
     return (struct splits_advice){
         arena_printf(
@@ -98,5 +128,5 @@ struct splits_advice splits_advise(const struct splits *splits, int64_t now_ms,
             (double)splits->records / (double)splits->parts, splits->client_id,
             splits->software[0] != 0 ? splits->software : "unknown library",
             SPLITS_FORGET_MS / 60000),
-        splits_remedy(splits, arena)};
+        splits_remedy(splits, arena), splits->switches >= SPLITS_SWITCHES_MIN};
 }

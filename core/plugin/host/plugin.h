@@ -182,6 +182,7 @@ struct plugin_batch {
     /* Reading all[0] or available[0] fails the record. Otherwise it gives nil.
      */
     bool is_strict;
+    bool has_read_lane;   /* out: the script read record.partition */
     int32_t zero_indexes; /* out: records for which the script read them */
     struct message_store store; /* for the reasons; set its arena */
     int32_t *homes; /* out: for each record a partition or a PLUGIN_ result */

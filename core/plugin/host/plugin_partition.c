@@ -256,6 +256,7 @@ static int plugin_run_records(lua_State *lua)
         lua_pushvalue(lua, CONTEXT);
         run->plugin->host.has_made_verdict = false;
         lua_call(lua, 5, 2);
+        batch->has_read_lane |= shown->was_partition_read;
         plugin_check_verdict(run->plugin, lua_type(lua, -2) == LUA_TUSERDATA);
         plugin_take_home(lua, run);
         run->is_pending = false;

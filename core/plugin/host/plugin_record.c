@@ -122,7 +122,7 @@ static bool plugin_is_utf8(struct str value)
             tm_json_is_valid(json));
 }
 
-static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
+static void plugin_push_field(lua_State *lua, struct plugin_record *it,
                               enum plugin_field field)
 {
     const struct record *record = &it->record;
@@ -154,6 +154,7 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
         }
         return;
     case FIELD_PARTITION:
+        it->was_partition_read = true;
         lua_pushinteger(lua, it->partition);
         return;
     case FIELD_KEY_SIZE:

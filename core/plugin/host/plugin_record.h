@@ -19,6 +19,7 @@ struct plugin_record {
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */
     bool is_there;
+    bool was_partition_read;
 };
 
 struct plugin_record_field {

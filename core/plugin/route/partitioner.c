@@ -25,7 +25,7 @@ static int32_t partitioner_fallback(const struct attachment *partitioner,
     }
     return partitioner->on_error == ATTACHMENT_MURMUR2 && !str_is_null(key)
                ? murmur2_partition(key, ask->partitions)
-               : ask->lane;
+               : PLUGIN_KEEP;
 }
 
 /* Whether apply_to names the record with this key. */
@@ -67,7 +67,7 @@ static void partitioner_settle_failures(const struct attachment *partitioner,
             ask->homes[i] =
                 partitioner_is_for(partitioner, record.key)
                     ? partitioner_fallback(partitioner, ask, record.key)
-                    : ask->lane;
+                    : PLUGIN_KEEP;
         }
     }
 }
@@ -132,6 +132,8 @@ static void partitioner_count_parts(struct runner *runner,
         arena_array(ask->arena, (size_t)ask->partitions, sizeof(bool));
     struct splits_batch batch = {.client_id = ask->context->client_id,
                                  .software = ask->software,
+                                 .sender = ask->sender,
+                                 .lane = ask->lane,
                                  .now_ms = ask->now_ms};
 
     for (int32_t i = 0; i < ask->header->record_count; i++) {
@@ -161,6 +163,7 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
 {
     int32_t moved = 0;
     bool all_stay = true;
+    bool uses_lane = batch->has_read_lane;
 
     if (batch->failures > 0) {
         partitioner_settle_failures(runner_attachment(runner), ask);
@@ -175,10 +178,14 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
     for (int32_t i = 0; i < ask->header->record_count; i++) {
         if (ask->homes[i] == PLUGIN_KEEP) {
             ask->homes[i] = ask->lane;
+            uses_lane = true;
         } else if (ask->homes[i] != ask->lane) {
             all_stay = false;
             moved += ask->homes[i] >= 0;
         }
+    }
+    if (uses_lane) {
+        runner_note_client_choice(runner);
     }
     runner_add(runner, RUNNER_MOVED, moved);
     if (moved > 0) {

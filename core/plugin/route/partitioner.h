@@ -15,6 +15,7 @@ struct partitioner_ask {
     const struct str *plain_values; /* as in struct plugin_batch */
     const struct plugin_context *context;
     struct str software; /* the client's library; may be null */
+    uint64_t sender;     /* stands for the client's connection */
     int32_t lane;
     int32_t partitions;
     const bool *available; /* as in struct plugin_batch */

@@ -59,6 +59,7 @@ struct route_append {
     struct gate_request *gate_request;
     struct plugin_context context;
     struct str software;    /* the client's library; may be null */
+    uint64_t sender;        /* stands for the client's connection */
     struct budget *budget;  /* pays for parts; NULL: none */
     int64_t append_time_ms; /* -1: the client's times hold */
     int32_t timeout_ms;

@@ -185,6 +185,7 @@ static enum err sift_partition(struct sift *sift)
         .plain_values = sift->plain_values,
         .context = &sift->asker->context,
         .software = sift->asker->software,
+        .sender = sift->asker->sender,
         .lane = sift->asker->partition,
         .partitions = sift->plan.partitions,
         .available = sift_find_available(sift),

@@ -353,7 +353,8 @@ static void plugins_settle(struct admin_call *call)
     controller_catch_up(&settle->barrier);
 }
 
-/* Writes "advice" and "remedy", which are null unless batches split badly. */
+/* Writes "advice" and "remedy", which are null unless batches split badly, and
+ * the facts that decide whether producers should name one partition. */
 static void plugins_advise(struct admin_call *call, struct json *row,
                            struct runner *runner)
 {
@@ -361,9 +362,14 @@ static void plugins_advise(struct admin_call *call, struct json *row,
         runner == NULL ? (struct splits){0} : runner_splits(runner);
     struct splits_advice advice = splits_advise(
         &splits, env_now_ms(loop_env(loop_current())), &call->arena);
+    bool uses_choice = runner != NULL &&
+                       runner_attachment(runner)->mode == ATTACHMENT_LIVE &&
+                       runner_uses_client_choice(runner);
 
     JSON_ADD(row, JSON_TEXT("advice", advice.problem),
-             JSON_TEXT("remedy", advice.remedy));
+             JSON_TEXT("remedy", advice.remedy),
+             JSON_IF(advice.is_spread, JSON_BOOL("spread", true)),
+             JSON_IF(uses_choice, JSON_BOOL("uses_client_choice", true)));
 }
 
 /* A commit counts as a batch. */

@@ -12,6 +12,7 @@
  *         errors), KIP-516 (topic ids). */
 #include "server/api/produce_private.h"
 
+#include "base/murmur2.h"
 #include "server/api/hints.h"
 #include "server/api/lookup.h"
 #include "server/api/client_quota.h"
@@ -167,6 +168,7 @@ static void produce_take_lane(struct produce_part *part,
         .gate_request = produce_gate_request(part),
         .context = api_plugin_context(r, found->topic->name),
         .software = arena_str(r->arena, conn_software(r->request->conn)),
+        .sender = murmur2(str_of(conn_peer(r->request->conn))),
         .budget = r->arena->budget,
         .append_time_ms = part->append_time_ms,
         .timeout_ms = part->produce->body.timeout_ms,

@@ -213,7 +213,7 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
 
 struct partitioners {
     struct arena *arena;
-    struct split_advice *advice;
+    struct split_advices advice;
 };
 
 /* A row of plugin.stats */
@@ -233,9 +233,11 @@ void doctor_check_partitioners(struct doctor *doctor, const char *folder)
     enum err err = ask(folder, STR_LIT("{\"verb\":\"plugin.stats\"}"),
                        partitioners_row, &found, &why);
 
-    for (struct split_advice *at = found.advice; at != NULL; at = at->next) {
+    for (struct split_advice *at = found.advice.first; at != NULL;
+         at = at->next) {
         doctor_tell(doctor, "partitioners", DOCTOR_ADVICE,
-                    split_advice_text(at, &doctor->arena), at->remedy);
+                    split_advice_text(at, &doctor->arena),
+                    split_advice_remedy(&found.advice, at, &doctor->arena));
     }
     if (err) {
         doctor_tell(doctor, "partitioners", DOCTOR_SKIPPED,

@@ -17,7 +17,7 @@ struct state_job {
     struct print_table table;
     struct plugin_rows rows;
     bool has_sums;               /* its rows are about attached plugins */
-    struct split_advice *advice; /* follows the table */
+    struct split_advices advice; /* follows the table */
     /* Fills the cells of a row. */
     void (*cells)(struct arena *arena, const struct plugin_row *row,
                   struct str *cells);
@@ -207,10 +207,13 @@ static void state_errors_cells(struct arena *arena,
 
 static void state_print_advice(struct state_job *job)
 {
-    for (struct split_advice *at = job->advice; at != NULL; at = at->next) {
-        print_text(stdout, arena_printf(&job->arena, "\n%s\n  -> %.*s\n",
-                                        split_advice_text(at, &job->arena).ptr,
-                                        STR_ARG(at->remedy)));
+    for (struct split_advice *at = job->advice.first; at != NULL;
+         at = at->next) {
+        print_text(stdout,
+                   arena_printf(
+                       &job->arena, "\n%s\n  -> %s\n",
+                       split_advice_text(at, &job->arena).ptr,
+                       split_advice_remedy(&job->advice, at, &job->arena).ptr));
     }
 }
 

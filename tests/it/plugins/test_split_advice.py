@@ -13,6 +13,13 @@ pytestmark = pytest.mark.ours
 PARTITIONS, RECORDS = 20, 2000
 PLUGINS = {"by-value": """return function(_, all, _, record)
   return tonumber(record.value) % #all
+end""", "leaves-one": """return function(_, all, _, record)
+  if record.value ~= "7" then return tonumber(record.value) % #all end
+end""", "fails-once": """return function(_, all, _, record)
+  assert(record.value ~= "7")
+  return tonumber(record.value) % #all
+end""", "reads-partition": """return function(_, all, _, record)
+  return (tonumber(record.value) + record.partition) % #all
 end"""}
 
 
@@ -28,7 +35,7 @@ def declare(served: Serving, topic: str, partitioner: str) -> None:
 
 
 def produce(served: Serving, topic: str, count: int = RECORDS,
-            **settings: object) -> None:
+            partition: int = -1, **settings: object) -> None:
     """librdkafka sends batches of 20 records, unless the settings differ."""
     producer = confluent_kafka.Producer({
         "bootstrap.servers": served.broker.bootstrap, "client.id": "shop",
@@ -37,7 +44,8 @@ def produce(served: Serving, topic: str, count: int = RECORDS,
         **{name.replace("_", "."): v for name, v in settings.items()}})
     producer.list_topics(topic, timeout=60)
     for number in range(count):
-        producer.produce(topic, key=f"key {number}", value=str(number))
+        producer.produce(topic, key=f"key {number}", value=str(number),
+                         partition=partition)
     assert producer.flush(60) == 0
 
 
@@ -61,12 +69,15 @@ def test_both_commands_name_the_client_and_the_setting(served: Serving) -> None:
     assert 4 < row["parts"] / row["split_batches"] <= PARTITIONS
     assert 'client "shop" (confluent-kafka-python)' in row["advice"]
     assert "partitioner=murmur2_random" in row["remedy"]
+    remedy = ("the plugin has placed every record so far, so let each producer "
+              'name one fixed partition (see "Name one partition" in the page '
+              f"Partitioners); or {row['remedy']}")
     assert findings(served, "bad") == [{
         "check": "partitioners", "status": "advice",
-        "text": f'topic "bad": {row["advice"]}', "remedy": row["remedy"]}]
+        "text": f'topic "bad": {row["advice"]}', "remedy": remedy}]
     for command in (["plugin", "stats"], ["doctor"]):
         text, _ = served.run(*command)
-        assert row["advice"] in text and f"-> {row['remedy']}" in text
+        assert row["advice"] in text and f"-> {remedy}" in text
     names = ("split_batches", "split_records", "parts")
     assert served.rows(
         "sql", "select split_batches, split_records, parts from plugin_stats "
@@ -120,3 +131,30 @@ def test_larger_batches_help_kafka_python(served: Serving) -> None:
     assert "raise linger_ms and batch_size" in small["remedy"]
     large = send(1200, 100_000)
     assert large["parts"] - small["parts"] == PARTITIONS
+
+
+def advises_one_partition(served: Serving, topic: str) -> bool:
+    finding, = findings(served, topic)
+    return "name one fixed partition" in finding["remedy"]
+
+
+def test_one_partition_is_advised_until_producers_name_one(
+        served: Serving) -> None:
+    declare(served, "spread", '"by-value"')
+    produce(served, "spread")
+    assert advises_one_partition(served, "spread")
+    for partition in range(6):
+        produce(served, "spread", 1000, partition=partition)
+    assert not advises_one_partition(served, "spread")
+
+
+@pytest.mark.parametrize("topic,partitioner", [
+    ("leaves", '"leaves-one"'), ("fails", '"fails-once"'),
+    ("reads", '"reads-partition"'),
+    ("keyed", '{ "by-value", apply_to = "keyed" }'),
+    ("kept", '{ "by-value", keep = { client_ids = { "other" } } }')])
+def test_one_partition_is_not_advised_if_the_choice_matters(
+        served: Serving, topic: str, partitioner: str) -> None:
+    declare(served, topic, partitioner)
+    produce(served, topic)
+    assert not advises_one_partition(served, topic)

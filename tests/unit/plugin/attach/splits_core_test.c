@@ -92,12 +92,33 @@ static void a_client_without_a_name_is_known_by_its_id(void **state)
                            "batch_size in kafka-python"));
 }
 
+/* 100 producers take turns, and move on by `step` partitions in each round. */
+static bool is_spread_after(struct splits *splits, int rounds, int step)
+{
+    for (int i = 0; i < 100 * rounds; i++) {
+        note(splits, 1,
+             (struct splits_batch){.sender = (uint64_t)(1 + i % 100),
+                                   .lane = i % 100 + i / 100 * step});
+    }
+    return splits_advise(splits, 0, &arena).is_spread;
+}
+
+static void producers_with_a_partition_each_do_not_spread(void **state)
+{
+    struct splits splits = {0};
+
+    assert_false(is_spread_after(&splits, 100, 0));
+    assert_true(is_spread_after(&splits, 2, 1));
+    assert_false(is_spread_after(&splits, 20, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_many_small_parts_are_bad),
         cmocka_unit_test(advice_needs_enough_recent_parts),
         cmocka_unit_test(the_remedy_fits_the_client_and_the_hash),
+        cmocka_unit_test(producers_with_a_partition_each_do_not_spread),
         cmocka_unit_test(a_client_without_a_name_is_known_by_its_id),
     };
 
