@@ -202,7 +202,7 @@ def test_the_status_of_a_paused_single_broker(new_cluster):
 @pytest.mark.parametrize("size", [1, 3])
 def test_a_broker_whose_syncs_hang_still_reports_it(new_cluster, size):
     cluster = new_cluster(size, **{"limits.disk_threads": 1})
-    one, asked = start(cluster, **blocking(cluster[1], 300, "sync", "/data/", times=1000))
+    one, asked = start(cluster, **blocking(cluster[1], 300, "sync", ".log:meta.db", times=1000))
     cluster.produce(create_on(cluster, "t", one), [b"before"])
     (one.folder / "arm").touch()
     with one.connect() as writer, asked.connect() as admin:

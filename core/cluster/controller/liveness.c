@@ -115,10 +115,9 @@ void liveness_review(struct liveness *liveness)
     }
 }
 
-static void liveness_log_cut_off(struct controller *controller)
+static void liveness_log_cut_off(void)
 {
-    struct stall stall =
-        stall_of_loop(controller_loop(controller), LIVENESS_SILENT_MS);
+    struct stall stall = stall_of_control_loop(LIVENESS_SILENT_MS);
 
     if (stall.lasted_ms > 0) {
         trace(TRACE_WARN,
@@ -145,7 +144,7 @@ static void liveness_tell(struct liveness *liveness)
         return;
     }
     if (core->is_cut_off && !liveness->told.is_cut_off) {
-        liveness_log_cut_off(controller);
+        liveness_log_cut_off();
     } else if (!core->is_cut_off && liveness->told.is_cut_off) {
         trace(TRACE_INFO, "this broker reaches the majority again");
     }

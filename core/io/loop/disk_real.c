@@ -297,7 +297,7 @@ static enum err real_rename(struct disk *disk, const char *from, const char *to,
                             struct why *why)
 {
     (void)disk;
-    if (rename(from, to) != 0) {
+    if (DISK_METER(DISK_CALL_PLAIN, rename(from, to)) != 0) {
         enum err err = real_failed("rename", from, why);
 
         return why_wrap(why, err, "could not make \"%s\"", to);

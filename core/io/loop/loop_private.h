@@ -40,7 +40,10 @@ struct in_place {
 struct loop_stalls {
     int64_t checked_ms; /* 0: never */
     int64_t sleeps_until_ms;
-    struct stall last;
+    atomic_bool is_mailed; /* then the rest belongs to loop 0 */
+    struct stall found;    /* without its cause */
+    struct stall_times spent;
+    struct mail mail;
 };
 
 struct loop {

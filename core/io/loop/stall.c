@@ -14,10 +14,12 @@ enum { STALL_SAMPLE_MS = 500, STALL_NS_PER_MS = 1000000 };
 
 static atomic_bool stall_is_watching;
 static _Atomic int64_t stall_continued_ms; /* at the last SIGCONT */
-static _Atomic int64_t stall_sum_ms;
-static pthread_mutex_t stall_lock = PTHREAD_MUTEX_INITIALIZER;
-static int64_t stall_summed_until_ms; /* under the lock */
-static struct stall stall_last_long;  /* likewise */
+
+/* These belong to loop 0. */
+static int64_t stall_sum_ms;
+static int64_t stall_summed_until_ms;
+static struct stall stall_last_own;
+static struct stall stall_last_long;
 
 /* This thread's times, from shortly before any stall. */
 static _Thread_local struct stall_times stall_sample;
@@ -36,15 +38,6 @@ void stall_watch(void)
 
     must(sigaction(SIGCONT, &action, NULL) == 0);
     stall_is_watching = true;
-}
-
-/* Only loop 0 takes signals, and another loop may continue before it. */
-static bool stall_was_stopped(int64_t since_ms)
-{
-    sigset_t pending = {0};
-
-    return (sigpending(&pending) == 0 && sigismember(&pending, SIGCONT) == 1) ||
-           stall_continued_ms > since_ms;
 }
 
 /* Returns this thread's times since its last sample. */
@@ -70,28 +63,46 @@ static struct stall_times stall_take_sample(int64_t now_ms)
                                 stall_sample.disk_ms - before.disk_ms};
 }
 
-/* Loops that stall together count once, and share a line. */
-static void stall_report(struct stall stall)
+/* On loop 0, because another loop may continue before SIGCONT is handled. Loops
+ * that stall together count once, and share a line. */
+static struct stall stall_report(const struct loop_stalls *of)
 {
-    const struct stall_words *words = stall_core_words(stall.cause);
+    struct stall stall = of->found;
     int64_t began_ms = stall.ended_ms - stall.lasted_ms;
-    bool is_new;
+    bool was_stopped = stall_continued_ms > began_ms + stall.lasted_ms / 2;
 
-    must(pthread_mutex_lock(&stall_lock) == 0);
+    stall.cause = stall_core_judge(stall.lasted_ms, of->spent, was_stopped);
     if (stall.ended_ms > stall_summed_until_ms) {
         stall_sum_ms += stall.ended_ms - MAX(began_ms, stall_summed_until_ms);
         stall_summed_until_ms = stall.ended_ms;
     }
-    is_new = stall.ended_ms - MAX(began_ms, stall_last_long.ended_ms) >=
-             STALL_LONG_MS;
-    if (is_new) {
+    if (stall.ended_ms - MAX(began_ms, stall_last_long.ended_ms) >=
+        STALL_LONG_MS) {
+        const struct stall_words *words = stall_core_words(stall.cause);
+
         stall_last_long = stall;
-    }
-    must(pthread_mutex_unlock(&stall_lock) == 0);
-    if (is_new) {
         trace(TRACE_WARN, "this broker stalled for %.1f s, because %s: %s",
               (double)stall.lasted_ms / 1000, words->reason, words->remedy);
     }
+    return stall;
+}
+
+/* A stall of loop 0 may have ended within its current turn. */
+static void stall_check_now(void)
+{
+    struct loop *loop = loop_current();
+
+    must(loop->index == 0);
+    stall_check(loop, loop->stalls.sleeps_until_ms);
+}
+
+static void stall_deliver(struct mail *mail)
+{
+    struct loop_stalls *of = container_of(mail, struct loop_stalls, mail);
+
+    stall_check_now();
+    (void)stall_report(of);
+    of->is_mailed = false;
 }
 
 void stall_check(struct loop *loop, int64_t sleeps_until_ms)
@@ -104,13 +115,18 @@ void stall_check(struct loop *loop, int64_t sleeps_until_ms)
     if (!atomic_load_explicit(&stall_is_watching, memory_order_relaxed)) {
         return;
     }
-    if (own->checked_ms != 0 && now_ms - began_ms >= STALL_SHORT_MS) {
-        own->last.lasted_ms = now_ms - began_ms;
-        own->last.ended_ms = now_ms;
-        own->last.cause =
-            stall_core_judge(own->last.lasted_ms, stall_take_sample(now_ms),
-                             stall_was_stopped(began_ms + STALL_SHORT_MS / 2));
-        stall_report(own->last);
+    if (own->checked_ms != 0 && now_ms - began_ms >= STALL_SHORT_MS &&
+        !own->is_mailed) {
+        own->found =
+            (struct stall){.lasted_ms = now_ms - began_ms, .ended_ms = now_ms};
+        own->spent = stall_take_sample(now_ms);
+        if (loop->index == 0) {
+            stall_last_own = stall_report(own);
+        } else {
+            own->is_mailed = true;
+            own->mail.deliver = stall_deliver;
+            mail_send(&loop->loops->at[0], &own->mail);
+        }
     } else if (now_ms - stall_sampled_ms >= STALL_SAMPLE_MS) {
         (void)stall_take_sample(now_ms);
     }
@@ -124,22 +140,16 @@ static struct stall stall_if_within(struct stall stall, int64_t within_ms)
                                                          : (struct stall){0};
 }
 
-struct stall stall_of_loop(struct loop *loop, int64_t within_ms)
+struct stall stall_of_control_loop(int64_t within_ms)
 {
-    stall_check(loop,
-                loop->stalls.sleeps_until_ms); /* it may just have ended */
-    return stall_if_within(loop->stalls.last, within_ms);
+    stall_check_now();
+    return stall_if_within(stall_last_own, within_ms);
 }
 
-struct stall stall_of_process(struct loop *loop, int64_t within_ms)
+struct stall stall_of_any_loop(int64_t within_ms)
 {
-    struct stall stall;
-
-    stall_check(loop, loop->stalls.sleeps_until_ms);
-    must(pthread_mutex_lock(&stall_lock) == 0);
-    stall = stall_last_long;
-    must(pthread_mutex_unlock(&stall_lock) == 0);
-    return stall_if_within(stall, within_ms);
+    stall_check_now();
+    return stall_if_within(stall_last_long, within_ms);
 }
 
 int64_t stall_total_ms(void)

@@ -10,10 +10,9 @@
 enum { PROBLEMS_STALL_SHOWN_MS = 15000 };
 
 /* After a pause, the other threads need a moment to end their calls. */
-static bool problems_is_hanging(const struct disk_reading *disk,
-                                struct loop *loop)
+static bool problems_is_hanging(const struct disk_reading *disk)
 {
-    struct stall stall = stall_of_loop(loop, STALL_SHORT_MS);
+    struct stall stall = stall_of_control_loop(STALL_SHORT_MS);
 
     return disk->longest_call_ms - stall.lasted_ms >= DISK_LIMIT_LASTING_MS;
 }
@@ -22,7 +21,7 @@ void problems_survey_queues(struct queue_survey *survey)
 {
     struct disk_reading disk = disk_meter_read(loop_current());
 
-    if (problems_is_hanging(&disk, loop_current())) {
+    if (problems_is_hanging(&disk)) {
         survey->done(survey);
     } else {
         queue_survey_start(survey);
@@ -71,12 +70,12 @@ static void problems_check_space(struct problems *problems, struct loop *loop)
         "files in log/. Producers, transactions and pipelines then continue");
 }
 
-static void problems_check_speed(struct problems *problems, struct loop *loop)
+static void problems_check_speed(struct problems *problems)
 {
     const struct disk_reading *disk = &problems->disk;
     struct arena *arena = problems->arena;
 
-    if (problems_is_hanging(disk, loop)) {
+    if (problems_is_hanging(disk)) {
         problems->is_disk_slow = true;
         problems_add_disk(
             problems, "hanging",
@@ -129,15 +128,14 @@ void problems_find_disk(struct problems *problems)
 
     problems->disk = disk_meter_read(loop);
     problems_check_space(problems, loop);
-    problems_check_speed(problems, loop);
+    problems_check_speed(problems);
     problems_check_queue(problems);
 }
 
 void problems_find_stall(struct problems *problems)
 {
     struct controller *controller = problems->options->controller;
-    struct stall stall =
-        stall_of_process(controller_loop(controller), PROBLEMS_STALL_SHOWN_MS);
+    struct stall stall = stall_of_any_loop(PROBLEMS_STALL_SHOWN_MS);
     const struct stall_words *words = stall_core_words(stall.cause);
     struct problem problem = {
         .kind = stall.cause == STALL_BY_DISK ? PROBLEM_DISK : PROBLEM_STALL,

@@ -117,7 +117,6 @@ REPLACE(setpriority, machine_ignores);
 REPLACE(setrlimit, machine_ignores);
 REPLACE(setsockopt, machine_ignores);
 REPLACE(signal, machine_ignores);
-REPLACE(sigpending, machine_ignores);
 REPLACE(sigprocmask, machine_ignores);
 REPLACE(streams_open, machine_ignores);
 
