@@ -4,7 +4,7 @@
 
 #include "io/loop/disk_limit_core.h"
 #include "io/loop/loop.h"
-#include "io/loop/stall.h"
+#include "io/loop/stall_core.h"
 #include "io/loop/sync_pace_core.h"
 #include <pthread.h>
 #include <stdatomic.h>

@@ -14,12 +14,6 @@ enum {
     STALL_LONG_MS = 3000, /* it is logged; other brokers give up by then */
 };
 
-struct stall {
-    int64_t lasted_ms; /* 0: there was no stall */
-    int64_t ended_ms;  /* monotonic */
-    enum stall_cause cause;
-};
-
 /* Begins to watch all loops, and handles SIGCONT. Call it after the start,
  * which may block a loop. */
 void stall_watch(void);

@@ -12,6 +12,12 @@ enum stall_cause {
     STALL_BY_OTHER,
 };
 
+struct stall {
+    int64_t lasted_ms; /* 0: there was no stall */
+    int64_t ended_ms;  /* monotonic */
+    enum stall_cause cause;
+};
+
 /* How a thread has spent its time. The time in disk calls overlaps the rest. */
 struct stall_times {
     int64_t running_ms;
