@@ -1,4 +1,6 @@
-"""The status, `doctor`, the metrics and the log name a disk that is the limit, and the cause of a stall."""
+"""The status, `doctor`, the metrics and the log name a disk that is the limit,
+and the cause of a stall."""
+
 import contextlib
 import re
 import threading
@@ -21,24 +23,37 @@ LASTING_S = 10  # a shorter state is never reported
 
 
 def start(cluster, **env):
-    """Broker 1 gets the shims and /metrics. Returns it, and the broker to ask."""
+    """Returns broker 1, which gets the shims, and the broker to ask."""
     one = cluster[1]
     if len(cluster.nodes) == 1:
         cluster.configure(peers=[])
-    one.settings |= {"listeners.2.bind": cluster.network.address(), "listeners.2.name": "ADMIN",
-                     "listeners.2.http": "true"}
+    one.settings |= {
+        "listeners.2.bind": cluster.network.address(),
+        "listeners.2.name": "ADMIN",
+        "listeners.2.http": "true",
+    }
     one.spawn(**env)
     cluster.start()
     return one, cluster.nodes[-1]
 
 
 def metric(node, name):
-    return float(re.search(rf"^tidemark_{name} (\S+)", get(node, "/metrics")[1], re.MULTILINE)[1])
+    return float(
+        re.search(
+            rf"^tidemark_{name} (\S+)", get(node, "/metrics")[1], re.MULTILINE
+        )[1]
+    )
 
 
 def wait_problem(node, cause):
-    return until(f"the cause {cause}", lambda: next(
-        (p for p in status(node)["problem"] if p.get("cause") == cause), None), pause=0.5)
+    return until(
+        f"the cause {cause}",
+        lambda: next(
+            (p for p in status(node)["problem"] if p.get("cause") == cause),
+            None,
+        ),
+        pause=0.5,
+    )
 
 
 def wait_clean(node):
@@ -46,13 +61,24 @@ def wait_clean(node):
 
 
 def doctor(node):
-    return "\n".join(row["text"] for row in rows(node, "doctor", status=1) if row["status"] == "problem")
+    return "\n".join(
+        row["text"]
+        for row in rows(node, "doctor", status=1)
+        if row["status"] == "problem"
+    )
 
 
 def blocking(node, seconds, call, paths="/log/t-", times=1):
     """Such calls block once the file `arm` exists."""
-    return {"FAULT_HOW": "slow", "FAULT_MS": seconds * 1000, "FAULT_AT": 1, "FAULT_TIMES": times,
-            "FAULT_CALLS": call, "FAULT_PATHS": paths, "FAULT_ARM": node.folder / "arm"}
+    return {
+        "FAULT_HOW": "slow",
+        "FAULT_MS": seconds * 1000,
+        "FAULT_AT": 1,
+        "FAULT_TIMES": times,
+        "FAULT_CALLS": call,
+        "FAULT_PATHS": paths,
+        "FAULT_ARM": node.folder / "arm",
+    }
 
 
 @contextlib.contextmanager
@@ -66,7 +92,9 @@ def writing(node, partitions=1, size=10):
                 calls.produce(connection, "t", data, partition=partition)
 
     with futures.ThreadPoolExecutor(partitions) as pool:
-        writers = [pool.submit(write, partition) for partition in range(partitions)]
+        writers = [
+            pool.submit(write, partition) for partition in range(partitions)
+        ]
         try:
             yield
         finally:
@@ -87,7 +115,11 @@ def test_a_slow_disk_is_named_until_it_is_quick(new_cluster, size):
         assert (problem["problem"], problem["broker"]) == ("disk", 1)
         assert int(re.search(r"about (\d+) ms", problem["text"])[1]) >= 100
         assert "the disk of broker 1 is slow" in doctor(asked)
-        assert metric(one, "disk_slow") == metric(one, 'problems{kind="disk"}') == 1
+        assert (
+            metric(one, "disk_slow")
+            == metric(one, 'problems{kind="disk"}')
+            == 1
+        )
         assert 0 < metric(one, "disk_syncs_total") <= disk.sync_count()
         assert metric(one, "disk_sync_seconds_total") > 0
         disk.set()
@@ -98,7 +130,9 @@ def test_a_slow_disk_is_named_until_it_is_quick(new_cluster, size):
 @pytest.mark.slow
 def test_an_ordinary_volume_is_not_a_problem(new_cluster):
     cluster = new_cluster(1, **{"limits.loops": 8})
-    one, _ = start(cluster, **slow.SlowDisk(cluster[1].folder, sync_ms=10, logs=False).env)
+    one, _ = start(
+        cluster, **slow.SlowDisk(cluster[1].folder, sync_ms=10, logs=False).env
+    )
     cluster.create("t", 40)
     with writing(one, 40):
         for _ in range(4 * LASTING_S):  # includes a checkpoint
@@ -113,8 +147,15 @@ def test_a_lasting_queue_of_syncs_is_named(new_cluster):
     cluster.create("t", 30)
     disk.set(sync_ms=30)
     with writing(one, 30, size=300_000):  # too large for the write-ahead log
-        assert "limits.disk_threads, which is 1" in wait_problem(one, "saturated")["remedy"]
-        until("the metrics agree", lambda: metric(one, "disk_saturated") and metric(one, "disk_waiting_jobs"))
+        assert (
+            "limits.disk_threads, which is 1"
+            in wait_problem(one, "saturated")["remedy"]
+        )
+        until(
+            "the metrics agree",
+            lambda: metric(one, "disk_saturated")
+            and metric(one, "disk_waiting_jobs"),
+        )
         disk.set()
     wait_clean(one)
 
@@ -124,8 +165,13 @@ def test_a_full_disk_is_named_instead_of_a_transaction(new_cluster, size):
     cluster = new_cluster(size, **{"limits.slow_transaction": "1s"})
     volume = MadeUp(cluster[1].disk)
     one, asked = start(cluster, **volume.start)
-    producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "open",
-                                         "transaction.timeout.ms": 300_000})
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": cluster.bootstrap,
+            "transactional.id": "open",
+            "transaction.timeout.ms": 300_000,
+        }
+    )
     create_on(cluster, "t", asked)
     producer.init_transactions(60)
     producer.begin_transaction()
@@ -133,10 +179,16 @@ def test_a_full_disk_is_named_instead_of_a_transaction(new_cluster, size):
     assert producer.flush(60) == 0
     wait_problem(asked, "old")
     fill(volume, but=2 << 20)
-    assert "MiB left, and the broker keeps 3.2 MiB free" in wait_problem(asked, "full")["text"]
+    assert (
+        "MiB left, and the broker keeps 3.2 MiB free"
+        in wait_problem(asked, "full")["text"]
+    )
     told = doctor(asked)
     assert "the disk of broker 1 is full" in told and "transaction" not in told
-    assert (metric(one, "disk_full"), metric(one, 'problems{kind="transaction"}')) == (1, 0)
+    assert (
+        metric(one, "disk_full"),
+        metric(one, 'problems{kind="transaction"}'),
+    ) == (1, 0)
     (volume.seen / "filler").unlink()
     producer.commit_transaction(60)
     wait_clean(asked)
@@ -159,7 +211,9 @@ def test_a_disk_is_full_when_the_next_batch_does_not_fit(new_cluster):
 @pytest.mark.parametrize("size", [3, pytest.param(1, marks=pytest.mark.slow)])
 def test_a_loop_that_was_blocked_blames_the_disk(new_cluster, size):
     cluster = new_cluster(size, **{"limits.loops": 1})
-    one, asked = start(cluster, **blocking(cluster[1], 4, "write"), FAULT_MAIN=1)
+    one, asked = start(
+        cluster, **blocking(cluster[1], 4, "write"), FAULT_MAIN=1
+    )
     cluster.produce(create_on(cluster, "t", one), [b"before"])
     before = len(said(one))
     (one.folder / "arm").touch()
@@ -167,7 +221,10 @@ def test_a_loop_that_was_blocked_blames_the_disk(new_cluster, size):
     assert wait_problem(asked, "blocked")["problem"] == "disk"
     assert metric(one, "stalled_seconds_total") > 3
     log = said(one)[before:]
-    assert "because it was blocked in calls to its disk" in log and "network" not in log
+    assert (
+        "because it was blocked in calls to its disk" in log
+        and "network" not in log
+    )
     if size == 1:
         wait_clean(asked)
 
@@ -177,8 +234,14 @@ def test_a_paused_broker_blames_the_pause(cluster):
     asked = cluster.others(paused)[0]
     before = len(said(paused))
     paused.pause()
-    until("the status suspects a stall", lambda: any(
-        p["remedy"].startswith("it may be stalled") for p in status(asked)["problem"]), pause=0.5)
+    until(
+        "the status suspects a stall",
+        lambda: any(
+            p["remedy"].startswith("it may be stalled")
+            for p in status(asked)["problem"]
+        ),
+        pause=0.5,
+    )
     time.sleep(1)  # the pause is surely long enough for a report
     paused.resume()
     assert "network" not in str(status(paused)["problem"])
@@ -193,7 +256,10 @@ def test_the_status_of_a_paused_single_broker(new_cluster):
     one, _ = start(new_cluster(1))
     wait_clean(one)
     one.pause()
-    assert "its process is stalled" in one.cli("cluster", "status", status=1).stdout
+    assert (
+        "its process is stalled"
+        in one.cli("cluster", "status", status=1).stdout
+    )
     one.resume()
     assert status(one)["problem"] == []
 
@@ -202,15 +268,23 @@ def test_the_status_of_a_paused_single_broker(new_cluster):
 @pytest.mark.parametrize("size", [1, 3])
 def test_a_broker_whose_syncs_hang_still_reports_it(new_cluster, size):
     cluster = new_cluster(size, **{"limits.disk_threads": 1})
-    one, asked = start(cluster, **blocking(cluster[1], 300, "sync", ".log:meta.db", times=1000))
+    one, asked = start(
+        cluster, **blocking(cluster[1], 300, "sync", ".log:meta.db", times=1000)
+    )
     cluster.produce(create_on(cluster, "t", one), [b"before"])
     (one.folder / "arm").touch()
     with one.connect() as writer, asked.connect() as admin:
         ask.send(writer, "t", batch([b"hangs"]))
-        admin.send("CreateTopics", 7, Topics=[{"Name": "u", "NumPartitions": 1, "ReplicationFactor": 1}])
+        admin.send(
+            "CreateTopics",
+            7,
+            Topics=[{"Name": "u", "NumPartitions": 1, "ReplicationFactor": 1}],
+        )
         for node in asked, one:
             assert wait_problem(node, "hanging")["broker"] == 1
-            assert not re.search("network|empty folder", str(status(node)["problem"]))
+            assert not re.search(
+                "network|empty folder", str(status(node)["problem"])
+            )
         assert metric(one, "disk_slow") == 1
 
 
@@ -223,7 +297,13 @@ def test_the_control_loop_reports_another_loop_that_is_blocked(new_cluster):
     cluster.create("t", 2)
     for index in range(2):
         cluster.produce("t", [b"before"], index)
-    index = int(re.search(r"^\d+ \d+ 0 \S*write.*/t-(\d)/\d+\.log$", log.read_text(), re.MULTILINE)[1])
+    index = int(
+        re.search(
+            r"^\d+ \d+ 0 \S*write.*/t-(\d)/\d+\.log$",
+            log.read_text(),
+            re.MULTILINE,
+        )[1]
+    )
     one.stop()
     one.start(**blocking(one, 300, "write", f"/t-{index}/{0:020}.log"))
     cluster.produce("t", [b"again"], index)

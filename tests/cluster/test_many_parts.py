@@ -86,5 +86,6 @@ def test_one_broker_can_rule_out_a_fixed_partition(cluster: Cluster) -> None:
             assert receive(connection)["ErrorCode"] == 0
     doctor = ("doctor", "--server", node.bootstrap)
     assert node.cli(*doctor).stdout.count("name one fixed partition") == 1
-    cluster.produce("spread", [b"stays"], leaders.index(cluster.others(node)[0]))
+    cluster.produce("spread", [b"stays"],
+                    leaders.index(cluster.others(node)[0]))
     assert "name one fixed partition" not in node.cli(*doctor).stdout
