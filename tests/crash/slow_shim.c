@@ -6,6 +6,8 @@
  *   SLOW_CONTROL  a file with a struct control; it may change at any time
  *   SLOW_LOG      a file that gets a line for each sync and each cold read:
  *                 BEGIN END (microseconds) CALL THREAD BYTES PATH
+ *   SLOW_FORGETS  if set, memory is short: a slow read leaves nothing cached,
+ *                 and mincore() finds nothing
  *
  * Each sync takes sync_us longer, and any number of them overlap. A read that
  * misses the page cache waits for its bytes at read_rate, which all threads
@@ -51,6 +53,7 @@ struct reading {
 static struct control unused;
 static struct control *control = &unused;
 static int log_fd = -1;
+static bool forgets;
 static _Atomic int64_t busy_until_us; /* when all reads so far have ended */
 
 /* Declares `next`, the function that the shim replaces. */
@@ -89,6 +92,7 @@ __attribute__((constructor)) static void slow_start(void)
         _exit(1);
     }
     syscall(SYS_close, fd);
+    forgets = getenv("SLOW_FORGETS") != NULL;
     if (log != NULL) {
         log_fd = (int)syscall(SYS_openat, AT_FDCWD, log,
                               O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
@@ -204,6 +208,9 @@ static ssize_t read_end(const struct reading *reading, ssize_t result)
                 bytes * MILLION / reading->rate;
     } while (!atomic_compare_exchange_weak(&busy_until_us, &old, until));
     sleep_until(until);
+    if (forgets) {
+        (void)posix_fadvise(reading->fd, 0, 0, POSIX_FADV_DONTNEED);
+    }
     control->cold_bytes += bytes;
     log_call("read", reading->fd, reading->began_us, bytes);
     return result;
@@ -231,6 +238,17 @@ ssize_t preadv2(int fd, const struct iovec *parts, int count, off_t position,
     }
     struct reading reading = read_begin(fd);
     return read_end(&reading, next(fd, parts, count, position, flags));
+}
+
+int mincore(void *start, size_t bytes, unsigned char *pages)
+{
+    FIND_NEXT(mincore);
+    int result = next(start, bytes, pages);
+
+    if (forgets) {
+        pages[0] = 0;
+    }
+    return result;
 }
 
 ssize_t sendfile(int to, int from, off_t *position, size_t bytes)

@@ -104,6 +104,12 @@ MUST_USE enum err storage_read(struct storage *storage,
                                struct storage_want want, struct arena *arena,
                                struct entry *out, uint32_t *got,
                                struct why *why);
+/* The same without waiting for the disk. ERR_BUSY: the entries are being
+ * loaded. */
+MUST_USE enum err storage_read_cached(struct storage *storage,
+                                      struct storage_want want,
+                                      struct arena *arena, struct entry *out,
+                                      uint32_t *got, struct why *why);
 /* The payloads up to index may go from memory, beyond keep_bytes. */
 void storage_forget(struct storage *storage, uint64_t index,
                     uint64_t keep_bytes);

@@ -7,11 +7,19 @@
 #ifndef QUORUM_STORAGE_PRIVATE_H
 #define QUORUM_STORAGE_PRIVATE_H
 
-#include "storage/log/log.h"
+#include "storage/log/log_job.h"
 #include "cluster/quorum/storage.h"
 
 enum {
     STORAGE_READ_BYTES = 1048576, /* of a log in one go */
+};
+
+/* Brings old entries into the page cache, for a member that catches up. */
+struct storage_warming {
+    struct log_job job;  /* runs while it has a log */
+    uint64_t next_first; /* where it reads */
+    uint64_t first;   /* the last job has read the entries from here on, ... */
+    int64_t until_ms; /* ... which count as cached until then */
 };
 
 struct storage {
@@ -27,6 +35,7 @@ struct storage {
     struct arena checkpoint_arena;
     struct stable_checkpoint checkpoint;
     struct tail tail;
+    struct storage_warming warming;
     uint64_t applied;
     uint64_t last_command;
     uint64_t durable;  /* on disk, and not cut */

@@ -1,6 +1,10 @@
 /* storage_read.c - entries for followers, from memory or from the disk. */
 #include "cluster/quorum/storage_private.h"
 
+#include "io/loop/cached.h"
+
+enum { STORAGE_WARM_BYTES = 8 * STORAGE_READ_BYTES, STORAGE_WARM_MS = 1000 };
+
 /* Entries of one range of the log, from first on. */
 static enum err storage_read_range(struct storage *storage,
                                    struct storage_want want,
@@ -73,4 +77,57 @@ enum err storage_read(struct storage *storage, struct storage_want want,
         (*got)++;
     }
     return ERR_NONE;
+}
+
+/* The log reads all bytes of the range, to verify them. After an error, the
+ * loop's own read of the first entry reports it. */
+static void storage_warm(struct log_job *job)
+{
+    struct storage_warming *warming =
+        container_of(job, struct storage_warming, job);
+    struct log_range range;
+
+    /* The first size makes the same searches in the index as the loop will. */
+    for (uint32_t bytes = STORAGE_READ_BYTES; bytes <= STORAGE_WARM_BYTES;
+         bytes *= 8) {
+        if (!log_read(job->log, (int64_t)warming->next_first, bytes, true,
+                      &range)) {
+            log_range_unpin(&range);
+        }
+    }
+}
+
+static void storage_warmed(struct log_job *job)
+{
+    struct storage *storage = container_of(job, struct storage, warming.job);
+
+    storage->warming = (struct storage_warming){
+        .first = storage->warming.next_first,
+        .until_ms = env_now_ms(storage->env) + STORAGE_WARM_MS};
+}
+
+enum err storage_read_cached(struct storage *storage, struct storage_want want,
+                             struct arena *arena, struct entry *out,
+                             uint32_t *got, struct why *why)
+{
+    struct storage_warming *warming = &storage->warming;
+    enum err err;
+
+    /* This ensures progress where the kernel reports no byte as cached. */
+    if (want.first == warming->first &&
+        env_now_ms(storage->env) < warming->until_ms) {
+        return storage_read(storage, want, arena, out, got, why);
+    }
+    cached_begin_unlimited();
+    err = storage_read(storage, want, arena, out, got, why);
+    if (cached_end()) {
+        return err;
+    }
+    if (warming->job.log == NULL) {
+        warming->next_first = want.first;
+        warming->job = (struct log_job){
+            .log = storage->log, .run = storage_warm, .done = storage_warmed};
+        log_job_submit(&warming->job);
+    }
+    return ERR_BUSY;
 }

@@ -55,14 +55,16 @@ static uint32_t transport_send_entries(struct quorum *q, struct arena *arena,
 
     count = MIN(count, TRANSPORT_ENTRIES_MAX);
     entries = arena_array(arena, count, sizeof(*entries));
-    err = storage_read(q->storage,
-                       (struct storage_want){
-                           .first = append->prev_log_index + 1,
-                           .count = count,
-                           .bytes_max = TRANSPORT_PAYLOAD_MAX,
-                       },
-                       arena, entries, &got, &why);
-    if (err != ERR_NONE) {
+    err = storage_read_cached(q->storage,
+                              (struct storage_want){
+                                  .first = append->prev_log_index + 1,
+                                  .count = count,
+                                  .bytes_max = TRANSPORT_PAYLOAD_MAX,
+                              },
+                              arena, entries, &got, &why);
+    if (err == ERR_BUSY) {
+        got = 0; /* a heartbeat; Raft sends the entries again */
+    } else if (err != ERR_NONE) {
         q->is_damaged = err != ERR_DISK;
         quorum_fail(q, &why);
         return 0;

@@ -100,6 +100,7 @@ struct copy {
     struct list raising;
     int64_t proposed_start;
     struct list short_of_isr;
+    bool has_loaded_gap; /* a reader thread has read for feed_find_gap() */
     /* As a follower: */
     struct fetcher *fetcher; /* NULL: it does not follow */
     struct list member;      /* of the fetcher */

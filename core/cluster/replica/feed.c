@@ -2,11 +2,17 @@
 #include "cluster/replica/feed.h"
 
 #include "base/mem.h"
+#include "io/loop/cached.h"
+#include "storage/log/log_job.h"
 
 enum {
     FEED_BYTES = 1 << 20,        /* in one update; a larger batch comes alone */
     FEED_MOVE_BYTES_MIN = 512,   /* the same under a traffic limit, at least */
     FEED_PRODUCERS_MAX = 500000, /* in an UPDATE_PRODUCERS: at most 72 MiB */
+    /* The loads of a feeder. Producers wait for a follower that is in sync, so
+     * its loads do not queue behind those of partitions that catch up. */
+    FEED_LOADS_MAX = 4,
+    FEED_IN_SYNC_LOADS_MAX = 32,
 };
 
 /* The producer state for a follower. It outlives its feed while it is read. */
@@ -14,6 +20,17 @@ struct feed_export {
     struct log_export log;
     struct feed *feed; /* NULL: it was freed */
     bool is_done;
+};
+
+/* Cold records for a follower. It outlives its feed while it is read. */
+struct feed_load {
+    struct log_job job;
+    struct feed *feed;             /* NULL: it was freed */
+    struct log_snapshot *snapshot; /* NULL: the job is done */
+    int64_t offset;
+    uint32_t max_bytes;
+    struct log_range range;
+    enum err err;
 };
 
 struct feed {
@@ -26,6 +43,7 @@ struct feed {
     struct throttle throttle;
     struct copy_reply_update last; /* is sent when it has ended */
     struct feed_export *export;    /* for last; NULL: none */
+    struct feed_load *load;        /* NULL: none */
 };
 
 /* NULL: the core no longer has the feed's session. */
@@ -69,8 +87,68 @@ static void feed_export_free(struct feed_export *export)
     mem_free(export);
 }
 
+static void feed_load_free(struct feed_load *load)
+{
+    log_range_unpin(&load->range);
+    mem_free(load);
+}
+
+static void feed_drop_load(struct feed *feed)
+{
+    if (feed->load == NULL) {
+        return;
+    }
+    feed->load->feed = NULL;
+    if (feed->load->snapshot == NULL) {
+        feed_load_free(feed->load);
+    }
+    feed->load = NULL;
+    feed->feeder->loads--;
+}
+
+static void feed_load_run(struct log_job *job)
+{
+    struct feed_load *load = container_of(job, struct feed_load, job);
+
+    load->err = log_read_snapshot(load->snapshot, load->offset, load->max_bytes,
+                                  &load->range);
+}
+
+static void feed_load_done(struct log_job *job)
+{
+    struct feed_load *load = container_of(job, struct feed_load, job);
+    bool is_current = log_snapshot_release(load->snapshot);
+
+    load->snapshot = NULL;
+    if (load->feed == NULL) {
+        feed_load_free(load);
+        return;
+    }
+    feed_queue(load->feed);
+    if (load->err && !is_current) { /* retention may have taken the segment */
+        feed_drop_load(load->feed);
+    }
+}
+
+/* Reads on a reader thread, and holds the feed back meanwhile. */
+static void feed_load(struct feed *feed, struct log *log, int64_t offset,
+                      uint32_t max_bytes)
+{
+    list_remove(&feed->due);
+    feed->feeder->loads++;
+    feed->load = MEM_NEW(struct feed_load);
+    *feed->load = (struct feed_load){
+        .job = {.log = log, .run = feed_load_run, .done = feed_load_done},
+        .feed = feed,
+        .snapshot = log_snapshot_take(log),
+        .offset = offset,
+        .max_bytes = max_bytes};
+    log_job_submit(&feed->load->job);
+}
+
 static void feed_free(struct feed *feed)
 {
+    feed_drop_load(feed);
     if (feed->export != NULL && feed->export->is_done) {
         feed_export_free(feed->export);
     } else if (feed->export != NULL) {
@@ -195,21 +273,35 @@ static void feed_export(struct feed *feed, struct copy *copy)
     log_export_producers(&feed->export->log);
 }
 
-/* Whether compaction has removed the follower's last committed epoch. */
-static bool feed_has_gap(struct log *log, const struct replica_ends *ends,
-                         const struct copy_request_report *report)
+/* Finds out whether compaction has removed the follower's last committed epoch.
+ * False: that batch is cold. The feed loads it, and then asks for a new report,
+ * for which the batch counts as cached. */
+static bool feed_find_gap(struct feed *feed, struct copy *copy,
+                          const struct copy_request_report *report,
+                          struct replica_ends *ends)
 {
+    struct log *log = copy->replica->log;
+    int64_t from = MAX(report->committed_epoch_start, ends->start);
     struct log_cursor cursor = {0};
     struct log_range first;
     int64_t to;
+    enum err err;
 
-    if (!conflict_core_skips_epoch(report, ends, &to) ||
-        log_read_written(log, MAX(report->committed_epoch_start, ends->start),
-                         1, &cursor, &first)) {
+    if (!conflict_core_skips_epoch(report, ends, &to)) {
+        return true;
+    }
+    if (!copy->has_loaded_gap) {
+        cached_begin();
+    }
+    err = log_read_written(log, from, 1, &cursor, &first);
+    log_range_unpin(&first);
+    copy->has_loaded_gap = !copy->has_loaded_gap && !cached_end();
+    if (copy->has_loaded_gap) {
+        feed_load(feed, log, from, 1);
         return false;
     }
-    log_range_unpin(&first);
-    return first.end_offset > to;
+    ends->has_gap = !err && first.end_offset > to;
+    return true;
 }
 
 static void feed_begin(struct feed *feed, struct copy *copy,
@@ -221,7 +313,9 @@ static void feed_begin(struct feed *feed, struct copy *copy,
     if (report->got_damage) {
         replica_verify(copy->replica, report->end_offset);
     }
-    ends.has_gap = feed_has_gap(copy->replica->log, &ends, report);
+    if (!feed_find_gap(feed, copy, report, &ends)) {
+        return;
+    }
     if (replica_core_accept(&copy->replica->core, feed->feeder->follower,
                             report, &ends, &refusal)) {
         feed->copy = copy;
@@ -274,9 +368,49 @@ static int64_t feed_rate(struct feed *feed,
     return throttle_rate(&feed->throttle);
 }
 
+/* Pins the follower's next records. If they are cold, the range stays empty,
+ * and the feed is due again when they are loaded. */
+static enum err feed_pin(struct feed *feed,
+                         const struct replica_follower *follower,
+                         uint32_t max_bytes, struct log_range *range)
+{
+    struct log *log = replica_log(feed->copy->replica);
+    struct feed_load *load = feed->load;
+    bool is_in_sync = replica_core_waits_for(follower);
+    enum err err;
+
+    if (load != NULL && load->snapshot != NULL) {
+        return ERR_NONE;
+    }
+    if (load != NULL && load->offset == follower->sent_end) {
+        err = load->err;
+        *range = load->range;
+        load->range.pin = NULL;
+        feed_drop_load(feed);
+        return err;
+    }
+    feed_drop_load(feed);
+    cached_begin();
+    err = log_read_written(log, follower->sent_end, max_bytes, &feed->cursor,
+                           range);
+    if (cached_end()) {
+        return err;
+    }
+    if (feed->feeder->loads <
+        (is_in_sync ? FEED_IN_SYNC_LOADS_MAX : FEED_LOADS_MAX)) {
+        feed_load(feed, log, follower->sent_end, max_bytes);
+    } else if (is_in_sync) {
+        list_push_first(&feed->feeder->cold, &feed->due);
+    } else {
+        list_push(&feed->feeder->cold, &feed->due);
+    }
+    return ERR_NONE;
+}
+
 /* Reads under a traffic limit that all loops share. Over the limit it reads
  * nothing, and the next tick tries again. */
-static enum err feed_read_limited(struct feed *feed, int64_t offset,
+static enum err feed_read_limited(struct feed *feed,
+                                  const struct replica_follower *follower,
                                   int64_t rate, struct log_range *range)
 {
     struct copies *copies = feed->feeder->copies;
@@ -284,14 +418,13 @@ static enum err feed_read_limited(struct feed *feed, int64_t offset,
     int64_t bytes = MIN(rate / (1000 / COPY_TICK_MS), (int64_t)FEED_BYTES);
     enum err err;
 
-    if (!throttle_allows(&feed->throttle, clocks,
-                         env_now_ms(copies->env) * 1000,
-                         (int64_t)COPY_TICK_MS * 1000)) {
+    if (feed->load == NULL && !throttle_allows(&feed->throttle, clocks,
+                                               env_now_ms(copies->env) * 1000,
+                                               (int64_t)COPY_TICK_MS * 1000)) {
         return ERR_NONE;
     }
-    err = log_read_written(replica_log(feed->copy->replica), offset,
-                           (uint32_t)MAX(bytes, (int64_t)FEED_MOVE_BYTES_MIN),
-                           &feed->cursor, range);
+    err = feed_pin(feed, follower,
+                   (uint32_t)MAX(bytes, (int64_t)FEED_MOVE_BYTES_MIN), range);
     throttle_charge(&feed->throttle, clocks, range->bytes);
     return err;
 }
@@ -302,11 +435,8 @@ static enum err feed_read(struct feed *feed,
 {
     struct copy *copy = feed->copy;
     int64_t rate = feed_rate(feed, follower);
-    enum err err =
-        rate > 0
-            ? feed_read_limited(feed, follower->sent_end, rate, range)
-            : log_read_written(replica_log(copy->replica), follower->sent_end,
-                               FEED_BYTES, &feed->cursor, range);
+    enum err err = rate > 0 ? feed_read_limited(feed, follower, rate, range)
+                            : feed_pin(feed, follower, FEED_BYTES, range);
 
     if (range->bytes > COPY_BATCH_BYTES_MAX) { /* from before it had copies */
         log_range_unpin(range);
@@ -365,12 +495,20 @@ static bool feed_update(struct feed *feed, struct arena *arena,
     return true;
 }
 
+/* The feeds that get the next turn. */
+static struct list *feeds_next(struct feeder *feeder)
+{
+    return !list_is_empty(&feeder->cold) && feeder->loads < FEED_LOADS_MAX
+               ? &feeder->cold
+               : &feeder->due;
+}
+
 bool feed_next_update(struct feeder *feeder, struct arena *arena,
                       struct copy_reply_update *out)
 {
     struct list *node;
 
-    while ((node = list_pop(&feeder->due)) != NULL) {
+    while ((node = list_pop(feeds_next(feeder))) != NULL) {
         if (feed_update(container_of(node, struct feed, due), arena, out)) {
             return true;
         }

@@ -78,6 +78,7 @@ static void feeder_open(struct copies *copies, int64_t channel,
     feeder->expiry.fire = feeder_expire;
     list_init(&feeder->feeds);
     list_init(&feeder->due);
+    list_init(&feeder->cold);
     list_push(&copies->feeders, &feeder->node);
     env_timer_set(copies->env, &feeder->expiry, FEEDER_EXPIRY_MS);
 }
@@ -240,7 +241,8 @@ void feeders_send(struct copies *copies)
     {
         struct feeder *feeder = container_of(node, struct feeder, node);
 
-        if (feeder->poll != NULL && !list_is_empty(&feeder->due)) {
+        if (feeder->poll != NULL &&
+            (!list_is_empty(&feeder->due) || !list_is_empty(&feeder->cold))) {
             feeder_answer(feeder);
         }
     }

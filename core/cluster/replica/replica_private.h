@@ -121,6 +121,7 @@ struct replica {
     pthread_mutex_t hidden_lock; /* guards the next two */
     struct log_hidden hidden;
     int32_t hidden_epoch;
+    _Atomic bool seeks_hidden; /* on a reader thread */
     _Atomic bool open;
     unsigned loops_count;
     struct replica_news news[];

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "io/loop/disk_meter.h"
+#include "io/loop/cached.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -159,6 +160,13 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
     char *at = into;
 
     *got = 0;
+    if (cached_is_required()) {
+        if (!cached_attempt_read(file->fd, position, into, bytes)) {
+            return why_set(why, ERR_DISK, "\"%s\" is not cached", file->path);
+        }
+        *got = bytes;
+        return ERR_NONE;
+    }
     if (file->is_direct &&
         !real_read_direct(file, position, into, bytes, got)) {
         if (errno == EIO) {

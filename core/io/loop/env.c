@@ -28,6 +28,7 @@
 #include "base/must.h"
 #include "io/loop/login_work.h"
 #include "io/loop/loop_private.h"
+#include "io/loop/read_work.h"
 #include "io/loop/registry_work.h"
 #include "io/loop/view_work.h"
 
@@ -269,6 +270,14 @@ void login_work_submit(struct loop *loop, struct work *work)
 void view_work_submit(struct loop *loop, struct work *work)
 {
     loop_submit(loop, loop->loops->scanners, work);
+}
+
+void read_work_submit(struct work *work)
+{
+    struct loop *loop = loop_current();
+
+    work->key = (uint64_t)(uintptr_t)work;
+    loop_submit(loop, loop->loops->readers, work);
 }
 
 void registry_work_submit(struct loop *loop, struct work *work)

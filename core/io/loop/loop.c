@@ -25,6 +25,7 @@
 #include "io/loop/loop.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/cached.h"
 #include "io/loop/loop_private.h"
 #include "io/loop/standby.h"
 
@@ -36,6 +37,8 @@ enum {
     LOOP_SLICE_FREE = 16, /* mails or tasks before the clock is read */
     /* On a busy core, a scan then gets a third of another thread's time. */
     LOOP_VIEW_NICENESS = 5,
+    /* More would lengthen the queue in which syncs wait at the device. */
+    LOOP_READER_THREADS = 8,
 };
 
 static _Thread_local struct loop *loop_here;
@@ -56,6 +59,7 @@ static void loop_prepare(uv_prepare_t *prepare)
 
     env_soon_run(loop);
     env_fences_leave(loop); /* those that waited for postponed tasks */
+    cached_next_turn();
     in_place_prepare(loop);
     stall_check(loop, loop->armed_ms);
 }
@@ -67,6 +71,7 @@ static void loop_check(uv_check_t *check)
     env_soon_run(loop);
     env_fences_leave(loop);
     stall_check(loop, 0);
+    cached_next_turn();
 }
 
 static void loop_wake(uv_async_t *wake)
@@ -211,6 +216,7 @@ static void loops_join(struct loops *loops, unsigned threads)
     work_pool_close(loops->pool);
     work_pool_close(loops->computers);
     work_pool_close(loops->logins);
+    work_pool_close(loops->readers);
     work_pool_close(loops->scanners);
     work_pool_close(loops->registry);
 }
@@ -240,6 +246,7 @@ enum err loops_open(unsigned count, unsigned work_threads, struct loops **out,
     loops->pool = work_pool_open("disk", work_threads);
     loops->computers = work_pool_open("plugin", count);
     loops->logins = work_pool_open("login", (count + 1) / 2);
+    loops->readers = work_pool_open("reader", LOOP_READER_THREADS);
     loops->scanners = work_pool_open("view", count);
     work_pool_set_niceness(loops->scanners, LOOP_VIEW_NICENESS);
     loops->registry = work_pool_open("registry", 2);

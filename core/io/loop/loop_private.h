@@ -78,6 +78,7 @@ struct loops {
     struct work_pool *pool;      /* of threads that wait for disks */
     struct work_pool *computers; /* of threads that compute */
     struct work_pool *logins;    /* see login_work.h */
+    struct work_pool *readers;   /* see read_work.h */
     struct work_pool *scanners;  /* see view_work.h */
     struct work_pool *registry;  /* see registry_work.h */
     /* The cluster's time minus the monotonic clock; 0: it is unknown. */

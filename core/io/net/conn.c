@@ -36,6 +36,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "io/net/refill.h"
 #include "io/net/tls.h"
 
 #include <sys/socket.h>
@@ -134,6 +135,7 @@ void conn_close(struct conn *conn)
     conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);
     conn->block = NULL;
+    refill_drop(&conn->refill);
     uv_close((uv_handle_t *)&conn->poll, conn_handle_closed);
     list_each_safe(node, &conn->requests)
     {
@@ -164,7 +166,8 @@ static int conn_wanted_events(const struct conn *conn)
     if (conn_in_is_wanted(conn)) {
         events |= UV_READABLE;
     }
-    if (conn_out_is_due(conn) && list_is_empty(&conn->dirty_node)) {
+    if (conn_out_is_due(conn) && list_is_empty(&conn->dirty_node) &&
+        !refill_is_running(conn->refill)) {
         events |= UV_WRITABLE;
     }
     return events;

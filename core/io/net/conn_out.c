@@ -7,7 +7,9 @@
  * 2. A large range of a file goes by sendfile(), a megabyte a call.
  * 3. conn_out_advance() moves the marks by what has left, and frees each
  * request whose answer has left whole: its arena, its frame, its pinned ranges.
- * 4. What the socket does not take now waits until it is writable.
+ * 4. What the socket does not take now waits until it is writable. So does the
+ *    rest of a long answer, once the loop has sent enough for one turn.
+ * 5. Bytes that have left the page cache come from a reader thread (refill.h).
  *
  * With TLS, conn_tls_send() takes the place of steps 1 and 2.
  *
@@ -25,16 +27,20 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/cached.h"
+#include "io/net/refill.h"
 
 #include <errno.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
-#include <unistd.h>
 
 enum {
     IOV_COUNT = 256,
     SENDFILE_BYTES_MAX = 1 << 20,
+    /* After so many bytes of a turn, each connection sends only its share. */
+    TURN_BYTES = 8 << 20,
+    SHARE_BYTES = 64 << 10,
     COPY_BYTES = 64 * 1024,      /* for one sendmsg() */
     COPY_MEMORY_BYTES = 512,     /* the largest part that is copied */
     COPY_RANGE_BYTES = 8 * 1024, /* the largest range that is read */
@@ -71,7 +77,7 @@ bool conn_out_is_due(const struct conn *conn)
 }
 
 /* Adds a part without its first `skip` bytes. False: it is left for a later
- * call. A range that cannot be read is left to sendfile(), which then fails. */
+ * call. So is a range that cannot be read at once. */
 static bool conn_out_add(struct gather *gather, const struct part *part,
                          uint32_t skip)
 {
@@ -84,8 +90,7 @@ static bool conn_out_add(struct gather *gather, const struct part *part,
     }
     if (part->ptr == NULL) {
         if (bytes > MIN(room, (size_t)COPY_RANGE_BYTES) ||
-            pread(part->fd, into, bytes, (off_t)(part->position + skip)) !=
-                (ssize_t)bytes) {
+            !cached_read(part->fd, part->position + skip, into, bytes)) {
             return false;
         }
     } else if (bytes <= MIN(room, (size_t)COPY_MEMORY_BYTES)) {
@@ -135,6 +140,7 @@ static void conn_out_advance(struct conn *conn, size_t bytes)
 {
     must(conn->output_bytes >= bytes);
     conn->output_bytes -= bytes;
+    refill_advance(&conn->refill, bytes);
     while (!list_is_empty(&conn->requests)) {
         struct request *request =
             container_of(conn->requests.next, struct request, node);
@@ -161,55 +167,100 @@ static void conn_out_advance(struct conn *conn, size_t bytes)
     must(bytes == 0);
 }
 
-/* One call; gives what left, 0 when the socket is full, -1 on a failure. */
-static ssize_t conn_out_once(struct conn *conn)
+/* The unsent bytes of the file range at the head of the output. */
+static struct part conn_out_range(const struct conn *conn)
 {
-    struct gather gather;
-    bool more = conn_out_gather(conn, &gather);
+    const struct request *request =
+        container_of(conn->requests.next, struct request, node);
+    struct part range = request->parts[request->parts_sent];
+
+    range.position += request->part_sent_bytes;
+    range.bytes -= request->part_sent_bytes;
+    return range;
+}
+
+static void conn_out_refilled(void *arg)
+{
+    struct conn *conn = arg;
+
+    if (refill_bytes(conn->refill).len == 0) {
+        conn_close(conn);
+    } else {
+        net_loop_mark_dirty(conn->net_loop, conn);
+    }
+}
+
+void conn_out_refill(struct conn *conn)
+{
+    conn->refill =
+        refill_start(conn_out_range(conn), conn_options(conn)->budget,
+                     conn_out_refilled, conn);
+}
+
+static ssize_t conn_out_send_range(struct conn *conn)
+{
+    struct part range = conn_out_range(conn);
+    uint32_t most = conn->net_loop->flushed_bytes < TURN_BYTES
+                        ? SENDFILE_BYTES_MAX
+                        : SHARE_BYTES;
+    uint32_t bytes = MIN(range.bytes, most);
+    off_t at = (off_t)range.position;
     ssize_t sent;
 
-    if (gather.count > 0) {
-        struct msghdr message = {.msg_iov = gather.iov,
-                                 .msg_iovlen = gather.count};
-
-        sent =
-            sendmsg(conn->fd, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
-    } else {
-        struct request *request =
-            container_of(conn->requests.next, struct request, node);
-        const struct part *part = &request->parts[request->parts_sent];
-        off_t at = (off_t)(part->position + request->part_sent_bytes);
-        uint32_t left = part->bytes - request->part_sent_bytes;
-
-        sent = sendfile(conn->fd, part->fd, &at,
-                        MIN(left, (uint32_t)SENDFILE_BYTES_MAX));
-        if (sent == 0) {
-            return -1; /* the file is shorter than its log says */
-        }
-    }
-    if (sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
+    if (!cached_has(range.fd, range.position, bytes)) {
+        conn_out_refill(conn);
         return 0;
+    }
+    sent = sendfile(conn->fd, range.fd, &at, bytes);
+    if (sent == 0) {
+        errno = EIO; /* the file is shorter than its log says */
+        return -1;
     }
     return sent;
 }
 
+/* One call; gives the bytes sent, 0 for a refill, or -1 with errno. */
+static ssize_t conn_out_once(struct conn *conn)
+{
+    struct gather gather;
+    struct msghdr message = {.msg_iov = gather.iov};
+    bool more;
+
+    if (conn->refill != NULL) {
+        struct str bytes = refill_bytes(conn->refill);
+
+        return send(conn->fd, bytes.ptr, bytes.len, MSG_NOSIGNAL);
+    }
+    more = conn_out_gather(conn, &gather);
+    if (gather.count == 0) {
+        return conn_out_send_range(conn);
+    }
+    message.msg_iovlen = gather.count;
+    return sendmsg(conn->fd, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
+}
+
 bool conn_out_send(struct conn *conn)
 {
+    size_t *flushed = &conn->net_loop->flushed_bytes;
+    size_t limit = MAX(*flushed + SHARE_BYTES, (size_t)TURN_BYTES);
+
     conn_out_advance(conn, 0); /* answers of no bytes at the head */
-    while (conn_out_is_due(conn)) {
+    while (conn_out_is_due(conn) && *flushed < limit &&
+           !refill_is_running(conn->refill)) {
         ssize_t sent =
             conn->tls != NULL ? conn_tls_send(conn) : conn_out_once(conn);
 
         if (sent < 0 && errno == EINTR) {
             continue;
         }
-        if (sent < 0) {
+        if (sent < 0 && errno != EAGAIN) {
             conn_close(conn);
             return false;
         }
-        if (sent == 0) {
+        if (sent <= 0) {
             break;
         }
+        *flushed += (size_t)sent;
         conn_touch(conn);
         conn_out_advance(conn, (size_t)sent);
     }

@@ -8,13 +8,14 @@
 #include "io/net/net_private.h"
 
 #include "base/must.h"
+#include "io/loop/cached.h"
+#include "io/net/refill.h"
 #include "io/net/tls_private.h"
 #include "io/net/tls_server.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <unistd.h>
 
 /* A client that connects and leaves without a byte is a health check. */
 static void conn_tls_log_failure(struct conn *conn)
@@ -115,12 +116,19 @@ bool conn_tls_may_have_input(const struct conn *conn)
 }
 
 /* Copies the next bytes of the answers that are ready, and says whether more
- * are. Gives their number; 0: a file is shorter than its range. */
+ * are. Gives their number; 0: a file cannot be read at once. */
 static size_t conn_tls_gather(struct conn *conn, uint8_t *into, bool *has_more)
 {
     size_t count = 0;
 
     *has_more = false;
+    if (conn->refill != NULL) {
+        struct str bytes = refill_bytes(conn->refill);
+
+        count = MIN(bytes.len, (size_t)TLS_WRITE_BYTES_MAX);
+        memcpy(into, bytes.ptr, count);
+        return count;
+    }
     list_each(node, &conn->requests)
     {
         struct request *request = container_of(node, struct request, node);
@@ -136,9 +144,9 @@ static size_t conn_tls_gather(struct conn *conn, uint8_t *into, bool *has_more)
 
             if (part->ptr != NULL) {
                 memcpy(into + count, part->ptr + skip, bytes);
-            } else if (bytes > 0 && pread(part->fd, into + count, bytes,
-                                          (off_t)(part->position + skip)) !=
-                                        (ssize_t)bytes) {
+            } else if (bytes > 0 &&
+                       !cached_read(part->fd, part->position + skip,
+                                    into + count, bytes)) {
                 return count;
             }
             count += bytes;
@@ -159,7 +167,8 @@ static enum tls_status conn_tls_write(struct conn *conn)
     size_t bytes = conn_tls_gather(conn, buffer, &has_more);
 
     if (bytes == 0) {
-        return TLS_FAILED;
+        conn_out_refill(conn);
+        return TLS_WANT_WRITE;
     }
     conn->encrypted_bytes = (uint32_t)bytes;
     budget_charge(conn_options(conn)->budget, bytes);

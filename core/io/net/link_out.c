@@ -2,19 +2,22 @@
  *
  * On a plain link, one sendmsg() takes all memory up to the next large range of
  * a file, and sendfile() takes that range. Small ranges are read and sent with
- * the memory: a copy is cheaper than two more calls and a packet. */
+ * the memory: a copy is cheaper than two more calls and a packet. Bytes that
+ * have left the page cache come from a reader thread (refill.h). */
 #include "io/net/link_private.h"
 
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/cached.h"
+#include "io/net/refill.h"
 
 #include <errno.h>
 #include <sys/sendfile.h>
-#include <unistd.h>
 
 enum {
     IOV_COUNT = 256,
+    SENDFILE_BYTES_MAX = 1 << 20,
     SMALL_RANGE_BYTES = 16 << 10,
     COPIED_BYTES = 128 << 10, /* of small ranges, for one call */
 };
@@ -78,15 +81,35 @@ static bool out_next(struct out_cursor *cursor, struct part *piece)
     return false;
 }
 
-/* False: the file is shorter than the range, or cannot be read. */
+/* False: the file cannot be read at once. */
 static bool out_read(const struct part *piece, uint8_t *into)
 {
     if (piece->ptr != NULL) {
         memcpy(into, piece->ptr, piece->bytes);
         return true;
     }
-    return pread(piece->fd, into, piece->bytes, (off_t)piece->position) ==
-           (ssize_t)piece->bytes;
+    return cached_read(piece->fd, piece->position, into, piece->bytes);
+}
+
+static void out_refilled(void *arg)
+{
+    struct link *link = arg;
+
+    if (refill_bytes(link->refill).len == 0) {
+        link_fail(link, LINK_CLOSED, EIO);
+    } else {
+        link_hub_schedule(link);
+    }
+}
+
+/* The queue begins with cold bytes of a file. */
+static void out_refill(struct link *link)
+{
+    struct out_cursor cursor = out_cursor(link);
+    struct part range = {0};
+
+    (void)out_next(&cursor, &range);
+    link->refill = refill_start(range, NULL, out_refilled, link);
 }
 
 /* ---- the queue ---- */
@@ -104,6 +127,7 @@ static void out_release(struct link *link, struct link_send *send)
 static void out_advance(struct link *link, size_t bytes)
 {
     link->queued_bytes -= bytes;
+    refill_advance(&link->refill, bytes);
     while (bytes > 0) {
         struct link_send *send = out_send_of(link->queue.next);
         uint32_t step = (uint32_t)MIN(bytes, (size_t)out_left(send));
@@ -118,6 +142,7 @@ static void out_advance(struct link *link, size_t bytes)
 
 void link_out_drop(struct link *link)
 {
+    refill_drop(&link->refill);
     list_move(&link->held, &link->queue);
     while (!list_is_empty(&link->queue)) {
         out_release(link, out_send_of(link->queue.next));
@@ -185,13 +210,21 @@ size_t link_out_take(struct link *link, uint8_t *into, size_t capacity)
     struct part piece;
     size_t bytes = 0;
 
+    if (link->refill != NULL) {
+        struct str loaded = refill_bytes(link->refill);
+
+        bytes = capacity = MIN(loaded.len, capacity);
+        memcpy(into, loaded.ptr, bytes);
+    }
     while (bytes < capacity && out_next(&cursor, &piece)) {
         piece.bytes = (uint32_t)MIN((size_t)piece.bytes, capacity - bytes);
         if (!out_read(&piece, into + bytes)) {
-            link_fail(link, LINK_CLOSED, EIO);
-            return 0;
+            break;
         }
         bytes += piece.bytes;
+    }
+    if (bytes == 0) {
+        out_refill(link);
     }
     out_advance(link, bytes);
     return bytes;
@@ -203,8 +236,11 @@ static void out_copy_rest(struct link *link, uint32_t bytes)
 {
     struct out_copy *copy = out_copy_new(bytes);
 
-    if (link_out_take(link, copy->body, bytes) == 0) {
+    /* Cold bytes of a file cannot be copied now, so the frame cannot end. */
+    if (link->refill != NULL ||
+        link_out_take(link, copy->body, bytes) < bytes) {
         mem_free(copy);
+        link_fail(link, LINK_CLOSED, EIO);
         return;
     }
     copy->send.header.bytes = bytes;
@@ -236,11 +272,18 @@ static ssize_t out_file_is_short(void)
     return -1;
 }
 
-static ssize_t out_send_range(const struct link *link, const struct part *range)
+static ssize_t out_send_range(struct link *link, const struct part *range)
 {
     off_t position = (off_t)range->position;
-    ssize_t sent = sendfile(link->fd, range->fd, &position, range->bytes);
+    uint32_t bytes = MIN(range->bytes, (uint32_t)SENDFILE_BYTES_MAX);
+    ssize_t sent;
 
+    if (!cached_has(range->fd, range->position, bytes)) {
+        out_refill(link);
+        errno = EAGAIN;
+        return -1;
+    }
+    sent = sendfile(link->fd, range->fd, &position, bytes);
     return sent == 0 ? out_file_is_short() : sent;
 }
 
@@ -255,15 +298,18 @@ static ssize_t out_send_once(struct link *link)
     size_t used = 0;
     bool has_more;
 
+    if (link->refill != NULL) {
+        struct str loaded = refill_bytes(link->refill);
+
+        return send(link->fd, loaded.ptr, loaded.len, MSG_NOSIGNAL);
+    }
     while ((has_more = out_next(&cursor, &piece)) &&
            message.msg_iovlen < IOV_COUNT) {
         if (piece.ptr == NULL) {
             if (piece.bytes > SMALL_RANGE_BYTES ||
-                piece.bytes > sizeof(copied) - used) {
+                piece.bytes > sizeof(copied) - used ||
+                !out_read(&piece, copied + used)) {
                 break;
-            }
-            if (!out_read(&piece, copied + used)) {
-                return out_file_is_short();
             }
             piece.ptr = copied + used;
             used += piece.bytes;
@@ -297,8 +343,11 @@ static bool out_flush_plain(struct link *link)
 
 void link_out_flush(struct link *link)
 {
-    bool is_empty =
-        link->tls != NULL ? link_tls_flush(link) : out_flush_plain(link);
+    bool is_full =
+        !refill_is_running(link->refill) &&
+        !(link->tls != NULL ? link_tls_flush(link) : out_flush_plain(link));
 
-    link_watch(link, is_empty ? UV_READABLE : UV_READABLE | UV_WRITABLE);
+    link_watch(link, is_full && !refill_is_running(link->refill)
+                         ? UV_READABLE | UV_WRITABLE
+                         : UV_READABLE);
 }

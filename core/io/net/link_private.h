@@ -92,8 +92,9 @@ struct link {
     uint32_t filled;          /* of the header, or of the body */
 
     struct list queue;
-    struct list held;    /* the owner's frames until the link is up */
-    size_t queued_bytes; /* of both lists */
+    struct list held;      /* the owner's frames until the link is up */
+    size_t queued_bytes;   /* of both lists */
+    struct refill *refill; /* the next bytes of the queue; or NULL */
 };
 
 /* link_hub.c */
@@ -160,7 +161,7 @@ void link_in_read(struct link *link);
 /* link_out.c */
 void link_out_flush(struct link *link);
 /* Moves the next bytes of the queue into memory. Gives their number; 0 if the
- * link failed. */
+ * link waits for a refill. */
 size_t link_out_take(struct link *link, uint8_t *into, size_t capacity);
 /* Releases all frames that wait. */
 void link_out_drop(struct link *link);

@@ -198,7 +198,7 @@ bool link_tls_flush(struct link *link)
         size_t bytes = link_out_take(link, buffer,
                                      MIN(link->queued_bytes, sizeof(buffer)));
 
-        if (link->stage == STAGE_CLOSED) {
+        if (bytes == 0) {
             return false;
         }
         status = tls_write(link->tls, buffer, bytes);

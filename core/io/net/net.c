@@ -52,6 +52,7 @@ static void net_loop_flush(struct env_task *task)
     struct net_loop *net_loop = container_of(task, struct net_loop, flush);
     struct list dirty;
 
+    net_loop->flushed_bytes = 0;
     list_init(&dirty);
     list_move(&net_loop->dirty, &dirty);
     while (!list_is_empty(&dirty)) {

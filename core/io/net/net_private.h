@@ -33,6 +33,7 @@ struct net_loop {
     struct peers newcomer_peers;
     struct tls_queue handshakes;
     struct env_task flush;      /* of dirty, at the end of the turn */
+    size_t flushed_bytes;       /* that this run of flush has sent */
     struct env_timer reaper;    /* at the first moment when one may be due */
     uint32_t count;             /* connections */
     uint32_t running;           /* requests, of all its connections */
@@ -118,6 +119,7 @@ struct conn {
     struct list half_node;
     struct list starved_node;
     struct list dirty_node;
+    struct refill *refill; /* the next bytes of the output; or NULL */
     struct env_timer unmute;
     struct env_timer resume;
     struct env_timer expiry; /* see conn_close_later() */
@@ -183,6 +185,8 @@ bool conn_in_is_wanted(const struct conn *conn);
 bool conn_out_send(struct conn *conn);
 /* The oldest answer is there and waits for the socket. */
 bool conn_out_is_due(const struct conn *conn);
+/* The output goes on with cold bytes of a file: has a thread read them. */
+void conn_out_refill(struct conn *conn);
 /* Something has come or left: it is not idle. */
 void conn_touch(struct conn *conn);
 /* Frees a request that is out of its connection's list. */

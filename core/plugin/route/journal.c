@@ -7,13 +7,14 @@
  * 3. The batch is committed: journal_sent() tells, and sends the next one.
  *
  * Reading: a range of the file is taken within a turn of the loop, and read and
- * unpacked on a disk thread; then the next one. */
+ * unpacked on a reader thread; then the next one. */
 #include "plugin/route/journal.h"
 
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "storage/log/log_job.h"
 #include "wire/batch.h"
 
 enum {
@@ -42,7 +43,7 @@ struct journal {
     /* Of journal_read(). */
     struct call call;
     struct replica *checked; /* by the call */
-    struct work work;
+    struct log_job job;
     struct env_task task;
     struct log_range range;
     int64_t range_offset; /* where the range begins */
@@ -209,10 +210,9 @@ static enum err journal_read_batch(struct journal *journal,
     return record_iter_finish(&iter);
 }
 
-/* On a disk thread: the batches of one range. */
-static void journal_read_run(struct work *work)
+/* Adds the entries of the pinned range. */
+static void journal_read_range(struct journal *journal)
 {
-    struct journal *journal = container_of(work, struct journal, work);
     size_t bytes = journal->range.bytes;
     uint8_t *batches = arena_raw(&journal->arena, bytes);
     size_t at = 0;
@@ -240,6 +240,25 @@ static void journal_read_run(struct work *work)
         at += (size_t)header.bytes;
         journal->next_offset = batch_last_offset(&header) + 1;
     }
+}
+
+/* On a reader thread: the batches of the next range. */
+static void journal_read_run(struct log_job *job)
+{
+    struct journal *journal = container_of(job, struct journal, job);
+
+    journal->next_offset =
+        MAX(journal->next_offset, log_start_offset(job->log));
+    journal->range_offset = journal->next_offset;
+    journal->err = log_read(job->log, journal->next_offset, JOURNAL_READ_BYTES,
+                            true, &journal->range);
+    if (journal->err) {
+        why_set(&journal->why, journal->err, "offset %lld cannot be read",
+                (long long)journal->next_offset);
+    } else if (journal->range.bytes > 0) {
+        journal_read_range(journal);
+    }
+    log_range_unpin(&journal->range);
 }
 
 /* All is read, or cannot be. */
@@ -284,30 +303,24 @@ static void journal_read_more(struct env_task *task)
             &journal->why, ERR_DAMAGED,
             "it waits for a repair, which `tidemark cluster status` shows");
     }
-    if (!journal->err) {
-        journal->next_offset =
-            MAX(journal->next_offset, log_start_offset(replica_log(replica)));
-        journal->range_offset = journal->next_offset;
-        journal->err = log_read(replica_log(replica), journal->next_offset,
-                                JOURNAL_READ_BYTES, true, &journal->range);
-        if (journal->err) {
-            why_set(&journal->why, journal->err, "offset %lld cannot be read",
-                    (long long)journal->next_offset);
-        }
-    }
-    if (journal->err || journal->range.bytes == 0) {
+    if (journal->err ||
+        journal->next_offset >= log_visible_end(replica_log(replica))) {
         journal_read_end(journal);
     } else {
-        env_work(journal->options.env, &journal->work);
+        journal->job.log = replica_log(replica);
+        log_job_submit(&journal->job);
     }
 }
 
-static void journal_read_done(struct work *work)
+static void journal_read_done(struct log_job *job)
 {
-    struct journal *journal = container_of(work, struct journal, work);
+    struct journal *journal = container_of(job, struct journal, job);
 
-    log_range_unpin(&journal->range);
-    journal_read_more(&journal->task);
+    if (journal->range.bytes == 0) {
+        journal_read_end(journal);
+    } else {
+        journal_read_more(&journal->task);
+    }
 }
 
 /* On the replica's loop, behind all writes of the lane's predecessor. */
@@ -341,9 +354,8 @@ void journal_read(struct journal *journal)
     journal->err = ERR_NONE;
     journal->next_offset = 0;
     journal->task.run = journal_read_more;
-    journal->work = (struct work){.run = journal_read_run,
-                                  .done = journal_read_done,
-                                  .key = (uint64_t)(uintptr_t)journal};
+    journal->job =
+        (struct log_job){.run = journal_read_run, .done = journal_read_done};
     journal->call.run = journal_check;
     journal->call.done = journal_checked;
     journal->checked = journal_replica(journal);

@@ -3,13 +3,14 @@
  *
  *   controller_catch_up: all brokers must list the same partitions
  *   group_listing_fill: the partitions, and their numbers as of this turn
- *   listing_search, only with "time": finds records on a disk thread
+ *   listing_search, only with "time": finds records on a reader thread
  *   listing_head, listing_row: the answer
  *
  * The answer begins with a row for the group. */
 #include "server/admin/groups.h"
 
 #include "coordinator/group/correct.h"
+#include "io/loop/read_work.h"
 
 /* The group itself. refusal: why it cannot be changed now. */
 static void listing_head(const struct group_listing *o)
@@ -58,7 +59,7 @@ static bool listing_row(struct admin_call *call)
     return true;
 }
 
-/* On a disk thread. */
+/* On a reader thread. */
 static void listing_search(struct work *work)
 {
     struct group_listing *o = container_of(work, struct group_listing, work);
@@ -100,11 +101,9 @@ static void listing_caught_up(struct controller_barrier *barrier)
     if (!group_listing_fill(o)) {
         return;
     }
-    o->work = (struct work){.run = listing_search,
-                            .done = listing_searched,
-                            .key = (uint64_t)(uintptr_t)o};
+    o->work = (struct work){.run = listing_search, .done = listing_searched};
     if (o->time != NULL) {
-        env_work(loop_env(controller_loop(barrier->controller)), &o->work);
+        read_work_submit(&o->work);
     } else {
         listing_searched(&o->work);
     }

@@ -7,10 +7,20 @@
 #include "server/admin/live.h"
 
 #include "base/members.h"
+#include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
 
 /* Keeps the search short, and the answer near 1 MiB. */
 enum { LOG_ABORTED_OFFSETS_MAX = 1 << 16 };
+
+struct aborted_search {
+    struct log_job job;
+    struct admin_call *call;
+    int64_t from;
+    int64_t to;
+    struct aborted_list found;
+    enum err err;
+};
 
 static void log_aborted_write(struct admin_call *call, int64_t log_start,
                               const struct aborted_list *aborted)
@@ -30,6 +40,37 @@ static void log_aborted_write(struct admin_call *call, int64_t log_start,
     (void)admin_send_rows(call);
 }
 
+static void log_aborted_search(struct log_job *job)
+{
+    struct aborted_search *search =
+        container_of(job, struct aborted_search, job);
+
+    search->err =
+        log_find_aborted(job->log, search->from, search->to, &search->found);
+}
+
+static void log_aborted_answer(struct log_job *job)
+{
+    /* A copy, because the answer may free the call's arena. */
+    struct aborted_search search =
+        *container_of(job, struct aborted_search, job);
+
+    if (search.err) {
+        admin_fail(search.call,
+                   "%s: run the query again, or see `tidemark doctor` if this "
+                   "lasts",
+                   search.err == ERR_DAMAGED
+                       ? "its index of aborts is being rebuilt"
+                       : err_text(search.err));
+    } else {
+        /* Read after the search, in case retention has just deleted entries. */
+        log_aborted_write(search.call, log_start_offset(job->log),
+                          &search.found);
+        admin_done(search.call);
+    }
+    aborted_list_fini(&search.found);
+}
+
 void log_aborted(struct admin_call *call)
 {
     const struct topic *topic = image_find_topic(
@@ -45,8 +86,8 @@ void log_aborted(struct admin_call *call)
         topic == NULL
             ? NULL
             : replicas_find(call->options->replicas, topic->id, (int32_t)index);
-    struct aborted_list aborted = {0};
-    enum err err;
+    struct aborted_search *search =
+        ARENA_NEW(&call->arena, struct aborted_search);
 
     if (members.err != ERR_NONE || replica == NULL) {
         admin_fail(call, "%s",
@@ -54,18 +95,11 @@ void log_aborted(struct admin_call *call)
                                : "the partition was moved or deleted");
         return;
     }
-    err = log_find_aborted(replica_log(replica), from, from + count, &aborted);
-    if (err) {
-        admin_fail(call,
-                   "%s: run the query again, or see `tidemark doctor` if this "
-                   "lasts",
-                   err == ERR_DAMAGED ? "its index of aborts is being rebuilt"
-                                      : err_text(err));
-    } else {
-        /* Read after the search, in case retention has just deleted entries. */
-        log_aborted_write(call, log_start_offset(replica_log(replica)),
-                          &aborted);
-        admin_done(call);
-    }
-    aborted_list_fini(&aborted);
+    *search = (struct aborted_search){.job = {.log = replica_log(replica),
+                                              .run = log_aborted_search,
+                                              .done = log_aborted_answer},
+                                      .call = call,
+                                      .from = from,
+                                      .to = from + count};
+    log_job_submit(&search->job);
 }

@@ -5,11 +5,12 @@
 #include "server/admin/live.h"
 
 #include "base/members.h"
+#include "io/loop/read_work.h"
 #include <sys/stat.h>
 
 enum { LOG_FILES_BYTES_MAX = 1 << 20 };
 
-/* The disk thread owns the call's arena and stream while it works. */
+/* The reader thread owns the call's arena and stream while it works. */
 struct log_files {
     struct admin_call *call;
     const char *path;
@@ -126,8 +127,6 @@ void log_files(struct admin_call *call)
         arena_printf(&call->arena, "%s/log/%.*s/%.*s",
                      call->options->data_folder, STR_ARG(folder), STR_ARG(file))
             .ptr;
-    job->work = (struct work){.run = log_files_run,
-                              .done = log_files_done,
-                              .key = (uint64_t)(uintptr_t)job};
-    env_work(loop_env(controller_loop(call->options->controller)), &job->work);
+    job->work = (struct work){.run = log_files_run, .done = log_files_done};
+    read_work_submit(&job->work);
 }

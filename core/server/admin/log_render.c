@@ -4,6 +4,7 @@
  * work, as for a fetch, because it has the loaded plugins and their secrets. */
 #include "server/admin/live.h"
 
+#include "storage/log/log_job.h"
 #include "storage/producer/aborted_set_core.h"
 #include "plugin/attach/plugin_manager.h"
 #include "storage/log/log_txn.h"
@@ -21,6 +22,10 @@ struct log_render {
     struct budget budget;
     struct arena arena; /* of the result */
     struct log_range range;
+    struct log_job read;
+    struct uuid topic_id;
+    int64_t offset;
+    uint32_t max_bytes;
     struct render render;
     struct work work;
 };
@@ -102,13 +107,13 @@ static struct plugin_context log_render_context(struct admin_call *call,
 }
 
 /* Hands the pinned range to a plugin thread. */
-static void log_render_start(struct log_render *job, struct str name)
+static void log_render_start(struct log_render *job)
 {
     const struct admin_options *options = job->call->options;
     struct env *env = loop_env(controller_loop(options->controller));
     /* The image is read after the log, so it has the codec of every batch. */
-    const struct topic *topic =
-        image_find_topic(controller_image(options->controller), name);
+    const struct topic *topic = image_find_topic_id(
+        controller_image(options->controller), job->topic_id);
     struct plugin_set *plugins =
         topic == NULL ? NULL : plugin_manager_find(options->plugins, topic->id);
 
@@ -134,6 +139,32 @@ static void log_render_start(struct log_render *job, struct str name)
     env_compute(env, &job->work);
 }
 
+static void log_render_pin(struct log_job *read)
+{
+    struct log_render *job = container_of(read, struct log_render, read);
+
+    job->render.err = log_read_stable(read->log, job->offset, job->max_bytes,
+                                      true, &job->range, &job->render.aborted);
+}
+
+static void log_render_pinned(struct log_job *read)
+{
+    struct log_render *job = container_of(read, struct log_render, read);
+    enum err err = job->render.err;
+
+    if (!err && job->range.bytes > 0) {
+        aborted_set_sort(&job->render.aborted);
+        log_render_start(job);
+        return;
+    }
+    log_render_release(job);
+    if (!err || err == ERR_OFFSET_OUT_OF_RANGE) {
+        admin_done(job->call);
+    } else {
+        log_render_end(job->call);
+    }
+}
+
 static void log_render_read(struct admin_call *call, const struct topic *topic)
 {
     struct log_render *job = ARENA_NEW(&call->arena, struct log_render);
@@ -144,7 +175,6 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
     int64_t bytes = members_number(&members, "bytes", 1, LOG_RENDER_BYTES_MAX);
     struct replica *replica =
         replicas_find(call->options->replicas, topic->id, (int32_t)index);
-    enum err err;
 
     if (members.err != ERR_NONE || replica == NULL) {
         admin_fail(call, "%s",
@@ -154,20 +184,13 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
     call->own = job;
     job->call = call;
     job->render.partition = (int32_t)index;
-    err = log_read_stable(replica_log(replica), offset, (uint32_t)bytes, true,
-                          &job->range, &job->render.aborted);
-    if (!err && job->range.bytes > 0) {
-        aborted_set_sort(&job->render.aborted);
-        log_render_start(job, topic->name);
-        return;
-    }
-    log_render_release(job);
-    if (!err || err == ERR_OFFSET_OUT_OF_RANGE) {
-        admin_done(call);
-    } else {
-        job->render.err = err;
-        log_render_end(call);
-    }
+    job->topic_id = topic->id;
+    job->offset = offset;
+    job->max_bytes = (uint32_t)bytes;
+    job->read = (struct log_job){.log = replica_log(replica),
+                                 .run = log_render_pin,
+                                 .done = log_render_pinned};
+    log_job_submit(&job->read);
 }
 
 void log_render(struct admin_call *call)

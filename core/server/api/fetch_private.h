@@ -7,6 +7,7 @@
 #include "server/api/lookup.h"
 #include "cluster/replica/replica.h"
 #include "security/acl/quota_core.h"
+#include "storage/log/log_job.h"
 #include "wire/fetch.h"
 
 /* One answer renders or scans no more and no longer, except for its first
@@ -46,6 +47,24 @@ struct fetch_item {
     int32_t listed_count;
 };
 
+/* The batches that an item wants from its log. */
+struct fetch_want {
+    int64_t offset;
+    uint32_t max_bytes;
+    bool whole_first;
+};
+
+/* The read of the item at next_item, which gets the range. */
+struct fetch_load {
+    struct log_job job;
+    struct fetch_want want;
+    int32_t leader_epoch;
+    bool is_stable;
+    bool is_ready; /* a reader thread has finished, and the result is unused */
+    enum err err;
+    int64_t until_ms; /* for all cold reads; 0: there was none yet */
+};
+
 struct fetch {
     struct api_request *r;
     struct fetch_request body;
@@ -71,6 +90,7 @@ struct fetch {
     bool reads_only_scans; /* in this round of it */
     uint32_t next_item;    /* to read */
     uint32_t read_bytes;
+    struct fetch_load load;
     struct fetch_render *render; /* NULL: no partition needed a plugin */
     struct fetch_views *views;   /* NULL: no item has a scan */
     struct arena rendered;       /* freed once the answer is encoded */
@@ -135,6 +155,14 @@ void fetch_nearest_follow(struct fetch_item *item,
 /* Completes the answer for an item with a preferred broker. */
 void fetch_nearest_answer(struct fetch_item *item,
                           struct fetch_response_partition *out);
+
+/* fetch_load.c */
+/* Pins the item's range, with its aborted transactions, and sets *err. False:
+ * a reader thread does it, and resumes the flow; then repeat the call. */
+MUST_USE bool fetch_load(struct fetch_item *item, struct fetch_want want,
+                         enum err *err);
+/* Releases a result for which that call was not repeated. */
+void fetch_load_discard(struct fetch *f);
 
 /* fetch_read.c */
 /* Reads the partitions from next_item on. After FLOW_AGAIN, call it again. */

@@ -9,7 +9,6 @@
 #include "metadata/model/pipeline_core.h"
 #include "server/api/session.h"
 #include "plugin/attach/plugin_manager.h"
-#include "storage/log/log_txn.h"
 #include "plugin/render/render.h"
 #include "plugin/route/route.h"
 
@@ -166,63 +165,26 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
     return FLOW_AGAIN;
 }
 
-static enum err fetch_read_log(struct fetch_item *item, bool is_first)
+/* Reads a partition that needs no scan. */
+static enum flow_verdict fetch_read_range(struct fetch *f,
+                                          struct fetch_item *item)
 {
-    struct log *log = replica_log(item->replica);
-    int64_t offset = item->wish->fetch_offset;
-    uint32_t room = fetch_read_room(item->fetch, item);
+    struct fetch_want want = {.offset = item->wish->fetch_offset,
+                              .max_bytes = fetch_read_room(f, item),
+                              .whole_first = f->read_bytes == 0};
+    const struct topic *topic;
     enum err err;
 
-    if (!fetch_is_committed(item->fetch)) {
-        return log_read(log, offset, room, is_first, &item->range);
+    if (!fetch_load(item, want, &err)) {
+        return FLOW_AGAIN;
     }
-    err = log_read_stable(log, offset, room, is_first, &item->range,
-                          &item->aborted);
-    if (!err) {
-        err = fetch_aborted_order(item);
-    }
-    if (err) {
-        fetch_read_drop(item);
-    }
-    return err;
-}
-
-/* Pins the partition's next batches. False: there are none to send. */
-static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
-{
-    enum err err = fetch_read_log(item, f->read_bytes == 0);
-
     if (err) {
         fetch_read_fail(item, err);
-        return false;
+        return FLOW_NEXT;
     }
     /* They may have moved since the look: no record lies above them. */
     fetch_note_ends(item);
-    return item->range.bytes > 0;
-}
-
-static enum flow_verdict fetch_read_item(struct fetch *f,
-                                         struct fetch_item *item)
-{
-    const struct topic *topic;
-
-    if (item->scan == NULL &&
-        (f->reads_only_scans ||
-         (f->read_bytes > 0 &&
-          f->read_bytes >= fetch_limit(f, f->body.max_bytes)))) {
-        return FLOW_NEXT;
-    }
-    if (f->has_waited) {
-        fetch_look(item, 1); /* its replica is of an earlier turn */
-    }
-    if (item->err != ERR_NONE || item->diverging_epoch != -1) {
-        return FLOW_NEXT;
-    }
-    item->rendered = NULL; /* a request with views may read an item again */
-    if (item->is_view || item->hides_uncommitted || item->scan != NULL) {
-        return fetch_view_read(item);
-    }
-    if (!fetch_read_range(f, item)) {
+    if (item->range.bytes == 0) {
         return FLOW_NEXT;
     }
     /* The image is read after the log, so it has the codec of every batch. */
@@ -241,6 +203,28 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
     return FLOW_NEXT;
 }
 
+static enum flow_verdict fetch_read_item(struct fetch *f,
+                                         struct fetch_item *item)
+{
+    if (item->scan == NULL &&
+        (f->reads_only_scans ||
+         (f->read_bytes > 0 &&
+          f->read_bytes >= fetch_limit(f, f->body.max_bytes)))) {
+        return FLOW_NEXT;
+    }
+    if (f->has_waited) {
+        fetch_look(item, 1); /* its replica is of an earlier turn */
+    }
+    if (item->err != ERR_NONE || item->diverging_epoch != -1) {
+        return FLOW_NEXT;
+    }
+    item->rendered = NULL; /* a request with views may read an item again */
+    if (item->is_view || item->hides_uncommitted || item->scan != NULL) {
+        return fetch_view_read(item);
+    }
+    return fetch_read_range(f, item);
+}
+
 enum flow_verdict fetch_read(struct fetch *f)
 {
     if (f->has_waited) {
@@ -250,6 +234,7 @@ enum flow_verdict fetch_read(struct fetch *f)
         if (fetch_read_item(f, &f->items[f->next_item]) == FLOW_AGAIN) {
             return FLOW_AGAIN;
         }
+        fetch_load_discard(f);
     }
     return FLOW_NEXT;
 }

@@ -351,22 +351,26 @@ static bool fetch_view_start(struct fetch_item *item)
     return true;
 }
 
-/* Pins the batches behind the scanned ones. False: there are none. */
-static bool fetch_view_pin(struct fetch_item *item)
+/* Pins the batches behind the scanned ones, and has them scanned. */
+static enum flow_verdict fetch_view_scan(struct fetch_item *item)
 {
     struct fetch *f = item->fetch;
     struct fetch_scan *scan = item->scan;
-    struct log *log = replica_log(item->replica);
-    int64_t offset = scan->covered.scanned_end;
     uint32_t bytes = MIN(MAX(FETCH_RENDER_BYTES_MAX / f->item_count,
                              (uint32_t)FETCH_RANGE_BYTES_MIN),
                          (uint32_t)FETCH_RANGE_BYTES_MAX);
+    struct fetch_want want = {scan->covered.scanned_end, bytes, true};
 
     f->views->log_end = fetch_view_log_end(item);
-    scan->err = render_view_pin(log, offset, bytes, &item->range,
-                                fetch_is_stable(item) ? &item->aborted : NULL);
+    if (!fetch_load(item, want, &scan->err)) {
+        return FLOW_AGAIN;
+    }
     scan->state = scan->err ? FETCH_SCAN_DONE : FETCH_SCAN_AT_END;
-    return !scan->err && item->range.bytes > 0;
+    if (item->range.bytes > 0 && fetch_view_start(item)) {
+        return FLOW_AGAIN;
+    }
+    fetch_read_drop(item);
+    return FLOW_NEXT;
 }
 
 /* Whether this answer may scan another range of the partition. */
@@ -384,7 +388,7 @@ static bool fetch_view_may_scan(const struct fetch_item *item)
         most = MIN(most, quota_burst_bytes(f->quota));
     }
     return (!views->has_worked && views->scanned_bytes == 0) ||
-           fetch_view_must_retry(item->scan) ||
+           f->load.is_ready || fetch_view_must_retry(item->scan) ||
            ((int64_t)views->scanned_bytes < most &&
             env_now_ms(fetch_env(f)) < views->until_ms);
 }
@@ -421,11 +425,7 @@ enum flow_verdict fetch_view_read(struct fetch_item *item)
         }
         return FLOW_NEXT;
     }
-    if (fetch_view_pin(item) && fetch_view_start(item)) {
-        return FLOW_AGAIN;
-    }
-    fetch_read_drop(item);
-    return FLOW_NEXT;
+    return fetch_view_scan(item);
 }
 
 enum fetch_view_step fetch_view_decide(struct fetch *f)

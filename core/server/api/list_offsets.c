@@ -2,8 +2,8 @@
  *
  * Happy path: the special timestamps (earliest, latest, ...) are answered from
  * what the log publishes; a real timestamp and the largest one are looked up in
- * the files of the logs, on one disk thread, one partition after the other, so
- * that a long list does not stand in the way of those who wait for a sync;
+ * the files of the logs, on one reader thread, one partition after the other,
+ * so that a long list does not stand in the way of those who wait for a sync;
  * answer. A partition that is named twice is answered once, with an error.
  *
  * With read_committed, the latest offset is the last stable one, and a search
@@ -13,6 +13,7 @@
  * Source: KIP-79, KIP-101, KIP-734 (-3), KIP-405 (-4, -5), KIP-1023 (-6);
  *         protocol/api-versions 5. */
 #include "server/api/dispatch.h"
+#include "io/loop/read_work.h"
 #include "server/api/lookup.h"
 #include "coordinator/group/lag.h"
 #include "storage/log/log_txn.h"
@@ -36,6 +37,7 @@ struct list_offsets_item {
     struct uuid view_id; /* not zero: the group's position is asked for */
     int64_t limit;       /* a search finds only offsets below it */
     struct log *log; /* pinned while the search runs; NULL: none is needed */
+    struct replica *replica; /* lives while its log is pinned */
     enum err err;
     struct log_found found;
 };
@@ -59,7 +61,7 @@ static enum flow_verdict list_offsets_respond(struct flow *flow);
 static const struct flow_step list_offsets_steps[] = {
     {"look", list_offsets_look, NULL},       /* what needs no file */
     {"locate", list_offsets_locate, NULL},   /* waits for the control loop */
-    {"search", list_offsets_search, NULL},   /* waits for a disk thread */
+    {"search", list_offsets_search, NULL},   /* waits for a reader thread */
     {"respond", list_offsets_respond, NULL}, /* always runs, exactly once */
 };
 
@@ -97,6 +99,15 @@ static int16_t list_offsets_version_of(int64_t timestamp)
     }
 }
 
+static void list_offsets_add_search(struct list_offsets_item *item,
+                                    struct replica *replica, int64_t limit)
+{
+    item->replica = replica;
+    item->log = replica_log(replica);
+    item->limit = limit;
+    log_pin(item->log);
+}
+
 /* Answers what can be answered at once, or leaves a search in item->log. */
 static enum err list_offsets_answer(struct list_offsets_item *item,
                                     struct replica *replica)
@@ -112,8 +123,11 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         item->found.leader_epoch = replica_leader_epoch(replica);
         return ERR_NONE;
     case RECORDS_END_TIMESTAMP:
-        item->found.offset = replica_records_end(replica, end);
+        item->found.offset = end;
         item->found.timestamp_ms = RECORDS_END_TIMESTAMP;
+        if (end > 0 && log_markers_end(log) >= end) {
+            list_offsets_add_search(item, replica, INT64_MAX);
+        }
         return ERR_NONE;
     case MARKERS_END_TIMESTAMP:
         item->found.offset = log_markers_end(log);
@@ -137,9 +151,8 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     case LIST_EARLIEST_PENDING_UPLOAD:
         return ERR_NONE; /* there is no tiered storage: none */
     default:
-        log_pin(log);
-        item->log = log;
-        item->limit = item->is_committed ? end : INT64_MAX;
+        list_offsets_add_search(item, replica,
+                                item->is_committed ? end : INT64_MAX);
         return ERR_NONE;
     }
 }
@@ -319,7 +332,7 @@ static enum flow_verdict list_offsets_locate(struct flow *flow)
     return FLOW_WAIT;
 }
 
-/* On a disk thread. */
+/* On a reader thread. */
 static void list_offsets_run(struct work *work)
 {
     struct list_offsets *list = container_of(work, struct list_offsets, work);
@@ -329,6 +342,10 @@ static void list_offsets_run(struct work *work)
 
         if (item->log != NULL && item->timestamp == LIST_MAX_TIMESTAMP) {
             item->err = log_find_max_timestamp(item->log, &item->found, NULL);
+        } else if (item->log != NULL &&
+                   item->timestamp == RECORDS_END_TIMESTAMP) {
+            item->found.offset =
+                replica_records_end(item->replica, item->found.offset);
         } else if (item->log != NULL) {
             item->err =
                 log_find_time(item->log, item->timestamp, &item->found, NULL);
@@ -362,8 +379,7 @@ static enum flow_verdict list_offsets_search(struct flow *flow)
     }
     list->work.run = list_offsets_run;
     list->work.done = list_offsets_search_done;
-    list->work.key = (uint64_t)(uintptr_t)list;
-    env_work(loop_env(conn_loop(list->r->request->conn)), &list->work);
+    read_work_submit(&list->work);
     return FLOW_WAIT;
 }
 

@@ -15,46 +15,47 @@
 #include "server/api/produce_private.h"
 
 #include "base/mem.h"
+#include "storage/log/log_job.h"
 
 /* In the request's arena. */
 struct produce_duplicate {
     struct controller_barrier barrier;
     struct call call;
+    struct log_job job;
+    bool is_stored; /* the result of the job */
     struct produce_part *part;
     enum err err;
     void (*done)(struct produce_part *part, enum err err);
 };
 
-/* Whether the log has the batch's records at its offset. */
-static bool produce_duplicate_is_stored(const struct produce_part *part,
-                                        struct replica *replica)
+/* Finds out whether the log has the batch's records at its offset. */
+static void produce_duplicate_compare(struct log_job *job)
 {
+    struct produce_duplicate *duplicate =
+        container_of(job, struct produce_duplicate, job);
+    const struct produce_part *part = duplicate->part;
     size_t bytes = (size_t)part->checked.header.bytes;
     struct log_range range;
-    bool is_same;
     void *stored;
 
     if (part->append.base_offset < 0 ||
-        log_read(replica_log(replica), part->append.base_offset, 1, true,
-                 &range) != ERR_NONE) {
-        return false;
+        log_read(job->log, part->append.base_offset, 1, true, &range) !=
+            ERR_NONE) {
+        return;
     }
     stored = mem_alloc(bytes);
-    is_same = range.bytes == bytes &&
-              log_range_read(&range, stored, NULL) == ERR_NONE &&
-              batch_records_crc(stored, bytes) ==
-                  batch_records_crc(part->checked.batch, bytes);
+    duplicate->is_stored = range.bytes == bytes &&
+                           log_range_read(&range, stored, NULL) == ERR_NONE &&
+                           batch_records_crc(stored, bytes) ==
+                               batch_records_crc(part->checked.batch, bytes);
     mem_free(stored);
     log_range_unpin(&range);
-    return is_same;
 }
 
 /* A lane knows its receipts, and the batches that it has taken itself. */
-static bool produce_duplicate_is_identical(const struct produce_part *part,
-                                           struct replica *replica)
+static bool produce_duplicate_is_known(const struct produce_part *part)
 {
-    return (part->lane != NULL && part->lane->append.is_identical) ||
-           produce_duplicate_is_stored(part, replica);
+    return part->lane != NULL && part->lane->append.is_identical;
 }
 
 /* Java takes a new epoch when it gives a batch up. */
@@ -92,6 +93,19 @@ static void produce_duplicate_checked(struct call *call)
     duplicate->done(duplicate->part, duplicate->err);
 }
 
+static void produce_duplicate_compared(struct log_job *job)
+{
+    struct produce_duplicate *duplicate =
+        container_of(job, struct produce_duplicate, job);
+
+    if (duplicate->is_stored) {
+        duplicate->done(duplicate->part, duplicate->err);
+    } else {
+        call_start(&duplicate->call,
+                   controller_loop(duplicate->barrier.controller));
+    }
+}
+
 static void produce_duplicate_confirmed(struct controller_barrier *barrier)
 {
     struct produce_duplicate *duplicate =
@@ -108,8 +122,9 @@ static void produce_duplicate_confirmed(struct controller_barrier *barrier)
                              "broker is still the leader";
         duplicate->done(part, ERR_NOT_LEADER_OR_FOLLOWER);
     } else if (produce_duplicate_may_reuse(part->produce) &&
-               !produce_duplicate_is_identical(part, found.replica)) {
-        call_start(&duplicate->call, controller_loop(barrier->controller));
+               !produce_duplicate_is_known(part)) {
+        duplicate->job.log = replica_log(found.replica);
+        log_job_submit(&duplicate->job);
     } else {
         duplicate->done(part, duplicate->err);
     }
@@ -129,6 +144,8 @@ void produce_duplicate_confirm(struct produce_part *part, enum err err,
                     .done = produce_duplicate_confirmed},
         .call = {.run = produce_duplicate_check_aborts,
                  .done = produce_duplicate_checked},
+        .job = {.run = produce_duplicate_compare,
+                .done = produce_duplicate_compared},
         .part = part,
         .err = err,
         .done = done};

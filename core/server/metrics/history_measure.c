@@ -1,6 +1,8 @@
 /* history_measure.c - see history_measure.h. */
 #include "server/metrics/history_measure.h"
 
+#include "base/mem.h"
+#include "storage/log/log_job.h"
 #include "wire/batch.h"
 
 enum {
@@ -14,6 +16,17 @@ enum {
     MEASURE_SECTION_BYTES_MAX = 4 << 20,
     MEASURE_READS_MAX = 10000,
     MEASURE_READ_BYTES_MAX = 128 << 20,
+};
+
+/* Finds the time of a group's first unread record. It may outlive the report.
+ */
+struct measure_read {
+    struct log_job job;
+    struct history_measure *measure; /* NULL: it has ended */
+    struct history_values values;    /* of the partition */
+    int64_t offset;
+    int64_t at_ms;  /* -1: unknown */
+    uint32_t bytes; /* of the batch, whose CRC the log may have checked */
 };
 
 static struct env *measure_env(const struct history_measure *m)
@@ -92,38 +105,81 @@ static int64_t measure_estimate_ms(const struct batch_header *batch,
                      (double)(batch->max_timestamp - batch->base_timestamp));
 }
 
-/* The age of the first unread record; NAN: unknown. Adds to *work. */
-static float measure_behind_ms(struct history_measure *m,
-                               const struct lag_rates *p, int64_t *work)
+static void measure_read_run(struct log_job *job)
 {
-    int64_t offset = MAX(p->next, replica_start_offset(p->replica));
+    struct measure_read *read = container_of(job, struct measure_read, job);
     uint8_t bytes[BATCH_HEADER_BYTES];
     struct batch_header batch;
     struct log_range range;
-    size_t range_bytes;
-    int64_t at_ms = -1;
 
-    if (offset >= replica_high_watermark(p->replica)) {
-        return 0; /* the unread records were deleted */
+    if (log_read(job->log, read->offset, 1, true, &range) || range.bytes == 0) {
+        return;
     }
-    if (m->reads_left-- <= 0 || m->read_bytes_left <= 0 ||
-        log_read(replica_log(p->replica), offset, 1, true, &range) ||
-        range.bytes == 0) {
-        return NAN;
-    }
-    /* The log may have checked the CRC of the whole batch. */
-    m->read_bytes_left -= range.bytes;
-    *work += MEASURE_READ_WORK + range.bytes / MEASURE_READ_BYTES_A_WORK;
-    range_bytes = range.bytes;
+    read->bytes = range.bytes;
     range.bytes = sizeof(bytes); /* the parser reads only the header */
     if (!log_range_read(&range, bytes, NULL) &&
-        !batch_header_parse(bytes, range_bytes, &batch)) {
-        at_ms = measure_estimate_ms(&batch, offset);
+        !batch_header_parse(bytes, read->bytes, &batch)) {
+        read->at_ms = measure_estimate_ms(&batch, read->offset);
     }
     log_range_unpin(&range);
-    return at_ms < 0
-               ? NAN
-               : (float)MAX(env_wall_ms(measure_env(m)) - at_ms, (int64_t)0);
+}
+
+/* Adds the partition of m->read to m->group. Returns the work. */
+static int64_t measure_end_read(struct history_measure *m)
+{
+    struct measure_read read = *m->read;
+    int64_t age_ms = MAX(env_wall_ms(measure_env(m)) - read.at_ms, (int64_t)0);
+
+    mem_free(m->read);
+    m->read = NULL;
+    m->read_bytes_left -= read.bytes;
+    read.values.of[HISTORY_BEHIND_MS] = read.at_ms < 0 ? NAN : (float)age_ms;
+    history_values_add(&m->group.values, HISTORY_GROUP, &read.values);
+    return MEASURE_READ_WORK + read.bytes / MEASURE_READ_BYTES_A_WORK;
+}
+
+static void measure_read_done(struct log_job *job)
+{
+    struct measure_read *read = container_of(job, struct measure_read, job);
+    struct history_measure *m = read->measure;
+
+    if (m == NULL) {
+        mem_free(read);
+    } else {
+        (void)measure_end_read(m);
+        env_timer_set(measure_env(m), &m->timer, 0);
+    }
+}
+
+/* Adds the values to m->group, with the age of the first unread record. Returns
+ * the work. */
+static int64_t measure_behind(struct history_measure *m,
+                              const struct lag_rates *p,
+                              struct history_values values)
+{
+    int64_t offset = MAX(p->next, replica_start_offset(p->replica));
+    /* The unread records may have been deleted. */
+    bool is_behind =
+        p->records > 0 && offset < replica_high_watermark(p->replica);
+
+    if (!is_behind || m->reads_left-- <= 0 || m->read_bytes_left <= 0) {
+        values.of[HISTORY_BEHIND_MS] = is_behind ? NAN : 0;
+        history_values_add(&m->group.values, HISTORY_GROUP, &values);
+        return 0;
+    }
+    m->read = MEM_NEW(struct measure_read);
+    *m->read = (struct measure_read){.job = {.log = replica_log(p->replica),
+                                             .run = measure_read_run,
+                                             .done = measure_read_done},
+                                     .measure = m,
+                                     .values = values,
+                                     .offset = offset,
+                                     .at_ms = -1};
+    if (log_job_try(&m->read->job)) {
+        return measure_end_read(m);
+    }
+    log_job_submit(&m->read->job);
+    return 0;
 }
 
 /* Adds a partition to m->group. Returns the work. */
@@ -131,23 +187,18 @@ static int64_t measure_partition(struct history_measure *m,
                                  const struct lag_rates *p)
 {
     struct history_values values = {{0}};
-    int64_t work = 0;
 
     m->group.partitions++;
     /* A new leader may not know the last high watermark yet. */
     if (p->replica == NULL || !replica_is_settled(p->replica)) {
-        return work;
+        return 0;
     }
     values.of[HISTORY_LAG] = (float)p->records;
     values.of[HISTORY_PRODUCED] = p->produced < 0 ? NAN : (float)p->produced;
     /* A group may take minutes to commit twice in each of its partitions. */
     values.of[HISTORY_CONSUMED] = (float)MAX(p->consumed, 0.0);
-    if (values.of[HISTORY_LAG] > 0) {
-        values.of[HISTORY_BEHIND_MS] = measure_behind_ms(m, p, &work);
-    }
     m->group.led++;
-    history_values_add(&m->group.values, HISTORY_GROUP, &values);
-    return work;
+    return measure_behind(m, p, values);
 }
 
 /* Returns as measure_write(). */
@@ -197,6 +248,8 @@ static void measure_turn(struct env_timer *timer)
         } else if (!measure_next_partition(m, &work)) {
             m->done(m, writer_output(&m->writer));
             return;
+        } else if (m->read != NULL) {
+            return;
         }
     }
     env_timer_set(measure_env(m), timer, MEASURE_PAUSE_MS);
@@ -220,6 +273,9 @@ void history_measure_start(struct history_measure *m)
 
 void history_measure_end(struct history_measure *m)
 {
+    if (m->read != NULL) {
+        m->read->measure = NULL;
+    }
     env_timer_stop(measure_env(m), &m->timer);
     lag_walk_end(&m->walk);
     image_unref(m->image);

@@ -29,6 +29,7 @@ struct history_measure {
     struct history_report_line group; /* being added up */
     int32_t reads_left;               /* of batches, for their timestamps */
     int64_t read_bytes_left;
+    struct measure_read *read; /* at a reader thread; NULL: none */
 };
 
 void history_measure_start(struct history_measure *measure);

@@ -2,6 +2,7 @@
 #include "server/queue/queues_private.h"
 
 #include "base/mem.h"
+#include "io/loop/read_work.h"
 
 /* While the group is not stored yet, or a new leader waits for its followers.
  */
@@ -36,7 +37,7 @@ static void hosted_load_end(struct hosted_queue *queue,
     hosted_queue_touch(queue);
 }
 
-/* On a disk thread. */
+/* On a reader thread. */
 static void hosted_load_search(struct work *work)
 {
     struct start_search *search = container_of(work, struct start_search, work);
@@ -89,7 +90,7 @@ static void hosted_load_new(struct hosted_queue *queue,
         .time_ms = MAX(env_wall_ms(env) - start_ms, 0),
         .offset = end};
     log_pin(log);
-    env_work(env, &search->work);
+    read_work_submit(&search->work);
 }
 
 /* If the log has lost its tail, other records may have taken those offsets. */

@@ -1,7 +1,8 @@
 /* queue_read.c - see queue_read.h.
  *
  * Without plugins, the loop tries to answer from batch headers. Otherwise it
- * pins the pieces of the log that have wanted offsets, for a view thread. */
+ * pins the pieces of the log that have wanted offsets, for a view thread. If
+ * either step meets cold bytes, a reader thread repeats that step. */
 #include "server/queue/queue_read.h"
 
 #include "base/array.h"
@@ -12,6 +13,7 @@
 #include "plugin/render/render_view.h"
 #include "plugin/route/route.h"
 #include "storage/log/log_headers.h"
+#include "storage/log/log_job.h"
 
 enum {
     READ_BYTES = 1 << 20,
@@ -35,10 +37,14 @@ struct read_run {
     struct queue_range fresh; /* the wanted range of new records */
     struct render_queue queue;
     int64_t sent_count;
+    struct log_job job;
+    struct replica *replica; /* lives while the job has its log */
+    uint32_t plain_bytes;    /* the size of the range whose headers are read */
+    bool is_answered;        /* from these headers */
+    struct arena arena;      /* for other threads */
+    struct arena_cleanup cleanup;
     /* Only for a view thread. */
     struct work work;
-    struct arena arena;
-    struct arena_cleanup cleanup;
     const struct image *image; /* a reference, for its schemas */
     struct render_view render;
     struct read_piece *pieces;
@@ -109,14 +115,13 @@ uint64_t queue_source_plugins(const struct queue_source *source,
 }
 
 /* False: the piece is empty, and the read has the reason. */
-static bool read_pin(struct read_run *run, struct replica *replica,
-                     uint32_t bytes, struct read_piece *piece)
+static bool read_pin(struct read_run *run, uint32_t bytes,
+                     struct read_piece *piece)
 {
     enum err err =
-        piece->offset < replica_start_offset(replica)
+        piece->offset < replica_start_offset(run->replica)
             ? ERR_OFFSET_OUT_OF_RANGE
-            : render_view_pin(replica_log(replica), piece->offset, bytes,
-                              &piece->range,
+            : render_view_pin(run->job.log, piece->offset, bytes, &piece->range,
                               run->is_stable ? &piece->aborted : NULL);
 
     if (err && err != ERR_OFFSET_OUT_OF_RANGE) {
@@ -131,6 +136,37 @@ static void read_unpin(struct read_piece *piece)
 {
     log_range_unpin(&piece->range);
     aborted_list_fini(&piece->aborted);
+}
+
+/* Discards all results so far. */
+static void read_reset(struct read_run *run)
+{
+    struct queue_read *read = run->read;
+
+    while (run->pieces_count > 0) {
+        read_unpin(&run->pieces[--run->pieces_count]);
+    }
+    log_range_unpin(&read->range);
+    read->range.bytes = 0;
+    read->err = ERR_NONE;
+    read->waits_for = NULL;
+    run->queue.found = read->found;
+    run->sent_count = 0;
+}
+
+/* Runs a step that reads the log. False: done follows in a later turn. */
+static bool read_step(struct read_run *run, void (*step)(struct log_job *job),
+                      void (*done)(struct log_job *job))
+{
+    run->job.run = step;
+    run->job.done = done;
+    if (log_job_try(&run->job)) {
+        return true;
+    }
+    read_reset(run);
+    run->queue.arena = &run->arena;
+    log_job_submit(&run->job);
+    return false;
 }
 
 /* Publishes the result, unless the log may have been cut or has other masks. */
@@ -250,26 +286,24 @@ static uint32_t read_guess_bytes(const struct read_run *run, struct log *log)
     return (uint32_t)MIN(bytes + READ_SPARE_BYTES, (double)READ_BYTES);
 }
 
-/* False: the headers are not enough, and the run is unchanged. */
-static bool read_plain(struct read_run *run, struct replica *replica)
+/* If the headers are not enough, the run is unchanged. */
+static void read_plain(struct log_job *job)
 {
+    struct read_run *run = container_of(job, struct read_run, job);
     struct read_piece piece = {.offset = run->queue.found.end};
-    bool is_done = true;
     struct log_headers walk;
 
-    if (read_pin(run, replica, read_guess_bytes(run, replica_log(replica)),
-                 &piece)) {
+    run->is_answered = true;
+    if (read_pin(run, run->plain_bytes, &piece)) {
         log_headers_init(&walk, &piece.range);
-        is_done = run->read->kind == QUEUE_READ_NEW
-                      ? read_plain_new(run, &piece, &walk)
-                      : read_plain_records(run, &piece, &walk);
+        run->is_answered = run->read->kind == QUEUE_READ_NEW
+                               ? read_plain_new(run, &piece, &walk)
+                               : read_plain_records(run, &piece, &walk);
     }
     read_unpin(&piece);
-    if (!is_done) {
-        run->queue.found = run->read->found;
-        run->sent_count = 0;
+    if (!run->is_answered) {
+        read_reset(run);
     }
-    return is_done;
 }
 
 /* --- on a view thread --- */
@@ -342,6 +376,7 @@ static void read_release(struct read_run *run)
     }
     render_view_release(&run->render);
     runner_unref(run->queue.router);
+    topic_unref((struct topic *)(uintptr_t)run->render.view);
 }
 
 static void read_done(struct work *work)
@@ -349,7 +384,6 @@ static void read_done(struct work *work)
     struct read_run *run = container_of(work, struct read_run, work);
 
     read_release(run);
-    topic_unref((struct topic *)(uintptr_t)run->render.view);
     image_unref(run->image);
     read_finish(run);
     run->read->done(run->read);
@@ -361,8 +395,9 @@ static void read_free(struct arena_cleanup *cleanup)
 }
 
 /* The pieces grow while the wanted offsets are close together. */
-static bool read_pin_pieces(struct read_run *run, struct replica *replica)
+static void read_pin_pieces(struct log_job *job)
 {
+    struct read_run *run = container_of(job, struct read_run, job);
     int64_t offset = run->queue.found.end;
     uint32_t bytes = READ_SPARE_BYTES;
     /* Routed records should still be in the CPU cache at their delivery. */
@@ -375,22 +410,47 @@ static bool read_pin_pieces(struct read_run *run, struct replica *replica)
         struct read_piece piece = {.offset = offset};
         int64_t end;
 
-        if (!read_pin(run, replica, MIN(bytes, most - total), &piece)) {
+        if (!read_pin(run, MIN(bytes, most - total), &piece)) {
             read_unpin(&piece);
             break;
         }
-        *ARRAY_PUSH_LEAN(run->read->arena, run->pieces, run->pieces_count) =
-            piece;
+        *ARRAY_PUSH_LEAN(&run->arena, run->pieces, run->pieces_count) = piece;
         total += piece.range.bytes;
         end = MAX(piece.range.end_offset, offset + 1);
         offset = render_queue_next(&run->queue, end);
         bytes = offset - end <= (end - piece.offset) / 4 ? 2 * total
                                                          : READ_SPARE_BYTES;
     }
-    return run->pieces_count > 0;
 }
 
-/* False: the read has ended without a view thread. */
+/* Hands the pieces to a view thread. False: there are none. */
+static bool read_submit_pieces(struct read_run *run)
+{
+    if (run->pieces_count == 0) {
+        read_release(run);
+        return false;
+    }
+    /* The image is read after the log, so it has the schema of every record. */
+    run->image = image_ref(controller_image(run->read->options->controller));
+    run->render.reader.decoder.registry = run->image->registry;
+    run->queue.arena = &run->arena;
+    run->work = (struct work){
+        .run = read_run, .done = read_done, .key = (uint64_t)(uintptr_t)run};
+    view_work_submit(loop_current(), &run->work);
+    return true;
+}
+
+static void read_pin_pieces_done(struct log_job *job)
+{
+    struct read_run *run = container_of(job, struct read_run, job);
+
+    if (!read_submit_pieces(run)) {
+        read_finish(run);
+        run->read->done(run->read);
+    }
+}
+
+/* False: the read has ended without another thread. */
 static bool read_submit(struct read_run *run, const struct queue_source *source,
                         const struct attachment *router)
 {
@@ -398,7 +458,6 @@ static bool read_submit(struct read_run *run, const struct queue_source *source,
     struct plugin_manager *manager = route_plugins(read->options->route);
     struct render_view *render = &run->render;
 
-    run->arena.budget = route_budget(read->options->route);
     *render = (struct render_view){
         .view = read->kind == QUEUE_READ_DEAD ? source->topic : source->named,
         .queue = &run->queue,
@@ -409,28 +468,31 @@ static bool read_submit(struct read_run *run, const struct queue_source *source,
         .max_bytes = MIN(read->max_bytes, 8U * READ_BYTES),
         .now_ms = env_now_ms(loop_env(loop_current())),
         .arena = &run->arena};
+    topic_ref((struct topic *)(uintptr_t)render->view);
     if (router != NULL) {
         run->queue.router = plugin_manager_find_router(manager, router);
     }
     if (!render_view_prepare(render, manager, source->topic) ||
         (router != NULL && run->queue.router == NULL)) {
         read->waits_for = "its plugins to load, or free memory";
-    }
-    if (read->waits_for != NULL || !read_pin_pieces(run, source->replica)) {
         read_release(run);
         return false;
     }
-    /* The image is read after the log, so it has the schema of every record. */
-    run->image = image_ref(controller_image(read->options->controller));
-    render->reader.decoder.registry = run->image->registry;
-    topic_ref((struct topic *)(uintptr_t)render->view);
-    run->queue.arena = &run->arena;
-    run->cleanup.run = read_free;
-    arena_on_reset(read->arena, &run->cleanup);
-    run->work = (struct work){
-        .run = read_run, .done = read_done, .key = (uint64_t)(uintptr_t)run};
-    view_work_submit(loop_current(), &run->work);
-    return true;
+    return !read_step(run, read_pin_pieces, read_pin_pieces_done) ||
+           read_submit_pieces(run);
+}
+
+static void read_plain_done(struct log_job *job)
+{
+    struct read_run *run = container_of(job, struct read_run, job);
+    struct queue_source source;
+
+    if (run->is_answered ||
+        queue_source_find(run->read->options, &run->place, &source) ||
+        !read_submit(run, &source, NULL)) {
+        read_finish(run);
+        run->read->done(run->read);
+    }
 }
 
 static struct read_run *read_begin(struct queue_read *read,
@@ -444,6 +506,11 @@ static struct read_run *read_begin(struct queue_read *read,
     struct read_run *run = ARENA_NEW(read->arena, struct read_run);
 
     run->read = read;
+    run->replica = source->replica;
+    run->job.log = replica_log(source->replica);
+    run->arena.budget = route_budget(read->options->route);
+    run->cleanup.run = read_free;
+    arena_on_reset(read->arena, &run->cleanup);
     run->place = *read->place;
     if (run->place.leader_epoch == -1) {
         run->place.leader_epoch = replica_leader_epoch(source->replica);
@@ -493,8 +560,13 @@ bool queue_read_start(struct queue_read *read)
     run = read_begin(read, &source);
     is_plain = run->masks == 0 && router == NULL &&
                (is_new || read->kind == QUEUE_READ_RECORDS);
-    if (run->queue.wanted.count == 0 ||
-        (is_plain && read_plain(run, source.replica)) ||
+    if (is_plain && run->queue.wanted.count > 0) {
+        run->plain_bytes = read_guess_bytes(run, run->job.log);
+        if (!read_step(run, read_plain, read_plain_done)) {
+            return false;
+        }
+    }
+    if (run->queue.wanted.count == 0 || run->is_answered ||
         !read_submit(run, &source, router)) {
         read_finish(run);
         return true;

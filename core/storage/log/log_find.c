@@ -250,7 +250,7 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
 /* A search backwards, from one index entry to the one before. */
 struct log_back {
     struct log *log;
-    const struct view_list *list;
+    struct view_list *list;
     struct log_hidden hidden;
     int32_t batches_left;
 };
@@ -326,7 +326,7 @@ struct log_hidden log_find_hidden(struct log *log, int64_t end,
 {
     int64_t start = log_start_offset(log);
     struct log_back back = {.log = log,
-                            .list = view_list(&log->view),
+                            .list = view_take(&log->view),
                             .hidden = {.from = end, .to = end},
                             .batches_left = batches_max};
     struct log_hidden *hidden = &back.hidden;
@@ -342,6 +342,7 @@ struct log_hidden log_find_hidden(struct log *log, int64_t end,
             break;
         }
     }
+    view_list_unref(back.list);
     hidden->from = MIN(MAX(hidden->from, start), end);
     return *hidden;
 }

@@ -6,20 +6,34 @@
  *
  * Every batch is verified before it is given out, unless this process wrote it
  * (segment_fresh_from()) or verified it (checked.h) a moment ago. A bad batch
- * is reported and never sent; the batches before and behind it are. */
+ * is reported and never sent; the batches before and behind it are.
+ *
+ * After a miss (cached.h), nothing is recorded as damaged or as verified. */
 #include "storage/log/log_private.h"
 
+#include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/cached.h"
+#include "storage/log/log_job.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
 
-enum { LOG_SKIM_BYTES = 32768 }; /* a shorter range reads nothing ahead */
+enum {
+    LOG_SKIM_BYTES = 32768,   /* a shorter range reads nothing ahead */
+    LOG_WALK_BYTES = 4 << 20, /* the longest search without the index */
+};
 
 /* What a reader may see in this turn. */
 struct log_sight {
     struct view_end *end;
     struct view_mark mark;
     struct view_list *list; /* NULL: the log is closed */
+};
+
+struct log_snapshot {
+    struct log *log;
+    struct view_list *list;
+    struct view_mark end;
 };
 
 /* Where a reader begins. */
@@ -67,6 +81,9 @@ bool log_found_damage(struct log *log, struct segment *segment,
         }
     }
     scan->position = damage.end_position;
+    if (cached_has_missed()) {
+        return false;
+    }
     (void)log_damage_found(log, segment, &range, what);
     return segment_add_damage(segment, &damage);
 }
@@ -156,7 +173,11 @@ static enum err log_check_end(struct log *log, const struct log_place *place,
                             segment->base
                   : !segment_end_before(segment, place->limit, &end, NULL) &&
                         end < wanted;
-    if (!differs || !log_is_sound(log, place, info->bytes)) {
+    differs = differs && log_is_sound(log, place, info->bytes);
+    if (cached_has_missed()) {
+        return ERR_DISK;
+    }
+    if (!differs) {
         atomic_store(&segment->end_checked_ns, info->modified_ns);
         return ERR_NONE;
     }
@@ -193,6 +214,7 @@ static enum err log_place_open(struct log *log, struct log_place *place,
     place->fresh_from = info.bytes < place->limit
                             ? UINT64_MAX
                             : segment_fresh_from(segment, &info, wall_ms);
+    cached_note_fresh(place->handle->file->fd, place->fresh_from, place->limit);
     checked_expire(&segment->checked, wall_ms,
                    (uint64_t)info.modified_ns + info.bytes);
     return log_check_end(log, place, &info);
@@ -238,7 +260,7 @@ static enum err log_check_next(const struct log_place *place, struct scan *scan,
         log_is_trusted(place, scan->position, scan->position + 1);
     err = scan_next_in(scan, low, place->high, out, why);
     scan->headers_only = false;
-    return err;
+    return cached_has_missed() ? ERR_DISK : err;
 }
 
 /* Lets the scan stand at a batch whose offsets agree with the index, on the way
@@ -299,7 +321,8 @@ static bool log_verify(struct log *log, const struct log_place *place,
             low = batch_last_offset(&batch.header) + 1;
         }
     }
-    if (scan.position > from && !segment_forgets_damage(segment)) {
+    if (scan.position > from && !segment_forgets_damage(segment) &&
+        !cached_has_missed()) {
         checked_add(&segment->checked, from, scan.position);
     }
     scan_fini(&scan);
@@ -469,6 +492,7 @@ static enum err log_check_range(struct log *log, const struct log_place *place,
          log_is_trusted(place, from, end))) {
         return ERR_NONE;
     }
+    cached_expect(*bytes);
     log_scan_init(log, &scan, place->handle, from, place->limit);
     scan.skims = *bytes < LOG_SKIM_BYTES;
     while (!err && good < end) {
@@ -534,6 +558,7 @@ static enum err log_range(struct log *log, struct log_place *place,
         err = bytes == 0 ? ERR_DAMAGED : log_check_range(log, place, &bytes);
     }
     err = err ? err : log_range_end(place, bytes, &end_offset);
+    err = cached_has_missed() ? ERR_DISK : err;
     if (err) {
         return err;
     }
@@ -569,12 +594,22 @@ static uint64_t log_fit(const struct log_place *place, uint32_t max_bytes,
     return MAX(bytes, (uint64_t)place->spot.bytes); /* the index may be wrong */
 }
 
+/* A loop may borrow the list for its turn; other threads need a reference. */
 static struct log_sight log_look(struct log *log, struct view_end *end)
 {
     struct log_sight sight = {.end = end};
 
-    sight.list = view_list_at(&log->view, end, &sight.mark);
+    sight.list = cached_is_required()
+                     ? view_list_at(&log->view, end, &sight.mark)
+                     : view_take_until(&log->view, end, &sight.mark);
     return sight;
+}
+
+static void log_sight_release(const struct log_sight *sight)
+{
+    if (!cached_is_required()) {
+        view_list_unref(sight->list);
+    }
 }
 
 static enum err log_read_in(struct log *log, const struct log_sight *sight,
@@ -613,8 +648,11 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
                   bool whole_first, struct log_range *out)
 {
     struct log_sight sight = log_look(log, &log->view.visible);
+    enum err err =
+        log_read_in(log, &sight, offset, max_bytes, whole_first, out);
 
-    return log_read_in(log, &sight, offset, max_bytes, whole_first, out);
+    log_sight_release(&sight);
+    return err;
 }
 
 enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
@@ -625,10 +663,11 @@ enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
     enum err err =
         log_read_in(log, &sight, offset, max_bytes, whole_first, out);
 
-    if (err || out->bytes == 0) {
-        return err;
+    if (!err && out->bytes > 0) {
+        err = log_search_aborted(log, sight.list, offset, out->end_offset,
+                                 aborted);
     }
-    err = log_search_aborted(log, sight.list, offset, out->end_offset, aborted);
+    log_sight_release(&sight);
     if (err) {
         log_range_unpin(out);
         *out = (struct log_range){.fd = -1};
@@ -653,11 +692,14 @@ static bool log_locate_cursor(struct log *log, const struct view_list *list,
     return true;
 }
 
-enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
-                          struct log_cursor *cursor, struct log_range *out)
+static enum err log_read_written_in(const struct log_snapshot *snapshot,
+                                    int64_t offset, uint32_t max_bytes,
+                                    struct log_cursor *cursor,
+                                    struct log_range *out)
 {
-    struct view_mark end = log_end_mark(log);
-    struct view_list *list = view_list(&log->view);
+    struct log *log = snapshot->log;
+    struct view_mark end = snapshot->end;
+    const struct view_list *list = snapshot->list;
     struct log_place place = {0};
     enum err err = ERR_NONE;
 
@@ -682,11 +724,60 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
     return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
 }
 
+enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
+                          struct log_cursor *cursor, struct log_range *out)
+{
+    struct log_snapshot now = {log, view_list(&log->view), log_end_mark(log)};
+
+    return log_read_written_in(&now, offset, max_bytes, cursor, out);
+}
+
+struct log_snapshot *log_snapshot_take(struct log *log)
+{
+    struct log_snapshot *snapshot = MEM_NEW(struct log_snapshot);
+
+    *snapshot =
+        (struct log_snapshot){log, view_take(&log->view), log_end_mark(log)};
+    return snapshot;
+}
+
+bool log_snapshot_release(struct log_snapshot *snapshot)
+{
+    bool is_current = snapshot->list == view_list(&snapshot->log->view);
+
+    view_list_unref(snapshot->list);
+    mem_free(snapshot);
+    return is_current;
+}
+
+enum err log_read_snapshot(const struct log_snapshot *snapshot, int64_t offset,
+                           uint32_t max_bytes, struct log_range *out)
+{
+    return log_read_written_in(snapshot, offset, max_bytes,
+                               &(struct log_cursor){0}, out);
+}
+
+/* Estimates the place of offset as if all records had the same size. */
+static void log_locate_roughly(const struct log_sight *sight, int64_t offset,
+                               struct log_place *place)
+{
+    int64_t base;
+
+    log_place_in(sight->list, view_list_floor(sight->list, offset), sight->mark,
+                 place);
+    base = place->segment->base;
+    if (offset > base && offset < place->high) {
+        place->spot.position = place->limit * (uint64_t)(offset - base) /
+                               (uint64_t)(place->high - base);
+    }
+}
+
 static uint64_t log_bytes_before(struct log *log, struct view_end *end,
                                  int64_t offset, uint64_t limit)
 {
-    struct log_sight sight = log_look(log, end);
-    const struct view_list *list = sight.list;
+    struct log_sight sight = {.end = end};
+    const struct view_list *list = sight.list =
+        view_list_at(&log->view, end, &sight.mark);
     struct view_mark visible = sight.mark;
     struct log_place place = {0};
     uint64_t bytes;
@@ -697,7 +788,12 @@ static uint64_t log_bytes_before(struct log *log, struct view_end *end,
         return 0;
     }
     if (!log_locate_near(log, &sight, offset, UINT32_MAX, &place)) {
+        cached_begin();
         err = log_locate(log, list, offset, visible, &place);
+        if (!cached_end()) {
+            log_locate_roughly(&sight, offset, &place);
+            err = ERR_NONE;
+        }
     }
     log_place_close(&place);
     if (err) {
@@ -763,6 +859,51 @@ struct view_mark log_mark(struct log *log, int64_t offset)
                                   err ? segment_bytes(segment) : spot.position};
 }
 
+/* Moves a mark in the active segment forward to a batch that begins at offset.
+ * False: there is no such batch. */
+static bool log_walk_mark(struct log *log, struct view_mark *mark,
+                          int64_t offset)
+{
+    struct segment *active = log_active(log);
+    struct lazy_handle *handle = NULL;
+    struct scan_batch batch;
+    struct scan scan;
+
+    if (segment_take(active, &handle, NULL)) {
+        return false;
+    }
+    log_scan_init(log, &scan, handle, mark->position, segment_bytes(active));
+    scan.headers_only = scan.skims = true;
+    while (mark->offset < offset && !scan_next(&scan, &batch, NULL) &&
+           batch.header.base_offset == mark->offset) {
+        mark->offset = batch_last_offset(&batch.header) + 1;
+        mark->position = scan.position;
+    }
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return mark->offset == offset;
+}
+
+/* log_mark() for the next visible end. The index may lead to old, cold batches,
+ * but the batches behind the visible end were written lately. */
+static struct view_mark log_mark_ahead(struct log *log, int64_t offset)
+{
+    struct view_mark visible = view_visible(&log->view);
+    struct view_mark end = log_end_mark(log);
+    struct view_mark mark;
+
+    cached_begin_unlimited();
+    mark = log_mark(log, offset);
+    if (cached_end()) {
+        return mark;
+    }
+    return offset > visible.offset && visible.base == end.base &&
+                   end.position - visible.position <= LOG_WALK_BYTES &&
+                   log_walk_mark(log, &visible, offset)
+               ? visible
+               : log_mark(log, offset);
+}
+
 void log_show(struct log *log, int64_t offset)
 {
     struct view_mark mark = log_end_mark(log);
@@ -770,8 +911,9 @@ void log_show(struct log *log, int64_t offset)
 
     must(offset <= log->end_offset);
     if (offset != mark.offset) {
-        mark = offset == log->flush.flushed.offset ? log->flush.flushed
-                                                   : log_mark(log, offset);
+        mark = offset == log->flush.flushed.offset
+                   ? log->flush.flushed
+                   : log_mark_ahead(log, offset);
     }
     view_set_visible(&log->view, mark);
     log_show_stable(log, is_again);

@@ -1,6 +1,7 @@
 /* segment_aborts.c - an abort_index, its file, and the lock around both. */
 #include "storage/log/segment_aborts.h"
 
+#include "io/loop/cached.h"
 #include "storage/producer/txn_ledger_core.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -240,6 +241,31 @@ void segment_aborts_report(struct segment *segment)
     segment_aborts_unlock(aborts);
 }
 
+/* Searches a copy of the index, and releases the lock meanwhile, because loops
+ * take it too. False: that failed, perhaps because the file was rebuilt. */
+static bool segment_aborts_read_unlocked(struct segment_aborts *aborts,
+                                         struct abort_search *search)
+{
+    size_t count = search->found->count;
+    struct lazy_handle *handle = NULL;
+    struct abort_index copy = {0};
+    enum err err;
+
+    if (lazy_file_take(&aborts->file, FILE_READ, &handle, NULL)) {
+        return false;
+    }
+    abort_index_copy(&copy, &aborts->index);
+    segment_aborts_unlock(aborts);
+    err = abort_index_search(&copy, handle->file, search, NULL);
+    abort_index_fini(&copy);
+    lazy_handle_unref(handle);
+    must(pthread_mutex_lock(&aborts->lock) == 0);
+    if (err) {
+        search->found->count = count;
+    }
+    return !err;
+}
+
 /* Under the lock. */
 static enum err segment_aborts_read(struct segment_aborts *aborts,
                                     struct abort_search *search,
@@ -256,7 +282,7 @@ static enum err segment_aborts_read(struct segment_aborts *aborts,
             &aborts->index, handle == NULL ? NULL : handle->file, search, why);
     }
     lazy_handle_unref(handle);
-    if (err && err != ERR_LIMIT) {
+    if (err && err != ERR_LIMIT && !cached_has_missed()) {
         aborts->is_damaged = true;
     }
     return err == ERR_NOT_FOUND ? ERR_DAMAGED : err;
@@ -269,6 +295,12 @@ enum err segment_aborts_search(struct segment *segment,
     enum err err;
 
     if (aborts == NULL) {
+        return ERR_NONE;
+    }
+    if (aborts->doubt_from >= search->to && !cached_is_required() &&
+        abort_index_needs_file(&aborts->index, search) &&
+        segment_aborts_read_unlocked(aborts, search)) {
+        segment_aborts_unlock(aborts);
         return ERR_NONE;
     }
     err = aborts->doubt_from < search->to

@@ -163,10 +163,16 @@ struct view_list *view_list_at(struct view *view, struct view_end *end,
 
 struct view_list *view_take_at(struct view *view, struct view_mark *visible)
 {
+    return view_take_until(view, &view->visible, visible);
+}
+
+struct view_list *view_take_until(struct view *view, struct view_end *end,
+                                  struct view_mark *mark)
+{
     for (;;) {
         struct view_list *list = view_take(view);
 
-        *visible = view_visible(view);
+        *mark = view_end_get(end);
         if (list == view_list(view)) {
             return list;
         }

@@ -51,7 +51,7 @@ struct view {
     _Atomic int64_t end;
     struct view_end visible;
     struct view_end stable; /* for committed readers; never above visible */
-    pthread_mutex_t lock; /* view_take() against view_publish() */
+    pthread_mutex_t lock;   /* view_take() against view_publish() */
 };
 
 /* Shows nothing. */
@@ -80,6 +80,9 @@ struct view_mark view_visible(struct view *view);
 struct view_list *view_list_at(struct view *view, struct view_end *end,
                                struct view_mark *mark);
 struct view_list *view_take_at(struct view *view, struct view_mark *visible);
+/* The same for either end. */
+struct view_list *view_take_until(struct view *view, struct view_end *end,
+                                  struct view_mark *mark);
 static inline int64_t view_end_offset(const struct view_end *end)
 {
     return atomic_load_explicit(&end->now.offset, memory_order_acquire);

@@ -125,6 +125,8 @@ static int descriptor_fcntl(int fd, int command, void *arg)
         return fd >= 0 && fd <= STDERR_FILENO ? 0 : failure(EBADF);
     }
     switch (command) {
+    case F_DUPFD_CLOEXEC:
+        return files_duplicate(fd);
     case F_GETFL:
         return O_RDWR | (descriptor->is_nonblocking ? O_NONBLOCK : 0);
     case F_SETFL:

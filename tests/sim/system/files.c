@@ -15,12 +15,13 @@
 
 #define VOLUME_BYTES (UINT64_C(10) << 30)
 
-enum { BLOCK_BYTES = 4096, YIELD_ONCE_IN = 8 };
+enum { BLOCK_BYTES = 4096, YIELD_ONCE_IN = 8, COLD_ONCE_IN = 16 };
 
 struct open_file {
     struct descriptor descriptor;
     struct file *file; /* NULL: it is a folder */
     char *path;
+    struct list duplicates; /* a ring of those that share the file */
 };
 
 struct listing {
@@ -33,7 +34,10 @@ static void files_close(struct descriptor *descriptor)
 {
     struct open_file *open = (struct open_file *)descriptor;
 
-    file_close(open->file);
+    if (list_is_empty(&open->duplicates)) {
+        file_close(open->file);
+    }
+    list_remove(&open->duplicates);
     mem_free(open->path);
     mem_free(open);
 }
@@ -162,6 +166,7 @@ static int files_open(const char *path, int flags)
     }
     open = MEM_NEW(struct open_file);
     open->file = file;
+    list_init(&open->duplicates);
     open->path = mem_dupz(path);
     fd = descriptor_add(&open->descriptor, &file_ops, false);
     open->descriptor.is_read_only = mode == FILE_READ;
@@ -171,6 +176,17 @@ REPLACE(open, files_open);
 REPLACE(open64, files_open);
 REPLACE(__open_2, files_open);
 REPLACE(__open64_2, files_open);
+
+int files_duplicate(int fd)
+{
+    struct open_file *old = files_find(fd);
+    struct open_file *open = MEM_NEW(struct open_file);
+
+    open->file = old->file;
+    open->path = mem_dupz(old->path);
+    list_push(&old->duplicates, &open->duplicates);
+    return descriptor_add(&open->descriptor, &file_ops, false);
+}
 
 static ssize_t files_pread(int fd, void *into, size_t bytes, uint64_t position)
 {
@@ -184,6 +200,19 @@ static ssize_t files_pread(int fd, void *into, size_t bytes, uint64_t position)
 REPLACE(pread, files_pread);
 REPLACE(pread64, files_pread);
 REPLACE(__pread_chk, files_pread);
+
+/* The broker calls it only with RWF_NOWAIT. Any byte may be cold at any time.
+ */
+static ssize_t files_preadv2(int fd, const struct iovec *part, int count,
+                             uint64_t position)
+{
+    must(count == 1);
+    return random_below(COLD_ONCE_IN) == 0
+               ? failure(EAGAIN)
+               : files_pread(fd, part->iov_base, part->iov_len, position);
+}
+REPLACE(preadv2, files_preadv2);
+REPLACE(preadv64v2, files_preadv2);
 
 static ssize_t files_sendfile(int to, int from, uint64_t *position,
                               size_t bytes)

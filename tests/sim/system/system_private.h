@@ -87,6 +87,9 @@ void memory_open(void);
 void memory_reset(struct memory *memory, size_t slot);
 void *memory_take(struct memory *memory, size_t bytes);
 
+/* files.c */
+int files_duplicate(int fd);
+
 /* descriptors.c */
 int descriptor_add(struct descriptor *descriptor,
                    const struct descriptor_ops *ops, bool is_nonblocking);

@@ -1,0 +1,40 @@
+/* log_job.h - how a serving loop reads a log without waiting for the disk.
+ *
+ * The loop tries the job with cached bytes. If a read misses (cached.h), a
+ * reader thread runs the whole job again. The caller uses that thread's result,
+ * so it makes progress even if the page cache keeps nothing.
+ *
+ * A job may call log_read(), log_read_stable(), log_read_snapshot(),
+ * log_range_read(), log_find_aborted() and log_find_hidden(). */
+#ifndef LOG_LOG_JOB_H
+#define LOG_LOG_JOB_H
+
+#include "storage/log/log.h"
+
+/* Caller's memory, in use until done. */
+struct log_job {
+    struct log *log; /* stays open until done has returned */
+    /* May run twice, and must then discard its first result. */
+    void (*run)(struct log_job *job);
+    void (*done)(struct log_job *job); /* only after log_job_submit() */
+    struct work work;                  /* private */
+};
+
+/* Runs the job on this loop. False: its result is void. */
+MUST_USE bool log_job_try(struct log_job *job);
+/* Runs the job on a reader thread, and done on this loop in a later turn. */
+void log_job_submit(struct log_job *job);
+
+/* The batches that a log had written at one moment. */
+struct log_snapshot;
+
+/* Owner loop. */
+struct log_snapshot *log_snapshot_take(struct log *log);
+/* Owner loop. Frees it, and returns whether the log still has its segments. */
+bool log_snapshot_release(struct log_snapshot *snapshot);
+/* log_read_written() for a job, without a cursor. */
+MUST_USE enum err log_read_snapshot(const struct log_snapshot *snapshot,
+                                    int64_t offset, uint32_t max_bytes,
+                                    struct log_range *out);
+
+#endif
