@@ -170,7 +170,8 @@ static struct str health_down_remedy(struct health *h,
     return arena_printf(
         h->arena, "%sstart it, with an empty folder if its disk is lost; %s",
         cluster_view_member(h->view, id).is_silent
-            ? "it may be stalled: " HEALTH_STALL_HINT ". If it has ended, "
+            ? "it may be stalled or cut off: " HEALTH_STALL_HINT
+              ". If it has ended, "
             : "",
         is_awaited
             ? "partitions wait for it: see below"
