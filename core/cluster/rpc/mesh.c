@@ -60,6 +60,16 @@ static struct link_hub *mesh_place(void *arg, const struct link_identity *peer)
     return mesh_loop_for(mesh, &handler, peer)->hub;
 }
 
+/* A call that waits must fail soon after a cut. A follower's poll always waits,
+ * and the controller replaces a silent leader without the follower's help. */
+static bool mesh_link_may_rest(const struct link *link)
+{
+    const struct mesh_channel *channel = link_context(link);
+
+    return list_is_empty(&channel->calls) ||
+           channel->route.purpose == MESH_FETCH;
+}
+
 static void mesh_link_up(void *arg, struct link *link)
 {
     if (link_is_dialled(link)) {
@@ -208,6 +218,7 @@ static void mesh_open_hubs(struct mesh *mesh, const struct mesh_config *config)
                                            .always_tls = config->always_tls,
                                            .identify = mesh_identify,
                                            .place = mesh_place,
+                                           .may_rest = mesh_link_may_rest,
                                            .up = mesh_link_up,
                                            .frame = mesh_link_frame,
                                            .closed = mesh_link_closed,

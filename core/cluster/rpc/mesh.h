@@ -55,7 +55,7 @@ enum mesh_state {
     MESH_UNKNOWN, /* the first attempt to connect has not ended */
     MESH_UP,
     MESH_CLOSED, /* the peer closed or refused the connection */
-    MESH_SILENT, /* nothing came for 3 s, although links ping twice a second */
+    MESH_SILENT, /* nothing came for 3 s, although the link was awake */
 };
 
 /* Feature levels. */

@@ -4,7 +4,11 @@
  * link is reported and freed only by link_settle(), at the end of the turn.
  *
  * Silence is counted in ticks and not by the clock, so a process that was
- * itself paused does not take its peers for dead. */
+ * itself paused does not take its peers for dead.
+ *
+ * The dialler of an idle link offers a rest in its ping, and the acceptor
+ * agrees in a ping of its own. Older versions do neither. If only one end
+ * rests, the next ping of the other end wakes it. */
 #include "io/net/link_private.h"
 
 #include "base/mem.h"
@@ -14,6 +18,7 @@
 #include <unistd.h>
 
 enum { PING_PROOF_BYTES = UUID_TEXT_BYTES + LINK_KEY_BYTES };
+enum ping_kind { PING_PLAIN, PING_REST };
 
 /* ---- the socket ---- */
 
@@ -113,7 +118,7 @@ static void link_identify(struct link *link)
 
 /* A ping names the cluster, which a node may learn after the handshake. The
  * proof of a new secret follows the name, where older versions do not look. */
-static void link_ping(struct link *link)
+static void link_ping(struct link *link, enum ping_kind kind)
 {
     uint8_t body[PING_PROOF_BYTES] = {0};
     size_t bytes;
@@ -124,8 +129,32 @@ static void link_ping(struct link *link)
     if (link_secret_prove(link, body + UUID_TEXT_BYTES)) {
         bytes = sizeof(body);
     }
-    link_send_copy(link, (struct link_header){.type = LINK_PING},
-                   str_sub(body, bytes));
+    link_send_copy(
+        link, (struct link_header){.type = LINK_PING, .kind = (uint8_t)kind},
+        str_sub(body, bytes));
+}
+
+static bool link_may_rest(const struct link *link)
+{
+    const struct link_hub_options *options = &link->hub->options;
+
+    if (link->was_used || link->queued_bytes > 0 ||
+        link_secret_has_old(link->hub) || !link_secret_is_accepted(link)) {
+        return false;
+    }
+    return !link_is_dialled(link) ||
+           (options->may_rest != NULL && options->may_rest(link));
+}
+
+/* The acceptor rests longer, so the next offer comes before its own ping. */
+static void link_rest(struct link *link)
+{
+    if (link_is_dialled(link)) {
+        link->rest_ticks = LINK_REST_TICKS;
+    } else {
+        link_ping(link, PING_REST);
+        link->rest_ticks = LINK_REST_TICKS + 2;
+    }
 }
 
 /* A busy link needs pings only while the secret changes. */
@@ -134,8 +163,12 @@ static void link_keep_up(struct link *link)
     if (!link_secret_is_accepted(link)) {
         link_fail(link, LINK_WRONG_SECRET, 0);
     } else if (link->queued_bytes == 0 || link_secret_has_old(link->hub)) {
-        link_ping(link);
+        bool offers = link_is_dialled(link) && link_may_rest(link);
+
+        link_ping(link, offers ? PING_REST : PING_PLAIN);
     }
+    link->rest_ticks = 0;
+    link->was_used = false;
 }
 
 static void link_tick(struct env_timer *timer)
@@ -147,6 +180,8 @@ static void link_tick(struct env_timer *timer)
         link_dial_start(link);
     } else if (link->stage == STAGE_RESOLVING) {
         link_dial_resolved(link);
+    } else if (link->rest_ticks > 0 && link_may_rest(link)) {
+        link->rest_ticks--;
     } else if (++link->quiet_ticks <= LINK_SILENT_TICKS) {
         if (link->stage == STAGE_UP) {
             link_keep_up(link);
@@ -364,7 +399,11 @@ void link_take(struct link *link, struct link_frame *frame)
         link_take_handshake(link, body);
     } else if (frame->header.type == LINK_PING) {
         link_take_ping(link, body);
+        if (frame->header.kind == PING_REST && link_may_rest(link)) {
+            link_rest(link);
+        }
     } else {
+        link->was_used = true;
         options->frame(options->arg, link, frame);
         return;
     }

@@ -2,7 +2,8 @@
  *
  * A link is up once both ends have proved the secret (link_handshake.h). Beyond
  * loopback all of it runs inside TLS 1.3, with a pre-shared key that is derived
- * from the secret. Both ends ping, and close a link that stays silent.
+ * from the secret. Both ends ping, and close a link that stays silent. An idle
+ * link may rest between two pings; any frame wakes it.
  *
  * A hub holds the links of one loop. All calls and callbacks run on that loop,
  * and no callback of the hub runs from within a function of this file. */
@@ -21,6 +22,7 @@ enum {
     LINK_BODY_BYTES_MAX = 128 << 20,
     LINK_TICK_MS = 500,       /* between two pings */
     LINK_SILENT_TICKS = 6,    /* also the time for a handshake */
+    LINK_REST_TICKS = 10,     /* without pings, and they are not silence */
     LINK_STRANGERS_MAX = 256, /* unproved links; the oldest one makes room */
 };
 
@@ -74,6 +76,8 @@ struct link_hub_options {
     void (*identify)(void *arg, struct link_identity *self);
     /* Chooses the hub for a link that was accepted here. NULL: this hub. */
     struct link_hub *(*place)(void *arg, const struct link_identity *peer);
+    /* Whether an idle, dialled link may rest. NULL: never. */
+    bool (*may_rest)(const struct link *link);
     void (*up)(void *arg, struct link *link);
     /* The callback takes over the frame. */
     void (*frame)(void *arg, struct link *link, struct link_frame *frame);

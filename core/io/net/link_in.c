@@ -117,6 +117,7 @@ void link_in_read(struct link *link)
         /* A stranger cannot extend its deadline by sending slowly. */
         if (link->stage == STAGE_UP) {
             link->quiet_ticks = 0;
+            link->rest_ticks = 0;
         }
         if (is_direct) {
             link_in_advance(link, bytes);

@@ -166,6 +166,7 @@ void link_send(struct link *link, struct link_send *send)
     send->sent_bytes = 0;
     send->is_queued = true;
     link->queued_bytes += out_left(send);
+    link->was_used |= send->header.type != LINK_PING;
     if (link->stage == STAGE_CLOSED) {
         list_init(&send->node);
         out_release(link, send);

@@ -75,6 +75,8 @@ struct link {
     int events;
     struct env_timer timer;
     unsigned quiet_ticks;
+    unsigned rest_ticks; /* that are left; 0: the link is awake */
+    bool was_used;       /* by a frame other than a ping, since the last tick */
 
     struct link_addresses found; /* of a dialled link */
     struct link_host *host;      /* NULL: it has not dialled a name */

@@ -17,7 +17,7 @@ static void cluster_write_member(struct admin_call *call,
     enum mesh_state link = member->node_id == controller_node_id(controller)
                                ? MESH_UP
                                : mesh_state(controller_mesh(controller),
-                                            member->node_id, MESH_RAFT);
+                                            member->node_id, MESH_CONTROL);
     bool has_lost_disk = membership_has_lost_disk(
         controller_membership(controller), member->node_id);
 

@@ -139,7 +139,7 @@ static void relay_ask(struct relay *relay, int32_t to)
     relay->to = to;
     if (to == controller_node_id(relay->controller)) {
         relay->call->verb->run(relay->call);
-    } else if (mesh_state(mesh, to, MESH_RAFT) == MESH_SILENT) {
+    } else if (mesh_state(mesh, to, MESH_CONTROL) == MESH_SILENT) {
         relay_failed(relay, ERR_REQUEST_TIMED_OUT);
     } else {
         relay_send(relay, mesh);

@@ -1,5 +1,5 @@
 /* Links on real sockets: node 1 dials node 2, each on a loop of its own. */
-#include "io/net/link.h"
+#include "io/net/link_private.h"
 #include "io/net/port_listen.h"
 
 #include "base/bytes.h"
@@ -20,6 +20,7 @@ struct end {
     const char *old_secret;
     const char *_Atomic cluster_id;
     bool always_tls;
+    bool may_rest;
     int64_t tick_ms;
 
     struct link_names *names;
@@ -55,8 +56,14 @@ static void end_up(void *arg, struct link *link)
     struct end *end = arg;
 
     must(link_peer(link)->node == 3 - end->node);
+    end->link = link;
     end->is_encrypted = link_is_encrypted(link);
     end->was_up = true;
+}
+
+static bool end_may_rest(const struct link *link)
+{
+    return dialler.may_rest;
 }
 
 static void end_frame(void *arg, struct link *link, struct link_frame *frame)
@@ -84,6 +91,7 @@ static void end_open(void *arg)
                                        .always_tls = end->always_tls,
                                        .tick_ms = end->tick_ms,
                                        .identify = end_identify,
+                                       .may_rest = end_may_rest,
                                        .up = end_up,
                                        .frame = end_frame,
                                        .closed = end_closed,
@@ -397,6 +405,86 @@ static void a_silent_link_is_closed(void **state)
     UNTIL(dialler.fault == LINK_SILENT);
 }
 
+static void tick(void *arg)
+{
+    struct end *end = arg;
+
+    end->link->timer.fire(&end->link->timer);
+}
+
+static bool is_resting;
+
+static void look(void *arg)
+{
+    is_resting = ((struct end *)arg)->link->rest_ticks > 0;
+}
+
+static bool rests(struct end *end)
+{
+    backstage_run(end == &dialler, look, end);
+    return is_resting;
+}
+
+/* The first tick of each end still sees the frames of the handshake. */
+static void bring_to_rest(void)
+{
+    dialler.may_rest = true;
+    open_both();
+    bring_up();
+    backstage_run(0, tick, &acceptor);
+    backstage_run(1, tick, &dialler);
+    backstage_run(1, tick, &dialler);
+    UNTIL(rests(&dialler) && rests(&acceptor));
+}
+
+/* No answer can arrive between these ticks, as if the link were cut. */
+static void tick_until_closed(void *count)
+{
+    for (; dialler.link->stage == STAGE_UP; ++*(int *)count) {
+        tick(&dialler);
+    }
+}
+
+static void expect_silence_after(int ticks)
+{
+    int count = 0;
+
+    backstage_run(1, tick_until_closed, &count);
+    assert_int_equal(count, ticks + 1);
+    UNTIL(dialler.fault == LINK_SILENT);
+}
+
+static void a_silent_link_is_closed_after_its_rest(void **state)
+{
+    bring_to_rest();
+    expect_silence_after(LINK_REST_TICKS + LINK_SILENT_TICKS);
+}
+
+static void a_frame_ends_the_rest_of_both_ends(void **state)
+{
+    struct link_send send = {0};
+
+    bring_to_rest();
+    backstage_run(1, send_frame, &send);
+    expect_frame(0, 0);
+    assert_false(rests(&acceptor));
+    expect_silence_after(LINK_SILENT_TICKS);
+}
+
+static void a_new_secret_ends_the_rest(void **state)
+{
+    bring_to_rest();
+    link_hub_set_secrets(dialler.hub, STR_LIT("new"), STR_LIT("s"));
+    expect_silence_after(LINK_SILENT_TICKS);
+}
+
+static void the_owner_can_end_the_rest(void **state)
+{
+    bring_to_rest();
+    dialler.may_rest = false;
+    expect_silence_after(LINK_SILENT_TICKS);
+}
+
 static void a_ping_reveals_a_cluster_that_formed_later(void **state)
 {
     dialler.tick_ms = LINK_TICK_MS;
@@ -476,6 +564,10 @@ int main(void)
         TEST(a_node_that_requires_tls_refuses_a_plain_link, plain),
         TEST(a_plain_link_from_beyond_loopback_is_refused, plain),
         BOTH(a_silent_link_is_closed),
+        BOTH(a_silent_link_is_closed_after_its_rest),
+        BOTH(a_frame_ends_the_rest_of_both_ends),
+        TEST(a_new_secret_ends_the_rest, plain),
+        TEST(the_owner_can_end_the_rest, plain),
         TEST(a_ping_reveals_a_cluster_that_formed_later, plain),
         TEST(a_stranger_has_a_deadline, plain),
         TEST(a_stranger_may_send_only_small_handshake_frames, plain),
