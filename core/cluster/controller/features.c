@@ -22,6 +22,15 @@ void features_hear(struct controller *controller, int32_t id,
     features_core_hear(claim, beat, env_now_ms(controller->env));
 }
 
+void features_vouch(struct controller *controller, int32_t id, int64_t at_ms)
+{
+    struct features_claim *claim = features_find(controller, id);
+
+    if (claim != NULL) {
+        claim->vouched_ms = at_ms;
+    }
+}
+
 void features_forget(struct controller *controller, int32_t id)
 {
     struct features_claim *claim = features_find(controller, id);

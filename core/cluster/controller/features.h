@@ -11,6 +11,8 @@
 /* Notes the announcement in the heartbeat of another node. */
 void features_hear(struct controller *controller, int32_t id,
                    const struct control_heartbeat *beat);
+/* The controller heard that broker at at_ms. */
+void features_vouch(struct controller *controller, int32_t id, int64_t at_ms);
 /* The link to that node is down, so its announcement ends. */
 void features_forget(struct controller *controller, int32_t id);
 /* The announcement of this node. */

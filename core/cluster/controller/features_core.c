@@ -23,7 +23,8 @@ enum features_hold features_core_hold(const struct features_claim *claim,
                                       int32_t level, int64_t now_ms)
 {
     if (claim->supported == 0 || claim->proved_ms < 0 ||
-        now_ms - claim->proved_ms >= FEATURES_FRESH_MS) {
+        now_ms - MAX(claim->proved_ms, claim->vouched_ms) >=
+            FEATURES_FRESH_MS) {
         return FEATURES_ABSENT;
     }
     if (claim->supported <= level) {
@@ -48,5 +49,6 @@ bool features_core_may_rise(int32_t level,
         last_begun_ms = MAX(last_begun_ms, claim->since_ms);
         first_proved_ms = MIN(first_proved_ms, claim->proved_ms);
     }
-    return count > 0 && last_begun_ms <= first_proved_ms;
+    return count > 0 && last_begun_ms <= first_proved_ms &&
+           now_ms - first_proved_ms < FEATURES_FRESH_MS;
 }

@@ -25,6 +25,9 @@ struct features_claim {
     char version[FEATURES_VERSION_BYTES]; /* of its program; "": unknown */
     int64_t since_ms;                     /* the run had begun at this time */
     int64_t proved_ms; /* and still ran at this time; -1: no round trip yet */
+    /* The controller heard some run of the broker at this time. That is enough
+     * for the status, but not to raise the level. */
+    int64_t vouched_ms;
 };
 
 struct features_member {

@@ -23,6 +23,7 @@ struct liveness {
 struct liveness_node {
     int32_t id;
     struct liveness_peer peer;
+    struct liveness_pace pace;
     int64_t echo_ms; /* the SentMs of its last heartbeat */
     struct controller_change change;
     enum liveness_verdict verdict; /* behind the change; UNSURE: none runs */
@@ -159,6 +160,21 @@ static void liveness_tell(struct liveness *liveness)
     liveness->told = *core;
 }
 
+/* The controller sent the heartbeat after the time that it echoes. */
+static void liveness_vouch(struct liveness *liveness,
+                           const struct control_heartbeat *beat,
+                           const struct control_heartbeat_member *member)
+{
+    struct liveness_node *node =
+        liveness_find_or_add(liveness, member->node_id);
+
+    if (member->silent_ms >= 0 && member->silent_ms <= beat->echo_ms) {
+        liveness_core_vouch(&node->peer, beat->echo_ms - member->silent_ms,
+                            beat->members_count);
+        features_vouch(liveness->controller, node->id, node->peer.vouched_ms);
+    }
+}
+
 static void liveness_hear_controller(struct liveness *liveness,
                                      const struct control_heartbeat *beat)
 {
@@ -173,6 +189,8 @@ static void liveness_hear_controller(struct liveness *liveness,
                                        .silent_ms = beat->members[i].silent_ms};
         if (beat->members[i].node_id == controller->options.node_id) {
             controller_disk_note_end(controller, beat->members[i].end);
+        } else {
+            liveness_vouch(liveness, beat, &beat->members[i]);
         }
     }
     liveness->wanted = (uint64_t)beat->applied;
@@ -191,6 +209,7 @@ static void liveness_take(struct liveness *liveness, int32_t from,
 
     node->echo_ms = beat->sent_ms;
     node->has_room = beat->has_room;
+    node->pace.is_peer_patient = beat->is_patient;
     controller_clocks_hear(controller, from, beat);
     if (beat->echo_ms > env_now_ms(controller->env)) {
         return; /* it echoes a clock from before this machine's reboot */
@@ -221,12 +240,25 @@ void liveness_hear(struct liveness *liveness, int32_t from, struct str body)
 void liveness_link(struct liveness *liveness, int32_t node,
                    enum mesh_state state)
 {
-    liveness_core_link(&liveness_find_or_add(liveness, node)->peer,
-                       state == MESH_CLOSED);
+    struct liveness_node *other = liveness_find_or_add(liveness, node);
+
+    liveness_core_link(&other->peer, state == MESH_CLOSED);
+    other->pace = (struct liveness_pace){0};
     if (state != MESH_UP) {
         features_forget(liveness->controller, node);
     }
     liveness_review(liveness);
+}
+
+static bool liveness_is_patient(const struct liveness *liveness,
+                                const struct liveness_node *node)
+{
+    const struct controller *controller = liveness->controller;
+    int32_t leader = controller_leader_id(controller);
+
+    return leader != node->id && leader != controller->options.node_id &&
+           liveness_core_is_patient(&liveness->core, &node->peer,
+                                    env_now_ms(controller->env));
 }
 
 static void liveness_send(struct liveness *liveness,
@@ -259,11 +291,14 @@ static void liveness_send(struct liveness *liveness,
     }
     list_each(at, &liveness->nodes)
     {
-        const struct liveness_node *node =
+        struct liveness_node *node =
             container_of(at, struct liveness_node, node);
         struct writer writer;
 
-        if (controller_peers_is_up(controller, node->id)) {
+        beat.is_patient = liveness_is_patient(liveness, node);
+        if (controller_peers_is_up(controller, node->id) &&
+            liveness_core_pace(&node->pace, beat.is_patient,
+                               quorum->members_count)) {
             beat.echo_ms = node->echo_ms;
             writer_init(&writer, &arena, 256);
             control_heartbeat_encode(&writer, 0, &beat);

@@ -85,6 +85,8 @@ enum liveness_verdict liveness_core_judge(const struct liveness_core *core,
                                           const struct liveness_peer *peer,
                                           int64_t now_ms)
 {
+    int64_t alive_ms = MAX(peer->heard_ms, peer->vouched_ms);
+
     /* Peers close their links to a paused node, so even that proves nothing. */
     if (now_ms - core->tick_ms >= LIVENESS_PAUSE_MS ||
         now_ms < core->paused_until_ms) {
@@ -93,7 +95,7 @@ enum liveness_verdict liveness_core_judge(const struct liveness_core *core,
     if (peer->is_closed) {
         return LIVENESS_CLOSED;
     }
-    if (now_ms - MAX(peer->heard_ms, peer->since_ms) >= LIVENESS_SILENT_MS) {
+    if (now_ms - MAX(alive_ms, peer->since_ms) >= LIVENESS_SILENT_MS) {
         return now_ms < core->deaf_until_ms ? LIVENESS_UNSURE : LIVENESS_SILENT;
     }
     if (peer->is_stuck) {
@@ -103,4 +105,42 @@ enum liveness_verdict liveness_core_judge(const struct liveness_core *core,
     return peer->heard_ms >= 0 && now_ms - peer->heard_ms < LIVENESS_GRACE_MS
                ? LIVENESS_ALIVE
                : LIVENESS_UNSURE;
+}
+
+/* On average, a tick has one heartbeat for all patient peers together. */
+static int32_t liveness_core_skips(int32_t members)
+{
+    return members <= 3 ? 0 : MIN(members - 3, LIVENESS_SKIPS_MAX);
+}
+
+/* The controller's word makes up only for the heartbeats that both ends may
+ * have skipped. So a peer that only this node cannot reach becomes silent. */
+void liveness_core_vouch(struct liveness_peer *peer, int64_t at_ms,
+                         int32_t members)
+{
+    int64_t skipped_ms =
+        (int64_t)liveness_core_skips(members) * LIVENESS_TICK_MS;
+
+    if (peer->heard_ms >= 0) {
+        at_ms = MIN(at_ms, peer->heard_ms + 2 * skipped_ms);
+        peer->vouched_ms = MAX(peer->vouched_ms, at_ms);
+    }
+}
+
+bool liveness_core_is_patient(const struct liveness_core *core,
+                              const struct liveness_peer *peer, int64_t now_ms)
+{
+    return !core->is_stuck && peer->heard_ms >= 0 &&
+           now_ms - peer->vouched_ms < LIVENESS_PATIENT_MS;
+}
+
+bool liveness_core_pace(struct liveness_pace *pace, bool is_patient,
+                        int32_t members)
+{
+    bool skips = is_patient && pace->was_patient && pace->is_peer_patient &&
+                 pace->skipped < liveness_core_skips(members);
+
+    pace->skipped = skips ? pace->skipped + 1 : 0;
+    pace->was_patient = is_patient;
+    return !skips;
 }

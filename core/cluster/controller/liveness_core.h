@@ -2,7 +2,12 @@
  *
  * Every node keeps track of all others, so a new controller knows at once that
  * its predecessor is dead. No promise about records depends on these times: a
- * wrong verdict only moves leadership. Pure; times are monotonic. */
+ * wrong verdict only moves leadership.
+ *
+ * The controller exchanges heartbeats with each broker at every tick, and they
+ * say when it last heard the others: it vouches for them. A node is patient
+ * with a peer while that news is fresh. Two nodes that are both patient skip
+ * heartbeats to each other. Pure; times are monotonic. */
 #ifndef CLUSTER_LIVENESS_CORE_H
 #define CLUSTER_LIVENESS_CORE_H
 
@@ -14,6 +19,8 @@ enum {
     LIVENESS_PAUSE_MS = 1000,  /* between two ticks: this node was paused */
     LIVENESS_GRACE_MS = 1500,  /* to hear from others after a pause or a cut */
     LIVENESS_STUCK_MS = 4000,  /* to store and apply an entry of the metadata */
+    LIVENESS_PATIENT_MS = 1000, /* after the time that was vouched for */
+    LIVENESS_SKIPS_MAX = 19, /* a clock counts only with an echo within 5 s */
 };
 
 /* This node. */
@@ -31,11 +38,19 @@ struct liveness_core {
 
 /* A broker, as this node sees it. */
 struct liveness_peer {
-    int64_t epoch;    /* of its registration */
-    int64_t since_ms; /* when this node first saw that epoch */
-    int64_t heard_ms; /* the start of the last round trip; -1: none */
-    bool is_closed;   /* it closed or refused the link */
-    bool is_stuck;    /* by its own word */
+    int64_t epoch;      /* of its registration */
+    int64_t since_ms;   /* when this node first saw that epoch */
+    int64_t heard_ms;   /* the start of the last round trip; -1: none */
+    int64_t vouched_ms; /* when the controller last heard it; 0: unknown */
+    bool is_closed;     /* it closed or refused the link */
+    bool is_stuck;      /* by its own word */
+};
+
+/* The heartbeats to one peer. Zero: the next heartbeat is due. */
+struct liveness_pace {
+    bool is_peer_patient; /* by its last heartbeat */
+    bool was_patient;     /* this node, in its last heartbeat */
+    int32_t skipped;
 };
 
 enum liveness_verdict {
@@ -70,5 +85,15 @@ void liveness_core_link(struct liveness_peer *peer, bool is_closed);
 enum liveness_verdict liveness_core_judge(const struct liveness_core *core,
                                           const struct liveness_peer *peer,
                                           int64_t now_ms);
+
+/* The controller of a quorum with so many members heard the peer at at_ms. */
+void liveness_core_vouch(struct liveness_peer *peer, int64_t at_ms,
+                         int32_t members);
+/* Only for a node and a peer of which neither is the controller. */
+bool liveness_core_is_patient(const struct liveness_core *core,
+                              const struct liveness_peer *peer, int64_t now_ms);
+/* Call it at each tick. True: send a heartbeat, which says is_patient. */
+bool liveness_core_pace(struct liveness_pace *pace, bool is_patient,
+                        int32_t members);
 
 #endif

@@ -118,6 +118,16 @@ static void a_new_run_inherits_no_round_trip(void **state)
     assert_int_equal(hold(2, 300), FEATURES_ABSENT);
 }
 
+static void the_word_of_a_controller_does_not_raise_the_level(void **state)
+{
+    hear_all();
+    for (int i = 0; i < 3; i++) {
+        members[i].claim.vouched_ms = 5000;
+        assert_int_equal(hold(i, 5000), FEATURES_READY);
+    }
+    assert_false(may_rise(5000));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +138,7 @@ int main(void)
         cmocka_unit_test(an_announcement_expires),
         cmocka_unit_test(every_member_must_answer_after_the_last_one_began),
         cmocka_unit_test(a_new_run_inherits_no_round_trip),
+        cmocka_unit_test(the_word_of_a_controller_does_not_raise_the_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -158,6 +158,68 @@ static void the_majority_is_as_recent_as_its_last_member(void **state)
     }
 }
 
+static bool is_patient(const struct world *w)
+{
+    return liveness_core_is_patient(&w->core, &w->peer, w->now_ms);
+}
+
+static void silence_counts_from_the_last_word_of_the_controller(void **state)
+{
+    struct world w = healthy();
+
+    pass(&w, 6000, MAJORITY);
+    liveness_core_vouch(&w.peer, w.now_ms, 30);
+    assert_int_equal(pass(&w, 800, MAJORITY), LIVENESS_UNSURE);
+    assert_true(is_patient(&w));
+    assert_int_equal(pass(&w, 200, MAJORITY), LIVENESS_UNSURE);
+    assert_false(is_patient(&w));
+    assert_int_equal(pass(&w, 1800, MAJORITY), LIVENESS_UNSURE);
+    assert_int_equal(pass(&w, 200, MAJORITY), LIVENESS_SILENT);
+}
+
+static void the_controller_vouches_only_for_skipped_heartbeats(void **state)
+{
+    struct world w = healthy();
+
+    pass(&w, 3000, MAJORITY);
+    liveness_core_vouch(&w.peer, w.now_ms, 3);
+    assert_int_equal(pass(&w, 0, MAJORITY), LIVENESS_SILENT);
+    pass(&w, 8000, MAJORITY);
+    liveness_core_vouch(&w.peer, w.now_ms, 64);
+    assert_int_equal(pass(&w, 0, MAJORITY), LIVENESS_SILENT);
+}
+
+static void a_stuck_node_is_not_patient(void **state)
+{
+    struct world w = healthy();
+
+    w.wanted = 1;
+    pass(&w, 5000, ALL);
+    liveness_core_vouch(&w.peer, w.now_ms, 30);
+    assert_false(is_patient(&w));
+}
+
+static int beats_in_100_ticks(bool own, bool peer, int32_t members)
+{
+    struct liveness_pace pace = {.is_peer_patient = peer};
+    int beats = 1;
+
+    assert_true(liveness_core_pace(&pace, own, members));
+    for (int i = 1; i < 100; i++) {
+        beats += liveness_core_pace(&pace, own, members);
+    }
+    return beats;
+}
+
+static void heartbeats_are_skipped_only_if_both_ends_are_patient(void **state)
+{
+    assert_int_equal(beats_in_100_ticks(true, false, 30), 100);
+    assert_int_equal(beats_in_100_ticks(false, true, 30), 100);
+    assert_int_equal(beats_in_100_ticks(true, true, 3), 100);
+    assert_int_equal(beats_in_100_ticks(true, true, 7), 20);
+    assert_int_equal(beats_in_100_ticks(true, true, 64), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +233,10 @@ int main(void)
         cmocka_unit_test(a_node_that_cannot_apply_is_stuck_until_it_does),
         cmocka_unit_test(a_busy_or_cut_off_node_is_not_stuck),
         cmocka_unit_test(the_majority_is_as_recent_as_its_last_member),
+        cmocka_unit_test(silence_counts_from_the_last_word_of_the_controller),
+        cmocka_unit_test(the_controller_vouches_only_for_skipped_heartbeats),
+        cmocka_unit_test(a_stuck_node_is_not_patient),
+        cmocka_unit_test(heartbeats_are_skipped_only_if_both_ends_are_patient),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
