@@ -14,6 +14,7 @@ import lanes
 import letters
 import pytest
 import share
+import slow
 import test_apply_loads
 import test_recover
 import test_secret
@@ -24,6 +25,7 @@ from sifting import write_plugins
 from test_commands import rows, status
 from test_consumer_protocol import group_on, wait_committed, with_plugin
 from test_fresh_copies import trim
+from test_idle_links import ONE_LOOP, Counter, count_busy
 from test_lanes_clients import Producing
 from test_levels import LIMIT, level, stored_levels, wait_holds
 from test_membership import commit_until_the_log_is_cut
@@ -554,6 +556,58 @@ def test_write_ahead_files_of_the_other_version_are_replayed(
     node.program = programs[1]
     wide.check(node.start())
     wide.finish(node)
+
+
+@only_if(not IS_BELOW_8)
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("programs", [(RELEASED, PROGRAM), (PROGRAM, RELEASED)],
+                         ids=["forward", "back"])
+def test_write_ahead_files_of_several_loops_on_a_slow_disk_are_replayed(
+        new_cluster, programs, count):
+    cluster = new_cluster(count, **{"limits.loops": 4, LIMIT: OLD})
+
+    def start(program):
+        for node in cluster:
+            node.program = program
+            node.spawn(journal=True, **slow.SlowDisk(node.folder, 5).env)
+        cluster.wait_brokers()
+        return cluster
+
+    def lacks_records(node):
+        return any(len(copy) < acked for copy, acked in zip(
+            test_wal.copies(node, wide), wide.acked, strict=True))
+
+    # On a stalled machine, a checkpoint may come before the power cut.
+    for attempt in range(5):
+        wide = test_wal.create(start(programs[0]), [n.id for n in cluster],
+                               f"wide{attempt}", 64)
+        wide.run(cluster[1], 10)  # the brokers learn that their disks are slow
+        wide.fill_wal(cluster[1], *cluster)
+        test_wal.cut_power(*cluster)
+        if all(map(lacks_records, cluster)):
+            break
+    assert all(map(lacks_records, cluster))
+    test_wal.check(start(programs[1]), wide)
+
+    # The replay itself must survive a power cut, and a return.
+    test_wal.cut_power(*cluster)
+    test_wal.check(start(programs[0]), wide)
+
+
+def test_a_released_broker_gets_all_heartbeats_and_pings(new_cluster):
+    """It would close silent links, and as the controller fence their brokers."""
+    cluster = new_cluster(5, network=Counter, **ONE_LOOP)
+    cluster[5].program = RELEASED
+    cluster.start().wait_in_sync(cluster.create("t", 5, 5))
+    Rolling(cluster).give_control_to(PROGRAM)
+
+    def is_steady():
+        count = len(cluster.network.streams)
+        streams = cluster.network.watch(pings=20)
+        # The controller's links, and heartbeats of broker 5 with three others.
+        return (count_busy(streams) == 4 * 4 + 2 * 3 and
+                len(cluster.network.streams) == count)
+    until("no link is replaced", is_steady)
 
 
 @only_if(IS_BELOW_8)
