@@ -595,7 +595,7 @@ def test_write_ahead_files_of_several_loops_on_a_slow_disk_are_replayed(
 
 
 def test_a_released_broker_gets_all_heartbeats_and_pings(new_cluster):
-    """It would close silent links, and as the controller fence their brokers."""
+    """It would close silent links, and as controller fence their brokers."""
     cluster = new_cluster(5, network=Counter, **ONE_LOOP)
     cluster[5].program = RELEASED
     cluster.start().wait_in_sync(cluster.create("t", 5, 5))
