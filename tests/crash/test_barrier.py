@@ -64,9 +64,10 @@ def assert_shared(calls):
     os.truncate(calls, 0)
 
 
-@pytest.mark.parametrize(
-    "size", [40, pytest.param(LARGE, marks=pytest.mark.slow)])
-def test_first_writes_and_a_stop_cost_few_syncs(node, size):
+@pytest.mark.parametrize("size, loops", [
+    (40, 1), (40, 8), pytest.param(LARGE, 1, marks=pytest.mark.slow)])
+def test_first_writes_and_a_stop_cost_few_syncs(node, size, loops):
+    node.settings["limits.loops"] = loops
     calls = node.folder / "calls"
     wide = create(node.start(FAULT_LOG=calls, **SLOW), size)
     write(node, wide, 0)
@@ -85,7 +86,9 @@ def test_first_writes_and_a_stop_cost_few_syncs(node, size):
 
 
 @pytest.mark.slow
-def test_a_checkpoint_costs_few_syncs(node):
+@pytest.mark.parametrize("loops", [1, 8])
+def test_a_checkpoint_costs_few_syncs(node, loops):
+    node.settings["limits.loops"] = loops
     calls = node.folder / "calls"
     wide = create(node.start(FAULT_LOG=calls, **SLOW))
     wide.write_until(node, lambda: wide.logs() <= wal_logs(node))

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "storage/wal/barrier.h"
 
 static void follower_queue_cut(struct copy *copy, struct replica_step step)
 {
@@ -239,7 +240,8 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         enum err err;
 
         /* Each leader gets the same share of the disk threads as a client. */
-        log_sync_for(replica->log, (uintptr_t)copy->fetcher);
+        log_sync_for(replica->log,
+                     BARRIER_LEADERS + (uint64_t)replica->core.leader);
         err = follower_append(replica, update);
         if (err) {
             copy->got_damage = err == ERR_CORRUPT;

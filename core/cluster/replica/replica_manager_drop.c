@@ -179,7 +179,7 @@ static uint32_t drop_width(const struct replica_manager *manager)
 
     if (manager->is_closing &&
         barrier_serves(wal_barrier(wals_here(manager->wals)),
-                       (size_t)manager->open_count / loops)) {
+                       (size_t)manager->open_count)) {
         return DROPPING_SHARED * loops;
     }
     return MAX(DROPPING_MIN, 2 * manager->options.disk_threads);

@@ -12,7 +12,6 @@ enum {
     FLUSH_POINT_BYTES = 64 << 20,
     FLUSH_SMALL_BYTES = 16 << 10,
     FLUSH_RETRY_MS = 200,
-    FLUSH_POINT_CLIENT = 1, /* the points of all logs: nobody waits for them */
 };
 
 static void flush_kick(struct flush *flush);
@@ -66,7 +65,7 @@ void flush_init(struct flush *flush, const struct flush_options *options)
     flush->retry.fire = flush_retry_fire;
     flush->job.base.work.key = options->key;
     flush->point_job.base.work.key = options->key ^ 1;
-    flush->point_job.base.work.client = FLUSH_POINT_CLIENT;
+    flush->point_job.base.work.client = BARRIER_BACKGROUND;
 }
 
 static void flush_items_free(struct flush_item *items, uint32_t count)
@@ -579,7 +578,7 @@ static uint64_t flush_client(const struct flush *flush)
                    (flush->wal.checkpoint_end >= 0 && flush_wal_has_all(flush));
 
     return is_bulk && wal_barrier(flush->wal.member.wal) != NULL
-               ? FLUSH_POINT_CLIENT
+               ? BARRIER_BACKGROUND
                : flush->client;
 }
 

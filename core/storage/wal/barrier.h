@@ -11,14 +11,22 @@
  * A sync of the volume also waits for the data of other programs. While one is
  * slow, jobs sync their own files too.
  *
- * All calls and callbacks happen on the loop of the env, unless they say
- * otherwise. */
+ * One barrier serves all loops. Any loop submits jobs, and gets their done().
+ * The loop that has opened the barrier gathers them, and drains it.
+ */
 #ifndef WAL_BARRIER_H
 #define WAL_BARRIER_H
 
 #include "io/loop/env.h"
 
 struct barrier;
+
+/* Clients that stand for many logs. */
+enum {
+    BARRIER_BACKGROUND = 1, /* points, checkpoints and a stop */
+    BARRIER_STEPS = 2,      /* see barrier_expect() */
+    BARRIER_LEADERS = 3,    /* plus the id of the broker that is followed */
+};
 
 /* Caller's memory, in use until done. Zero with the public fields set is valid.
  * Between its runs, other jobs of the same key may run. */
@@ -29,6 +37,8 @@ struct barrier_job {
     /* Read-only: the barriers that it has passed since it started (over). */
     uint32_t passed;
     struct barrier *barrier; /* private from here on */
+    struct env *env;
+    struct mail mail;
     struct list node;
     uint64_t ticket; /* so many barriers had begun when its writes ended */
     bool waits;
@@ -40,6 +50,9 @@ struct barrier_job {
  * reliably. */
 struct barrier *barrier_open(struct env *env, const char *folder,
                              uint32_t jobs_min, int64_t slow_ms);
+/* One more loop uses it, until its own barrier_close(). Returns the barrier.
+ * barrier: NULL is accepted. */
+struct barrier *barrier_share(struct barrier *barrier);
 /* Whether no sync runs; a slow one outlasts its jobs. Otherwise queues the task
  * when it has ended. barrier: NULL is accepted. */
 bool barrier_drain(struct barrier *barrier, struct env_task *task);
@@ -50,6 +63,12 @@ void barrier_close(struct barrier *barrier);
 /* Whether so many jobs of one client would share barriers. barrier: NULL is
  * accepted. */
 bool barrier_serves(const struct barrier *barrier, size_t jobs);
+/* A log begins (+1) or ends (-1) a series of jobs of BARRIER_STEPS. A few such
+ * logs already share barriers, and each barrier waits a while for all of them.
+ * barrier: NULL is accepted. */
+void barrier_expect(struct barrier *barrier, int change);
+/* Jobs sync their own files from now on. barrier: NULL is accepted. */
+void barrier_disable(struct barrier *barrier);
 /* barrier: NULL is accepted; the job then runs once. */
 void barrier_submit(struct barrier *barrier, struct env *env,
                     struct barrier_job *job);

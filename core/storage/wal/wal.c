@@ -572,7 +572,8 @@ static void wal_rest(struct wal *wal)
     if (wal->is_broken || is_unused) {
         wal_buffer_free(&wal->queue);
         if (wal->closed != NULL && !wal->task.queued &&
-            barrier_drain(wal->barrier, &wal->task) &&
+            (wal->options.sibling != NULL ||
+             barrier_drain(wal->barrier, &wal->task)) &&
             wal_writer_detach(&wal->loop, false)) {
             wal_finish_close(wal);
         }
@@ -614,9 +615,11 @@ struct wal *wal_open(const struct wal_options *options)
 
     wal->options = *options;
     wal->env = options->env;
-    wal->barrier = barrier_open(wal->env, options->folder,
-                                options->limits.barrier_jobs_min,
-                                options->limits.barrier_slow_ms);
+    wal->barrier = sibling != NULL
+                       ? barrier_share(sibling->barrier)
+                       : barrier_open(wal->env, options->folder,
+                                      options->limits.barrier_jobs_min,
+                                      options->limits.barrier_slow_ms);
     wal->loop = (struct wal_loop){.env = wal->env, .task = &wal->task};
     wal_writer_attach(&wal->loop, sibling == NULL ? NULL : &sibling->loop,
                       options);

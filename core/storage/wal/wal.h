@@ -54,7 +54,7 @@ void wal_close(struct wal *wal, void (*done)(void *arg), void *arg);
 void wal_abandon(struct wal *wal);
 /* Any thread may read them. */
 const struct wal_counts *wal_counts(const struct wal *wal);
-/* The barrier for the logs of this loop; may be NULL. wal: NULL is accepted. */
+/* The barrier for the logs of all loops; may be NULL. wal: NULL is accepted. */
 struct barrier *wal_barrier(const struct wal *wal);
 /* A log could not sync the bytes that are copied here. Keeps the files for the
  * next start, and calls failed(). */
