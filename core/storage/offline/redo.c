@@ -5,7 +5,9 @@
  * 2. Read them again, and write each later append to its place in its segment.
  *    That is done even if the segment seems to have it: after a failed sync,
  *    only the page cache does.
- * 3. Sync the segments, and store their flushed points.
+ * 3. Sync the segments, and store their flushed points. Many logs share one
+ *    sync of the volume for each of the two. If that fails, the error may be
+ *    another program's: the replay starts over, and syncs each file.
  * 4. Remove the marks, and then the files, oldest first.
  *
  * An append is skipped if it lies below the log's flushed point, or if its
@@ -30,11 +32,14 @@ enum {
     REDO_FILE_BYTES_MAX = 256 << 20, /* three times what a broker writes */
     REDO_CLAIM_BYTES_MAX = 4096,
     REDO_LISTINGS_MAX = 3,
+    REDO_SHARING_LOGS_MIN = 8,
 };
 
 struct redo_log {
     char *folder;
     uint64_t forget_number; /* of its last WAL_FORGET; 0: none */
+    size_t files_end;       /* behind the last file with a record of it */
+    bool shares_syncs;
     bool is_loaded;
     bool is_foreign;
     struct small_files_point stored;
@@ -49,6 +54,7 @@ struct redo_log {
 struct redo_file {
     struct wal_name name;
     size_t damaged_bytes;
+    size_t follows; /* so many of the oldest files must be gone before it */
 };
 
 struct redo {
@@ -61,6 +67,9 @@ struct redo {
     struct map logs; /* struct redo_log, by topic id and name */
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
+    size_t sharing_min;  /* of logs, to sync the volume; 0: never */
+    struct file *volume; /* NULL: each file is synced */
+    bool has_failed_volume;
     bool has_replicas;   /* other brokers supply what missing files had */
     bool keeps_files;    /* appends to an older folder were skipped */
     bool is_preview;     /* nothing is written */
@@ -191,8 +200,15 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
     }
     wal_reader_init(&reader, str_sub(bytes, count), file->name.salt);
     while (!err && wal_reader_next(&reader, &record)) {
+        struct redo_log *log = redo_find_or_create(redo, &record);
+        size_t place = (size_t)(file - redo->files);
+
+        if (log->files_end <= place) {
+            file->follows = MAX(file->follows, log->files_end);
+            log->files_end = place + 1;
+        }
         redo->number++;
-        err = pass(redo, redo_find_or_create(redo, &record), &record, why);
+        err = pass(redo, log, &record, why);
     }
     file->damaged_bytes = reader.damaged_bytes;
     mem_free(bytes);
@@ -406,27 +422,66 @@ static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
     /* An older folder may end with records that were never committed. */
     point.visible = log->lacks_segment ? log->stored.visible
                                        : MAX(log->visible, log->stored.visible);
-    err = small_files_save_point(redo->disk, log->folder, &file, &point, why);
+    err = log->shares_syncs ? small_files_write_point(redo->disk, log->folder,
+                                                      &file, &point, why)
+                            : small_files_save_point(redo->disk, log->folder,
+                                                     &file, &point, why);
     file_close(file);
     return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;
 }
 
-static enum err redo_sync_logs(struct redo *redo, struct why *why)
+static bool redo_is_on_volume(const struct redo *redo,
+                              const struct redo_log *log)
+{
+    uint64_t volume = disk_volume(redo->disk, redo->folder);
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, log->folder, log->end.base, NAMES_LOG);
+    return disk_volume(redo->disk, log->folder) == volume &&
+           (!log->is_unsynced || disk_volume(redo->disk, path) == volume);
+}
+
+static enum err redo_sync_volume(struct redo *redo, struct why *why)
+{
+    enum err err =
+        redo->volume == NULL ? ERR_NONE : file_sync_volume(redo->volume, why);
+
+    redo->has_failed_volume = err != ERR_NONE;
+    return err;
+}
+
+static enum err redo_sync_segments(struct redo *redo, struct why *why)
 {
     enum err err = ERR_NONE;
-    size_t count = 0;
     struct str key;
     void *value;
 
     for (size_t at = 0; !err && map_next(&redo->logs, &at, &key, &value);) {
         struct redo_log *log = value;
 
+        log->shares_syncs = log->has_appends && redo->volume != NULL &&
+                            redo_is_on_volume(redo, log);
+        err = log->shares_syncs ? ERR_NONE : redo_sync_segment(redo, log, why);
+    }
+    return err ? err : redo_sync_volume(redo, why);
+}
+
+static enum err redo_sync_logs(struct redo *redo, struct why *why)
+{
+    enum err err = redo_sync_segments(redo, why);
+    size_t count = 0;
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; !err && map_next(&redo->logs, &at, &key, &value);) {
+        const struct redo_log *log = value;
+
         if (log->has_appends) {
-            err = redo_sync_segment(redo, log, why);
-            err = err ? err : redo_store_point(redo, log, why);
+            err = redo_store_point(redo, log, why);
             count += log->end.offset > log->stored.offset;
         }
     }
+    err = err ? err : redo_sync_volume(redo, why);
     if (!err && redo->written_bytes > 0) {
         trace(TRACE_INFO,
               "replayed %llu bytes of the write-ahead log into %zu "
@@ -437,16 +492,23 @@ static enum err redo_sync_logs(struct redo *redo, struct why *why)
     return err;
 }
 
-/* A file that was not replayed in full is kept under another name. */
+/* A file that was not replayed in full is kept under another name. After a
+ * kill, the next start syncs the folder only if it finds a file. So the last
+ * file is emptied before it goes. */
 static enum err redo_remove_file(struct redo *redo,
-                                 const struct redo_file *file, struct why *why)
+                                 const struct redo_file *file, bool is_last,
+                                 struct why *why)
 {
     char *path = wal_name_path(redo->folder, file->name);
     char *kept = mem_printf("%s.cut", path);
-    enum err err = file->damaged_bytes == 0 && !redo->keeps_files
-                       ? wal_path_remove(redo->disk, path, why)
-                       : disk_rename(redo->disk, path, kept, why);
+    enum err err;
 
+    if (file->damaged_bytes > 0 || redo->keeps_files) {
+        err = disk_rename(redo->disk, path, kept, why);
+    } else {
+        err = is_last ? wal_path_remove(redo->disk, path, why)
+                      : disk_remove(redo->disk, path, why);
+    }
     if (!err && file->damaged_bytes > 0) {
         trace(TRACE_WARN,
               "the write-ahead log had %zu damaged bytes; the rest was "
@@ -457,6 +519,25 @@ static enum err redo_remove_file(struct redo *redo,
     }
     mem_free(kept);
     mem_free(path);
+    return err;
+}
+
+/* A sync separates two files that have records of the same log, and precedes
+ * the last file. */
+static enum err redo_remove_files(struct redo *redo, struct why *why)
+{
+    enum err err = ERR_NONE;
+    size_t gone = 0;
+
+    for (size_t i = 0; !err && i < redo->file_count; i++) {
+        bool is_last = i + 1 == redo->file_count;
+
+        if ((is_last ? i : redo->files[i].follows) > gone) {
+            err = disk_sync_folder(redo->disk, redo->folder, why);
+            gone = i;
+        }
+        err = err ? err : redo_remove_file(redo, &redo->files[i], is_last, why);
+    }
     return err ? err : disk_sync_folder(redo->disk, redo->folder, why);
 }
 
@@ -469,6 +550,7 @@ static void redo_fini(struct redo *redo)
         mem_free(((struct redo_log *)value)->folder);
         mem_free(value);
     }
+    file_close(redo->volume);
     map_fini(&redo->logs);
     map_fini(&redo->replayed);
     mem_free(redo->files);
@@ -486,6 +568,11 @@ static enum err redo_read(struct redo *redo, struct why *why)
     qsort(redo->files, redo->file_count, sizeof(redo->files[0]),
           redo_compare_files);
     err = err ? err : redo_read_files(redo, redo_note_forget, why);
+    /* Before the first write, so that its syncs report all errors. */
+    if (redo->sharing_min > 0 && map_count(&redo->logs) >= redo->sharing_min &&
+        disk_volume(redo->disk, redo->folder) != 0) {
+        (void)!disk_open_volume(redo->disk, redo->folder, &redo->volume, NULL);
+    }
     return err ? err : redo_read_files(redo, redo_append, why);
 }
 
@@ -535,24 +622,20 @@ void redo_free(struct redo *redo)
     }
 }
 
-static enum err redo_run(struct redo redo, struct why *why)
+static enum err redo_try(struct redo *redo, struct why *why)
 {
-    enum err err = redo_read(&redo, why);
+    enum err err = redo_read(redo, why);
 
-    if (redo.file_count + redo.mark_count == 0 || err == ERR_DAMAGED) {
-        redo_fini(&redo);
+    if (redo->file_count + redo->mark_count == 0 || err == ERR_DAMAGED) {
         return err;
     }
-    err = err ? err : redo_sync_logs(&redo, why);
-    for (size_t i = 0; !err && i < redo.mark_count; i++) {
-        err = wal_mark_remove(redo.disk, redo.folder, redo.marks[i], why);
+    err = err ? err : redo_sync_logs(redo, why);
+    for (size_t i = 0; !err && i < redo->mark_count; i++) {
+        err = wal_mark_remove(redo->disk, redo->folder, redo->marks[i], why);
     }
     /* Also without marks: a kill may have left their removal unsynced. */
-    err = err ? err : disk_sync_folder(redo.disk, redo.folder, why);
-    for (size_t i = 0; !err && i < redo.file_count; i++) {
-        err = redo_remove_file(&redo, &redo.files[i], why);
-    }
-    redo_fini(&redo);
+    err = err ? err : disk_sync_folder(redo->disk, redo->folder, why);
+    err = err ? err : redo_remove_files(redo, why);
     return err ? why_wrap(why, err,
                           "could not replay the write-ahead log, which has "
                           "acknowledged records; keep its files, remove the "
@@ -560,15 +643,43 @@ static enum err redo_run(struct redo redo, struct why *why)
                : ERR_NONE;
 }
 
+static enum err redo_run(struct redo fresh, struct why *why)
+{
+    struct redo redo = fresh;
+    enum err err = redo_try(&redo, why);
+
+    if (redo.has_failed_volume) {
+        trace(TRACE_WARN,
+              "a sync of the whole volume has failed: replaying "
+              "the write-ahead log again, with a sync of each file");
+        redo_fini(&redo);
+        redo = fresh;
+        redo.sharing_min = 0;
+        err = redo_try(&redo, why);
+    }
+    redo_fini(&redo);
+    return err;
+}
+
+enum err redo_logs_sharing(struct disk *disk, const char *folder,
+                           size_t logs_min, struct why *why)
+{
+    return redo_run(
+        (struct redo){.disk = disk, .folder = folder, .sharing_min = logs_min},
+        why);
+}
+
 enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
 {
-    return redo_run((struct redo){.disk = disk, .folder = folder}, why);
+    return redo_logs_sharing(disk, folder, REDO_SHARING_LOGS_MIN, why);
 }
 
 enum err redo_replicated_logs(struct disk *disk, const char *folder,
                               struct why *why)
 {
-    return redo_run(
-        (struct redo){.disk = disk, .folder = folder, .has_replicas = true},
-        why);
+    return redo_run((struct redo){.disk = disk,
+                                  .folder = folder,
+                                  .sharing_min = REDO_SHARING_LOGS_MIN,
+                                  .has_replicas = true},
+                    why);
 }

@@ -16,6 +16,10 @@ MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
 MUST_USE enum err redo_replicated_logs(struct disk *disk, const char *folder,
                                        struct why *why);
 
+/* For a simulator: so few logs already share syncs of the volume. */
+MUST_USE enum err redo_logs_sharing(struct disk *disk, const char *folder,
+                                    size_t logs_min, struct why *why);
+
 /* What redo_logs() would do, for commands that change no file. */
 struct redo;
 
