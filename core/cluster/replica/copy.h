@@ -109,6 +109,9 @@ struct copy {
     struct follower_keep *keep; /* saves records before it; NULL: not begun */
     char *producers;            /* the state for a STEP_IMPORT; mem_ */
     size_t producers_bytes;
+    bool awaits_log;   /* its change of the log runs, and was not called off */
+    bool has_loaded;   /* the records to keep are in the page cache */
+    int64_t old_end;   /* of the log, before the cut */
     bool is_repairing; /* that cut is queued, and removes damage */
     bool got_damage; /* from the leader, which is told with the next session */
     enum err told_err; /* the last one that was logged */
@@ -208,10 +211,10 @@ void follower_refetch(struct copy *copy,
 void follower_cut_next(struct env_timer *timer);
 
 /* follower_keep.c */
-/* Saves the next piece; clears copy->cut.keeps when all is on disk.
+/* Saves the next piece; clears copy->cut.keeps when all is written.
  * Errors: ERR_FULL, ERR_LIMIT, ERR_DAMAGED, ERR_DISK; the file is removed. */
 MUST_USE enum err follower_keep_step(struct copy *copy);
-/* The cut is off: removes an unfinished file. */
+/* The cut is off: cancels the change of the log, removes an unfinished file. */
 void follower_keep_abandon(struct copy *copy);
 
 #endif

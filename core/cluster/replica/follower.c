@@ -1,43 +1,37 @@
 /* follower.c - carries out a leader's update on the follower's log.
  *
  * Records are written at once, and synced by the log's own group commit.
- * Shortening a log or importing its producers blocks for some syncs, so a loop
- * does that for one log a turn. */
+ * Shortening a log or importing its producers takes several syncs. The follower
+ * has no session meanwhile, and the loop goes on (storage/log/log_change.h). */
 #include "cluster/replica/copy.h"
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "storage/log/log_change.h"
 #include "storage/wal/barrier.h"
+
+enum { FOLLOWER_CUTS_PER_TURN = 256 };
+
+static void follower_continue_cut(struct copy *copy)
+{
+    struct copies *copies = copy->copies;
+
+    list_remove(&copy->due);
+    if (list_is_empty(&copies->cutting)) {
+        env_timer_set(copies->env, &copies->cut, 1);
+    }
+    list_push(&copies->cutting, &copy->due);
+}
 
 static void follower_queue_cut(struct copy *copy, struct replica_step step)
 {
     copy->cut = step;
-    list_remove(&copy->due);
-    list_push(&copy->copies->cutting, &copy->due);
-    env_timer_set(copy->copies->env, &copy->copies->cut, 1);
+    copy->has_loaded = false;
+    follower_continue_cut(copy);
 }
 
-/* Errors: ERR_BUSY (a disk thread is storing the log's start), and those of
- * log_truncate(). */
-static enum err follower_cut(struct replica *replica, struct replica_step step)
-{
-    enum err err;
-
-    if (!list_is_empty(&replica->trims)) {
-        return ERR_BUSY;
-    }
-    err = step.kind == STEP_RESTART
-              ? log_restart_at(replica->log, step.offset, NULL)
-              : log_truncate(replica->log, step.offset, NULL);
-    if (!err) {
-        replica_watch_disk(replica);
-        replica_advance(replica);
-    }
-    return err;
-}
-
-/* Lowers the start of an empty log. Errors: ERR_BUSY, as for a cut, and those
- * of log_rewind(). */
+/* Lowers the start of an empty log. Errors: ERR_BUSY (a disk thread is storing
+ * the log's start), and those of log_rewind(). */
 static enum err follower_rewind(struct replica *replica, int64_t offset)
 {
     enum err err;
@@ -55,15 +49,68 @@ static enum err follower_rewind(struct replica *replica, int64_t offset)
 
 static void follower_fail(struct copy *copy, enum err err)
 {
-    if (err != ERR_BUSY) {
+    if (err != ERR_BUSY && err != ERR_CANCELLED) {
         copy_warn(copy, "copy from", copy->replica->core.leader, err);
     }
     fetcher_retry(copy);
 }
 
+static void follower_moved(void *arg)
+{
+    struct copy *copy = arg;
+    struct replica *replica = copy->replica;
+    char name[COPY_NAME_BYTES];
+
+    trace(TRACE_INFO,
+          "partition \"%s\": this replica ended at offset %lld; it follows "
+          "broker %d from offset %lld",
+          copy_name(copy, name), (long long)copy->old_end, replica->core.leader,
+          (long long)log_end_offset(replica->log));
+    if (replica->core.session.number != 0) {
+        fetcher_retry(copy); /* it has reported the old end */
+    }
+    replica_watch_disk(replica);
+    replica_advance(replica);
+}
+
+static void follower_changed(void *arg, enum err err)
+{
+    struct copy *copy = arg;
+    bool was_awaited = copy->awaits_log;
+
+    copy->awaits_log = false;
+    if (was_awaited && !err && copy->cut.keeps) {
+        copy->has_loaded = true;
+        follower_continue_cut(copy);
+        return;
+    }
+    if (was_awaited) {
+        copy->is_repairing = false;
+        if (err) {
+            follower_fail(copy, err);
+        } else {
+            fetcher_retry(copy);
+        }
+    }
+    replica_advance(copy->replica);
+}
+
+static void follower_change(struct copy *copy, enum log_change_kind kind,
+                            int64_t offset)
+{
+    copy->awaits_log = true;
+    copy->old_end = log_end_offset(copy->replica->log);
+    log_change_start(copy->replica->log,
+                     &(struct log_change_order){.kind = kind,
+                                                .offset = offset,
+                                                .moved = follower_moved,
+                                                .done = follower_changed,
+                                                .arg = copy});
+}
+
 static void follower_import(struct copy *copy)
 {
-    enum err err = log_import_producers(
+    enum err err = log_import_unsynced(
         copy->replica->log, str_sub(copy->producers, copy->producers_bytes));
 
     mem_free(copy->producers);
@@ -73,73 +120,84 @@ static void follower_import(struct copy *copy)
         return;
     }
     replica_want_retention(copy->replica); /* some ids may have expired */
-    fetcher_queue(copy);
+    follower_change(copy, LOG_CHANGE_SYNC, 0);
 }
 
 static void follower_mark_outdated(struct copy *copy)
 {
-    enum err err = log_miss_tombstones(copy->replica->log, copy->cut.offset);
+    enum err err =
+        log_miss_tombstones_unsynced(copy->replica->log, copy->cut.offset);
 
     if (err) {
         follower_fail(copy, err);
     } else {
-        fetcher_retry(copy);
+        follower_change(copy, LOG_CHANGE_SYNC, 0);
     }
 }
 
 static void follower_shorten(struct copy *copy)
 {
-    char name[COPY_NAME_BYTES];
-    int64_t old_end = log_end_offset(copy->replica->log);
-    enum err err = follower_cut(copy->replica, copy->cut);
-
-    copy->is_repairing = false;
-    if (err) {
-        follower_fail(copy, err);
+    copy->cut.keeps = false;
+    if (!list_is_empty(&copy->replica->trims)) { /* one is storing the start */
+        copy->is_repairing = false;
+        fetcher_retry(copy);
         return;
     }
-    trace(TRACE_INFO,
-          "partition \"%s\": this replica ended at offset %lld; it follows "
-          "broker "
-          "%d from offset %lld",
-          copy_name(copy, name), (long long)old_end, copy->replica->core.leader,
-          (long long)log_end_offset(copy->replica->log));
-    fetcher_retry(copy);
+    follower_change(copy,
+                    copy->cut.kind == STEP_RESTART ? LOG_CHANGE_RESTART
+                                                   : LOG_CHANGE_TRUNCATE,
+                    copy->cut.offset);
 }
 
 static void follower_save(struct copy *copy)
 {
     enum err err = follower_keep_step(copy);
 
-    if (err && copy->cut.is_uncommitted) { /* a full disk must not block it */
-        follower_shorten(copy);
-    } else if (err) {
-        follower_fail(copy, err);
+    if (!err && copy->cut.keeps) {
+        follower_continue_cut(copy);
+    } else if (!err || copy->cut.is_uncommitted) {
+        follower_shorten(copy); /* a full disk must not block it */
     } else {
-        follower_queue_cut(copy, copy->cut);
+        follower_fail(copy, err);
     }
+}
+
+/* False: the step was enough for one turn. */
+static bool follower_cut_step(struct copy *copy)
+{
+    if (log_is_changing(copy->replica->log)) {
+        follower_continue_cut(copy);
+    } else if (copy->cut.kind == STEP_IMPORT) {
+        follower_import(copy);
+    } else if (copy->cut.kind == STEP_OUTDATED) {
+        follower_mark_outdated(copy);
+    } else if (!copy->cut.keeps) {
+        follower_shorten(copy);
+        return true;
+    } else if (!copy->has_loaded) {
+        follower_change(copy, LOG_CHANGE_LOAD, copy->cut.keep_from);
+        return true;
+    } else {
+        follower_save(copy);
+    }
+    return false;
 }
 
 void follower_cut_next(struct env_timer *timer)
 {
     struct copies *copies = container_of(timer, struct copies, cut);
-    struct list *node = list_pop(&copies->cutting);
-    struct copy *copy;
 
-    if (node == NULL) {
-        return;
+    for (int i = 0; i < FOLLOWER_CUTS_PER_TURN; i++) {
+        struct list *node = list_pop(&copies->cutting);
+
+        if (node == NULL) {
+            return;
+        }
+        if (!follower_cut_step(container_of(node, struct copy, due))) {
+            break;
+        }
     }
     env_timer_set(copies->env, timer, 1);
-    copy = container_of(node, struct copy, due);
-    if (copy->cut.kind == STEP_IMPORT) {
-        follower_import(copy);
-    } else if (copy->cut.kind == STEP_OUTDATED) {
-        follower_mark_outdated(copy);
-    } else if (copy->cut.keeps) {
-        follower_save(copy);
-    } else {
-        follower_shorten(copy);
-    }
 }
 
 /* Only before the first session of a leader epoch: later, the leader may be
@@ -219,9 +277,12 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
 {
     struct replica *replica = copy->replica;
     struct replica_ends ends = replica_ends(replica);
-    struct replica_step step =
-        follower_core_take(&replica->core, update, &ends);
+    struct replica_step step = {.kind = STEP_RETRY};
 
+    /* A new session waits for a change that could not be called off. */
+    if (replica->core.session.number == 0 || !log_is_changing(replica->log)) {
+        step = follower_core_take(&replica->core, update, &ends);
+    }
     if (step.kind == STEP_RETRY) {
         fetcher_retry(copy);
     } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART ||

@@ -1,7 +1,8 @@
 /* follower_keep.c - saves records in a file before a cut.
  *
- * It copies and syncs one piece a turn, so that the loop keeps serving. A crash
- * leaves the log whole, and a file that the next attempt does not reuse.
+ * It copies one piece a turn, so that the loop keeps serving. The cut begins
+ * with a sync of the file. A crash before that leaves the log whole, and a file
+ * that the next attempt does not reuse.
  *
  * Most failovers cut uncommitted records. Their file is not synced, so that the
  * follower is back sooner, and it expires. */
@@ -9,6 +10,7 @@
 
 #include "base/mem.h"
 #include "storage/files/names.h"
+#include "storage/log/log_change.h"
 
 enum { KEEP_PIECE_BYTES = 4 << 20 };
 
@@ -25,6 +27,10 @@ void follower_keep_abandon(struct copy *copy)
 {
     struct follower_keep *keep = copy->keep;
 
+    if (copy->awaits_log) {
+        copy->awaits_log = false;
+        log_change_cancel(copy->replica->log);
+    }
     if (keep != NULL) {
         enum err err = disk_remove(copy->copies->env->disk, keep->path, NULL);
 
@@ -81,7 +87,6 @@ static enum err keep_write(struct follower_keep *keep,
         part.iov_len += (size_t)header.bytes;
     }
     err = err ? err : file_write(keep->file, keep->bytes, &part, 1, NULL);
-    err = err || !keep->syncs ? err : file_sync(keep->file, NULL);
     keep->bytes += part.iov_len;
     mem_free(part.iov_base);
     return err;
@@ -111,14 +116,10 @@ static enum err keep_piece(struct follower_keep *keep, struct log *log)
     return err;
 }
 
-static enum err keep_sync_and_warn(const struct copy *copy)
+static void keep_warn(const struct copy *copy)
 {
     const struct follower_keep *keep = copy->keep;
-    enum err err = disk_sync_parent(copy->copies->env->disk, keep->path, NULL);
 
-    if (err) {
-        return err;
-    }
     trace(TRACE_WARN,
           "partition \"%s-%d\": its leader, broker %d, lacks %s; "
           "offsets %lld to %lld of this replica are dropped, and kept in "
@@ -130,15 +131,18 @@ static enum err keep_sync_and_warn(const struct copy *copy)
               : "the last records before a crash",
           (long long)copy->cut.keep_from, (long long)keep->next_offset - 1,
           keep->path);
-    return ERR_NONE;
 }
 
 static enum err keep_finish(struct copy *copy)
 {
-    enum err err = copy->keep->syncs ? keep_sync_and_warn(copy) : ERR_NONE;
+    enum err err = file_close_written(copy->keep->file, ERR_NONE, NULL);
 
+    copy->keep->file = NULL;
+    if (!err && copy->keep->syncs) {
+        log_sync_kept(copy->replica->log, copy->keep->path);
+        keep_warn(copy);
+    }
     if (!err) {
-        file_close(copy->keep->file);
         mem_free(copy->keep);
         copy->keep = NULL;
         copy->cut.keeps = false;
@@ -151,10 +155,11 @@ enum err follower_keep_step(struct copy *copy)
     struct log *log = copy->replica->log;
     enum err err = copy->keep == NULL ? keep_begin(copy) : ERR_NONE;
 
-    if (!err) {
-        err = copy->keep->next_offset < log_end_offset(log)
-                  ? keep_piece(copy->keep, log)
-                  : keep_finish(copy);
+    if (!err && copy->keep->next_offset < log_end_offset(log)) {
+        err = keep_piece(copy->keep, log);
+    }
+    if (!err && copy->keep->next_offset >= log_end_offset(log)) {
+        err = keep_finish(copy);
     }
     if (err) {
         follower_keep_abandon(copy);

@@ -5,6 +5,7 @@
 #include "base/must.h"
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
+#include "storage/log/log_change.h"
 
 static void replica_retention_due(struct env_timer *timer)
 {
@@ -105,8 +106,12 @@ enum err replica_open(const struct replica_options *options,
         .failed_arg = replica,
         .damage_changed = replica_damage_changed,
         .damage_arg = replica};
+    /* The manager syncs the logs together, before it gives them roles. */
     enum err err =
-        log_open(replica->env, &log_options, &replica->log, report, why);
+        options->wal != NULL && options->leader_epoch < 0
+            ? log_open_unsynced(replica->env, &log_options, &replica->log,
+                                report, why)
+            : log_open(replica->env, &log_options, &replica->log, report, why);
 
     if (err != ERR_NONE) {
         producer_state_fini(&replica->producers);

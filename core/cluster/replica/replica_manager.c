@@ -7,6 +7,13 @@
 #include "base/mem.h"
 #include "cluster/replica/replication.h"
 #include "cluster/replica/wall.h"
+#include "storage/log/log_hurry.h"
+#include <stdlib.h>
+
+enum {
+    MEMINFO_BYTES = 4096,
+    STOP_DIRTY_KIB_MAX = 512 << 10, /* four seconds of a rented volume */
+};
 
 static const struct topics *
 replica_manager_topics(const struct replica_manager *manager)
@@ -52,7 +59,12 @@ static void replica_manager_finish(struct replica_manager *manager)
     } else if (manager->is_closing && !manager->has_closed_logs &&
                map_count(&manager->topics) == 0) {
         manager->has_closed_logs = true;
-        wals_close(manager->wals, replica_manager_close_replication, manager);
+        if (log_hurries()) {
+            replica_manager_close_replication(manager);
+        } else {
+            wals_close(manager->wals, replica_manager_close_replication,
+                       manager);
+        }
     }
 }
 
@@ -199,11 +211,38 @@ static void replica_manager_wait(struct controller_replicas *calls,
     }
 }
 
+/* The unsynced data of all programs on all volumes; 0: unknown. */
+static int64_t replica_manager_dirty_kib(struct disk *disk)
+{
+    static const char *const names[] = {"\nDirty:", "\nWriteback:"};
+    char text[MEMINFO_BYTES] = "";
+    struct file *file = NULL;
+    int64_t kib = 0;
+    size_t got;
+
+    if (!file_open(disk, "/proc/meminfo", FILE_READ, &file, NULL)) {
+        (void)!file_read(file, 0, text, sizeof(text) - 1, &got, NULL);
+        file_close(file);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        const char *line = strstr(text, names[i]);
+
+        kib += line == NULL ? 0 : strtoll(line + strlen(names[i]), NULL, 10);
+    }
+    return kib;
+}
+
 static void replica_manager_close(struct controller_replicas *calls,
                                   void (*closed)(struct controller *controller))
 {
     struct replica_manager *manager = replica_manager_of(calls);
+    struct barrier *barrier = wal_barrier(wals_here(manager->wals));
 
+    /* The process cannot exit during a sync of the volume. */
+    if (barrier_serves(barrier, (size_t)manager->open_count) &&
+        replica_manager_dirty_kib(manager->env->disk) > STOP_DIRTY_KIB_MAX) {
+        barrier_disable(barrier);
+    }
     manager->is_closing = true;
     manager->closed = closed;
     env_timer_stop(manager->env, &manager->retry);
@@ -250,6 +289,7 @@ replica_manager_open(struct controller *controller,
     controller_watch(controller, &manager->watch);
     list_init(&manager->touched);
     list_init(&manager->openings);
+    list_init(&manager->unsynced);
     list_init(&manager->droppings);
     manager->joiner = (struct gate_joiner){.loop = controller_loop(controller),
                                            .replicas = options->replicas};

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "storage/log/log_hurry.h"
 
 enum {
     /* Of a topic's name in a removed folder's name, which has 255 bytes. */
@@ -19,7 +20,8 @@ enum {
      * more, a sync of the metadata would wait in a long queue, and a stop that
      * runs out of time would have sealed few logs. */
     DROPPING_MIN = 16,
-    /* For each loop at a stop, if the logs can share syncs of the volume. */
+    /* For each loop at a stop, if the logs can share syncs of the volume, or
+     * need none. */
     DROPPING_SHARED = 1024,
 };
 
@@ -178,8 +180,8 @@ static uint32_t drop_width(const struct replica_manager *manager)
     unsigned loops = loops_count(manager->options.loops);
 
     if (manager->is_closing &&
-        barrier_serves(wal_barrier(wals_here(manager->wals)),
-                       (size_t)manager->open_count)) {
+        (log_hurries() || barrier_serves(wal_barrier(wals_here(manager->wals)),
+                                         (size_t)manager->open_count))) {
         return DROPPING_SHARED * loops;
     }
     return MAX(DROPPING_MIN, 2 * manager->options.disk_threads);

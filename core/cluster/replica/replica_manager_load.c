@@ -4,6 +4,9 @@
  * take turns, so a small topic does not wait for a large one. A local topic is
  * published when all its partitions have been tried.
  *
+ * After a crash, recovery leaves its syncs until no partition is left to open.
+ * Then all logs sync together, and only then take their roles.
+ *
  * A partition that lacks space or descriptors stays unpublished, so clients get
  * a retriable error, and it is tried again. Any other error ends the node. */
 #include "cluster/replica/replica_manager_private.h"
@@ -11,7 +14,9 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "cluster/replica/replica_private.h"
 #include "storage/files/names.h"
+#include "storage/log/log_change.h"
 
 enum {
     /* Opening a partition creates a folder and files, a millisecond of work.
@@ -23,6 +28,8 @@ enum {
 /* One partition, on its way to its loop and back. */
 struct opening {
     struct call call;
+    struct list node; /* in manager->unsynced */
+    bool needs_sync;
     struct local_topic *local;
     struct replica_manager *manager;
     struct topic *topic;
@@ -106,7 +113,34 @@ static char *load_sibling(const struct opening *part)
                             (int)name.len, name.ptr, (int)part->partition);
 }
 
-/* On the owner's loop. */
+/* On the owner's loop, as the next three. */
+static void load_assign(struct opening *part)
+{
+    if (part->err == ERR_NONE) {
+        replica_assign(part->replica, part->takes_role ? part->topic : NULL);
+    }
+    replica_manager_load_gates(part->err == ERR_NONE ? part->replica : NULL,
+                               &part->gates);
+    call_return(&part->call);
+}
+
+static void load_synced(void *arg, enum err err)
+{
+    (void)err; /* the log has reported its failure */
+    load_assign(arg);
+}
+
+static void load_sync(struct call *call)
+{
+    struct opening *part = container_of(call, struct opening, call);
+
+    log_change_start(part->replica->log,
+                     &(struct log_change_order){.kind = LOG_CHANGE_SYNC,
+                                                .done = load_synced,
+                                                .arg = part});
+    barrier_expect(wal_barrier(wals_here(part->manager->wals)), -1);
+}
+
 static void load_run(struct call *call)
 {
     struct opening *part = container_of(call, struct opening, call);
@@ -152,15 +186,16 @@ static void load_run(struct call *call)
         part->err =
             replica_open(&replica, &part->replica, &part->report, &part->why);
     }
-    if (part->err == ERR_NONE) {
-        replica_assign(part->replica, part->takes_role ? part->topic : NULL);
-    }
-    replica_manager_load_gates(part->err == ERR_NONE ? part->replica : NULL,
-                               &part->gates);
     mem_free(sibling);
     mem_free(marker);
     mem_free(records_marker);
-    call_return(call);
+    part->needs_sync = !part->err && log_needs_sync(part->replica->log);
+    if (part->needs_sync) {
+        barrier_expect(wal_barrier(replica.wal), +1);
+        call_return(call);
+    } else {
+        load_assign(part);
+    }
 }
 
 static void load_retry(struct env_timer *timer)
@@ -240,9 +275,33 @@ static void load_done(struct call *call)
     topic_unref(part->topic);
     mem_free(part->folder);
     mem_free(part);
-    local->manager->opening_count--;
-    load_more(local->manager);
     load_count_down(local);
+}
+
+static void load_opened(struct call *call)
+{
+    struct opening *part = container_of(call, struct opening, call);
+    struct replica_manager *manager = part->manager;
+
+    if (part->needs_sync) {
+        list_push(&manager->unsynced, &part->node);
+    } else {
+        load_done(call);
+    }
+    manager->opening_count--;
+    load_more(manager);
+}
+
+static void load_sync_all(struct replica_manager *manager)
+{
+    struct list *node;
+
+    while ((node = list_pop(&manager->unsynced)) != NULL) {
+        struct opening *part = container_of(node, struct opening, node);
+
+        part->call = (struct call){.run = load_sync, .done = load_done};
+        call_start(&part->call, replica_loop(part->replica));
+    }
 }
 
 static void load_start(struct local_topic *local, int32_t partition)
@@ -253,7 +312,7 @@ static void load_start(struct local_topic *local, int32_t partition)
     uint32_t first = bytes_get_u32(local->topic->id.bytes);
 
     part->call.run = load_run;
-    part->call.done = load_done;
+    part->call.done = load_opened;
     part->local = local;
     part->manager = local->manager;
     part->topic = topic_ref(local->topic);
@@ -312,6 +371,9 @@ static void load_some(struct mail *mail)
 /* Mail to this loop arrives after the loop has looked at its sockets. */
 static void load_more(struct replica_manager *manager)
 {
+    if (list_is_empty(&manager->openings) && manager->opening_count == 0) {
+        load_sync_all(manager);
+    }
     if (manager->is_mailed || list_is_empty(&manager->openings) ||
         manager->opening_count >= load_max(manager)) {
         return;

@@ -35,7 +35,8 @@ struct replica_manager {
     bool is_closing;
     bool has_closed_logs;
 
-    struct list openings;   /* topics with partitions left to open */
+    struct list openings; /* topics with partitions left to open */
+    struct list unsynced; /* open partitions that wait to be synced together */
     uint32_t opening_count; /* partitions that are being opened */
     bool is_mailed;
     bool is_retry_set;

@@ -5,6 +5,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "base/must.h"
+#include "storage/log/log_change.h"
 #include "storage/log/log_txn.h"
 #include "cluster/replica/copy.h"
 #include "cluster/replica/gate_private.h"
@@ -209,6 +210,9 @@ void replica_take_role(struct replica *replica,
     bool was_writable = replica_leads(replica) && replica_core_has_enough(core);
     bool is_new;
 
+    if (partition != NULL && partition->leader == core->node) {
+        log_change_finish(replica->log);
+    }
     replica_skip_to_start(replica, partition);
     is_new =
         replica_core_assign(core, partition, log_next_offset(replica->log));

@@ -7,6 +7,7 @@
 #include "cluster/replica/copy.h"
 
 #include "base/mem.h"
+#include "storage/log/log_change.h"
 
 enum { TRIM_WAIT_MS = 15000, TRIM_RETRY_MS = 1000 };
 
@@ -28,7 +29,7 @@ static void replica_trim_next(struct replica *replica)
         struct replica_trim *trim =
             container_of(replica->trims.next, struct replica_trim, node);
 
-        if (atomic_load(&replica->open)) {
+        if (atomic_load(&replica->open) && !log_will_cut(replica->log)) {
             log_pin(replica->log);
             trim->work = (struct work){.run = replica_trim_store,
                                        .done = replica_trim_stored,
@@ -37,7 +38,9 @@ static void replica_trim_next(struct replica *replica)
             env_work(replica->env, &trim->work);
             return;
         }
-        trim->err = replica_refusal(replica);
+        trim->err = replica_is_open(replica)
+                        ? why_set(&trim->why, ERR_BUSY, "the log is being cut")
+                        : replica_refusal(replica);
         list_remove(&trim->node);
         call_return(&trim->call);
     }
@@ -186,7 +189,8 @@ void replica_follow_start(struct replica *replica,
     int64_t to = start_core_wanted(core, ends);
     char name[COPY_NAME_BYTES];
 
-    if (to <= ends->start || copy->trim != NULL || copy->has_failed_trim) {
+    if (to <= ends->start || copy->trim != NULL || copy->has_failed_trim ||
+        log_is_changing(replica->log)) {
         return;
     }
     /* Below feature level 9, nothing else tells of a leader's wrong start. */

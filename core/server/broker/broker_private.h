@@ -90,6 +90,8 @@ struct server {
     bool has_handed_over;
     int64_t stop_begun_ms;
     struct env_timer stop_timer;
+    struct env_timer hurry_timer;
+    int32_t unsealed_count;  /* of partitions, when the stop began to hurry */
     int32_t stop_open_count; /* of partitions, when that timer was set */
     uint64_t descriptors;    /* that the process may have open; 0: unknown */
     uint16_t *ports;         /* that each listener has got; 0: not bound */

@@ -5,12 +5,14 @@
  * a clean stop. A broker that still waits for its cluster closes only the ports
  * and the metadata; any other start is completed first.
  *
- * A stop takes less than ten seconds, even if a loop hangs in a call to the
- * disk (deadline.h). Logs that are not sealed by then stay as a crash would
- * leave them: all acknowledged records are on disk already, and the next start
- * takes a little longer. Only a service manager can grant more time: then the
- * stop goes on as long as it closes partitions. A disk that fails ends the
- * process at once. */
+ * Logs that are not sealed after five seconds stay unsealed. The stop is still
+ * clean, because all records are on disk; the next start replays the
+ * write-ahead log. Only a service manager can grant more time: then the stop
+ * goes on as long as it closes partitions.
+ *
+ * Otherwise a stop takes less than ten seconds, even if a loop hangs in a call
+ * to the disk (deadline.h). It then counts as a crash. A disk that fails ends
+ * the process at once. */
 #include "server/broker/broker_private.h"
 
 #include "security/audit/audit.h"
@@ -21,15 +23,30 @@
 #include "server/broker/deadline.h"
 #include "server/metrics/history.h"
 #include "plugin/view/view_skips.h"
+#include "storage/log/log_hurry.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
 enum {
     STOP_GRACE_MS = 2000, /* for requests that run when a stop begins */
+    STOP_SEAL_MS = 5000,  /* until the logs close without a seal */
     STOP_MS = 8000,       /* for a stop, or for each extension of it */
     STOP_HANGS_MS = 9000, /* where the loop that counts those hangs, too */
 };
+
+static void broker_exit_unsealed(const struct server *server, int32_t unsealed)
+{
+    struct env *env = loop_env(loops_at(server->loops, 0));
+
+    printf("tidemark stopped after %d s, with %d partitions not sealed: the "
+           "next start recovers, nothing acknowledged is lost; the data is in "
+           "%s\n",
+           (int)((env_now_ms(env) - server->stop_begun_ms) / 1000),
+           (int)unsealed, server->settings->node.data_dir);
+    fflush(NULL);
+    _exit(0);
+}
 
 static void broker_stopped(void *arg)
 {
@@ -49,6 +66,9 @@ static void broker_stopped(void *arg)
               why.text);
     } else if (err != ERR_NONE) {
         broker_failed(server, &why);
+    }
+    if (log_hurries()) {
+        broker_exit_unsealed(server, server->unsealed_count);
     }
     loops_stop(server->loops);
 }
@@ -258,13 +278,15 @@ static void broker_stop_over(struct env_timer *timer)
         env_timer_set(env, timer, STOP_MS - spent_ms % STOP_MS);
         return;
     }
-    printf("tidemark stopped after %d s, with %d partitions not sealed: the "
-           "next start recovers, nothing acknowledged is lost; the data is in "
-           "%s\n",
-           (int)(spent_ms / 1000), (int)unsealed,
-           server->settings->node.data_dir);
-    fflush(NULL);
-    _exit(0);
+    broker_exit_unsealed(server, unsealed);
+}
+
+static void broker_stop_hurry(struct env_timer *timer)
+{
+    struct server *server = container_of(timer, struct server, hurry_timer);
+
+    server->unsealed_count = broker_open_count(server);
+    log_hurry(server->ready && server->unsealed_count > 0);
 }
 
 void broker_stop(struct server *server)
@@ -281,6 +303,10 @@ void broker_stop(struct server *server)
     server->stop_open_count = broker_open_count(server);
     server->stop_timer.fire = broker_stop_over;
     env_timer_set(env, &server->stop_timer, STOP_MS);
+    if (!notify_has_manager(server->notify)) {
+        server->hurry_timer.fire = broker_stop_hurry;
+        env_timer_set(env, &server->hurry_timer, STOP_SEAL_MS);
+    }
     deadline_set(STOP_HANGS_MS,
                  mem_printf("tidemark stopped after %d s: the disk does not "
                             "answer; the next start recovers, nothing "

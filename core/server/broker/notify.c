@@ -170,6 +170,11 @@ void notify_stopping(struct notify *notify)
     notify->is_stopping = true;
 }
 
+bool notify_has_manager(const struct notify *notify)
+{
+    return notify->address_bytes > 0;
+}
+
 bool notify_extend_stop(struct notify *notify, int64_t ms, int32_t partitions)
 {
     if (notify->address_bytes > 0) {

@@ -29,6 +29,7 @@ void notify_reloading(struct notify *notify);
 void notify_reloaded(struct notify *notify, const char *outcome);
 /* After it, only notify_extend_stop() sends anything. */
 void notify_stopping(struct notify *notify);
+bool notify_has_manager(const struct notify *notify);
 /* Asks the manager to wait ms from now, for so many partitions. False: there is
  * no manager. */
 bool notify_extend_stop(struct notify *notify, int64_t ms, int32_t partitions);

@@ -119,19 +119,15 @@ static enum err point_sync_staged(struct point *point, struct why *why)
     return err;
 }
 
-/* Under storing. Writes *next, or what was noted above it if keep_noted, and
- * leaves the written point in *next. */
-static enum err point_write_slot(struct point *point,
-                                 struct small_files_point *next,
-                                 bool keep_noted, struct why *why)
+/* Under both locks, with no point staged. Writes *next, or what was noted above
+ * it if keep_noted, and leaves the written point in *next. */
+static enum err point_write_locked(struct point *point,
+                                   struct small_files_point *next,
+                                   bool keep_noted, struct why *why)
 {
-    enum err err = point_sync_staged(point, why);
     bool was_open;
+    enum err err;
 
-    if (err) {
-        return err;
-    }
-    point_lock(&point->lock);
     if (keep_noted && next->offset < point->noted.offset) {
         *next = point->noted;
     }
@@ -149,6 +145,19 @@ static enum err point_write_slot(struct point *point,
         point->number = next->number;
         point->noted = *next;
     }
+    point->is_lowered = !err && !keep_noted;
+    return err;
+}
+
+/* The same under storing alone. */
+static enum err point_write_slot(struct point *point,
+                                 struct small_files_point *next,
+                                 bool keep_noted, struct why *why)
+{
+    enum err err = point_sync_staged(point, why);
+
+    point_lock(&point->lock);
+    err = err ? err : point_write_locked(point, next, keep_noted, why);
     point_unlock(&point->lock);
     return err;
 }
@@ -187,6 +196,36 @@ enum err point_stage(struct point *point, uint32_t cuts,
     return err;
 }
 
+enum err point_stage_lower(struct point *point, uint32_t cuts,
+                           const struct small_files_point *it, int64_t end,
+                           struct why *why)
+{
+    struct small_files_point next = *it;
+    enum err err;
+
+    point_lock(&point->storing);
+    err = point_sync_staged(point, why);
+    point_lock(&point->lock);
+    if (!err && cuts == point_cuts(point) && point->noted.offset <= end) {
+        next.visible = MIN(point->noted.visible, next.offset);
+        err = point_write_locked(point, &next, false, why);
+        point->staged = err ? point->staged : next.number;
+    }
+    point_unlock(&point->lock);
+    point_unlock(&point->storing);
+    return err;
+}
+
+enum err point_sync(struct point *point, struct why *why)
+{
+    enum err err;
+
+    point_lock(&point->storing);
+    err = point_sync_staged(point, why);
+    point_unlock(&point->storing);
+    return err;
+}
+
 void point_commit(struct point *point)
 {
     point_lock(&point->storing);
@@ -216,6 +255,7 @@ enum err point_note(struct point *point, uint32_t cuts,
 
     point_lock(&point->lock);
     if (cuts == point_cuts(point) && it->offset > point->noted.offset) {
+        point->is_lowered = false;
         next.number = point->number;
         was_open = point->file != NULL;
         err = small_files_note_point(point->disk, point->folder, &point->file,
@@ -368,6 +408,7 @@ enum err point_lower(struct point *point, const struct small_files_point *it,
                      struct why *why)
 {
     struct small_files_point next;
+    bool is_stored;
     enum err err = ERR_NONE;
 
     point_lock(&point->storing);
@@ -377,16 +418,34 @@ enum err point_lower(struct point *point, const struct small_files_point *it,
     atomic_store_explicit(&point->cuts, point_cuts(point) + 1,
                           memory_order_relaxed);
     *lowered = it->offset <= MAX(flushed_end, point->noted.offset);
+    is_stored = point->is_lowered && point->synced == point->number &&
+                point->noted.offset == it->offset &&
+                point->noted.base == it->base &&
+                point->noted.position == it->position;
     next = *lowered ? *it : point->noted;
     next.visible = MIN(point->noted.visible, next.offset);
     point_unlock(&point->lock);
     /* The indexes will be cut in any case: they are not sealed any more. */
-    if (*lowered || next.seal == SMALL_FILES_SEALED) {
+    if (!is_stored && (*lowered || next.seal == SMALL_FILES_SEALED)) {
         next.seal = SMALL_FILES_OPEN;
         err = point_write(point, &next, false, why);
     }
     point_unlock(&point->storing);
     return err;
+}
+
+struct point_file *point_offset_file(const char *folder, const char *name,
+                                     int64_t offset)
+{
+    struct point_file *file = MEM_NEW(struct point_file);
+
+    *file = (struct point_file){.path = mem_printf("%s/%s", folder, name),
+                                .bytes = small_files_offset_text(name, offset),
+                                .is_kafka = true,
+                                .is_synced = true,
+                                .is_needed = true};
+    file->count = strlen(file->bytes);
+    return file;
 }
 
 struct point_file *point_files_cut(struct point_file *files, int64_t offset)

@@ -60,6 +60,7 @@ struct point {
     struct small_files_point noted; /* ... at least which was flushed */
     struct file *file;     /* stays open while it is used; may be NULL */
     struct open_file open; /* while there is a file */
+    bool is_lowered;       /* noted is the point of a truncation */
     bool used;             /* since somebody wanted to close it */
 };
 
@@ -84,6 +85,13 @@ MUST_USE enum err point_stage(struct point *point, uint32_t cuts,
                               const struct small_files_point *it,
                               struct why *why);
 void point_commit(struct point *point);
+/* Any thread; blocks. Stages the point of a coming truncation, which spares
+ * point_lower() its sync. Void if a point above `end` was noted meanwhile. */
+MUST_USE enum err point_stage_lower(struct point *point, uint32_t cuts,
+                                    const struct small_files_point *it,
+                                    int64_t end, struct why *why);
+/* Any thread; blocks. In place of a sync of the volume and point_commit(). */
+MUST_USE enum err point_sync(struct point *point, struct why *why);
 /* Any thread; writes to memory, whatever is being stored. Notes it, unless it
  * is void or lower. Errors: ERR_DISK. */
 MUST_USE enum err point_note(struct point *point, uint32_t cuts,
@@ -130,6 +138,9 @@ bool point_close_idle(struct point *point);
 MUST_USE enum err point_file_save(struct disk *disk,
                                   const struct point_file *file,
                                   struct why *why);
+/* The file NAMES_START or NAMES_PURGED, with this offset. */
+struct point_file *point_offset_file(const char *folder, const char *name,
+                                     int64_t offset);
 /* Takes those out whose offset is above offset, frees them, gives the rest. */
 struct point_file *point_files_cut(struct point_file *files, int64_t offset);
 /* A whole list. files: NULL is accepted. */

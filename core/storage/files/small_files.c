@@ -288,6 +288,14 @@ enum err small_files_save_start(struct disk *disk, const char *folder,
                                    small_files_start_head, offset, why);
 }
 
+char *small_files_offset_text(const char *name, int64_t offset)
+{
+    return mem_printf("%s%" PRId64 "\n",
+                      strcmp(name, NAMES_START) == 0 ? small_files_start_head
+                                                     : small_files_clean_head,
+                      offset);
+}
+
 int64_t small_files_load_clean(struct disk *disk, const char *folder)
 {
     int64_t offset = -1;

@@ -198,4 +198,7 @@ MUST_USE enum err small_files_save_bytes(struct disk *disk, const char *path,
 MUST_USE enum err small_files_commit(struct disk *disk, const char *path,
                                      struct why *why);
 
+/* The content of NAMES_START or NAMES_PURGED; from mem_. */
+char *small_files_offset_text(const char *name, int64_t offset);
+
 #endif

@@ -6,6 +6,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "storage/files/names.h"
+#include "storage/log/log_hurry.h"
 
 enum {
     FLUSH_POINT_MS = 1000,
@@ -65,7 +66,6 @@ void flush_init(struct flush *flush, const struct flush_options *options)
     flush->retry.fire = flush_retry_fire;
     flush->job.base.work.key = options->key;
     flush->point_job.base.work.key = options->key ^ 1;
-    flush->point_job.base.work.client = BARRIER_BACKGROUND;
 }
 
 static void flush_items_free(struct flush_item *items, uint32_t count)
@@ -86,6 +86,8 @@ void flush_fini(struct flush *flush)
     point_files_free(flush->files);
     point_fini(&flush->point);
     mem_free(flush->sibling);
+    mem_free(flush->kept);
+    mem_free(flush->job.kept);
     mem_free(flush->job.why);
     mem_free(flush->point_job.why);
     *flush = (struct flush){0};
@@ -161,6 +163,13 @@ void flush_moved(struct flush *flush, struct view_mark mark)
 
 void flush_renamed(struct flush *flush)
 {
+    flush->folder_dirty = true;
+}
+
+void flush_kept(struct flush *flush, const char *path)
+{
+    mem_free(flush->kept);
+    flush->kept = mem_dupz(strrchr(path, '/') + 1);
     flush->folder_dirty = true;
 }
 
@@ -264,10 +273,44 @@ bool flush_store_from(struct flush *flush, int64_t base)
     return false;
 }
 
+void flush_release_point(struct flush *flush)
+{
+    if (flush->holds_point) {
+        flush->holds_point = false;
+        flush_kick_point(flush);
+    }
+}
+
+void flush_begin_steps(struct flush *flush)
+{
+    flush->takes_steps = true;
+}
+
+void flush_end_steps(struct flush *flush)
+{
+    flush->takes_steps = false;
+    flush_release_point(flush);
+}
+
+static void flush_review_close(struct flush *flush)
+{
+    if (flush->closing && !flush->takes_steps &&
+        flush->written.offset == flush->flushed.offset) {
+        atomic_store(&flush->only_seals, true);
+    }
+}
+
+/* Any thread. Whether a stop in a hurry does without the log's jobs. */
+static bool flush_skips_jobs(const struct flush *flush)
+{
+    return atomic_load(&flush->only_seals) && log_hurries();
+}
+
 void flush_close(struct flush *flush, bool complete)
 {
     flush->closing = true;
     flush->complete = complete;
+    flush_review_close(flush);
 }
 
 void flush_stop(struct flush *flush)
@@ -366,6 +409,13 @@ enum err flush_sync_logs(struct flush *flush, const struct flush_item *items,
     return err;
 }
 
+enum err flush_sync_segment(struct flush *flush, struct segment *segment,
+                            struct why *why)
+{
+    return flush_sync_logs(flush, &(struct flush_item){.segment = segment}, 1,
+                           why);
+}
+
 /* Syncs the job's segments, files and names one by one. */
 static enum err flush_job_sync(struct flush *flush, struct why *why)
 {
@@ -375,6 +425,9 @@ static enum err flush_job_sync(struct flush *flush, struct why *why)
                        ? small_files_sync_sibling(disk, flush->sibling, why)
                        : ERR_NONE;
 
+    if (!err && job->kept != NULL) {
+        err = small_files_sync(disk, flush->folder, job->kept, why);
+    }
     err = err ? err : flush_sync_logs(flush, job->items, job->item_count, why);
     for (uint32_t i = 0; !err && i < job->item_count; i++) {
         if (job->items[i].indexes) {
@@ -463,6 +516,10 @@ static void flush_job_run(struct barrier_job *base)
     struct why why;
 
     job->lacks_room = false; /* of an earlier try */
+    if (flush_skips_jobs(flush)) {
+        job->err = ERR_CANCELLED;
+        return;
+    }
     if (base->passed == 0) {
         waits = flush_job_stage(flush);
         err = waits ? ERR_NONE : flush_job_sync(flush, &why);
@@ -513,6 +570,7 @@ static void flush_job_end(struct flush *flush)
             flush->synced = job->mark;
         }
         flush_wal_synced(flush);
+        flush_review_close(flush);
         if (job->seals && !flush->broken) {
             flush->sealed = true;
             flush->stored.offset = -1; /* it does not say so yet */
@@ -542,6 +600,10 @@ static void flush_job_done(struct barrier_job *base)
     bool lacks_room = flush->job.err && flush->job.lacks_room;
     bool waits = flush->job.err == ERR_LIMIT || lacks_room;
 
+    if (flush->job.err == ERR_CANCELLED) {
+        flush_give_up(flush);
+        return;
+    }
     if (!waits || flush->broken) {
         flush->retries = false;
         flush_job_end(flush);
@@ -557,6 +619,7 @@ static void flush_job_done(struct barrier_job *base)
     flush->retries = true;
     flush_wal_delayed(flush);
     env_timer_set(flush->env, &flush->retry, FLUSH_RETRY_MS);
+    flush->calls->idle(flush->arg);
 }
 
 static void flush_retry_fire(struct env_timer *timer)
@@ -577,6 +640,9 @@ static uint64_t flush_client(const struct flush *flush)
     bool is_bulk = flush->closing ||
                    (flush->wal.checkpoint_end >= 0 && flush_wal_has_all(flush));
 
+    if (flush->takes_steps) {
+        return BARRIER_STEPS;
+    }
     return is_bulk && wal_barrier(flush->wal.member.wal) != NULL
                ? BARRIER_BACKGROUND
                : flush->client;
@@ -593,6 +659,9 @@ static void flush_capture(struct flush *flush)
     job->items = flush->items;
     job->item_count = flush->item_count;
     job->files = flush->files;
+    mem_free(job->kept);
+    job->kept = flush->kept;
+    flush->kept = NULL;
     job->bars_wal = flush->bars_wal;
     job->folder = flush->folder_dirty;
     job->parent = flush->parent_dirty;
@@ -649,6 +718,9 @@ static void flush_kick(struct flush *flush)
     }
     flush_capture(flush);
     job->point = flush_point_at(flush, job->mark);
+    if (flush->holds_point) {
+        job->point.offset = -1; /* too low to be noted */
+    }
     job->leaves_wal = flush_wal_must_leave(flush);
     job->base.work.is_small_sync = flush_job_is_small(flush);
     job->base.run = flush_job_run;
@@ -659,6 +731,23 @@ static void flush_kick(struct flush *flush)
 }
 
 /* ---- the point ---- */
+
+/* is_shared: leaves the sync to a barrier. */
+static enum err flush_point_write(struct flush *flush, bool is_shared,
+                                  struct why *why)
+{
+    const struct flush_point_job *job = &flush->point_job;
+    enum err err;
+
+    if (job->lowers_from < 0) {
+        return is_shared
+                   ? point_stage(&flush->point, job->cuts, &job->point, why)
+                   : point_store(&flush->point, job->cuts, &job->point, why);
+    }
+    err = point_stage_lower(&flush->point, job->cuts, &job->point,
+                            job->lowers_from, why);
+    return err || is_shared ? err : point_sync(&flush->point, why);
+}
 
 /* On a disk thread; again after a barrier. The state first: a point without it
  * only means that more is read again. */
@@ -674,19 +763,19 @@ static void flush_point_run(struct barrier_job *base)
         point_commit(&flush->point);
         return;
     }
+    if (flush_skips_jobs(flush)) {
+        job->err = ERR_CANCELLED;
+        return;
+    }
     is_shared = barrier_suits(base, flush->folder);
     job->has_saved_state =
         job->state != NULL && !(is_shared && job->state->is_optional);
     if (job->has_saved_state) {
         err = point_save(&flush->point, job->cuts, job->state, &why);
     }
+    err = err ? err : flush_point_write(flush, is_shared, &why);
     if (!err && is_shared) {
-        err = point_stage(&flush->point, job->cuts, &job->point, &why);
-        if (!err) {
-            barrier_await(base);
-        }
-    } else if (!err) {
-        err = point_store(&flush->point, job->cuts, &job->point, &why);
+        barrier_await(base);
     }
     flush_keep(&job->why, err, &why);
     job->err = err;
@@ -703,7 +792,9 @@ static void flush_point_done(struct barrier_job *base)
     /* A log that closes does without it: the next start reads more. */
     flush->broken =
         flush->broken || (flush->closing && file_err_passes(job->err));
-    if (job->err && !file_err_passes(job->err)) {
+    if (job->err == ERR_CANCELLED) {
+        flush->broken = true;
+    } else if (job->err && !file_err_passes(job->err)) {
         flush_fail(flush, job->why);
     } else {
         /* One that does not say yet that the log is sealed is not the last. */
@@ -720,13 +811,46 @@ static void flush_point_done(struct barrier_job *base)
     flush_tell_idle(flush);
 }
 
+static void flush_submit_point(struct flush *flush)
+{
+    struct flush_point_job *job = &flush->point_job;
+
+    job->cuts = point_cuts(&flush->point);
+    job->base.work.client =
+        flush->takes_steps ? BARRIER_STEPS : BARRIER_BACKGROUND;
+    job->base.run = flush_point_run;
+    job->base.done = flush_point_done;
+    flush->point_busy = true;
+    flush_submit(flush, &job->base);
+}
+
+void flush_lower_soon(struct flush *flush, struct view_mark mark,
+                      struct point_file *state)
+{
+    struct flush_point_job *job = &flush->point_job;
+
+    must(flush_is_idle(flush) && mark.offset <= flush->synced.offset);
+    job->point = (struct small_files_point){.offset = mark.offset,
+                                            .base = mark.base,
+                                            .position = mark.position,
+                                            .seal = SMALL_FILES_OPEN,
+                                            .first_timestamp = -1};
+    job->state = state;
+    job->lowers_from = flush->synced.offset;
+    flush->holds_point = true;
+    if (mark.offset <= flush->stored.offset || mark.base < flush->stored.base) {
+        flush->stored = mark;
+    }
+    flush_submit_point(flush);
+}
+
 /* Begins to store the point when it is due; else, when it is behind, sees to it
  * that it will be. */
 static void flush_kick_point(struct flush *flush)
 {
     struct flush_point_job *job = &flush->point_job;
 
-    if (flush->point_busy || flush->broken) {
+    if (flush->point_busy || flush->broken || flush->holds_point) {
         return;
     }
     if (flush->synced.offset == flush->stored.offset && !flush->visible_lags) {
@@ -747,9 +871,6 @@ static void flush_kick_point(struct flush *flush)
             flush->synced.base == flush->state.base &&
             flush->synced.position - flush->state.position < POINT_REPLAY_BYTES;
     }
-    job->cuts = point_cuts(&flush->point);
-    job->base.run = flush_point_run;
-    job->base.done = flush_point_done;
-    flush->point_busy = true;
-    flush_submit(flush, &job->base);
+    job->lowers_from = -1;
+    flush_submit_point(flush);
 }

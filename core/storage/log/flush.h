@@ -41,7 +41,7 @@ struct flush_calls {
     /* The producers' state as of the offset, one file; or NULL. */
     struct point_file *(*state)(void *arg, int64_t offset);
     void (*failed)(void *arg, const struct why *why);
-    /* Nothing is in flight any more. */
+    /* Nothing is in flight any more, or a sync waits for its next try. */
     void (*idle)(void *arg);
 };
 
@@ -61,6 +61,7 @@ struct flush_job {
     struct flush_item *items;
     uint32_t item_count;
     struct point_file *files;
+    char *kept;                     /* as flush.kept */
     struct small_files_point point; /* of the mark */
     bool bars_wal;                  /* as flush.bars_wal */
     bool folder;
@@ -75,6 +76,7 @@ struct flush_point_job {
     uint32_t cuts;
     struct small_files_point point;
     struct point_file *state; /* may be NULL */
+    int64_t lowers_from;      /* the synced end before a truncation; -1: none */
     bool has_saved_state;
     enum err err;
     struct why *why; /* mem_; NULL when all went well */
@@ -113,6 +115,7 @@ struct flush {
     uint32_t item_count;
     uint32_t item_capacity;
     struct point_file *files;
+    char *kept; /* the name of a file to sync; may be NULL */
     struct flush_job job;
     struct flush_point_job point_job;
     struct env_timer timer;
@@ -131,6 +134,9 @@ struct flush {
     bool point_due;
     bool visible_lags; /* in the stored point */
     bool timer_set;
+    bool takes_steps;        /* its jobs are those of BARRIER_STEPS */
+    bool holds_point;        /* see flush_lower_soon() */
+    _Atomic bool only_seals; /* it closes, and all its records are flushed */
     bool closing;
     bool complete; /* and the indexes at its end are: in their files */
     bool sealed;   /* and these are on the disk */
@@ -198,7 +204,22 @@ bool flush_store_from(struct flush *flush, int64_t base);
  * it any more. Blocks. */
 MUST_USE enum err flush_lower(struct flush *flush, struct view_mark mark,
                               struct why *why);
-/* The same before all segments go, and the log begins again at mark. */
+/* Must be idle, with all bytes synced. Stores that point on a disk thread, and
+ * takes state, which may be NULL. No other point is noted or stored until
+ * flush_release_point(). */
+void flush_lower_soon(struct flush *flush, struct view_mark mark,
+                      struct point_file *state);
+void flush_release_point(struct flush *flush);
+/* Around the steps of log_change.c. The end releases the point. */
+void flush_begin_steps(struct flush *flush);
+void flush_end_steps(struct flush *flush);
+/* The next sync includes this file of the folder, which has cut records. */
+void flush_kept(struct flush *flush, const char *path);
+/* Syncs its .log now; blocks. */
+MUST_USE enum err flush_sync_segment(struct flush *flush,
+                                     struct segment *segment, struct why *why);
+/* As flush_lower(), before all segments go, and the log begins again at mark.
+ */
 MUST_USE enum err flush_restart(struct flush *flush, struct view_mark mark,
                                 struct why *why);
 /* The log ends at mark now; what is in flight counts up to it. */

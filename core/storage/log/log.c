@@ -13,6 +13,8 @@
 #include "base/trace.h"
 #include "storage/files/names.h"
 #include "storage/producer/producer_state_core.h"
+#include "storage/log/log_hurry.h"
+#include "storage/log/log_unsynced.h"
 #include "storage/log/segment_aborts.h"
 #include <stdio.h>
 
@@ -208,13 +210,64 @@ static void log_free(struct log *log)
     (void)pthread_mutex_destroy(&log->epochs_lock);
     mem_free(log->folder);
     mem_free(log->gone);
+    mem_free(log->cut_path);
     mem_free(log->topic);
     mem_free(log);
 }
 
-enum err log_open(struct env *env, const struct log_options *options,
-                  struct log **out, struct log_recovery *report,
-                  struct why *why)
+/* The end of the bytes that recovery knows to be on disk. */
+static struct view_mark log_recovered_mark(const struct log *log)
+{
+    const struct small_files_point *point = &log->loaded;
+    int64_t base = log_active(log)->base;
+
+    if (!log->needs_sync) {
+        return log_end_mark(log);
+    }
+    return point->offset < 0
+               ? (struct view_mark){base, base, 0}
+               : (struct view_mark){point->offset, base, point->position};
+}
+
+static void log_open_flush(struct log *log, const struct log_options *options)
+{
+    struct flush *flush = &log->flush;
+    bool was_clean = options->clean && log->loaded.seal != SMALL_FILES_OPEN;
+
+    flush_init(flush, &(struct flush_options){.env = log->env,
+                                              .folder = log->folder,
+                                              .calls = &log_flush_calls,
+                                              .arg = log,
+                                              .key = (uint64_t)(uintptr_t)log,
+                                              .mark = log_recovered_mark(log),
+                                              .point = log->loaded,
+                                              .sibling = options->sibling,
+                                              .wal = options->wal,
+                                              .topic_id = options->topic_id});
+    if (log->loaded.offset < 0 || log->needs_sync) {
+        flush_created(flush, options->parent);
+    } else if (!was_clean && options->wal != NULL) {
+        /* A kill may have left a truncation or a new name unsynced, which a
+         * sync of the write-ahead log would not store. The first sync is
+         * therefore direct, and includes the folder. */
+        flush_renamed(flush);
+    }
+    if (log->needs_sync) {
+        flush_wrote(flush, log_active(log), log_end_mark(log));
+        flush_sealed(flush, log_active(log));
+        flush->stored.offset = -1; /* its seal or its checksums may be old */
+        log->loaded.seal = SMALL_FILES_OPEN;
+    }
+    if (log->needs_sync && log->cut_path != NULL) {
+        flush_kept(flush, log->cut_path);
+    }
+    watch_init(&log->flushed_watch, flush->flushed.offset);
+    atomic_store(&log->view.flushed, flush->flushed.offset);
+}
+
+static enum err log_open_as(struct env *env, const struct log_options *options,
+                            bool defers_syncs, struct log **out,
+                            struct log_recovery *report, struct why *why)
 {
     struct log *log;
     enum err err;
@@ -227,6 +280,7 @@ enum err log_open(struct env *env, const struct log_options *options,
     }
     log = MEM_NEW(struct log);
     log->env = env;
+    log->defers_syncs = defers_syncs;
     log->folder = mem_dupz(options->folder);
     log->topic = str_dup(options->topic);
     log->partition = options->partition;
@@ -252,35 +306,33 @@ enum err log_open(struct env *env, const struct log_options *options,
         log_free(log);
         return err;
     }
-    flush_init(&log->flush,
-               &(struct flush_options){.env = env,
-                                       .folder = log->folder,
-                                       .calls = &log_flush_calls,
-                                       .arg = log,
-                                       .key = (uint64_t)(uintptr_t)log,
-                                       .mark = log_end_mark(log),
-                                       .point = log->loaded,
-                                       .sibling = options->sibling,
-                                       .wal = options->wal,
-                                       .topic_id = options->topic_id});
-    if (log->loaded.offset < 0) {
-        flush_created(&log->flush, options->parent);
-    } else if (!options->clean && options->wal != NULL) {
-        /* A kill may have left a truncation or a new name unsynced, which a
-         * sync of the write-ahead log would not store. The first sync is
-         * therefore direct, and includes the folder. */
-        flush_renamed(&log->flush);
-    }
-    watch_init(&log->flushed_watch, log->end_offset);
-    atomic_store(&log->view.flushed, log->end_offset);
+    log->defers_syncs = false;
+    log_open_flush(log, options);
     log_publish(log);
     log_show(log, log_start_offset(log));
     log_show_last_epoch(log);
     log_check(log);
     log_damage_open(log);
     report->visible_end = MIN(log->loaded.visible, log->end_offset);
+    if (log->needs_sync && report->visible_end > log_start_offset(log)) {
+        log_show(log, report->visible_end); /* for the point of that sync */
+    }
     *out = log;
     return ERR_NONE;
+}
+
+enum err log_open(struct env *env, const struct log_options *options,
+                  struct log **out, struct log_recovery *report,
+                  struct why *why)
+{
+    return log_open_as(env, options, false, out, report, why);
+}
+
+enum err log_open_unsynced(struct env *env, const struct log_options *options,
+                           struct log **out, struct log_recovery *report,
+                           struct why *why)
+{
+    return log_open_as(env, options, true, out, report, why);
 }
 
 static void log_advanced(void *arg)
@@ -370,8 +422,13 @@ static void log_flush_failed(void *arg, const struct why *why)
 
 static void log_flush_idle(void *arg)
 {
-    log_segments_update(arg);
-    log_close_step(arg);
+    struct log *log = arg;
+
+    log_segments_update(log);
+    if (log->change != NULL) {
+        log->change->wake(log);
+    }
+    log_close_step(log);
 }
 
 void log_flush_epochs(struct log *log)
@@ -473,11 +530,15 @@ void log_free_done(struct log *log)
     void (*closed)(void *arg) = log->closed;
     void *arg = log->closed_arg;
 
-    flush_fini(&log->flush);
     env_timer_stop(log->env, &log->close_timer);
     env_timer_stop(log->env, &log->damage.retry);
     watch_wake_all(&log->flushed_watch);
-    log_free(log);
+    if (wal_holds(&log->flush.wal.member)) {
+        log->is_left = true;
+    } else {
+        flush_fini(&log->flush);
+        log_free(log);
+    }
     if (closed != NULL) {
         closed(arg);
     }
@@ -490,6 +551,9 @@ void log_abandon(struct log *log)
         list_remove(node);
         mem_free(container_of(node, struct log_doomed, node));
     }
+    if (log->change != NULL) {
+        log->change->forget(log);
+    }
     view_abandon(&log->view);
     retire_abandon(&log->retire);
     flush_abandon(&log->flush);
@@ -497,17 +561,25 @@ void log_abandon(struct log *log)
     log_free(log);
 }
 
+/* In a hurry, the write-ahead log keeps the records that no stored point
+ * covers. Its checkpoint then waits for this log for ever. */
+static bool log_leave_wal(struct log *log)
+{
+    return (log_hurries() && log->flush.broken && !log->removing) ||
+           flush_leave_wal(&log->flush, log->removing);
+}
+
 void log_close_step(struct log *log)
 {
-    if (log->state == LOG_OPEN || !flush_is_idle(&log->flush) ||
-        log_compact_is_busy(log) || log->repair != NULL) {
+    if (log->state == LOG_OPEN || log->is_left || log->change != NULL ||
+        !flush_is_idle(&log->flush) || log_compact_is_busy(log) ||
+        log->repair != NULL) {
         return;
     }
     if (!log->broken && !log->removing && !log->unchanged) {
         flush_point_now(&log->flush);
     }
-    if (!flush_is_idle(&log->flush) ||
-        !flush_leave_wal(&log->flush, log->removing)) {
+    if (!flush_is_idle(&log->flush) || !log_leave_wal(log)) {
         return;
     }
     log_segments_update(log);

@@ -474,7 +474,9 @@ enum err log_compact_void(struct log *log, struct why *why)
     if (!err && disk_exists(disk, path)) {
         /* New records will have offsets that the file calls clean. */
         err = disk_remove(disk, path, why);
-        err = err ? err : disk_sync_folder(disk, log->folder, why);
+        err = err || log->defers_syncs
+                  ? err
+                  : disk_sync_folder(disk, log->folder, why);
     }
     log->listed.clean_end = -1;
     if (c != NULL) {

@@ -50,12 +50,18 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     err = log_replay(log, &read_bytes, why);
     log_show_stable(log, true);
     log_aborts_toggle(log);
-    (void)log_cut_epochs(log, 0, mark.offset);
-    err = err ? err : log_save_epochs(log, why);
+    log->epochs_changed |= log_cut_epochs(log, 0, mark.offset);
+    err = err || log->defers_syncs ? err : log_save_epochs(log, why);
     if (!err && log->guessed_end > 0) {
         log_rebuild_complete_epochs(log);
     }
     point_unlock_files(&log->flush.point);
+    if (log->defers_syncs) {
+        log->needs_sync = true;
+        flush_wrote(&log->flush, log_active(log), mark);
+        flush_renamed(&log->flush);
+        return err;
+    }
     if (!err) {
         err = disk_sync_folder(log->env->disk, log->folder, why);
     }
@@ -67,11 +73,8 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     return err;
 }
 
-/* Where a log that is cut at offset ends: behind the last batch below the one
- * that holds it. A gap or bad bytes between the two go as well. at: the
- * segment. Errors: ERR_DISK, ERR_DAMAGED. */
-static enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
-                             struct view_mark *mark, struct why *why)
+enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
+                      struct view_mark *mark, struct why *why)
 {
     struct segment *segment;
     struct segment_spot spot;
@@ -234,7 +237,8 @@ static enum err log_restart_drop(struct log *log, struct view_mark mark,
     enum err err = log_segments_cut(log, 0, why);
 
     err = err ? err : log_mark_start(log, -1, why);
-    err = err ? err : log_save_start(log, mark.offset, why);
+    err =
+        err || log->defers_syncs ? err : log_save_start(log, mark.offset, why);
     err = err ? err : flush_restart(&log->flush, lowest, why);
     if (err) {
         return err;
@@ -243,6 +247,10 @@ static enum err log_restart_drop(struct log *log, struct view_mark mark,
     log_forget_state(log, mark.offset);
     if (err || base == mark.offset) {
         return err;
+    }
+    if (log->defers_syncs) {
+        log->flush.flushed = mark;
+        return ERR_NONE;
     }
     err = disk_sync_folder(disk, log->folder, why);
     return err ? err : flush_restart(&log->flush, mark, why);
@@ -272,11 +280,13 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     log_push_segment(log, segment);
     atomic_store_explicit(&log->view.start, offset, memory_order_release);
     view_set_visible(&log->view, mark);
-    (void)log_cut_epochs(log, 0, 0);
-    point_lock_files(&log->flush.point);
-    err = log_save_epochs(log, why);
-    point_unlock_files(&log->flush.point);
-    err = err ? err : log_mark_start(log, offset, why);
+    log->epochs_changed |= log_cut_epochs(log, 0, 0);
+    if (!log->defers_syncs) {
+        point_lock_files(&log->flush.point);
+        err = log_save_epochs(log, why);
+        point_unlock_files(&log->flush.point);
+        err = err ? err : log_mark_start(log, offset, why);
+    }
     if (!err) {
         err = log_cut_done(log, mark, why);
     }
@@ -401,7 +411,8 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     uint32_t count;
     enum err err = ERR_NONE;
 
-    if (log_compact_is_busy(log) || log_repair_holds_segments(log)) {
+    if (log_compact_is_busy(log) || log_repair_holds_segments(log) ||
+        log->change != NULL) {
         *next_ms = LOG_RETAIN_RETRY_MS;
         return ERR_NONE;
     }

@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "storage/log/log_unsynced.h"
 #include "storage/producer/producer_files_core.h"
 #include "wire/lane_id.h"
 
@@ -113,12 +114,18 @@ void log_export_producers(struct log_export *export)
     env_work(log->env, &export->work);
 }
 
-/* Stores the producers as of the log's end; durable on return. */
+/* Stores the producers as of the log's end, now or with the next sync. */
 static enum err log_import_store(struct log *log)
 {
     struct point_file *file = log_state_file(log, NULL, log->end_offset, true);
     enum err err;
 
+    if (log->defers_syncs) {
+        file->is_needed = true;
+        flush_file(&log->flush, file);
+        flush_renamed(&log->flush);
+        return ERR_NONE;
+    }
     point_lock_files(&log->flush.point);
     err = point_file_save(log->env->disk, file, NULL);
     point_unlock_files(&log->flush.point);
@@ -249,6 +256,16 @@ enum err log_import_producers(struct log *log, struct str bytes)
         log->has_no_state = true;
         log->producers->reset(log->producers);
     }
+    return err;
+}
+
+enum err log_import_unsynced(struct log *log, struct str bytes)
+{
+    enum err err;
+
+    log->defers_syncs = true;
+    err = log_import_producers(log, bytes);
+    log->defers_syncs = false;
     return err;
 }
 

@@ -9,6 +9,7 @@
  *   log_replay.c   the producers' state, from files and batches
  *   log_handover.c the producers' state, from a leader to an empty copy
  *   log_cut.c      truncation, the start, retention, removal of files
+ *   log_change.c   the same in steps, with the syncs on disk threads
  *   log_compact.c  compaction: compact_run.c reads and writes
  *   log_piece.c    verified batches for the repair of another copy
  *   log_damage.c   the list of damaged ranges
@@ -65,6 +66,14 @@ struct log_repair_hooks {
     /* Frees it, after a simulated crash. */
     void (*forget)(struct log_repair_hooks *hooks);
     bool holds_segments; /* none may be taken out of the log */
+};
+
+/* The state of a log's running change. */
+struct log_change_hooks {
+    /* Lets it look whether its next step is due. */
+    void (*wake)(struct log *log);
+    /* Frees it, after a simulated crash. */
+    void (*forget)(struct log *log);
 };
 
 struct log_damage_state {
@@ -165,6 +174,8 @@ struct log {
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
     struct log_repair_hooks *repair;   /* NULL: none is running */
+    struct log_change_hooks *change;   /* NULL: none is running */
+    char *cut_path; /* of the unsynced copy of a torn tail; may be NULL */
     struct work remove_work;
     struct uuid removed_as;
     char *gone; /* the folder's name on its way out; NULL: it has its own */
@@ -180,6 +191,9 @@ struct log {
     bool doubts_state;    /* see log_doubts_producers() */
     bool keeps_expired;   /* see log_allow_purging() */
     bool has_uncommitted; /* see log_uncommitted_path() */
+    bool defers_syncs;    /* this recovery or cut may leave them to the flush */
+    bool needs_sync;      /* and it did: nothing may be appended yet */
+    bool is_left;         /* closed, but never freed: see log_hurry() */
     bool removing;
     bool broken;
     _Atomic int pins;
@@ -268,7 +282,8 @@ MUST_USE enum err log_roll(struct log *log, struct why *why);
 MUST_USE enum err log_recover(struct log *log,
                               const struct log_options *options,
                               struct log_recovery *report, struct why *why);
-/* The segment of this base anew, cut at position, synced. */
+/* The segment of this base anew, cut at position. Synced, unless the log defers
+ * its syncs. */
 MUST_USE enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
                                           uint64_t position,
                                           struct segment **out,
@@ -424,6 +439,11 @@ bool log_load_producers(const struct log *log, int64_t base,
                         struct producer_state *state);
 
 /* log_cut.c */
+/* Where a log that is cut at offset ends: behind the last batch below the one
+ * that holds it. A gap or bad bytes between the two go as well. at: the
+ * segment. Errors: ERR_DISK, ERR_DAMAGED. */
+MUST_USE enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
+                               struct view_mark *mark, struct why *why);
 /* The largest timestamp of the segment; of its file where no batch has one. */
 int64_t log_segment_time(struct log *log, struct segment *segment,
                          int64_t wall_ms);

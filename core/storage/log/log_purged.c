@@ -3,6 +3,8 @@
 #include "storage/log/log_private.h"
 
 #include "base/must.h"
+#include "storage/files/names.h"
+#include "storage/log/log_unsynced.h"
 
 int64_t log_purged_end(const struct log *log)
 {
@@ -35,4 +37,17 @@ enum err log_miss_tombstones(struct log *log, int64_t purged_end)
         err = log_damage_store(log, NULL);
     }
     return err ? err : log_raise_purged(log, purged_end, NULL);
+}
+
+enum err log_miss_tombstones_unsynced(struct log *log, int64_t purged_end)
+{
+    if (log->segments[0]->base < log->end_offset) {
+        return log_miss_tombstones(log, purged_end);
+    }
+    purged_end = MAX(purged_end, log_purged_end(log));
+    atomic_store(&log->purged_end, purged_end);
+    flush_file(&log->flush,
+               point_offset_file(log->folder, NAMES_PURGED, purged_end));
+    flush_renamed(&log->flush);
+    return ERR_NONE;
 }

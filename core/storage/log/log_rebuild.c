@@ -79,9 +79,9 @@ void log_cut_path(const struct log *log, int64_t base,
     }
 }
 
-/* Copies the bytes [position, end) of the segment to a synced file. */
+/* Copies the bytes [position, end) of the segment to a file. */
 static enum err log_rebuild_copy(struct segment *segment, uint64_t position,
-                                 uint64_t end, const char *path,
+                                 uint64_t end, const char *path, bool syncs,
                                  struct why *why)
 {
     uint8_t *chunk = mem_alloc(LOG_REBUILD_CHUNK_BYTES);
@@ -102,34 +102,38 @@ static enum err log_rebuild_copy(struct segment *segment, uint64_t position,
         }
         at += part.iov_len;
     }
-    if (!err) {
+    if (!err && syncs) {
         err = file_sync(file, why);
     }
-    file_close(file);
+    err = file_close_written(file, err, why);
     lazy_handle_unref(handle);
     mem_free(chunk);
     return err;
 }
 
-/* Copies the bytes from position on to a *.cut file, synced, then cuts them off
- * the segment. */
+/* Copies the bytes from position on to a *.cut file, then cuts them off the
+ * segment. The copy is synced first if the flushed point may have been lost. */
 static enum err log_rebuild_cut_tail(struct log_rebuild *r,
                                      struct segment *segment, uint64_t position,
                                      uint64_t end, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
+    bool syncs = !r->defers_sync || (r->log->loaded.offset < 0 &&
+                                     end - position > LOG_REBUILD_CHUNK_BYTES);
     enum err err;
 
     log_cut_path(r->log, segment->base, path);
-    err = log_rebuild_copy(segment, position, end, path, why);
+    err = log_rebuild_copy(segment, position, end, path, syncs, why);
     if (err == ERR_FULL) {
         /* What was never acknowledged goes without a copy. */
         err = log_rebuild_full(r, err, why);
         err = err ? err : disk_remove(r->log->env->disk, path, why);
         err = err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
-    if (!err) {
+    if (!err && syncs) {
         err = disk_sync_folder(r->log->env->disk, r->log->folder, why);
+    } else if (!err) {
+        r->log->cut_path = mem_dupz(path);
     }
     if (!err) {
         err = segment_truncate(segment, position, why);
@@ -664,7 +668,7 @@ static enum err log_rebuild_reopen(struct log *log, struct segment *old,
         log_cut_path(log, old->base, aside);
         err = disk_rename(old->disk, path, aside, NULL);
         if (!err || err == ERR_NOT_FOUND) {
-            (void)log_rebuild_copy(old, 0, bytes, path, NULL);
+            (void)log_rebuild_copy(old, 0, bytes, path, true, NULL);
         }
     }
     lazy_handle_unref(handle);
@@ -691,7 +695,7 @@ enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
         return err;
     }
     err = segment_truncate(segment, position, why);
-    if (!err) {
+    if (!err && !log->defers_syncs) {
         err = segment_sync(segment, false, why);
     }
     segment->has_unchecked_aborts = true;

@@ -35,6 +35,7 @@ struct log_rebuild {
     int64_t last_end;    /* of the last batch that was looked at */
     int64_t batches_end; /* of this segment's sure part; INT64_MAX: unknown */
     struct log_rebuild_epoch epoch;
+    bool defers_sync;    /* of this segment, which is the last one */
     bool has_markers;    /* this segment has one, or may have */
     bool changed;        /* something is to be synced */
     bool epochs_changed; /* from what the file says */

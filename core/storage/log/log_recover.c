@@ -8,7 +8,8 @@
  * 3. Mend the end: a log shorter than the point goes on at the point.
  * 4. The producers' state.
  * 5. Write the bytes above the point again, sync them, and store the point.
- *    From here on the whole log counts as flushed. */
+ *    From here on the whole log counts as flushed. If only the last segment
+ *    needs that, log_open_unsynced() leaves it to the flush. */
 #include "storage/log/log_folder.h"
 #include "storage/log/log_rebuild.h"
 
@@ -21,7 +22,8 @@
 struct log_recover {
     struct log_rebuild b;
     struct log_folder folder;
-    bool has_grown; /* this segment's .log, beside the listed indexes */
+    bool is_unsynced; /* the last segment that was found */
+    bool has_grown;   /* this segment's .log, beside the listed indexes */
     bool
         lacks_oldest; /* no segment with a file was read yet, but one follows */
 };
@@ -330,7 +332,10 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     if (!err &&
         (is_sealed || r->b.ended || segment_bytes(segment) > plan.sure)) {
         r->b.changed = true;
-        err = segment_sync(segment, plan.read || is_sealed, why);
+        r->is_unsynced = r->b.defers_sync;
+        err = r->is_unsynced
+                  ? ERR_NONE
+                  : segment_sync(segment, plan.read || is_sealed, why);
     }
     return err;
 }
@@ -354,6 +359,7 @@ static enum err log_recover_segment(struct log_recover *r, uint32_t at,
         return err;
     }
     found->bytes = segment_bytes(segment);
+    r->b.defers_sync = r->b.log->defers_syncs && at + 1 == r->folder.count;
     r->lacks_oldest = r->lacks_oldest && found->is_missing;
     if (r->b.ended) {
         segment_unref(segment);
@@ -628,6 +634,49 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
     return log_rebuild_full(&r->b, err, why);
 }
 
+/* Whether the log looks like a running one with unflushed appends. */
+static bool log_recover_can_defer(struct log *log)
+{
+    const struct small_files_point *point = &log->loaded;
+    struct view_mark end = log_end_mark(log);
+
+    if (!log->defers_syncs || log_is_damaged(log)) {
+        return false;
+    }
+    return point->offset < 0
+               ? log->segment_count == 1
+               : point->base == end.base && point->position <= end.position &&
+                     point->offset <= end.offset && point->hole == 0;
+}
+
+/* Syncs everything that must be on disk before the new point. */
+static enum err log_recover_sync(const struct log_recover *r,
+                                 const char *sibling, struct why *why)
+{
+    struct log *log = r->b.log;
+    struct disk *disk = log->env->disk;
+    enum err err = ERR_NONE;
+
+    if (log->cut_path != NULL) {
+        err = small_files_sync(disk, log->folder,
+                               strrchr(log->cut_path, '/') + 1, why);
+    }
+    if (!err && r->is_unsynced) {
+        err = segment_sync(log_active(log), true, why);
+    }
+    if (err) {
+        return err == ERR_FULL ? ERR_DISK : err; /* the bytes may be lost */
+    }
+    /* Without a point, this takes the place of the log's first sync. */
+    if (log->loaded.offset < 0) {
+        err = small_files_sync_sibling(disk, sibling, why);
+    }
+    err = err ? err : disk_sync_parent(disk, log->folder, why);
+    err = err ? err : small_files_sync_claim(disk, log->folder, why);
+    err = err ? err : disk_sync_folder(disk, log->folder, why);
+    return err || !r->b.epochs_changed ? err : log_save_epochs(log, why);
+}
+
 /* Stores what recovery has changed. */
 static enum err log_recover_store(struct log_recover *r, const char *sibling,
                                   struct why *why)
@@ -649,7 +698,7 @@ static enum err log_recover_store(struct log_recover *r, const char *sibling,
     }
     log->epochs_changed = log->epochs_changed || r->b.epochs_changed;
     if (end.offset == end.base && end.position == 0 && point->offset < 0 &&
-        log->segment_count == 1 && !r->b.epochs_changed) {
+        log->segment_count == 1 && !r->b.epochs_changed && !r->is_unsynced) {
         return ERR_NONE; /* new and empty: the first sync will do */
     }
     if (!r->b.changed && point->offset == end.offset &&
@@ -659,17 +708,11 @@ static enum err log_recover_store(struct log_recover *r, const char *sibling,
          * flush saves the list. */
         return ERR_NONE;
     }
-    /* Without a point, this takes the place of the log's first sync. */
-    err = point->offset < 0
-              ? small_files_sync_sibling(log->env->disk, sibling, why)
-              : ERR_NONE;
-    err = err ? err : disk_sync_parent(log->env->disk, log->folder, why);
-    err = err ? err
-              : small_files_sync_claim(r->b.log->env->disk, log->folder, why);
-    err = err ? err : disk_sync_folder(r->b.log->env->disk, log->folder, why);
-    if (!err && r->b.epochs_changed) {
-        err = log_save_epochs(log, why);
+    if (log_recover_can_defer(log)) {
+        log->needs_sync = true;
+        return ERR_NONE;
     }
+    err = log_recover_sync(r, sibling, why);
     if (err == ERR_FULL) {
         /* Nor the point, which must not be ahead: batches are read again. */
         return log_rebuild_full(&r->b, err, why);

@@ -46,6 +46,7 @@ struct files {
     int64_t states[FILES_STATES_MAX]; /* bad ones, from the active base on */
     uint32_t states_count;
     uint32_t epochs_crc;
+    bool saw_change; /* files and memory differ during one */
     bool lacks_folder;
     bool has_bad_claim;
     bool has_bad_epochs;
@@ -520,7 +521,7 @@ static void files_done(struct work *work)
     if (job->log->state != LOG_OPEN || job->log->broken) {
         err = why_set(why, ERR_CLOSED, "the log is closed");
     } else if (job->cuts != point_cuts(&job->log->flush.point) ||
-               err == ERR_LIMIT) {
+               job->log->change != NULL || f->saw_change || err == ERR_LIMIT) {
         err = ERR_BUSY;
     } else if (!err) {
         err = files_mend(f, why);
@@ -541,6 +542,7 @@ void verify_files(struct verify_job *job,
     f->job = job;
     f->next = next;
     f->mark = -1;
+    f->saw_change = log->change != NULL;
     f->start = log_start_offset(log);
     f->first_base = log->segments[0]->base;
     /* A power cut can bring back segments that retention has deleted. */
