@@ -4,6 +4,7 @@
  *
  *   SLOW_PROGRAM  the name of the process that it is for (tidemark)
  *   SLOW_CONTROL  a file with a struct control; it may change at any time
+ *   SLOW_MEMINFO  a file that open() takes in place of /proc/meminfo
  *   SLOW_LOG      a file that gets a line for each sync and each cold read:
  *                 BEGIN END (microseconds) CALL THREAD BYTES PATH
  *   SLOW_FORGETS  if set, memory is short: a slow read leaves nothing cached,
@@ -18,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -137,6 +139,19 @@ static void log_call(const char *call, int fd, int64_t began_us, int64_t bytes)
                           thread, (long long)bytes, path);
     syscall(SYS_write, log_fd, line, (size_t)length);
     errno = kept;
+}
+
+int open(const char *path, int flags, ...)
+{
+    FIND_NEXT(open);
+    const char *other =
+        strcmp(path, "/proc/meminfo") == 0 ? getenv("SLOW_MEMINFO") : NULL;
+    va_list rest;
+
+    va_start(rest, flags);
+    int mode = (flags & (O_CREAT | O_TMPFILE)) != 0 ? va_arg(rest, int) : 0;
+    va_end(rest);
+    return next(other == NULL ? path : other, flags, mode);
 }
 
 /* ---- syncs ---- */

@@ -32,6 +32,7 @@
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
 #include "storage/files/lazy_file.h"
+#include "storage/log/log_change.h"
 #include "storage/log/log_private.h"
 #include "storage/log/log_repair.h"
 #include "storage/offline/redo.h"
@@ -582,19 +583,18 @@ static void do_flush(void *arg)
     log_flush(w.log);
 }
 
-static void do_truncate(void *arg)
+static int64_t choose_cut(void)
 {
     /* What was compacted is on all replicas: nobody cuts it. */
     int64_t start =
         w.config.compact ? log_visible_end(w.log) : log_start_offset(w.log);
-    int64_t end = log_end_offset(w.log);
-    int64_t to = start + (int64_t)below((uint64_t)(end - start) + 1);
-    struct why why;
 
-    (void)arg;
-    if (log_truncate(w.log, to, &why)) {
-        wrong("truncation: %s", why.text);
-    }
+    return start +
+           (int64_t)below((uint64_t)(log_end_offset(w.log) - start) + 1);
+}
+
+static void note_cut(int64_t end, int64_t to)
+{
     say("truncate %lld to %lld: %lld", (long long)end, (long long)to,
         (long long)log_end_offset(w.log));
     if (log_begin_epoch(w.log, w.epoch, NULL)) {
@@ -611,6 +611,45 @@ static void do_truncate(void *arg)
         w.ids[o] = 0;
     }
     w.flushed = MIN(w.flushed, to);
+}
+
+static void do_truncate(void *arg)
+{
+    int64_t end = log_end_offset(w.log);
+    int64_t to = choose_cut();
+    struct why why;
+
+    if (log_truncate(w.log, to, &why)) {
+        wrong("truncation: %s", why.text);
+    }
+    note_cut(end, to);
+}
+
+static void truncated(void *arg, enum err err)
+{
+    if (err) {
+        wrong("truncation in steps: %s", err_name(err));
+    }
+}
+
+static void do_change(void *arg)
+{
+    log_change_start(w.log, arg);
+}
+
+static void truncate_in_steps(void)
+{
+    int64_t end = log_end_offset(w.log);
+    struct log_change_order order = {
+        .kind = LOG_CHANGE_TRUNCATE, .offset = choose_cut(), .done = truncated};
+
+    simenv_run(w.simenv, do_change, &order);
+    while (log_is_changing(w.log)) {
+        if (!simclock_step(&w.clock)) {
+            wrong("a truncation in steps does not end");
+        }
+    }
+    note_cut(end, order.offset);
 }
 
 static void do_retain(void *arg)
@@ -974,7 +1013,11 @@ static void step(void)
     } else if (what < 92) {
         simenv_run(w.simenv, do_raise, NULL);
     } else if (what < 94) {
-        simenv_run(w.simenv, do_truncate, NULL);
+        if (what == 92) {
+            simenv_run(w.simenv, do_truncate, NULL);
+        } else {
+            truncate_in_steps();
+        }
         /* What is left behind in memory was cancelled or cut. */
         acknowledge();
         send_again(log_end_offset(w.log));

@@ -73,8 +73,20 @@ static enum err disk_sync_names(struct disk *disk, const char *path,
                                : honest_disk->sync_folder(disk, path, why);
 }
 
+static bool skips_syncs(void)
+{
+    return w.bug != BUG_NONE && w.bug == w.exposed;
+}
+
 static enum err disk_sync(struct file *file, struct why *why)
 {
+    const struct partition *p = partition_of(file->path);
+
+    if (skips_syncs() && p != NULL && p->activity == CUTTING &&
+        names_ends_with(file->path,
+                        w.bug == BUG_LOWER ? NAMES_POINT : NAMES_LOG)) {
+        return ERR_NONE;
+    }
     if (w.bug == BUG_REPLAY && w.is_replaying &&
         names_ends_with(file->path, NAMES_LOG)) {
         return ERR_NONE;
@@ -84,8 +96,9 @@ static enum err disk_sync(struct file *file, struct why *why)
 
 static enum err disk_sync_volume(struct file *folder, struct why *why)
 {
-    return w.bug == BUG_BARRIER ? ERR_NONE
-                                : honest_disk->sync_volume(folder, why);
+    return w.bug == BUG_BARRIER || (w.bug == BUG_VOLUME && w.is_replaying)
+               ? ERR_NONE
+               : honest_disk->sync_volume(folder, why);
 }
 
 static enum err disk_read(struct file *file, uint64_t position, void *into,
@@ -282,12 +295,23 @@ static enum err sync_on_cutting_loop(struct wal_member *member, struct why *why)
     return honest_calls->sync_now(member, why);
 }
 
+static void note_release(struct wal_member *member)
+{
+    struct partition *p = partition_named(member->name);
+
+    if (p->left != NULL && !p->left->is_left) {
+        p->left = NULL;
+    }
+    honest_calls->released(member);
+}
+
 static void plant_in_log(struct log *log)
 {
     static struct wal_calls calls;
 
     honest_calls = log->flush.wal.member.calls;
     calls = *honest_calls;
+    calls.released = note_release;
     if (w.bug == BUG_ANSWER) {
         calls.syncing = answer_early;
     } else if (w.bug == BUG_DISCARD) {

@@ -46,6 +46,11 @@ enum bug {
     BUG_LOOP,
     BUG_FULL,
     BUG_WAITING,
+    BUG_VOLUME,
+    BUG_RECOVER,
+    BUG_LOWER,
+    BUG_SETTLE,
+    BUG_HURRY,
     BUG_COUNT,
 };
 
@@ -58,6 +63,7 @@ struct partition {
     struct log_config config;
     struct log_producers *producers; /* NULL: it has no transactions */
     struct log *log;                 /* NULL: closed */
+    struct log *left;                /* it may stay after a close in a hurry */
     enum activity activity;
     int32_t epoch;
     int32_t ids[OFFSETS_MAX]; /* of the latest append at each offset */
@@ -92,6 +98,9 @@ static struct world {
     struct list sendings;
     int32_t last_id;
     const struct partition *owners[IDS_MAX]; /* by id; NULL: it was cut */
+    enum bug exposed; /* the bug whose syncs would run now */
+    enum err change_err;
+    bool has_moved; /* by the last change */
     bool is_replaying;
     bool is_full;
     bool lacks_descriptors;

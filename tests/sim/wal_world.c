@@ -33,9 +33,16 @@
  *   block      a write loses the earlier bytes of its first block
  *   loop       a checkpoint does not wait for the second loop
  *   full       a cut on a full disk removes files that another loop needs
- *   waiting    appends that waited behind a direct sync are not stored */
+ *   waiting    appends that waited behind a direct sync are not stored
+ *   volume     a replay does not sync the volume
+ *   recover    the syncs that a recovery has put off do nothing
+ *   lower      a cut in steps does not sync the lowered point
+ *   settle     a cut in steps does not sync the shorter segment
+ *   hurry      a stop in a hurry makes the records of unsynced logs obsolete */
 #include "base/arena.h"
 #include "base/trace.h"
+#include "storage/log/log_change.h"
+#include "storage/log/log_hurry.h"
 #include "storage/offline/redo.h"
 #include "sim/wal_disk.h"
 #include <stdlib.h>
@@ -55,7 +62,9 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_POINT] = "point",     [BUG_WATERMARK] = "watermark",
     [BUG_BARRIER] = "barrier", [BUG_BLOCK] = "block",
     [BUG_LOOP] = "loop",       [BUG_FULL] = "full",
-    [BUG_WAITING] = "waiting"};
+    [BUG_WAITING] = "waiting", [BUG_VOLUME] = "volume",
+    [BUG_RECOVER] = "recover", [BUG_LOWER] = "lower",
+    [BUG_SETTLE] = "settle",   [BUG_HURRY] = "hurry"};
 
 static struct partition *any_partition(void)
 {
@@ -83,6 +92,7 @@ static void acknowledge(void)
         struct partition *p = &w.partitions[i];
 
         if (p->log != NULL && p->activity != REMOVING &&
+            p->activity != CUTTING &&
             !(p->is_half_cut && log_flushed_end(p->log) <= p->opened_end)) {
             p->acked_end = MAX(p->acked_end, log_flushed_end(p->log));
             p->is_half_cut = false;
@@ -219,16 +229,23 @@ static void do_clean_up(void *arg)
     log_compact(p->log, wall_ms);
 }
 
-static void do_truncate(void *arg)
+static int64_t choose_cut(const struct partition *p)
 {
-    struct partition *p = arg;
     int64_t end = log_end_offset(p->log);
     int64_t lowest =
         MAX(log_start_offset(p->log), p->config.compact ? p->committed_end : 0);
     int64_t to = end - below(chance(80) ? 6 : 40);
+
+    return MAX(to, MIN(lowest, end));
+}
+
+static void do_truncate(void *arg)
+{
+    struct partition *p = arg;
+    int64_t end = log_end_offset(p->log);
+    int64_t to = choose_cut(p);
     enum err err;
 
-    to = MAX(to, MIN(lowest, end));
     say("%s: truncate %lld to %lld", p->folder, (long long)end, (long long)to);
     p->acked_end = MIN(p->acked_end, to);
     p->stored_end = MIN(p->stored_end, to);
@@ -299,6 +316,83 @@ static void do_remove(void *arg)
     log_remove(p->log, closed, p);
 }
 
+/* ---- changes in steps ---- */
+
+static void moved(void *arg)
+{
+    w.exposed = BUG_SETTLE;
+    w.has_moved = true;
+}
+
+static void changed(void *arg, enum err err)
+{
+    w.change_err = err;
+}
+
+static void do_change(void *arg)
+{
+    const struct log_change_order *order = arg;
+
+    log_change_start(((struct partition *)order->arg)->log, order);
+}
+
+static void do_interrupt(void *arg)
+{
+    bool finishes = chance(50);
+
+    say("%s", finishes ? "finish" : "cancel");
+    (finishes ? log_change_finish : log_change_cancel)(arg);
+}
+
+/* Runs a change to its end, while the other logs are written. */
+static void change(struct partition *p, enum log_change_kind kind,
+                   int64_t offset)
+{
+    bool is_cut = kind != LOG_CHANGE_SYNC;
+    int64_t interruption = is_cut && chance(30) ? below(30) : -1;
+
+    say("%s: change %d at %lld", p->folder, kind, (long long)offset);
+    p->activity = CUTTING;
+    w.exposed = is_cut ? BUG_LOWER : BUG_RECOVER;
+    w.has_moved = false;
+    simenv_run(w.simenv, do_change,
+               &(struct log_change_order){kind, offset, moved, changed, p});
+    for (int i = 0; !is_dead() && log_is_changing(p->log); i++) {
+        if (i == PATIENCE_MS) {
+            wrong("%s: the change does not end", p->folder);
+        } else if (i == interruption) {
+            simenv_run(w.simenv, do_interrupt, p->log);
+        } else if (is_cut && chance(5)) {
+            simenv_run(w.simenv, do_clean_up, p);
+            act(do_append, any_partition());
+        }
+        run_for(2);
+    }
+    p->activity = IDLE;
+    w.exposed = BUG_NONE;
+}
+
+static void cut_in_steps(struct partition *p, bool restarts)
+{
+    int64_t end = log_end_offset(p->log);
+    int64_t to = restarts ? end + below(9) : choose_cut(p);
+    int64_t kept = restarts ? 0 : to;
+
+    p->acked_end = MIN(p->acked_end, kept);
+    p->stored_end = MIN(p->stored_end, kept);
+    change(p, restarts ? LOG_CHANGE_RESTART : LOG_CHANGE_TRUNCATE, to);
+    if (is_dead() || (w.change_err && w.change_err != ERR_CANCELLED)) {
+        p->is_half_cut = true;
+        p->opened_end = end;
+    } else if (w.has_moved && restarts) {
+        model_cut(p, 0);
+        p->committed_end = to;
+        p->is_half_cut = false;
+    } else if (w.has_moved && to < end) {
+        model_cut(p, log_end_offset(p->log));
+    }
+}
+
 /* ---- starts and stops ---- */
 
 static void open_log(struct partition *p, bool is_clean)
@@ -316,8 +410,11 @@ static void open_log(struct partition *p, bool is_clean)
     struct log_recovery report;
     struct why why;
 
-    if (log_open(simenv_env(w.simenv), &options, &p->log, &report, &why)) {
+    if ((chance(70) ? log_open_unsynced : log_open)(
+            simenv_env(w.simenv), &options, &p->log, &report, &why)) {
         failed(NULL, &why);
+    } else if (!is_dead() && log_needs_sync(p->log)) {
+        change(p, LOG_CHANGE_SYNC, 0);
     }
     if (is_dead()) {
         return;
@@ -355,7 +452,7 @@ static void start(bool is_clean)
 
     w.had_shortage = false;
     w.is_replaying = true;
-    err = redo_logs(&w.fault.disk, ROOT, &why);
+    err = redo_logs_sharing(&w.fault.disk, ROOT, w.seed % 4, &why);
     w.is_replaying = false;
     if (err == ERR_DAMAGED) {
         wrong("a false alarm: %s", why.text);
@@ -400,10 +497,10 @@ static void end_process(void)
     for (int i = 0; i < w.count; i++) {
         struct partition *p = &w.partitions[i];
 
-        if (p->log != NULL) {
-            log_abandon(p->log);
+        if (p->log != NULL || p->left != NULL) {
+            log_abandon(p->log != NULL ? p->log : p->left);
         }
-        p->log = NULL;
+        p->log = p->left = NULL;
         p->activity = IDLE;
     }
     for (int i = 0; i < LOOPS; i++) {
@@ -418,6 +515,7 @@ static void end_process(void)
     }
     fault_arm(&w.fault, 0);
     w.has_failed = false;
+    log_hurry(false);
 }
 
 /* While the process is down, another topic's log takes the folder's name. */
@@ -534,6 +632,41 @@ static void stop_and_start(void)
     if (!is_dead()) {
         say("stopped");
         if (chance(50)) {
+            simdisk_crash(w.sim, simclock_random(&w.clock));
+        }
+        start(true);
+    }
+}
+
+static void do_forget(void *arg)
+{
+    wal_forget(&((struct log *)arg)->flush.wal.member);
+}
+
+/* The stop runs out of time, so the write-ahead files stay. */
+static void hurry_and_start(void)
+{
+    for (int i = 0; i < w.count && !is_dead(); i++) {
+        struct partition *p = &w.partitions[i];
+
+        act(do_close, p);
+        p->left = wal_holds(&p->log->flush.wal.member) ? p->log : NULL;
+    }
+    run_for(below(chance(50) ? 1 : 20));
+    say("hurry");
+    log_hurry(true);
+    for (int i = 0; i < w.count; i++) {
+        struct partition *p = &w.partitions[i];
+
+        wait_closed(p);
+        if (w.bug == BUG_HURRY && p->left != NULL && !is_dead()) {
+            simenv_run(w.simenv, do_forget, p->left);
+        }
+    }
+    run_for(below(2 * w.limits.idle_ms));
+    if (!is_dead()) {
+        end_process();
+        if (w.had_shortage || chance(70)) {
             simdisk_crash(w.sim, simclock_random(&w.clock));
         }
         start(true);
@@ -665,6 +798,13 @@ static void step(void)
     } else if (what < 42) {
         cut_on_full_disk(p);
         crash();
+    } else if (what < 47) {
+        if (chance(40)) {
+            arm_fault(150, FAULT_ALL);
+        }
+        cut_in_steps(p, chance(25));
+    } else if (what < 48) {
+        hurry_and_start();
     }
     if (chance(80)) {
         traffic(chance(50) ? 4 : 25);
