@@ -134,6 +134,7 @@ enum err log_segments_cut(struct log *log, int64_t base, struct why *why)
     }
     names_join(path, log->folder, NAMES_SEGMENTS);
     err = disk_remove(log->env->disk, path, why);
+    err = err ? err : disk_sync_folder(log->env->disk, log->folder, why);
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
