@@ -168,9 +168,9 @@ struct log {
     /* Old segments wait for a sync that stores their producers' state. */
     bool drop_waits;
     bool holds_expired; /* see log_hold_expired() */
-    int64_t expired_end;
-    bool drop_retains; /* retention wants them gone, at this time: */
+    bool drop_retains;  /* retention wants them gone, at this time: */
     int64_t drop_wall_ms;
+    int64_t expired_end;
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
     struct log_repair_hooks *repair;   /* NULL: none is running */
