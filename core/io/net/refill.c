@@ -3,9 +3,11 @@
 
 #include "base/budget.h"
 #include "base/mem.h"
+#include "io/loop/disk_meter.h"
 #include "io/loop/env.h"
 #include "io/loop/read_work.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -31,8 +33,9 @@ static void refill_run(struct work *work)
     const struct part *range = &refill->range;
 
     if (range->fd >= 0) {
-        ssize_t got = pread(range->fd, refill->bytes, range->bytes,
-                            (off_t)range->position);
+        ssize_t got = DISK_METER(DISK_CALL_PLAIN,
+                                 pread(range->fd, refill->bytes, range->bytes,
+                                       (off_t)range->position));
 
         refill->read_bytes = got < 0 ? 0 : (size_t)got;
         close(range->fd);
