@@ -13,6 +13,7 @@
 #include "storage/log/flush_private.h"
 
 #include "base/mem.h"
+#include "io/loop/cached.h"
 
 static const struct view_mark flush_no_mark = {.offset = -1};
 
@@ -229,8 +230,8 @@ void flush_offer(struct flush *flush, int64_t from, const struct iovec *batches,
     }
 }
 
-/* Reads batches that were just written. They are checked, because the kernel
- * may drop pages whose write has failed. */
+/* Reads batches that were just written, if they are still cached. They are
+ * checked, because the kernel may replace pages whose write has failed. */
 static bool flush_read_back(struct segment *segment, uint64_t position,
                             struct iovec into)
 {
@@ -239,8 +240,10 @@ static bool flush_read_back(struct segment *segment, uint64_t position,
     enum err err = segment_take(segment, &handle, NULL);
 
     if (!err) {
+        cached_begin_unlimited();
         err = file_read_whole(handle->file, position, into.iov_base,
                               into.iov_len, NULL);
+        (void)cached_end();
     }
     lazy_handle_unref(handle);
     for (size_t at = 0; !err && at < into.iov_len; at += (size_t)batch.bytes) {
