@@ -95,7 +95,6 @@ def test_cuts_share_syncs_and_block_no_loop(new_cluster, count, loops, trims):
     serves = slow.now()
     wait_cut(cluster, wide)
     series = slow.in_series(of_logs(disk.syncs(serves)))
-    print(series, "syncs in series")
     assert not slow.on_loops(of_logs(disk.syncs(), "/wide-"))
     # Other programs can make a sync of the volume too slow to wait for.
     assert series < SERIES_MAX or "volume is slow" in old.log.read_text()

@@ -49,7 +49,6 @@ def test_a_start_after_a_crash_makes_few_syncs_in_series(node, count, loops):
     disk = slow.SlowDisk(node.folder, sync_ms=2)
     node.start(240, **disk.env)
     syncs = disk.syncs()
-    print(slow.in_series(syncs), "syncs in series")
     assert not [s for s in slow.on_loops(syncs)
                 if re.search(PARTITION, s.path)]
     # Other programs can make a sync of the volume too slow to wait for.

@@ -407,8 +407,8 @@ static void open_log(struct partition *p, bool is_clean)
                                   .clean = is_clean,
                                   .failed = failed};
     uint64_t fault_at = w.fault.at;
-    struct log_recovery report;
-    struct why why;
+    struct log_recovery report = {0};
+    struct why why = {""};
 
     if ((chance(70) ? log_open_unsynced : log_open)(
             simenv_env(w.simenv), &options, &p->log, &report, &why)) {
