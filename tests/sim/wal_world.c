@@ -360,16 +360,26 @@ static void change(struct partition *p, enum log_change_kind kind,
     for (int i = 0; !is_dead() && log_is_changing(p->log); i++) {
         if (i == PATIENCE_MS) {
             wrong("%s: the change does not end", p->folder);
-        } else if (i == interruption) {
+        } else if (i == interruption || (w.has_moved && chance(30))) {
             simenv_run(w.simenv, do_interrupt, p->log);
         } else if (is_cut && chance(5)) {
             simenv_run(w.simenv, do_clean_up, p);
             act(do_append, any_partition());
         }
-        run_for(2);
+        run_for(below(3));
     }
     p->activity = IDLE;
     w.exposed = BUG_NONE;
+}
+
+static void check_stored_start(const struct partition *p)
+{
+    int64_t start = -1;
+
+    if (!small_files_load_start(simdisk_disk(w.sim), p->folder, &start, NULL) &&
+        start > log_end_offset(p->log)) {
+        wrong("%s: a cancelled restart has stored its start", p->folder);
+    }
 }
 
 static void cut_in_steps(struct partition *p, bool restarts)
@@ -390,6 +400,8 @@ static void cut_in_steps(struct partition *p, bool restarts)
         p->is_half_cut = false;
     } else if (w.has_moved && to < end) {
         model_cut(p, log_end_offset(p->log));
+    } else {
+        check_stored_start(p);
     }
 }
 
@@ -646,10 +658,13 @@ static void do_forget(void *arg)
 /* The stop runs out of time, so the write-ahead files stay. */
 static void hurry_and_start(void)
 {
+    int64_t ends[PARTITIONS_MAX] = {0};
+
     for (int i = 0; i < w.count && !is_dead(); i++) {
         struct partition *p = &w.partitions[i];
 
         act(do_close, p);
+        ends[i] = p->is_half_cut ? 0 : log_end_offset(p->log);
         p->left = wal_holds(&p->log->flush.wal.member) ? p->log : NULL;
     }
     run_for(below(chance(50) ? 1 : 20));
@@ -659,6 +674,9 @@ static void hurry_and_start(void)
         struct partition *p = &w.partitions[i];
 
         wait_closed(p);
+        if (!is_dead()) { /* a clean stop keeps all that was written */
+            p->acked_end = MAX(p->acked_end, ends[i]);
+        }
         if (w.bug == BUG_HURRY && p->left != NULL && !is_dead()) {
             simenv_run(w.simenv, do_forget, p->left);
         }
@@ -803,6 +821,9 @@ static void step(void)
             arm_fault(150, FAULT_ALL);
         }
         cut_in_steps(p, chance(25));
+        if (chance(30)) {
+            crash();
+        }
     } else if (what < 48) {
         hurry_and_start();
     }
