@@ -20,6 +20,7 @@
 
 enum {
     LOG_PIN_POLL_MS = 10,
+    LOG_HURRY_POLL_MS = 200,
     LOG_NAME_BYTES = 300,
     LOG_SMALL_INDEX_ENTRIES = 42, /* fit into one sector of 512 bytes */
 };
@@ -561,12 +562,18 @@ void log_abandon(struct log *log)
     log_free(log);
 }
 
-/* In a hurry, the write-ahead log keeps the records that no stored point
- * covers. Its checkpoint then waits for this log for ever. */
+/* In a hurry, the write-ahead log keeps the records, and its checkpoint may
+ * never end. So a log that waits for it looks again whether the hurry has
+ * begun. */
 static bool log_leave_wal(struct log *log)
 {
-    return (log_hurries() && log->flush.broken && !log->removing) ||
-           flush_leave_wal(&log->flush, log->removing);
+    if (log_hurries() && !log->removing) {
+        log->flush.broken = true;
+    } else if (!flush_leave_wal(&log->flush, log->removing)) {
+        env_timer_set(log->env, &log->close_timer, LOG_HURRY_POLL_MS);
+        return false;
+    }
+    return true;
 }
 
 void log_close_step(struct log *log)
