@@ -315,9 +315,6 @@ static enum err log_open_as(struct env *env, const struct log_options *options,
     log_check(log);
     log_damage_open(log);
     report->visible_end = MIN(log->loaded.visible, log->end_offset);
-    if (log->needs_sync && report->visible_end > log_start_offset(log)) {
-        log_show(log, report->visible_end); /* for the point of that sync */
-    }
     *out = log;
     return ERR_NONE;
 }
@@ -366,6 +363,10 @@ static void log_describe(void *arg, struct small_files_point *point)
     struct segment *segment = log_segment_of(log, point->base);
 
     point->visible = log_visible_end(log);
+    /* A recovery stores its point before the owner sets the visible end. */
+    if (log->change != NULL && point_cuts(&log->flush.point) == 0) {
+        point->visible = MAX(point->visible, log->loaded.visible);
+    }
     point->epochs_crc = log->epochs_crc;
     if (segment != NULL) {
         point->indexes_crc = point->seal == SMALL_FILES_SEALED
