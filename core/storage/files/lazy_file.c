@@ -69,6 +69,13 @@ void lazy_file_reset(struct lazy_file *lazy)
     lazy_file_unlock(lazy);
 }
 
+void lazy_file_retire(struct lazy_file *lazy)
+{
+    lazy_file_lock(lazy);
+    lazy->writable = false;
+    lazy_file_unlock(lazy);
+}
+
 void lazy_file_fini(struct lazy_file *lazy)
 {
     lazy_file_reset(lazy);

@@ -53,6 +53,8 @@ MUST_USE enum err lazy_file_take(struct lazy_file *lazy, enum file_mode mode,
 /* Owner, before readers (and disk threads) know the file or once none is left:
  * gives the handle up at once, so that the next take opens anew. */
 void lazy_file_reset(struct lazy_file *lazy);
+/* Before the file loses its name: a late reader must not create it again. */
+void lazy_file_retire(struct lazy_file *lazy);
 /* A handle if the file is open, else NULL. It does not count as a use. */
 struct lazy_handle *lazy_file_peek(struct lazy_file *lazy);
 bool lazy_file_is_open(struct lazy_file *lazy);

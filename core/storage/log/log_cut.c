@@ -147,6 +147,7 @@ static enum err log_cut_files(struct log *log, uint32_t at,
     }
     segment->first_timestamp = log_active(log)->first_timestamp;
     segment->created_ms = log_active(log)->created_ms;
+    segment_retire(log_active(log));
     segment_unref(log_active(log));
     log->segments[at] = segment;
     err = end.base == mark.base ? ERR_NONE : log_cut_roll(log, end.base, why);

@@ -692,6 +692,25 @@ static bool log_locate_cursor(struct log *log, const struct view_list *list,
     return true;
 }
 
+/* The follower's report may move the visible end to the end of its range. This
+ * makes the search of log_mark() in advance, so that its bytes are cached. */
+static enum err log_prepare_mark(struct log *log, const struct log_place *place,
+                                 struct log_range *range)
+{
+    int64_t offset = range->end_offset;
+    struct segment_spot spot;
+
+    if (offset < place->high && offset > log_visible_end(log)) {
+        (void)!segment_find(place->segment, offset, place->limit, &spot, NULL);
+    }
+    if (cached_has_missed()) {
+        log_range_unpin(range);
+        *range = (struct log_range){.fd = -1};
+        return ERR_DISK;
+    }
+    return ERR_NONE;
+}
+
 static enum err log_read_written_in(const struct log_snapshot *snapshot,
                                     int64_t offset, uint32_t max_bytes,
                                     struct log_cursor *cursor,
@@ -717,6 +736,7 @@ static enum err log_read_written_in(const struct log_snapshot *snapshot,
     if (!err) {
         err = log_range(log, &place, log_fit(&place, max_bytes, true), out);
     }
+    err = err ? err : log_prepare_mark(log, &place, out);
     if (!err && out->end_offset == end.offset) {
         *cursor = (struct log_cursor){end.offset, end.base, end.position};
     }

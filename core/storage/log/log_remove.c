@@ -127,7 +127,7 @@ enum err log_drop_segments(struct log *log, uint32_t at, uint32_t count,
             log->segments[newest_first ? at + count - 1 - i : at + i];
 
         doomed->bases[i] = segment->base;
-        atomic_store(&segment->is_retired, true);
+        segment_retire(segment);
         /* Retention goes on after a failure: it may be making room. */
         if (!err || !newest_first) {
             enum err renamed = log_unname(log, segment->base, err ? NULL : why);

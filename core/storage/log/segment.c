@@ -373,13 +373,16 @@ static enum err segment_sync_log(struct segment *segment, struct why *why)
     if (writes > 0 && writes == atomic_load(&segment->log.synced)) {
         return ERR_NONE;
     }
-    /* A closed file has no unsynced write. Opening a segment that a truncation
-     * has dropped would create it again. */
+    /* A closed file has no unsynced write, and a dropped segment has no name
+     * by which to open it. */
     if (atomic_load(&segment->is_retired) &&
         !lazy_file_is_open(&segment->log)) {
         return ERR_NONE;
     }
     err = segment_take(segment, &handle, why);
+    if (err == ERR_NOT_FOUND && atomic_load(&segment->is_retired)) {
+        return ERR_NONE; /* it was dropped or closed just now */
+    }
     if (!err) {
         err = file_sync(handle->file, why);
     }
@@ -443,6 +446,14 @@ void segment_activate(struct segment *segment)
     segment->log.writable = true;
     segment->offsets.file.writable = true;
     segment->times.file.writable = true;
+}
+
+void segment_retire(struct segment *segment)
+{
+    atomic_store(&segment->is_retired, true);
+    lazy_file_retire(&segment->log);
+    lazy_file_retire(&segment->offsets.file);
+    lazy_file_retire(&segment->times.file);
 }
 
 void segment_rest(struct segment *segment)

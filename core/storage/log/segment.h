@@ -136,6 +136,8 @@ MUST_USE enum err segment_truncate(struct segment *segment, uint64_t bytes,
 MUST_USE enum err segment_take_back(struct segment *segment, struct why *why);
 /* It will be written to; before readers know it. */
 void segment_activate(struct segment *segment);
+/* It leaves its log. Late readers then report no damage and create no file. */
+void segment_retire(struct segment *segment);
 /* Writes so many zeros behind the last batch, where the batches have used up
  * the last ones. Later writes cost less for it; errors are not told, as all
  * goes on without. segment_seal() takes them away. */
