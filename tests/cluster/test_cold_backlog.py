@@ -96,6 +96,37 @@ def test_a_follower_catches_up(new_cluster, tls, env):
         assert follower.on_disk("t", index) == node.on_disk("t", index)
 
 
+@pytest.mark.slow
+def test_cold_partitions_of_a_follower_in_sync_take_turns(new_cluster):
+    cluster = start(
+        new_cluster, **{"cluster.replica_lag": "1h", "limits.loops": 1}
+    )
+    cluster.create("t", 108, 3)
+    cluster.wait_in_sync()
+    node = cluster.controller()
+    follower, backlog = cluster.others(node)[0], led(node, "t")
+    batch = records.batch(cold.values(1, 530_000))
+    follower.pause()
+    with node.connect() as raw:
+        for index in backlog * 4:
+            part = calls.produce(raw, "t", batch, partition=index, acks=1)
+            assert part["ErrorCode"] == 0
+    node.slow.set(read_mb=50)
+    cold.evict(node)
+    since = slow.now()
+    follower.resume()
+    until(
+        "it has all batches",
+        lambda: sum(
+            path.stat().st_size for path in follower.data.glob("log/t-*/0*.log")
+        )
+        >= len(backlog) * 4 * len(batch),
+    )
+    reads = node.slow.cold_reads(since)
+    paths = [call.path for call in reads if call.bytes > 100_000]
+    assert set(paths[: len(paths) * 3 // 4]) == set(paths)
+
+
 @pytest.mark.parametrize(
     "env",
     [{}, pytest.param({"SLOW_FORGETS": 1}, marks=pytest.mark.slow)],

@@ -26,6 +26,7 @@ struct feed_export {
 struct feed_load {
     struct log_job job;
     struct feed *feed;             /* NULL: it was freed */
+    struct feed_loads *loads;      /* that count it */
     struct log_snapshot *snapshot; /* NULL: the job is done */
     int64_t offset;
     uint32_t max_bytes;
@@ -99,11 +100,11 @@ static void feed_drop_load(struct feed *feed)
         return;
     }
     feed->load->feed = NULL;
+    feed->load->loads->count--;
     if (feed->load->snapshot == NULL) {
         feed_load_free(feed->load);
     }
     feed->load = NULL;
-    feed->feeder->loads--;
 }
 
 static void feed_load_run(struct log_job *job)
@@ -131,15 +132,16 @@ static void feed_load_done(struct log_job *job)
 }
 
 /* Reads on a reader thread, and holds the feed back meanwhile. */
-static void feed_load(struct feed *feed, struct log *log, int64_t offset,
-                      uint32_t max_bytes)
+static void feed_load(struct feed *feed, struct feed_loads *loads,
+                      struct log *log, int64_t offset, uint32_t max_bytes)
 {
     list_remove(&feed->due);
-    feed->feeder->loads++;
+    loads->count++;
     feed->load = MEM_NEW(struct feed_load);
     *feed->load = (struct feed_load){
         .job = {.log = log, .run = feed_load_run, .done = feed_load_done},
         .feed = feed,
+        .loads = loads,
         .snapshot = log_snapshot_take(log),
         .offset = offset,
         .max_bytes = max_bytes};
@@ -297,7 +299,7 @@ static bool feed_find_gap(struct feed *feed, struct copy *copy,
     log_range_unpin(&first);
     copy->has_loaded_gap = !copy->has_loaded_gap && !cached_end();
     if (copy->has_loaded_gap) {
-        feed_load(feed, log, from, 1);
+        feed_load(feed, &feed->feeder->behind, log, from, 1);
         return false;
     }
     ends->has_gap = !err && first.end_offset > to;
@@ -377,6 +379,8 @@ static enum err feed_pin(struct feed *feed,
     struct log *log = replica_log(feed->copy->replica);
     struct feed_load *load = feed->load;
     bool is_in_sync = replica_core_waits_for(follower);
+    struct feed_loads *loads =
+        is_in_sync ? &feed->feeder->in_sync : &feed->feeder->behind;
     enum err err;
 
     if (load != NULL && load->snapshot != NULL) {
@@ -390,19 +394,20 @@ static enum err feed_pin(struct feed *feed,
         return err;
     }
     feed_drop_load(feed);
-    cached_begin();
+    if (is_in_sync) { /* consumers may have used up the turn's limit */
+        cached_begin_unlimited();
+    } else {
+        cached_begin();
+    }
     err = log_read_written(log, follower->sent_end, max_bytes, &feed->cursor,
                            range);
     if (cached_end()) {
         return err;
     }
-    if (feed->feeder->loads <
-        (is_in_sync ? FEED_IN_SYNC_LOADS_MAX : FEED_LOADS_MAX)) {
-        feed_load(feed, log, follower->sent_end, max_bytes);
-    } else if (is_in_sync) {
-        list_push_first(&feed->feeder->cold, &feed->due);
+    if (loads->count < (is_in_sync ? FEED_IN_SYNC_LOADS_MAX : FEED_LOADS_MAX)) {
+        feed_load(feed, loads, log, follower->sent_end, max_bytes);
     } else {
-        list_push(&feed->feeder->cold, &feed->due);
+        list_push(&loads->waiting, &feed->due);
     }
     return ERR_NONE;
 }
@@ -498,9 +503,15 @@ static bool feed_update(struct feed *feed, struct arena *arena,
 /* The feeds that get the next turn. */
 static struct list *feeds_next(struct feeder *feeder)
 {
-    return !list_is_empty(&feeder->cold) && feeder->loads < FEED_LOADS_MAX
-               ? &feeder->cold
-               : &feeder->due;
+    if (!list_is_empty(&feeder->in_sync.waiting) &&
+        feeder->in_sync.count < FEED_IN_SYNC_LOADS_MAX) {
+        return &feeder->in_sync.waiting;
+    }
+    if (!list_is_empty(&feeder->behind.waiting) &&
+        feeder->behind.count < FEED_LOADS_MAX) {
+        return &feeder->behind.waiting;
+    }
+    return &feeder->due;
 }
 
 bool feed_next_update(struct feeder *feeder, struct arena *arena,

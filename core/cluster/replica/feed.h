@@ -15,9 +15,11 @@ struct feeder {
     int64_t channel;
     uint64_t link_id;
     struct list feeds;
-    struct list due;  /* feeds that have an update; they take turns */
-    struct list cold; /* due feeds that wait until there are fewer loads */
-    unsigned loads;   /* cold reads whose records are not sent yet */
+    struct list due; /* feeds that have an update; they take turns */
+    struct feed_loads {
+        unsigned count;      /* cold reads whose records are not sent yet */
+        struct list waiting; /* due feeds that wait until there are fewer */
+    } in_sync, behind;
     struct mesh_request *poll; /* NULL: none waits */
     struct env_timer expiry;   /* runs while none does */
     int64_t progress_until_ms; /* by copies->ticked_ms */

@@ -78,7 +78,8 @@ static void feeder_open(struct copies *copies, int64_t channel,
     feeder->expiry.fire = feeder_expire;
     list_init(&feeder->feeds);
     list_init(&feeder->due);
-    list_init(&feeder->cold);
+    list_init(&feeder->in_sync.waiting);
+    list_init(&feeder->behind.waiting);
     list_push(&copies->feeders, &feeder->node);
     env_timer_set(copies->env, &feeder->expiry, FEEDER_EXPIRY_MS);
 }
@@ -241,8 +242,9 @@ void feeders_send(struct copies *copies)
     {
         struct feeder *feeder = container_of(node, struct feeder, node);
 
-        if (feeder->poll != NULL &&
-            (!list_is_empty(&feeder->due) || !list_is_empty(&feeder->cold))) {
+        if (feeder->poll != NULL && (!list_is_empty(&feeder->due) ||
+                                     !list_is_empty(&feeder->in_sync.waiting) ||
+                                     !list_is_empty(&feeder->behind.waiting))) {
             feeder_answer(feeder);
         }
     }
