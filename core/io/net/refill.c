@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "io/loop/disk_meter.h"
 #include "io/loop/env.h"
+#include "io/loop/loop.h"
 #include "io/loop/read_work.h"
 
 #include <errno.h>
@@ -72,6 +73,7 @@ struct refill *refill_start(struct part range, struct budget *budget,
                               .wake = wake,
                               .arg = arg,
                               .is_running = true};
+    refill->work.client = budget == NULL ? WORK_URGENT : 0;
     read_work_submit(&refill->work);
     return refill;
 }

@@ -12,7 +12,8 @@ struct budget;
 struct refill;
 
 /* Reads the start of the range, and calls wake in a later turn. The file may be
- * closed meanwhile. budget: may be NULL. */
+ * closed meanwhile. budget: NULL for a link. Its heartbeats wait for the read,
+ * so that read gets an extra thread if all are busy. */
 struct refill *refill_start(struct part range, struct budget *budget,
                             void (*wake)(void *arg), void *arg);
 /* Whether wake is still to come. */
