@@ -9,6 +9,8 @@
  *                 BEGIN END (microseconds) CALL THREAD BYTES PATH
  *   SLOW_FORGETS  if set, memory is short: a slow read leaves nothing cached,
  *                 and mincore() finds nothing
+ *   SLOW_FILTER   if set, a seccomp filter kills the process at mincore() if
+ *                 the value is "kill", and otherwise allows all calls
  *
  * Each sync takes sync_us longer, and any number of them overlap. A read that
  * misses the page cache waits for its bytes at read_rate, which all threads
@@ -19,6 +21,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -78,10 +82,29 @@ static bool is_for_us(void)
            strcmp(name + 1, program == NULL ? "tidemark" : program) == 0;
 }
 
+/* As systemd does for SystemCallFilter. */
+static void filter_mincore(uint32_t action)
+{
+    struct sock_filter steps[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), /* the number of the call */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_mincore, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, action),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    struct sock_fprog program = {sizeof steps / sizeof *steps, steps};
+
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
+        prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) != 0) {
+        perror("seccomp");
+        _exit(1);
+    }
+}
+
 __attribute__((constructor)) static void slow_start(void)
 {
     const char *path = getenv("SLOW_CONTROL");
     const char *log = getenv("SLOW_LOG");
+    const char *filter = getenv("SLOW_FILTER");
 
     if (path == NULL || !is_for_us()) {
         return;
@@ -95,6 +118,10 @@ __attribute__((constructor)) static void slow_start(void)
     }
     syscall(SYS_close, fd);
     forgets = getenv("SLOW_FORGETS") != NULL;
+    if (filter != NULL) {
+        filter_mincore(strcmp(filter, "kill") == 0 ? SECCOMP_RET_KILL_PROCESS
+                                                   : SECCOMP_RET_ALLOW);
+    }
     if (log != NULL) {
         log_fd = (int)syscall(SYS_openat, AT_FDCWD, log,
                               O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);

@@ -145,6 +145,23 @@ def test_aborted_transactions(shared):
             assert txn.read(raw, "paid") == [b"kept"]
 
 
+def test_the_stable_offset_moves_into_evicted_batches(shared):
+    with (
+        shared.connect() as raw,
+        txn.Producer(shared.bootstrap, "long") as first,
+        txn.Producer(shared.bootstrap, "longer") as second,
+    ):
+        calls.create(raw, "held")
+        first.init().send("held", b"first")
+        second.init().send("held", b"second")
+        cold.fill(raw, "held", cold.values(100))
+        cold.evict(shared)  # an early marker would keep these bytes fresh
+        with cold.off_loops(shared):
+            first.commit().await_markers()
+            assert txn.read(raw, "held") == [b"first"]
+        second.commit()
+
+
 def test_the_lag_behind_markers(shared):
     def lag():
         return tidemark(
@@ -238,6 +255,15 @@ def test_a_loop_reads_cached_bytes_itself_up_to_a_limit(node, begin):
         assert not has_readers(node)
         assert cold.read(raw, "t", len(LARGE)) == LARGE
         assert has_readers(node)
+
+
+@pytest.mark.parametrize("action", ["kill", "allow"])
+def test_a_filter_of_system_calls(node, action):
+    values = filled(start(node, SLOW_FILTER=action), "t", cold.values(300))
+    cold.evict(node, "nothing")
+    with node.connect() as raw:
+        assert cold.read(raw, "t", len(values)) == values
+    assert has_readers(node) == (action == "kill")
 
 
 def test_a_slow_fetch_leaves_cold_partitions_to_the_next_one(node):

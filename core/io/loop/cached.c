@@ -8,8 +8,11 @@
 #include "base/must.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum {
@@ -36,6 +39,9 @@ static _Thread_local struct {
     struct cached_fresh fresh[CACHED_FRESH_FILES];
 } cached;
 
+static pthread_once_t cached_probed = PTHREAD_ONCE_INIT;
+static bool cached_has_mincore;
+
 void cached_next_turn(void)
 {
     cached.turn++;
@@ -57,12 +63,37 @@ static bool cached_is_fresh(int fd, uint64_t position, size_t bytes)
            position >= fresh->from && position + bytes <= fresh->to;
 }
 
+/* A filter of system calls may kill the caller of mincore(), as systemd's
+ * @system-service does. So under any filter, a child process tries it first. */
+static void cached_probe(void)
+{
+    int status = -1;
+    pid_t child;
+
+    if (prctl(PR_GET_SECCOMP) <= 0) {
+        cached_has_mincore = true;
+        return;
+    }
+    child = fork();
+    if (child == 0) {
+        unsigned char page;
+
+        (void)prctl(PR_SET_DUMPABLE, 0L);
+        _exit(mincore(NULL, 0, &page) != 0);
+    }
+    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    }
+    cached_has_mincore = status == 0;
+}
+
 static bool cached_is_resident(int fd, uint64_t position, size_t bytes)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE);
     uint64_t end = position + bytes;
-    bool is_resident = true;
+    bool is_resident;
 
+    must(pthread_once(&cached_probed, cached_probe) == 0);
+    is_resident = cached_has_mincore;
     for (uint64_t at = position - position % page; is_resident && at < end;
          at += CACHED_MAP_PAGES * page) {
         size_t span = (size_t)MIN(end - at, CACHED_MAP_PAGES * page);
