@@ -22,6 +22,7 @@ WINDOW = 2000  # records
 def start(node, loops, **how):
     disk = slow.SlowDisk(node.folder)
     node.settings["limits.loops"] = loops
+    node.settings["limits.disk_threads"] = 4  # so that few partitions queue
     serve_metrics(node).start(**disk.env, **how)
     return disk
 

@@ -111,6 +111,7 @@ def test_a_power_cut_after_a_stop_loses_no_producer_and_no_time(node):
 
 
 def test_under_systemd_a_slow_stop_asks_for_time_and_seals_all(node):
+    node.settings["limits.disk_threads"] = 4
     arm = node.folder / "arm"
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind("")  # a free abstract name

@@ -201,8 +201,8 @@ const struct setting settings_scalars[] = {
             "num.network.threads", "4",
             "Number of network threads; 0: chosen by the number of "
             "processors."),
-    SETTING("limits.disk_threads", INT, limits.disk_threads, "4", 1, 64,
-            "num.io.threads", "8", "Number of threads that wait for disks."),
+    SETTING("limits.disk_threads", INT, limits.disk_threads, "16", 1, 64,
+            "num.io.threads", "32", "Number of threads that wait for disks."),
     SETTING("limits.fetch_sessions", INT, limits.fetch_sessions, "1000", 0,
             MILLION, "max.incremental.fetch.session.cache.slots", "5000",
             "Largest number of consumers that may fetch incrementally "
