@@ -68,6 +68,14 @@ def doctor(node):
     )
 
 
+def assert_logged_once(node, cause):
+    node.wait_says("disk is no longer the limit")
+    assert re.findall(r"this broker's disk is ([\w ]+):", said(node)) == [
+        cause,
+        "no longer the limit",
+    ]
+
+
 def blocking(node, seconds, call, paths="/log/t-", times=1):
     """Such calls block once the file `arm` exists."""
     return {
@@ -115,6 +123,9 @@ def test_a_slow_disk_is_named_until_it_is_quick(new_cluster, size):
         assert (problem["problem"], problem["broker"]) == ("disk", 1)
         assert int(re.search(r"about (\d+) ms", problem["text"])[1]) >= 100
         assert "the disk of broker 1 is slow" in doctor(asked)
+        assert ("stop that broker" in problem["remedy"]) == (size > 1)
+        status(asked, code=0)
+        one.wait_says("this broker's disk is slow")
         assert (
             metric(one, "disk_slow")
             == metric(one, 'problems{kind="disk"}')
@@ -125,6 +136,7 @@ def test_a_slow_disk_is_named_until_it_is_quick(new_cluster, size):
         disk.set()
         wait_clean(asked)
     assert metric(one, "disk_slow") == 0
+    assert_logged_once(one, "slow")
 
 
 @pytest.mark.slow
@@ -138,6 +150,7 @@ def test_an_ordinary_volume_is_not_a_problem(new_cluster):
         for _ in range(4 * LASTING_S):  # includes a checkpoint
             assert status(one)["problem"] == []
             time.sleep(1)
+    assert "this broker's disk" not in said(one)
 
 
 def test_a_lasting_queue_of_syncs_is_named(new_cluster):
@@ -147,10 +160,10 @@ def test_a_lasting_queue_of_syncs_is_named(new_cluster):
     cluster.create("t", 30)
     disk.set(sync_ms=30)
     with writing(one, 30, size=300_000):  # too large for the write-ahead log
-        assert (
-            "limits.disk_threads, which is 1"
-            in wait_problem(one, "saturated")["remedy"]
-        )
+        one.wait_says("this broker's disk is saturated")
+        problem = wait_problem(one, "saturated")
+        assert "a new job would wait about" in problem["text"]
+        assert "limits.disk_threads, which is 1" in problem["remedy"]
         until(
             "the metrics agree",
             lambda: metric(one, "disk_saturated")
@@ -158,6 +171,7 @@ def test_a_lasting_queue_of_syncs_is_named(new_cluster):
         )
         disk.set()
     wait_clean(one)
+    one.wait_says("disk is no longer the limit")
 
 
 @pytest.mark.parametrize("size", [1, 3])
@@ -183,6 +197,7 @@ def test_a_full_disk_is_named_instead_of_a_transaction(new_cluster, size):
         "MiB left, and the broker keeps 3.2 MiB free"
         in wait_problem(asked, "full")["text"]
     )
+    status(asked, code=1)
     told = doctor(asked)
     assert "the disk of broker 1 is full" in told and "transaction" not in told
     assert (
@@ -217,7 +232,11 @@ def test_a_loop_that_was_blocked_blames_the_disk(new_cluster, size):
     cluster.produce(create_on(cluster, "t", one), [b"before"])
     before = len(said(one))
     (one.folder / "arm").touch()
-    cluster.produce("t", [b"blocks"])
+    with futures.ThreadPoolExecutor(1) as pool:
+        produced = pool.submit(cluster.produce, "t", [b"blocks"])
+        while not futures.wait([produced], 0.1).done:
+            assert "cut off" not in get(one, "/health")[1]
+        produced.result()
     assert wait_problem(asked, "blocked")["problem"] == "disk"
     assert metric(one, "stalled_seconds_total") > 3
     log = said(one)[before:]
@@ -255,11 +274,17 @@ def test_a_paused_broker_blames_the_pause(cluster):
 def test_the_status_of_a_paused_single_broker(new_cluster):
     one, _ = start(new_cluster(1))
     wait_clean(one)
+    config = one.folder / "named.lua"
+    config.write_text(f'node = {{ data_dir = "{one.data}" }}')
+    assert one.bootstrap in one.cli("doctor", "--config", config).stdout
     one.pause()
-    assert (
-        "its process is stalled"
-        in one.cli("cluster", "status", status=1).stdout
-    )
+    for command in (
+        ("cluster", "status"),
+        ("doctor", "--data", one.data),
+        ("doctor", "--config", config),
+    ):
+        told = one.cli(*command, status=1).stdout
+        assert "its process is stalled" in told and ":9092" not in told
     one.resume()
     assert status(one)["problem"] == []
 
@@ -283,8 +308,14 @@ def test_a_broker_whose_syncs_hang_still_reports_it(new_cluster, size):
         for node in asked, one:
             assert wait_problem(node, "hanging")["broker"] == 1
             assert not re.search(
-                "network|empty folder", str(status(node)["problem"])
+                "network|empty folder|no controller",
+                str(status(node)["problem"]),
             )
+        told = one.cli("doctor", "--data", one.data, status=1).stdout
+        assert "is hanging" in told and ":9092" not in told
+        if size > 1:
+            assert "disk is too slow" in get(one, "/health")[1]
+            assert "disk is too slow" in one.cli("health", status=1).stdout
         assert metric(one, "disk_slow") == 1
 
 

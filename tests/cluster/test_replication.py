@@ -185,7 +185,7 @@ def test_replicas_with_bad_disks_leave_the_isr_and_return(new_cluster):
         create(cluster, topic, replicas)
         cluster.produce(topic, [b"x"])
         wait_isr(cluster, topic, healthy)
-    cluster[2].wait_says("the disk is full")
+    cluster[2].wait_says("the disk is full on this broker")
     cluster[1].kill()
     cluster[2].kill()
     cluster.start().wait_in_sync()

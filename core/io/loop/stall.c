@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "io/loop/disk_meter.h"
+#include "io/loop/disk_watch.h"
 #include "io/loop/loop_private.h"
 
 #include <signal.h>
@@ -129,6 +130,7 @@ void stall_check(struct loop *loop, int64_t sleeps_until_ms)
         }
     } else if (now_ms - stall_sampled_ms >= STALL_SAMPLE_MS) {
         (void)stall_take_sample(now_ms);
+        disk_watch_check(loop);
     }
     own->checked_ms = now_ms;
     own->sleeps_until_ms = sleeps_until_ms;

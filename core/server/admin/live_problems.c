@@ -53,7 +53,7 @@ static bool problems_write_row(struct admin_call *call)
         JSON_IF(p->kind == PROBLEM_ADDRESS || p->kind == PROBLEM_UNCONFIRMED,
                 JSON_NUMBER("other_broker", p->other_broker)),
         JSON_NUMBER("of_kind", problems->counts[p->kind]),
-        JSON_BOOL("fatal", problem_kind_is_fatal(p->kind)));
+        JSON_BOOL("fatal", problem_is_fatal(p)));
     return true;
 }
 

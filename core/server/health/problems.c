@@ -64,9 +64,11 @@ const char *problem_kind_name(enum problem_kind kind)
     return problem_kinds[kind].name;
 }
 
-bool problem_kind_is_fatal(enum problem_kind kind)
+bool problem_is_fatal(const struct problem *problem)
 {
-    return problem_kinds[kind].is_fatal;
+    return problem_kinds[problem->kind].is_fatal ||
+           (problem->kind == PROBLEM_DISK &&
+            strcmp(problem->cause, "full") == 0);
 }
 
 void problems_gather(struct problems *problems,

@@ -107,7 +107,9 @@ void problems_add(struct problems *problems, const struct problem *problem);
 /* "lost" */
 const char *problem_kind_name(enum problem_kind kind);
 /* Whether `cluster status` exits with 1. */
-bool problem_kind_is_fatal(enum problem_kind kind);
+bool problem_is_fatal(const struct problem *problem);
+/* Whether the disk is slow enough to explain a lost contact with the quorum. */
+bool problems_disk_takes_seconds(void);
 
 /* For a start: logs the problems of listeners that the settings alone show. */
 void problems_log_listeners(const struct settings *settings);

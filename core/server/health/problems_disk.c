@@ -17,6 +17,20 @@ static bool problems_is_hanging(const struct disk_reading *disk)
     return disk->longest_call_ms - stall.lasted_ms >= DISK_LIMIT_LASTING_MS;
 }
 
+bool problems_disk_takes_seconds(void)
+{
+    struct disk_reading disk = disk_meter_read(loop_current());
+    struct stall stall = stall_of_control_loop(STALL_LONG_MS);
+    /* Between two long syncs, no running call is old yet. */
+    bool is_recent =
+        disk.spell.lead > 0 && disk.now_ms - disk.spell.last_ms < STALL_LONG_MS;
+    int64_t took_ms =
+        MAX(disk.longest_call_ms, is_recent ? disk.spell.average_ms : 0);
+
+    return (stall.lasted_ms > 0 && stall.cause == STALL_BY_DISK) ||
+           took_ms - stall.lasted_ms >= STALL_SHORT_MS;
+}
+
 void problems_survey_queues(struct queue_survey *survey)
 {
     struct disk_reading disk = disk_meter_read(loop_current());
@@ -74,6 +88,11 @@ static void problems_check_speed(struct problems *problems)
 {
     const struct disk_reading *disk = &problems->disk;
     struct arena *arena = problems->arena;
+    const char *meanwhile =
+        controller_is_clustered(problems->options->controller)
+            ? ". If producers time out and the other replicas are in sync, "
+              "stop that broker meanwhile"
+            : "";
 
     if (problems_is_hanging(disk)) {
         problems->is_disk_slow = true;
@@ -93,8 +112,12 @@ static void problems_check_speed(struct problems *problems)
                          (long long)disk->spell.average_ms,
                          units_duration_about(arena, disk->now_ms -
                                                          disk->spell.first_ms)),
-            "compare `iostat -x 1` with the volume's limits: raise its IOPS or "
-            "throughput, move other programs off it, or replace it");
+            arena_printf(arena,
+                         "compare `iostat -x 1` with the volume's limits: "
+                         "raise its IOPS or throughput, move other programs "
+                         "off it, or replace it%s",
+                         meanwhile)
+                .ptr);
     }
 }
 
@@ -109,8 +132,8 @@ static void problems_check_queue(struct problems *problems)
     problems_add_disk(
         problems, "saturated",
         arena_printf(arena,
-                     "%lld syncs and other jobs wait for it, each for about "
-                     "%lld ms; this began %s ago",
+                     "%lld syncs and other jobs wait for it, and at this pace "
+                     "a new job would wait about %lld ms; this began %s ago",
                      (long long)queue.waiting,
                      (long long)disk_limit_wait_ms(queue),
                      units_duration_about(arena, queue.lasted_ms)),

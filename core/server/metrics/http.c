@@ -1,6 +1,7 @@
 /* http.c - the pages of the HTTP listeners, and the page /health. */
 #include "server/metrics/http.h"
 
+#include "server/health/problems.h"
 #include "server/metrics/metrics.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
@@ -28,6 +29,15 @@ struct admin_http_page {
     void (*answer)(struct admin_http *http, struct http_conn *conn);
 };
 
+/* A disk that takes seconds has the same symptoms as a cut link. */
+static const char *admin_http_cause(const char *symptom)
+{
+    return problems_disk_takes_seconds()
+               ? "the broker's disk is too slow or hangs, so the broker cannot "
+                 "keep up with the cluster"
+               : symptom;
+}
+
 const char *admin_http_trouble(const struct admin_http *http)
 {
     const struct admin_options *options = &http->options;
@@ -40,10 +50,11 @@ const char *admin_http_trouble(const struct admin_http *http)
         return "the broker is starting";
     }
     if (controller_quorum(options->controller).leader_id == -1) {
-        return "the quorum has no leader";
+        return admin_http_cause("the quorum has no leader");
     }
     if (!controller_may_lead(options->controller)) {
-        return "the broker is cut off from the majority of the cluster";
+        return admin_http_cause(
+            "the broker is cut off from the majority of the cluster");
     }
     if (disk_free_bytes(env->disk, options->data_folder) <
         options->reserve_bytes) {

@@ -134,6 +134,14 @@ static void health_check_quorum(struct health *h,
                 ? STR_LIT("its process is stalled: " HEALTH_STALL_HINT)
                 : STR_LIT("start it; if it runs, its log names the peers that "
                           "it waits for"));
+    } else if (view->controller < 0 && reached > voters / 2) {
+        health_add(h,
+                   arena_printf(h->arena,
+                                "broker %d reaches %d of %d voters, but cannot "
+                                "confirm its state with a controller; leaders "
+                                "and replicas may be out of date",
+                                view->self, reached, voters),
+                   health_quorum_remedy(h, reported, true));
     } else if (view->controller < 0) {
         health_add(
             h,
@@ -142,7 +150,7 @@ static void health_check_quorum(struct health *h,
                 "there is no controller: broker %d reaches %d of %d voters and "
                 "needs %d; leaders and replicas may be out of date",
                 view->self, reached, voters, voters / 2 + 1),
-            health_quorum_remedy(h, reported, reached > voters / 2));
+            health_quorum_remedy(h, reported, false));
     }
 }
 

@@ -62,6 +62,9 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
  * single broker. */
 void doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster);
+/* If the broker of that data folder runs but does not answer in time, tells the
+ * problems that `cluster status` reports, and returns true. */
+bool doctor_check_stall(struct doctor *doctor, const char *folder);
 /* Tells when the certificates of the broker's listeners expire. Those that are
  * due are problems of the cluster. */
 void doctor_check_certificates(struct doctor *doctor, const char *folder);

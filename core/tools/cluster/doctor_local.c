@@ -364,6 +364,34 @@ void doctor_check_certificates(struct doctor *doctor, const char *folder)
                certificates_row, doctor, &why);
 }
 
+static void doctor_tell_problems(struct doctor *doctor,
+                                 const struct cluster_problem *at)
+{
+    for (int i = 0; at != NULL && i < CLUSTER_PROBLEMS_SHOWN; i++) {
+        doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text, at->remedy);
+        at = at->next;
+    }
+    if (at != NULL) {
+        doctor_tell(doctor, "cluster", DOCTOR_PROBLEM,
+                    STR_LIT("the cluster has more problems"),
+                    STR_LIT("`tidemark cluster status --json` lists them"));
+    }
+}
+
+bool doctor_check_stall(struct doctor *doctor, const char *folder)
+{
+    struct cluster_view view = {.folder = folder};
+    const struct cluster_problem *problems = NULL;
+    struct why why;
+
+    if (cluster_view_read(&view, &why) == ERR_TIMEOUT && view.is_loaded) {
+        problems = cluster_health_problems(&view);
+        doctor_tell_problems(doctor, problems);
+    }
+    cluster_view_close(&view);
+    return problems != NULL;
+}
+
 void doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster)
 {
@@ -380,16 +408,7 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
                 STR_LIT("cluster: all brokers run, and no replica is missing"),
                 STR_NULL);
         }
-        for (int i = 0; at != NULL && i < CLUSTER_PROBLEMS_SHOWN; i++) {
-            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text,
-                        at->remedy);
-            at = at->next;
-        }
-        if (at != NULL) {
-            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM,
-                        STR_LIT("the cluster has more problems"),
-                        STR_LIT("`tidemark cluster status --json` lists them"));
-        }
+        doctor_tell_problems(doctor, at);
     }
     cluster_view_close(&view);
 }

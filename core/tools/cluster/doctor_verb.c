@@ -79,21 +79,17 @@ static char *doctor_folder(const struct args *args, bool has_answered)
     return folder != NULL ? folder : folder_of_config(args);
 }
 
-/* --server, else the running broker of --data, else the default. */
+/* --server, else the running broker of the named folder, else the default. */
 static const char *doctor_choose_servers(struct doctor *doctor,
-                                         const struct args *args)
+                                         const struct args *args, char *named)
 {
-    struct str address = STR_NULL;
+    struct str address =
+        named != NULL ? doctor_read_address(doctor, named) : STR_NULL;
 
     if (args_has(args, "server")) {
         return args_value(args, "server");
     }
-    if (args_has(args, "data")) {
-        char *folder = mem_dupz(args_value(args, "data"));
-
-        address = doctor_read_address(doctor, folder);
-        mem_free(folder);
-    } else {
+    if (str_is_null(address) && !args_has(args, "data")) {
         folder_warn_of_other_broker(args_value(args, "config"));
     }
     return str_is_null(address) ? CLI_DEFAULT_SERVER : address.ptr;
@@ -169,10 +165,11 @@ static bool doctor_is_of_cluster(const char *folder, struct str cluster)
            str_eq(str_of(own), cluster);
 }
 
-static void doctor_run_plain(struct doctor *doctor, const struct args *args)
+static void doctor_run_plain(struct doctor *doctor, const struct args *args,
+                             char *named)
 {
     struct str cluster =
-        doctor_servers(doctor, doctor_choose_servers(doctor, args));
+        doctor_servers(doctor, doctor_choose_servers(doctor, args, named));
     char *folder =
         client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
 
@@ -186,6 +183,24 @@ static void doctor_run_plain(struct doctor *doctor, const struct args *args)
         doctor_check_place(doctor, folder, cluster);
     }
     mem_free(folder);
+}
+
+/* Without a profile. False: the config has errors, which it has printed. */
+static bool doctor_run(struct doctor *doctor, const struct args *args)
+{
+    bool is_named = !args_has(args, "server") &&
+                    (args_has(args, "data") || args_has(args, "config"));
+    char *named = is_named ? folder_of_config(args) : NULL;
+
+    if (is_named && named == NULL) {
+        return false;
+    }
+    if (!(is_named && doctor_check_stall(doctor, named)) &&
+        !doctor_run_local(doctor, args)) {
+        doctor_run_plain(doctor, args, named);
+    }
+    mem_free(named);
+    return true;
 }
 
 static struct doctor doctor_for(struct doctor_out *out)
@@ -236,8 +251,8 @@ int doctor_verb(const struct args *args)
     cli_catch_signals();
     if (profile != NULL) {
         doctor_run_profile(&doctor, profile);
-    } else if (!doctor_run_local(&doctor, args)) {
-        doctor_run_plain(&doctor, args);
+    } else if (!doctor_run(&doctor, args)) {
+        out.has_problem = true;
     }
     arena_reset(&doctor.arena);
     cli_take_code(&cli,
