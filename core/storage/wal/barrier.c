@@ -59,6 +59,8 @@ struct barrier {
 
 static _Atomic uint64_t barrier_all_waiting;
 
+static void barrier_resume_all(struct barrier *barrier);
+
 uint64_t barrier_waiting_count(void)
 {
     return atomic_load_explicit(&barrier_all_waiting, memory_order_relaxed);
@@ -183,6 +185,9 @@ static void barrier_gather_fire(struct env_timer *timer)
     struct barrier *barrier = container_of(timer, struct barrier, gather);
 
     barrier->is_gathering = false;
+    if (atomic_load(&barrier->is_disabled)) {
+        barrier_resume_all(barrier);
+    }
     barrier_schedule(barrier);
     atomic_store(&barrier->expects_more, false);
 }
