@@ -1,5 +1,6 @@
 """A start after a crash and a stop do not wait for each partition's syncs."""
 import copy
+import os
 import pathlib
 import random
 import re
@@ -9,13 +10,14 @@ import slow
 from test_barrier import VOLUME, cuts_in
 from test_full import soon
 from test_stop import stored_point
-from wide import Wide, wal_files
+from wide import Wide, wal_files, wal_records
 
 SERIES_MAX = 50
 PARTITION = r"/data/log/\w+-\d"
 MEMINFO = pathlib.Path("/proc/meminfo")
 SLOW = pytest.mark.slow
 BUSY_MS = 60
+AS_CRASH = "the last stop counts as a crash"
 NO_VOLUME = {"FAULT_CALLS": "sync", "FAULT_HOW": "eio", "FAULT_PATHS": VOLUME,
              "FAULT_AT": 1}
 
@@ -133,9 +135,18 @@ def test_a_stop_on_a_busy_disk_is_clean_without_barriers(node):
     disk.set(sync_ms=BUSY_MS)
     node.stop()
     assert "not sealed" in node.told()
-    assert (node.data / ".clean").exists()
-    node.restore(node.power_cut().left("nothing"))
+    # Older versions read the first number, and take 0 for a crash.
+    assert (node.data / ".clean").read_text().startswith("0 ")
+    left = node.power_cut().left("nothing")
+    node.restore(left)
     assert wal_files(node)
     wide.acked = [n - 1 for n in wide.acked]  # these are sent again
     wide.finish(node.start(120))
     assert "damage" not in node.log.read_text()
+    assert AS_CRASH not in node.log.read_text()
+    node.kill()
+    node.restore(left)
+    for path in wal_files(node):  # it looks like a write that never ended
+        for record in list(wal_records(path))[1:2]:
+            os.truncate(path, record.at)
+    assert AS_CRASH in node.start(120).log.read_text()

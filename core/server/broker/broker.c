@@ -561,11 +561,15 @@ static void broker_replay(struct server *server, struct disk *disk)
 {
     const char *folder = folder_log_path(server->folder);
     struct why why = {""};
+    int64_t appends;
 
-    if (server->settings->cluster.mesh.peer_count > 1
-            ? redo_replicated_logs(disk, folder, &why)
-            : redo_logs(disk, folder, &why)) {
+    if (redo_broker_logs(disk, folder,
+                         server->settings->cluster.mesh.peer_count > 1,
+                         &appends, &why)) {
         broker_failed(server, &why);
+    }
+    if (server->clean_start == 0) {
+        server->clean_start = folder_unsealed_start(server->folder, appends);
     }
 }
 
@@ -587,7 +591,6 @@ static void broker_start(void *arg)
         .partitions_max = settings->limits.partitions,
         .max_feature_level = settings->cluster.max_feature_level,
         .reserve_bytes = folder_reserve_bytes(server->folder),
-        .clean_start = server->clean_start,
         .peers = &settings->cluster.mesh,
         .waiting = broker_waiting,
         .left = broker_left,
@@ -613,6 +616,7 @@ static void broker_start(void *arg)
         .data_folder = options.data_folder,
         .retention_ms = settings->security.audit_retention_ms,
         .reserve_bytes = options.reserve_bytes});
+    options.clean_start = server->clean_start;
     options.audit = server->audit;
     options.audit_change = change_audit;
     options.listeners = server->registered;

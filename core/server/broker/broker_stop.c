@@ -6,7 +6,7 @@
  * and the metadata; any other start is completed first.
  *
  * Logs that are not sealed after five seconds stay unsealed. The stop is still
- * clean, because all records are on disk; the next start replays the
+ * clean if the next start can replay all appends that it leaves in the
  * write-ahead log. Only a service manager can grant more time: then the stop
  * goes on as long as it closes partitions.
  *
@@ -24,6 +24,7 @@
 #include "server/metrics/history.h"
 #include "plugin/view/view_skips.h"
 #include "storage/log/log_hurry.h"
+#include "storage/offline/redo.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -48,6 +49,18 @@ static void broker_exit_unsealed(const struct server *server, int32_t unsealed)
     _exit(0);
 }
 
+static enum err broker_mark_stop(const struct server *server, struct why *why)
+{
+    struct folder *folder = server->folder;
+
+    if (!log_hurries()) {
+        return folder_mark_clean(folder, server->starts, why);
+    }
+    return folder_mark_unsealed(
+        folder, server->starts,
+        redo_count_appends(disk_real(), folder_log_path(folder)), why);
+}
+
 static void broker_stopped(void *arg)
 {
     struct server *server = arg;
@@ -58,9 +71,7 @@ static void broker_stopped(void *arg)
     must(server->starts >
          0); /* invariant 3: it was ready, so it has a number */
     /* A clean stop must not hide the crash before it from the next start. */
-    err = server->has_unconfirmed
-              ? ERR_NONE
-              : folder_mark_clean(server->folder, server->starts, &why);
+    err = server->has_unconfirmed ? ERR_NONE : broker_mark_stop(server, &why);
     if (file_err_passes(err)) {
         trace(TRACE_WARN, "the next start reads more than it must: %s",
               why.text);

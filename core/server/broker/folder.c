@@ -7,6 +7,7 @@
 #include "server/broker/folder.h"
 
 #include "base/mem.h"
+#include "base/trace.h"
 #include "server/broker/folder_marks.h"
 #include "config/settings/container.h"
 
@@ -25,11 +26,13 @@
 enum {
     RESERVE_BYTES_MAX = 256 << 20,
     RESERVE_PERCENT = 5, /* of the volume */
-    MARK_BYTES_MAX = 32,
+    MARK_BYTES_MAX = 64,
     LOCK_BYTES = 16,
 };
 
 struct folder {
+    uint64_t unsealed_start; /* 0: the mark is of no such stop */
+    int64_t unsealed_appends;
     char *path;
     char *clean_path;
     char *log_path;
@@ -216,7 +219,7 @@ static enum err folder_lock(struct folder *folder, struct why *why)
 }
 
 /* The run that the mark names; 0: there is none that can be read. Older
- * versions left an empty one. */
+ * versions left an empty one. An unsealed stop leaves "0 RUN APPENDS". */
 static uint64_t folder_read_mark(struct folder *folder)
 {
     char *text = NULL;
@@ -225,7 +228,11 @@ static uint64_t folder_read_mark(struct folder *folder)
 
     if (disk_read_all(disk_real(), folder->clean_path, MARK_BYTES_MAX, &text,
                       &bytes, NULL) == ERR_NONE) {
-        start = strtoull(text, NULL, 10);
+        char *rest = NULL;
+
+        start = strtoull(text, &rest, 10);
+        folder->unsealed_start = strtoull(rest, &rest, 10);
+        folder->unsealed_appends = strtoll(rest, NULL, 10);
     }
     mem_free(text);
     return start;
@@ -325,6 +332,29 @@ enum err folder_mark_clean(struct folder *folder, uint64_t start,
 
     return disk_replace(disk_real(), folder->clean_path, text, (size_t)bytes,
                         why);
+}
+
+enum err folder_mark_unsealed(struct folder *folder, uint64_t start,
+                              int64_t appends, struct why *why)
+{
+    char text[MARK_BYTES_MAX];
+    int bytes = snprintf(text, sizeof(text), "0 %llu %lld\n",
+                         (unsigned long long)start, (long long)appends);
+
+    return disk_replace(disk_real(), folder->clean_path, text, (size_t)bytes,
+                        why);
+}
+
+uint64_t folder_unsealed_start(const struct folder *folder, int64_t appends)
+{
+    if (folder->unsealed_start != 0 &&
+        (appends < 0 || appends != folder->unsealed_appends)) {
+        trace(TRACE_INFO,
+              "the last stop counts as a crash: the replay of the write-ahead "
+              "log differs from what that stop has left");
+        return 0;
+    }
+    return folder->unsealed_start;
 }
 
 uint64_t folder_reserve_bytes(const struct folder *folder)

@@ -21,6 +21,13 @@ void folder_take_mark(struct folder *folder);
  * run's number, not 0. Errors: ERR_DISK, ERR_FULL. */
 MUST_USE enum err folder_mark_clean(struct folder *folder, uint64_t start,
                                     struct why *why);
+/* The same after a stop that has left so many appends in write-ahead files.
+ * folder_open() does not count this mark, nor do older versions. */
+MUST_USE enum err folder_mark_unsealed(struct folder *folder, uint64_t start,
+                                       int64_t appends, struct why *why);
+/* The run of such a mark, if the replay has found all its appends; else 0.
+ * appends: -1 if some were lost. */
+uint64_t folder_unsealed_start(const struct folder *folder, int64_t appends);
 /* What is to stay free on its volume: 5 %, at most 256 MiB; 0
  * where the system does not tell. */
 uint64_t folder_reserve_bytes(const struct folder *folder);

@@ -67,6 +67,8 @@ struct redo {
     struct map logs; /* struct redo_log, by topic id and name */
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
+    int64_t appends;     /* records with batches */
+    bool has_loss;       /* of bytes in a file, or of a segment */
     size_t sharing_min;  /* of logs, to sync the volume; 0: never */
     struct file *volume; /* NULL: each file is synced */
     bool has_failed_volume;
@@ -211,6 +213,7 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
         err = pass(redo, log, &record, why);
     }
     file->damaged_bytes = reader.damaged_bytes;
+    redo->has_loss |= reader.damaged_bytes > 0;
     mem_free(bytes);
     return err;
 }
@@ -232,6 +235,7 @@ static enum err redo_note_forget(struct redo *redo, struct redo_log *log,
                                  struct why *why)
 {
     (void)why;
+    redo->appends += record->batches.len > 0;
     if (record->kind == WAL_FORGET) {
         log->forget_number = redo->number;
     }
@@ -362,7 +366,7 @@ static enum err redo_write(struct redo *redo, struct redo_log *log,
         log->is_unsynced = true;
         redo->written_bytes += part.iov_len;
     } else {
-        log->lacks_segment = true;
+        log->lacks_segment = redo->has_loss = true;
     }
     return err;
 }
@@ -643,7 +647,14 @@ static enum err redo_try(struct redo *redo, struct why *why)
                : ERR_NONE;
 }
 
-static enum err redo_run(struct redo fresh, struct why *why)
+static int64_t redo_whole_appends(const struct redo *redo)
+{
+    return redo->has_loss || redo->keeps_files || redo_count_missing(redo) > 0
+               ? -1
+               : redo->appends;
+}
+
+static enum err redo_run(struct redo fresh, int64_t *appends, struct why *why)
 {
     struct redo redo = fresh;
     enum err err = redo_try(&redo, why);
@@ -657,6 +668,7 @@ static enum err redo_run(struct redo fresh, struct why *why)
         redo.sharing_min = 0;
         err = redo_try(&redo, why);
     }
+    *appends = redo_whole_appends(&redo);
     redo_fini(&redo);
     return err;
 }
@@ -664,9 +676,11 @@ static enum err redo_run(struct redo fresh, struct why *why)
 enum err redo_logs_sharing(struct disk *disk, const char *folder,
                            size_t logs_min, struct why *why)
 {
+    int64_t appends;
+
     return redo_run(
         (struct redo){.disk = disk, .folder = folder, .sharing_min = logs_min},
-        why);
+        &appends, why);
 }
 
 enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
@@ -674,12 +688,25 @@ enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
     return redo_logs_sharing(disk, folder, REDO_SHARING_LOGS_MIN, why);
 }
 
-enum err redo_replicated_logs(struct disk *disk, const char *folder,
-                              struct why *why)
+enum err redo_broker_logs(struct disk *disk, const char *folder,
+                          bool has_replicas, int64_t *appends, struct why *why)
 {
     return redo_run((struct redo){.disk = disk,
                                   .folder = folder,
                                   .sharing_min = REDO_SHARING_LOGS_MIN,
-                                  .has_replicas = true},
-                    why);
+                                  .has_replicas = has_replicas},
+                    appends, why);
+}
+
+int64_t redo_count_appends(struct disk *disk, const char *folder)
+{
+    struct redo redo = {.disk = disk, .folder = folder};
+    int64_t appends = -1;
+
+    if (!redo_list(&redo, NULL) &&
+        !redo_read_files(&redo, redo_note_forget, NULL)) {
+        appends = redo_whole_appends(&redo);
+    }
+    redo_fini(&redo);
+    return appends;
 }

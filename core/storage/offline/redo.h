@@ -12,9 +12,14 @@
  * ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
 MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
                             struct why *why);
-/* The same for a broker of a cluster: it logs a missing file, and goes on. */
-MUST_USE enum err redo_replicated_logs(struct disk *disk, const char *folder,
-                                       struct why *why);
+/* The same for a broker. has_replicas: it logs a missing file, and goes on.
+ * *appends: as redo_count_appends(); also -1 if a log could not take them. */
+MUST_USE enum err redo_broker_logs(struct disk *disk, const char *folder,
+                                   bool has_replicas, int64_t *appends,
+                                   struct why *why);
+/* The appends in all write-ahead files; -1: a file is missing or damaged.
+ * Blocks. */
+int64_t redo_count_appends(struct disk *disk, const char *folder);
 
 /* For a simulator: so few logs already share syncs of the volume. */
 MUST_USE enum err redo_logs_sharing(struct disk *disk, const char *folder,
