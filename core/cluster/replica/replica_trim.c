@@ -190,7 +190,7 @@ void replica_follow_start(struct replica *replica,
     char name[COPY_NAME_BYTES];
 
     if (to <= ends->start || copy->trim != NULL || copy->has_failed_trim ||
-        log_is_changing(replica->log)) {
+        log_change_holds_start(replica->log)) {
         return;
     }
     /* Below feature level 9, nothing else tells of a leader's wrong start. */

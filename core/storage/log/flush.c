@@ -173,6 +173,14 @@ void flush_kept(struct flush *flush, const char *path)
     flush->folder_dirty = true;
 }
 
+bool flush_take_lost_kept(struct flush *flush)
+{
+    bool is_lost = flush->job.lost_kept;
+
+    flush->job.lost_kept = false;
+    return is_lost;
+}
+
 void flush_bar_wal(struct flush *flush)
 {
     flush->bars_wal = true;
@@ -416,6 +424,38 @@ enum err flush_sync_segment(struct flush *flush, struct segment *segment,
                            why);
 }
 
+enum err flush_recovered(struct flush *flush)
+{
+    struct disk *disk = flush->env->disk;
+    enum err err = small_files_sync_sibling(disk, flush->sibling, NULL);
+
+    err = err ? err : small_files_sync_claim(disk, flush->folder, NULL);
+    err = err ? err
+              : disk_names_sync(disk, flush->parent, flush->name_number,
+                                flush->folder, NULL);
+    if (!err) {
+        flush->flushed = flush->synced = flush->written;
+        flush->calls->advanced(flush->arg);
+    }
+    return err;
+}
+
+/* A second sync would hide the loss, so a file without space is removed. */
+static enum err flush_job_sync_kept(struct flush *flush, struct why *why)
+{
+    struct disk *disk = flush->env->disk;
+    enum err err = small_files_sync(disk, flush->folder, flush->job.kept, why);
+    char path[NAMES_PATH_BYTES];
+
+    if (err != ERR_FULL) {
+        return err;
+    }
+    names_join(path, flush->folder, flush->job.kept);
+    (void)!disk_remove(disk, path, NULL);
+    flush->job.lost_kept = true;
+    return ERR_NONE;
+}
+
 /* Syncs the job's segments, files and names one by one. */
 static enum err flush_job_sync(struct flush *flush, struct why *why)
 {
@@ -426,7 +466,7 @@ static enum err flush_job_sync(struct flush *flush, struct why *why)
                        : ERR_NONE;
 
     if (!err && job->kept != NULL) {
-        err = small_files_sync(disk, flush->folder, job->kept, why);
+        err = flush_job_sync_kept(flush, why);
     }
     err = err ? err : flush_sync_logs(flush, job->items, job->item_count, why);
     for (uint32_t i = 0; !err && i < job->item_count; i++) {
@@ -600,6 +640,7 @@ static void flush_job_done(struct barrier_job *base)
     bool lacks_room = flush->job.err && flush->job.lacks_room;
     bool waits = flush->job.err == ERR_LIMIT || lacks_room;
 
+    flush->awaits_room = lacks_room;
     if (flush->job.err == ERR_CANCELLED) {
         flush_give_up(flush);
         return;

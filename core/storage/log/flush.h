@@ -67,6 +67,7 @@ struct flush_job {
     bool folder;
     bool parent;
     bool lacks_room; /* for a file that is needed */
+    bool lost_kept;  /* until flush_take_lost_kept() */
     enum err err;
     struct why *why; /* mem_; NULL when all went well */
 };
@@ -124,6 +125,7 @@ struct flush {
     struct disk_names *parent; /* may be NULL */
     uint64_t name_number;      /* of the folder there */
     bool retries;              /* and that was told */
+    bool awaits_room;          /* it retries because the disk is full */
     bool bars_wal;             /* until a direct sync has ended */
     bool folder_dirty;
     bool parent_dirty;
@@ -201,7 +203,8 @@ void flush_shown(struct flush *flush, int64_t visible);
 bool flush_store_from(struct flush *flush, int64_t base);
 /* Before bytes are cut off: mark becomes the stored point, unless it lies above
  * the flushed end, as the point never does; jobs in flight store nothing above
- * it any more. Blocks. */
+ * it any more. A lowered point has no created_ms, which makes a start sync the
+ * log. Blocks. */
 MUST_USE enum err flush_lower(struct flush *flush, struct view_mark mark,
                               struct why *why);
 /* Must be idle, with all bytes synced. Stores that point on a disk thread, and
@@ -215,6 +218,12 @@ void flush_begin_steps(struct flush *flush);
 void flush_end_steps(struct flush *flush);
 /* The next sync includes this file of the folder, which has cut records. */
 void flush_kept(struct flush *flush, const char *path);
+/* Must be idle. Whether such a file was removed for lack of space, since the
+ * last call. */
+bool flush_take_lost_kept(struct flush *flush);
+/* A recovery's sync waits for its next try, and the caller has synced the
+ * segment and the folder. Counts all batches as flushed. Blocks. */
+MUST_USE enum err flush_recovered(struct flush *flush);
 /* Syncs its .log now; blocks. */
 MUST_USE enum err flush_sync_segment(struct flush *flush,
                                      struct segment *segment, struct why *why);

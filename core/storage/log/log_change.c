@@ -299,8 +299,62 @@ static void change_end(struct log_change *change)
         env_timer_set(log->env, &log->close_timer, 0);
     }
     change->order.done(change->order.arg, change->err);
-    barrier_expect(wal_barrier(log->flush.wal.member.wal), -1);
+    if (!change->hooks.is_stalled) {
+        barrier_expect(wal_barrier(log->flush.wal.member.wal), -1);
+    }
     mem_free(change);
+}
+
+/* Takes back the new start of a restart, unless its file may have it. */
+static void change_withdraw_start(struct log_change *change)
+{
+    struct log *log = change->log;
+    char path[NAMES_PATH_BYTES];
+    int64_t stored = -1;
+    enum err err;
+
+    names_join(path, log->folder, NAMES_START);
+    point_lock_files(&log->flush.point);
+    err = small_files_load_start(log->env->disk, log->folder, &stored, NULL);
+    if (err ? err == ERR_CORRUPT : stored < change->order.offset) {
+        flush_cancel_file(&log->flush, path);
+        change->has_start = false;
+    }
+    point_unlock_files(&log->flush.point);
+    if (!change->has_start) {
+        (void)!log_mark_start(log, log_start_offset(log), NULL);
+    }
+}
+
+/* Before its cut, the change ends. After it, appends must wait for the files,
+ * but retention and other logs need not. */
+static void change_lack_room(struct log_change *change)
+{
+    struct log *log = change->log;
+
+    if (log_will_cut(log)) {
+        if (change->has_start) {
+            change_withdraw_start(change);
+        }
+        if (!change->has_start) {
+            change_stop(change, ERR_FULL);
+        }
+    } else if (!change->hooks.is_stalled) {
+        change->hooks.is_stalled = true;
+        barrier_expect(wal_barrier(log->flush.wal.member.wal), -1);
+    }
+}
+
+/* A full disk must not keep the broker from starting, or hide records. */
+static void change_recover_now(struct log_change *change)
+{
+    struct log *log = change->log;
+
+    log->needs_sync =
+        change_sync_now(log, NULL) || flush_recovered(&log->flush);
+    if (!log->needs_sync) {
+        change_stop(change, ERR_NONE);
+    }
 }
 
 /* False: it must wait. */
@@ -309,14 +363,18 @@ static bool change_take_step(struct log_change *change)
     struct log *log = change->log;
 
     if (!flush_is_idle(&log->flush)) {
-        /* A full disk must not keep the broker from starting. */
-        if (change->order.kind != LOG_CHANGE_SYNC || !log->flush.retries ||
-            !log->needs_sync || change_sync_now(log, NULL)) {
-            return false;
+        if (change->order.kind == LOG_CHANGE_SYNC && log->needs_sync &&
+            log->flush.retries) {
+            change_recover_now(change);
+        } else if (log->flush.awaits_room) {
+            change_lack_room(change);
         }
-        change_stop(change, ERR_NONE);
-    } else if (log->state != LOG_OPEN || log->broken) {
+        return *change->step == NULL;
+    }
+    if (log->state != LOG_OPEN || log->broken) {
         change_stop(change, log->broken ? ERR_DISK : ERR_CANCELLED);
+    } else if (flush_take_lost_kept(&log->flush) && log_will_cut(log)) {
+        change_stop(change, ERR_FULL);
     } else if ((*change->step)(change)) {
         change->step += *change->step != NULL;
     } else {
@@ -349,12 +407,13 @@ void log_change_start(struct log *log, const struct log_change_order *order)
     must(log->state == LOG_OPEN && log->change == NULL);
     log_append_drop(log, ERR_CANCELLED);
     log->change = &change->hooks;
-    *change = (struct log_change){.hooks = {change_wake, change_forget},
-                                  .log = log,
-                                  .order = *order,
-                                  .step = change_steps[order->kind],
-                                  .task = {.run = change_run, .may_wait = true},
-                                  .listed_end = -1};
+    *change = (struct log_change){
+        .hooks = {.wake = change_wake, .forget = change_forget},
+        .log = log,
+        .order = *order,
+        .step = change_steps[order->kind],
+        .task = {.run = change_run, .may_wait = true},
+        .listed_end = -1};
     flush_begin_steps(&log->flush);
     barrier_expect(wal_barrier(log->flush.wal.member.wal), +1);
     change_wake(log);
@@ -363,6 +422,11 @@ void log_change_start(struct log *log, const struct log_change_order *order)
 bool log_is_changing(const struct log *log)
 {
     return log->change != NULL;
+}
+
+bool log_change_holds_start(const struct log *log)
+{
+    return log->change != NULL && !log->change->is_stalled;
 }
 
 bool log_will_cut(const struct log *log)

@@ -24,13 +24,16 @@ struct log_change_order {
     /* The ends of the log have moved, but not on disk yet. May be NULL. */
     void (*moved)(void *arg);
     /* Later, exactly once, and before a close ends.
-     * Errors: ERR_CANCELLED (also by a close), and those of log_truncate(). */
+     * Errors: ERR_CANCELLED (also by a close), ERR_FULL (nothing was cut),
+     * and those of log_truncate(). */
     void (*done)(void *arg, enum err err);
     void *arg;
 };
 
 void log_change_start(struct log *log, const struct log_change_order *order);
 bool log_is_changing(const struct log *log);
+/* Whether the start must stay. It may rise while a change waits for space. */
+bool log_change_holds_start(const struct log *log);
 /* Whether a running change may still remove records. */
 bool log_will_cut(const struct log *log);
 /* Stops a load or a cut, unless a crash could already complete it. */

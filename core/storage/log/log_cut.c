@@ -413,7 +413,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     enum err err = ERR_NONE;
 
     if (log_compact_is_busy(log) || log_repair_holds_segments(log) ||
-        log->change != NULL) {
+        (log->change != NULL && !log->change->is_stalled)) {
         *next_ms = LOG_RETAIN_RETRY_MS;
         return ERR_NONE;
     }

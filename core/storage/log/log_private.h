@@ -74,6 +74,8 @@ struct log_change_hooks {
     void (*wake)(struct log *log);
     /* Frees it, after a simulated crash. */
     void (*forget)(struct log *log);
+    /* It cuts nothing more, and has met a full disk: old segments may go. */
+    bool is_stalled;
 };
 
 struct log_damage_state {

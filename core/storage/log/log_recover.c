@@ -28,6 +28,14 @@ struct log_recover {
         lacks_oldest; /* no segment with a file was read yet, but one follows */
 };
 
+/* Only a cut stores a point without a time. A kill may have left that cut
+ * unsynced, and also the name of a new log's folder. */
+static bool log_recover_follows_cut(const struct small_files_point *point)
+{
+    return point->offset >= 0 && point->created_ms == 0 &&
+           point->seal == SMALL_FILES_OPEN;
+}
+
 /* ---- one segment ---- */
 
 /* A whole segment behind the end of the log. */
@@ -308,7 +316,9 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     }
     if (plan.holds_point && point->position > 0) {
         segment->first_timestamp = point->first_timestamp;
-        segment->created_ms = point->created_ms;
+        segment->created_ms = log_recover_follows_cut(point)
+                                  ? segment->created_ms
+                                  : point->created_ms;
     }
     err = log_recover_expect(r, at, segment, &plan, sure_end, why);
     if (err) {
@@ -688,6 +698,9 @@ static enum err log_recover_store(struct log_recover *r, const char *sibling,
     struct file *file = NULL;
     enum err err;
 
+    if (log_recover_follows_cut(point)) {
+        r->b.changed = r->is_unsynced = true;
+    }
     /* After a crash, an epoch without a batch may be of one that was cut: who
      * leads begins its own again. */
     if (epochs_last_start(&log->epochs) > log->end_offset) {
