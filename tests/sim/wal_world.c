@@ -51,6 +51,7 @@ enum {
     STEPS = 300,
     SETTLE_MS = 3200,   /* a high watermark is stored by then */
     PATIENCE_MS = 3000, /* of a close */
+    FULL_MS = 300,      /* a change finds space after so long */
 };
 
 static const char *const bug_names[BUG_COUNT] = {
@@ -360,6 +361,8 @@ static void change(struct partition *p, enum log_change_kind kind,
     for (int i = 0; !is_dead() && log_is_changing(p->log); i++) {
         if (i == PATIENCE_MS) {
             wrong("%s: the change does not end", p->folder);
+        } else if (i == FULL_MS) {
+            simdisk_limit(w.sim, UINT64_MAX);
         } else if (i == interruption || (w.has_moved && chance(30))) {
             simenv_run(w.simenv, do_interrupt, p->log);
         } else if (is_cut && chance(5)) {
@@ -391,7 +394,8 @@ static void cut_in_steps(struct partition *p, bool restarts)
     p->acked_end = MIN(p->acked_end, kept);
     p->stored_end = MIN(p->stored_end, kept);
     change(p, restarts ? LOG_CHANGE_RESTART : LOG_CHANGE_TRUNCATE, to);
-    if (is_dead() || (w.change_err && w.change_err != ERR_CANCELLED)) {
+    if (is_dead() || (w.change_err && w.change_err != ERR_CANCELLED &&
+                      w.change_err != ERR_FULL)) {
         p->is_half_cut = true;
         p->opened_end = end;
     } else if (w.has_moved && restarts) {
@@ -751,7 +755,11 @@ static void cut_on_full_disk(struct partition *p)
         w.partitions[i].stored_end = 0;
     }
     simdisk_limit(w.sim, simdisk_used_bytes(w.sim));
-    act(do_truncate, p);
+    if (w.seed % 4 == 1) {
+        cut_in_steps(p, chance(50));
+    } else {
+        act(do_truncate, p);
+    }
     simdisk_limit(w.sim, UINT64_MAX);
     w.is_full = false;
 }
