@@ -47,6 +47,7 @@ struct log_states {
     char *running; /* the bytes of producer-state, if it is in the list */
     size_t running_bytes;
     bool is_running_torn; /* as after a power cut, because it is not synced */
+    bool has_stale;       /* a state from above the end could not be removed */
 };
 
 bool log_load_producers(const struct log *log, int64_t base,
@@ -109,12 +110,15 @@ static void log_state_path(const struct log *log,
 
 /* What is from above the end must not come back: the log will pass there again,
  * with other batches. */
-static void log_state_remove(struct log *log, const char *path, int64_t offset)
+static void log_state_remove(struct log_states *states, const char *path,
+                             int64_t offset)
 {
+    struct log *log = states->log;
     enum err err = disk_remove(log->env->disk, path, NULL);
 
     if (err && err != ERR_NOT_FOUND) {
         trace(TRACE_WARN, "could not remove \"%s\"", path);
+        states->has_stale |= offset > log->end_offset;
     }
     log->state_removed = log->state_removed || offset > log->end_offset;
 }
@@ -144,7 +148,7 @@ static void log_states_add_running(struct log_states *states)
     if (log_state_is_usable(log, state.offset)) {
         log_states_push(states, state);
     } else {
-        log_state_remove(log, path, state.offset);
+        log_state_remove(states, path, state.offset);
     }
 }
 
@@ -256,7 +260,7 @@ static void log_states_tidy(struct log_states *states)
             char path[NAMES_PATH_BYTES];
 
             log_state_path(log, state, path);
-            log_state_remove(log, path, state->offset);
+            log_state_remove(states, path, state->offset);
         }
     }
     states->count = kept;
@@ -457,6 +461,12 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
             }
         }
     }
+    if (!err && states.has_stale) {
+        err = why_set(
+            why, ERR_DISK,
+            "could not remove an outdated state of the producers in \"%s\"",
+            log->folder);
+    }
     err = err ? err : log_aborts_settle(log, why);
     log->replayed_damage = log->replayed_damage || log_is_damaged(log);
     log->doubts_state = log->replayed_damage;
@@ -488,12 +498,12 @@ enum err log_replay_from(struct log *log, int64_t base, struct why *why)
     for (uint32_t i = 0; i < states.count; i++) {
         if (states.list[i].offset > base) {
             log_state_path(log, &states.list[i], path);
-            log_state_remove(log, path, states.list[i].offset);
+            log_state_remove(&states, path, states.list[i].offset);
         }
     }
     mem_free(states.list);
     names_join(path, log->folder, NAMES_STATE);
-    log_state_remove(log, path, log->end_offset);
+    log_state_remove(&states, path, log->end_offset);
     err = err ? err : log_replay(log, &read_bytes, why);
     point_unlock_files(&log->flush.point);
     log_show_stable(log, true);

@@ -210,6 +210,26 @@ static void a_start_syncs_the_name_of_a_new_restarted_log(void **state)
     end_after_power_cut(6);
 }
 
+static enum err refuse_removal(struct disk *disk, const char *path,
+                               struct why *why)
+{
+    return names_ends_with(path, NAMES_DEEP)
+               ? why_set(why, ERR_DISK, "the test says so")
+               : inner->remove(disk, path, why);
+}
+
+static void a_cut_fails_if_a_newer_state_of_producers_stays(void **state)
+{
+    struct disk_ops *ops = begin(2);
+
+    copy_restart(&one);
+    ops->remove = refuse_removal;
+    assert_int_equal(log_truncate(one.log, 3, NULL), ERR_DISK);
+    ops->remove = inner->remove;
+    one.failures = 0;
+    end_after_power_cut(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +240,7 @@ int main(void)
         cmocka_unit_test(a_recovery_without_room_flushes_all_records),
         cmocka_unit_test(a_start_syncs_a_cut_that_a_kill_has_interrupted),
         cmocka_unit_test(a_start_syncs_the_name_of_a_new_restarted_log),
+        cmocka_unit_test(a_cut_fails_if_a_newer_state_of_producers_stays),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
