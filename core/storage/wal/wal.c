@@ -396,7 +396,10 @@ static enum wal_wish wal_wish(const struct wal *wal)
     if (wal->closed != NULL) {
         return WAL_WISH_CLOSE;
     }
-    return list_is_empty(&wal->current) ? WAL_WISH_NONE : WAL_WISH_RELEASE;
+    /* No checkpoint releases a queued log, and each one delays its write. */
+    return list_is_empty(&wal->current) || !list_is_empty(&wal->queued)
+               ? WAL_WISH_NONE
+               : WAL_WISH_RELEASE;
 }
 
 /* Follows the writer's checkpoints, and its failure. */
