@@ -143,6 +143,9 @@ static void log_states_add_running(struct log_states *states)
                                &states->running, &states->running_bytes, NULL);
     if (err) {
         states->is_running_torn = err == ERR_CORRUPT;
+        if (err != ERR_CORRUPT && err != ERR_NOT_FOUND && log->damage.is_open) {
+            log_state_remove(states, path, INT64_MAX); /* it may be cut off */
+        }
         return;
     }
     if (log_state_is_usable(log, state.offset)) {
