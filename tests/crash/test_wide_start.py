@@ -127,6 +127,7 @@ def test_a_start_syncs_each_file_if_the_volume_fails(node, at):
 
 def test_a_stop_on_a_busy_disk_is_clean_without_barriers(node):
     node.settings["limits.loops"] = 4
+    node.settings["limits.disk_threads"] = 4
     disk = slow.SlowDisk(node.folder)
     node.start(journal=True, **disk.env, **NO_VOLUME)
     with node.connect(timeout=120) as connection:
