@@ -79,8 +79,9 @@ def test_a_power_cut_loses_nothing(node, file, how):
 
 @pytest.mark.parametrize("file", FILES)
 def test_the_check_finds_a_loop_that_skips_its_syncs(file):
-    """A thread's sync hides the bug if it comes just before the cut."""
-    with pytest.raises(AssertionError, match="acknowledged"):
+    """A thread's sync hides the bug if it comes just before the cut. Records
+    that are lost below a later sync show as damage, with the error 56."""
+    with pytest.raises(AssertionError, match=r"acknowledged|'ErrorCode': 56"):
         for at in range(20, 40):
             with quick_node() as node:
                 run = Run(node, file, FAULT_HOW="kill", FAULT_AT=at,
