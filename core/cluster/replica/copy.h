@@ -196,6 +196,8 @@ void fetcher_leave(struct copy *copy);
 void fetcher_queue(struct copy *copy);
 /* Ends the session, and begins another one after a pause. */
 void fetcher_retry(struct copy *copy);
+/* Its share of the disk threads, for log_sync_for(). */
+uint64_t fetcher_sync_client(const struct fetcher *fetcher);
 void fetchers_send(struct copies *copies);
 void fetchers_close(struct copies *copies);
 

@@ -9,6 +9,7 @@
 #include "cluster/replica/copy.h"
 
 #include "base/mem.h"
+#include "storage/wal/barrier.h"
 #include "base/trace.h"
 
 enum {
@@ -353,4 +354,11 @@ void fetchers_close(struct copies *copies)
         env_timer_stop(copies->env, &fetcher->pause);
         mem_free(fetcher);
     }
+}
+
+uint64_t fetcher_sync_client(const struct fetcher *fetcher)
+{
+    unsigned number = loop_index(loop_current()) * LOOPS_MAX + fetcher->shard;
+
+    return barrier_leader_client(fetcher->leader, (uint8_t)number);
 }

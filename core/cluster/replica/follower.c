@@ -8,7 +8,6 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "storage/log/log_change.h"
-#include "storage/wal/barrier.h"
 
 enum { FOLLOWER_CUTS_PER_TURN = 256 };
 
@@ -300,9 +299,7 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
     if (update->records.bytes > 0) {
         enum err err;
 
-        /* Each leader gets the same share of the disk threads as a client. */
-        log_sync_for(replica->log,
-                     BARRIER_LEADERS + (uint64_t)replica->core.leader);
+        log_sync_for(replica->log, fetcher_sync_client(copy->fetcher));
         err = follower_append(replica, update);
         if (err) {
             copy->got_damage = err == ERR_CORRUPT;

@@ -17,6 +17,7 @@
 
 enum {
     BARRIER_CLIENT_BITS = 8,
+    BARRIER_FETCHER_SHIFT = 56, /* barriers ignore the higher bits */
     BARRIER_GATHER_MS = 50,
     BARRIER_GATHER_STEPS_MS = 1000,
     BARRIER_LOOK_MS = 10,
@@ -66,10 +67,16 @@ uint64_t barrier_waiting_count(void)
     return atomic_load_explicit(&barrier_all_waiting, memory_order_relaxed);
 }
 
+uint64_t barrier_leader_client(int32_t leader, uint8_t fetcher)
+{
+    return (uint64_t)fetcher << BARRIER_FETCHER_SHIFT |
+           (BARRIER_LEADERS + (uint64_t)(uint32_t)leader);
+}
+
 /* The clients of barrier.h share their places with no other client. */
 static struct barrier_client *barrier_client_of(const struct barrier_job *job)
 {
-    uint64_t client = job->work.client;
+    uint64_t client = job->work.client & ((1ULL << BARRIER_FETCHER_SHIFT) - 1);
     uint64_t hash = client * 0x9e3779b97f4a7c15u >> (64 - BARRIER_CLIENT_BITS);
 
     return &job->barrier

@@ -82,6 +82,11 @@ bool barrier_covers(const struct barrier_job *job, const char *path);
  * if all files and names are on disk, and otherwise with 0. */
 void barrier_await(struct barrier_job *job);
 
+/* The client of the syncs for a leader's records. Barriers count those of all
+ * fetchers together. Each has its own turn at the disk threads, because a
+ * leader drops followers from the ISR whose fetcher reports no progress. */
+uint64_t barrier_leader_client(int32_t leader, uint8_t fetcher);
+
 /* Any thread. The jobs of the process that wait for a barrier. */
 uint64_t barrier_waiting_count(void);
 
