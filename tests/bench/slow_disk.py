@@ -151,7 +151,6 @@ class Cold(partitions.WideCase):
         if broker.pid not in self.filled:
             self.fill(broker, batches)
         slow.evict(pathlib.Path(broker.dir).glob("*/old-*/*.log"))
-        brokers.touch_memory(2 * size)
         before = broker.disk.cold_bytes()
         with speed(broker.disk, read_mb=READ_MB):
             figures = self.read(broker, batches * self.PARTITIONS)
