@@ -14,6 +14,7 @@ enum { LOG_FIND_PAYLOAD_MAX = 256 << 20 };
 /* What is looked for in a segment: the first record at or after time. */
 struct log_find {
     struct log *log;
+    struct view_list *list; /* NULL: the log is closed */
     int64_t start_offset;
     struct view_mark visible;
     int64_t time;
@@ -59,15 +60,6 @@ static bool log_find_record(const struct log_find *find, struct scan *scan,
     return found;
 }
 
-/* How far the segment is visible. */
-static uint64_t log_find_limit(const struct segment *segment,
-                               struct view_mark visible)
-{
-    return segment->base == visible.base
-               ? MIN(visible.position, segment_bytes(segment))
-               : segment_bytes(segment);
-}
-
 /* Where to begin: at the batch of the last time entry not above time, since all
  * earlier batches are older. An entry that disagrees with its batch is ignored.
  */
@@ -91,20 +83,41 @@ static struct segment_spot log_find_from(struct segment *segment,
     return (struct segment_spot){.base_offset = segment->base};
 }
 
-static enum err log_find_in(struct log_find *find, struct segment *segment,
-                            int64_t high, bool *found, struct why *why)
+/* Begins a scan of the visible bytes of the list's segment `at`. */
+static enum err log_find_open(const struct log_find *find, uint32_t at,
+                              struct lazy_handle **handle, struct scan *scan,
+                              struct why *why)
 {
+    uint64_t limit = 0;
+    enum err err = log_limit(find->log, find->list, at, find->visible, &limit);
+
+    if (err) {
+        return why_set(why, ERR_DISK, "cannot read offset %lld: %s",
+                       (long long)find->visible.offset, err_text(err));
+    }
+    err = log_take_segment(find->log, find->list->segments[at],
+                           log_high(find->list, at, find->visible), handle,
+                           why);
+    if (!err) {
+        log_scan_init(find->log, scan, *handle, 0, limit);
+    }
+    return err;
+}
+
+static enum err log_find_in(struct log_find *find, uint32_t at, bool *found,
+                            struct why *why)
+{
+    struct segment *segment = find->list->segments[at];
+    int64_t high = log_high(find->list, at, find->visible);
     struct lazy_handle *handle = NULL;
     struct segment_spot from;
     struct scan scan;
     int64_t low;
-    enum err err = log_take_segment(find->log, segment, high, &handle, why);
+    enum err err = log_find_open(find, at, &handle, &scan, why);
 
     if (err) {
         return err == ERR_DAMAGED ? ERR_NONE : err;
     }
-    log_scan_init(find->log, &scan, handle, 0,
-                  log_find_limit(segment, find->visible));
     from = log_find_from(segment, &scan, find->time);
     scan.position = from.position;
     low = from.base_offset;
@@ -148,6 +161,7 @@ enum err log_find_time(struct log *log, int64_t timestamp_ms,
     struct view_mark visible;
     struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
+                            .list = list,
                             .start_offset = log_start_offset(log),
                             .visible = visible,
                             .time = timestamp_ms,
@@ -162,8 +176,7 @@ enum err log_find_time(struct log *log, int64_t timestamp_ms,
 
         if (segment->base <= find.visible.base &&
             atomic_load(&segment->max_timestamp) >= timestamp_ms) {
-            err = log_find_in(&find, segment, log_high(list, i, find.visible),
-                              &found, why);
+            err = log_find_in(&find, i, &found, why);
         }
     }
     view_list_unref(list);
@@ -171,11 +184,12 @@ enum err log_find_time(struct log *log, int64_t timestamp_ms,
     return err == ERR_LIMIT ? ERR_DISK : err;
 }
 
-/* The largest time of what is visible of the segment. */
-static enum err log_find_largest(struct log *log, struct segment *segment,
-                                 struct view_mark visible, int64_t high,
+/* The largest timestamp of the visible records of the list's segment `at`. */
+static enum err log_find_largest(const struct log_find *find, uint32_t at,
                                  int64_t *time, struct why *why)
 {
+    struct segment *segment = find->list->segments[at];
+    int64_t high = log_high(find->list, at, find->visible);
     int64_t low = segment->base;
     struct lazy_handle *handle = NULL;
     struct scan_batch batch;
@@ -183,16 +197,15 @@ static enum err log_find_largest(struct log *log, struct segment *segment,
     enum err err;
 
     *time = atomic_load(&segment->max_timestamp);
-    if (atomic_load(&segment->max_timestamp_offset) < visible.offset) {
+    if (atomic_load(&segment->max_timestamp_offset) < find->visible.offset) {
         return ERR_NONE;
     }
     *time = -1;
-    err = log_take_segment(log, segment, high, &handle, why);
+    err = log_find_open(find, at, &handle, &scan, why);
     if (err) {
         return err;
     }
-    log_scan_init(log, &scan, handle, 0, log_find_limit(segment, visible));
-    while ((err = log_scan_next(log, segment, &scan, &low, high, &batch,
+    while ((err = log_scan_next(find->log, segment, &scan, &low, high, &batch,
                                 why)) == ERR_NONE) {
         *time = MAX(*time, batch.header.max_timestamp);
     }
@@ -207,39 +220,36 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
     struct view_mark visible;
     struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
+                            .list = list,
                             .start_offset = log_start_offset(log),
                             .visible = visible,
                             .time = -1,
                             .out = out};
-    struct segment *where = NULL;
-    int64_t high = 0;
+    uint32_t where = 0;
     bool found = false;
     enum err err = ERR_NONE;
 
     *out = (struct log_found){-1, -1, -1};
     for (uint32_t i = 0; list != NULL && !err && i < list->count; i++) {
-        struct segment *segment = list->segments[i];
         int64_t time = -1;
 
-        if (segment->base > find.visible.base) {
+        if (list->segments[i]->base > find.visible.base) {
             break;
         }
-        err = log_find_largest(log, segment, find.visible,
-                               log_high(list, i, find.visible), &time, why);
+        err = log_find_largest(&find, i, &time, why);
         if (time > find.time) {
             find.time = time;
-            where = segment;
-            high = log_high(list, i, find.visible);
+            where = i;
         }
     }
-    if (!err && where != NULL) {
-        err = log_find_in(&find, where, high, &found, why);
+    if (!err && find.time >= 0) {
+        err = log_find_in(&find, where, &found, why);
     }
     view_list_unref(list);
     if (!err) { /* the newest record is most likely the last one */
         err = log_find_check(&find, false, why);
     }
-    if (!err && where != NULL && !found && log_is_damaged(log)) {
+    if (!err && find.time >= 0 && !found && log_is_damaged(log)) {
         err = why_set(why, ERR_DAMAGED, "the newest record is damaged");
     }
     return err == ERR_LIMIT ? ERR_DISK : err;

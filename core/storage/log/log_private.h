@@ -194,7 +194,7 @@ struct log {
     bool keeps_expired;   /* see log_allow_purging() */
     bool has_uncommitted; /* see log_uncommitted_path() */
     bool defers_syncs;    /* this recovery or cut may leave them to the flush */
-    bool needs_sync;      /* and it did: nothing may be appended yet */
+    bool needs_sync;      /* appends must wait for those syncs */
     bool is_left;         /* closed, but never freed: see log_hurry() */
     bool removing;
     bool broken;
@@ -375,9 +375,14 @@ void log_rebuild_aborts(struct log *log);
 void log_aborts_free(struct log *log);
 
 /* log_read.c */
-/* Owner loop. Where the batch at offset begins; where there is none, its
- * segment's end. A start reads no old segment for that of its base. */
+/* Owner loop. Where the batch at offset begins, or its segment's end if there
+ * is no such batch. After a miss or a read error, the position is unknown. */
 struct view_mark log_mark(struct log *log, int64_t offset);
+/* Any thread. How many bytes of the list's segment `at` lie below the mark.
+ * Errors, only for an unknown position: ERR_DAMAGED, ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err log_limit(struct log *log, const struct view_list *list,
+                            uint32_t at, struct view_mark visible,
+                            uint64_t *out);
 /* Any thread. segment_take() for a reader that ends at offset high: lets old
  * checks expire, and reports a missing file.
  * Errors: ERR_DAMAGED, ERR_LIMIT, ERR_DISK. */

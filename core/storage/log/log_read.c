@@ -8,7 +8,7 @@
  * (segment_fresh_from()) or verified it (checked.h) a moment ago. A bad batch
  * is reported and never sent; the batches before and behind it are.
  *
- * After a miss (cached.h), nothing is recorded as damaged or as verified. */
+ * A miss (cached.h) is never recorded as damage. */
 #include "storage/log/log_private.h"
 
 #include "base/mem.h"
@@ -18,10 +18,7 @@
 #include "storage/log/log_txn.h"
 #include "storage/files/scan.h"
 
-enum {
-    LOG_SKIM_BYTES = 32768,   /* a shorter range reads nothing ahead */
-    LOG_WALK_BYTES = 4 << 20, /* the longest search without the index */
-};
+enum { LOG_SKIM_BYTES = 32768 }; /* a shorter range reads nothing ahead */
 
 /* What a reader may see in this turn. */
 struct log_sight {
@@ -49,9 +46,9 @@ struct log_place {
     bool is_trusted;            /* from the spot to the limit */
 };
 
-/* How far a reader may see into the segment. */
-static uint64_t log_limit(const struct segment *segment,
-                          struct view_mark visible)
+/* log_limit() without a read. It is too high if the position is unknown. */
+static uint64_t log_rough_limit(const struct segment *segment,
+                                struct view_mark visible)
 {
     return segment->base == visible.base
                ? MIN(visible.position, segment_bytes(segment))
@@ -354,7 +351,7 @@ static void log_place_in(const struct view_list *list, uint32_t at,
 {
     log_place_close(place);
     *place = (struct log_place){.at = at, .segment = list->segments[at]};
-    place->limit = log_limit(place->segment, visible);
+    place->limit = log_rough_limit(place->segment, visible);
     place->high = log_high(list, at, visible);
     place->is_closed = place->segment->base < visible.base;
 }
@@ -394,6 +391,45 @@ enum err log_find_batch(struct log *log, uint32_t at, int64_t offset,
     return err;
 }
 
+/* The position of the first batch that ends above offset, or the segment's size
+ * if it has none. Errors: ERR_DAMAGED, ERR_LIMIT, ERR_DISK. */
+static enum err log_find_position(struct log *log, struct segment *segment,
+                                  int64_t high, int64_t offset, uint64_t *out)
+{
+    struct log_place place = {.segment = segment,
+                              .limit = segment_bytes(segment)};
+    enum err err =
+        segment_find(segment, offset, place.limit, &place.spot, NULL);
+
+    /* The owner may have appended since the caller looked at the log's end. */
+    place.high = MAX(high, atomic_load(&segment->end_offset));
+    if (err == ERR_DAMAGED || (!err && place.spot.base_offset > offset)) {
+        err = log_search_in(segment_find, log, &place, offset);
+        log_place_close(&place);
+    }
+    *out = err ? place.limit : place.spot.position;
+    if (cached_has_missed()) {
+        return ERR_DISK;
+    }
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
+enum err log_limit(struct log *log, const struct view_list *list, uint32_t at,
+                   struct view_mark visible, uint64_t *out)
+{
+    struct segment *segment = list->segments[at];
+
+    if (segment->base != visible.base ||
+        visible.position != VIEW_POSITION_UNKNOWN) {
+        *out = log_rough_limit(segment, visible);
+        return ERR_NONE;
+    }
+    return log_find_position(log, segment,
+                             at + 1 < list->count ? list->segments[at + 1]->base
+                                                  : log_end_offset(log),
+                             visible.offset, out);
+}
+
 /* Where offset is, by this search in each segment.
  * Errors: ERR_NOT_FOUND (nothing visible from there on), ERR_DAMAGED (damage
  * lies between offset and the next good batch), ERR_DISK. */
@@ -411,8 +447,10 @@ static enum err log_locate_by(log_search search, struct log *log,
          list->segments[at]->base <= visible.base;
          at++) {
         log_place_in(list, at, visible, place);
-        if (place->limit > 0) {
-            err = log_search_in(search, log, place, offset);
+        err = log_limit(log, list, at, visible, &place->limit);
+        if (!err) {
+            err = place->limit > 0 ? log_search_in(search, log, place, offset)
+                                   : ERR_NOT_FOUND;
         }
         if (segment_damage_of(place->segment, offset)) {
             return ERR_DAMAGED;
@@ -442,9 +480,8 @@ static enum err log_locate(struct log *log, const struct view_list *list,
                : err;
 }
 
-/* The same without a look at the disk, for who follows the log: the batch's
- * size is not known then, and all that there is must do, if it is no more than
- * max_bytes. */
+/* The same without a read, for a reader at the tail. The batch's size is not
+ * known then, so the place covers all visible bytes, if they fit max_bytes. */
 static bool log_locate_near(struct log *log, const struct log_sight *sight,
                             int64_t offset, uint32_t max_bytes,
                             struct log_place *place)
@@ -455,7 +492,8 @@ static bool log_locate_near(struct log *log, const struct log_sight *sight,
     struct view_mark hint;
     uint64_t bytes;
 
-    if (!view_hint(sight->end, offset, &hint) || hint.base != visible.base) {
+    if (!view_hint(sight->end, offset, &hint) || hint.base != visible.base ||
+        visible.position == VIEW_POSITION_UNKNOWN) {
         return false;
     }
     log_place_in(list, view_list_floor(list, offset), visible, place);
@@ -692,25 +730,6 @@ static bool log_locate_cursor(struct log *log, const struct view_list *list,
     return true;
 }
 
-/* The follower's report may move the visible end to the end of its range. This
- * makes the search of log_mark() in advance, so that its bytes are cached. */
-static enum err log_prepare_mark(struct log *log, const struct log_place *place,
-                                 struct log_range *range)
-{
-    int64_t offset = range->end_offset;
-    struct segment_spot spot;
-
-    if (offset < place->high && offset > log_visible_end(log)) {
-        (void)!segment_find(place->segment, offset, place->limit, &spot, NULL);
-    }
-    if (cached_has_missed()) {
-        log_range_unpin(range);
-        *range = (struct log_range){.fd = -1};
-        return ERR_DISK;
-    }
-    return ERR_NONE;
-}
-
 static enum err log_read_written_in(const struct log_snapshot *snapshot,
                                     int64_t offset, uint32_t max_bytes,
                                     struct log_cursor *cursor,
@@ -736,7 +755,6 @@ static enum err log_read_written_in(const struct log_snapshot *snapshot,
     if (!err) {
         err = log_range(log, &place, log_fit(&place, max_bytes, true), out);
     }
-    err = err ? err : log_prepare_mark(log, &place, out);
     if (!err && out->end_offset == end.offset) {
         *cursor = (struct log_cursor){end.offset, end.base, end.position};
     }
@@ -823,7 +841,7 @@ static uint64_t log_bytes_before(struct log *log, struct view_end *end,
     for (uint32_t i = place.at + 1; i < list->count && bytes < limit &&
                                     list->segments[i]->base <= visible.base;
          i++) {
-        bytes += log_limit(list->segments[i], visible);
+        bytes += log_rough_limit(list->segments[i], visible);
     }
     return MIN(bytes, limit);
 }
@@ -858,70 +876,21 @@ void log_range_unpin(struct log_range *range)
 struct view_mark log_mark(struct log *log, int64_t offset)
 {
     uint32_t at = log->segment_count - 1;
-    struct segment *segment;
-    struct segment_spot spot;
-    enum err err;
+    struct view_mark mark = {.offset = offset};
 
     while (at > 0 && log->segments[at]->base > offset) {
         at--;
     }
-    segment = log->segments[at];
-    if (offset == segment->base) {
-        return (struct view_mark){.offset = offset, .base = offset};
+    mark.base = log->segments[at]->base;
+    if (offset != mark.base) {
+        cached_begin_unlimited();
+        if (log_find_position(log, log->segments[at], log_segment_end(log, at),
+                              offset, &mark.position)) {
+            mark.position = VIEW_POSITION_UNKNOWN;
+        }
+        (void)cached_end();
     }
-    err = segment_find(segment, offset, segment_bytes(segment), &spot, NULL);
-    if (err == ERR_DAMAGED || (!err && spot.base_offset > offset)) {
-        err = log_find_batch(log, at, offset, &spot);
-    }
-    return (struct view_mark){.offset = offset,
-                              .base = segment->base,
-                              .position =
-                                  err ? segment_bytes(segment) : spot.position};
-}
-
-/* Moves a mark in the active segment forward to a batch that begins at offset.
- * False: there is no such batch. */
-static bool log_walk_mark(struct log *log, struct view_mark *mark,
-                          int64_t offset)
-{
-    struct segment *active = log_active(log);
-    struct lazy_handle *handle = NULL;
-    struct scan_batch batch;
-    struct scan scan;
-
-    if (segment_take(active, &handle, NULL)) {
-        return false;
-    }
-    log_scan_init(log, &scan, handle, mark->position, segment_bytes(active));
-    scan.headers_only = scan.skims = true;
-    while (mark->offset < offset && !scan_next(&scan, &batch, NULL) &&
-           batch.header.base_offset == mark->offset) {
-        mark->offset = batch_last_offset(&batch.header) + 1;
-        mark->position = scan.position;
-    }
-    scan_fini(&scan);
-    lazy_handle_unref(handle);
-    return mark->offset == offset;
-}
-
-/* log_mark() for the next visible end. The index may lead to old, cold batches,
- * but the batches behind the visible end were written lately. */
-static struct view_mark log_mark_ahead(struct log *log, int64_t offset)
-{
-    struct view_mark visible = view_visible(&log->view);
-    struct view_mark end = log_end_mark(log);
-    struct view_mark mark;
-
-    cached_begin_unlimited();
-    mark = log_mark(log, offset);
-    if (cached_end()) {
-        return mark;
-    }
-    return offset > visible.offset && visible.base == end.base &&
-                   end.position - visible.position <= LOG_WALK_BYTES &&
-                   log_walk_mark(log, &visible, offset)
-               ? visible
-               : log_mark(log, offset);
+    return mark;
 }
 
 void log_show(struct log *log, int64_t offset)
@@ -931,9 +900,8 @@ void log_show(struct log *log, int64_t offset)
 
     must(offset <= log->end_offset);
     if (offset != mark.offset) {
-        mark = offset == log->flush.flushed.offset
-                   ? log->flush.flushed
-                   : log_mark_ahead(log, offset);
+        mark = offset == log->flush.flushed.offset ? log->flush.flushed
+                                                   : log_mark(log, offset);
     }
     view_set_visible(&log->view, mark);
     log_show_stable(log, is_again);

@@ -26,6 +26,10 @@ struct view_mark {
     uint64_t position;
 };
 
+/* The position of an end whose batch the owner could not read at once. Readers
+ * then look for it themselves: see log_limit(). */
+#define VIEW_POSITION_UNKNOWN UINT64_MAX
+
 /* A mark under a sequence lock. */
 struct view_cell {
     _Atomic uint32_t sequence; /* odd: it is being written */

@@ -1,23 +1,26 @@
-/* log_miss_test.c - reads of a log that miss the page cache. */
-#include "unit/storage/log/one_log.h"
+/* log_miss_test.c - reads of a log that miss the page cache, or fail. */
+#include "unit/storage/log/txn_logs.h"
 
 #include "io/loop/cached.h"
 #include "storage/log/log_job.h"
 #include "storage/log/log_private.h"
+#include <limits.h>
 
 enum { BATCHES = 20, BAD_OFFSET = 10 };
 
 static const struct disk_ops *inner;
 static int hits_left;
-static uint64_t lowest_waited; /* position of a read outside an attempt */
-static uint64_t waited_end;    /* of the highest such read */
+static int waited_count; /* reads outside an attempt */
+static enum err read_err;
 
 static enum err read_or_miss(struct file *file, uint64_t position, void *into,
                              size_t bytes, size_t *got, struct why *why)
 {
+    if (read_err) {
+        return read_err;
+    }
     if (!cached_is_required()) {
-        lowest_waited = MIN(lowest_waited, position);
-        waited_end = MAX(waited_end, position + bytes);
+        waited_count++;
     } else if (hits_left-- <= 0) {
         assert_false(cached_attempt_read(-1, position, into, bytes));
         return ERR_DISK;
@@ -25,8 +28,7 @@ static enum err read_or_miss(struct file *file, uint64_t position, void *into,
     return inner->read(file, position, into, bytes, got, why);
 }
 
-/* Returns the size of each batch. */
-static uint64_t fill(struct one_log *one)
+static void open_log(struct one_log *one)
 {
     static struct disk_ops ops;
 
@@ -36,8 +38,16 @@ static uint64_t fill(struct one_log *one)
     ops.read = read_or_miss;
     one->disk->ops = &ops;
     one_open(one, false);
+}
+
+/* Returns the size of each batch. */
+static uint64_t fill(struct one_log *one)
+{
+    open_log(one);
     for (int i = 0; i < BATCHES; i++) {
-        (void)one_put(one, (struct one_batch){.count = 1, .value_bytes = 5000});
+        (void)one_put(one, (struct one_batch){.count = 1,
+                                              .timestamp = i,
+                                              .value_bytes = 5000});
     }
     simclock_run_for_ms(&one->clock, 2000);
     return log_bytes(one->log) / BATCHES;
@@ -81,35 +91,107 @@ static void no_miss_hides_or_widens_damage(void **state)
     }
 }
 
-static void the_visible_end_moves_without_reading_older_batches(void **state)
+/* Each kind of reader gets all offsets below end, and no other. */
+static void assert_readers_end_at(struct one_log *one, int64_t end)
+{
+    struct log_found found;
+
+    assert_int_equal(one_count(one, 0, 1 << 20), end);
+    assert_int_equal(one_count(one, end - 2, 1 << 20), 2);
+    assert_false(log_find_time(one->log, end - 1, &found, NULL));
+    assert_int_equal(found.offset, end - 1);
+    assert_false(log_find_time(one->log, end, &found, NULL));
+    assert_int_equal(found.offset, -1);
+    assert_false(log_find_max_timestamp(one->log, &found, NULL));
+    assert_int_equal(found.offset, end - 1);
+    assert_false(log_is_damaged(one->log));
+}
+
+static void the_visible_end_moves_without_waiting_for_a_read(void **state)
 {
     struct one_log one;
     uint64_t each = fill(&one);
 
+    hits_left = INT_MAX;
     log_set_visible_end(one.log, 5);
-    hits_left = 0;
-    lowest_waited = UINT64_MAX;
+    hits_left = waited_count = 0;
     log_set_visible_end(one.log, 7);
-    assert_int_equal(lowest_waited, 5 * each);
+    assert_true(log_readable_bytes(one.log, 3, UINT64_MAX) >= 4 * each);
+    assert_int_equal(waited_count, 0);
+    assert_readers_end_at(&one, 7);
+    hits_left = INT_MAX;
     assert_int_equal(log_readable_bytes(one.log, 3, UINT64_MAX), 4 * each);
+    log_set_visible_end(one.log, 9);
+    assert_readers_end_at(&one, 9);
     one_close(&one);
     one_fini(&one);
 }
 
-static void a_read_for_a_follower_loads_the_next_visible_end(void **state)
+static void a_follower_moves_the_visible_end_without_a_wait(void **state)
 {
     struct one_log one;
     uint64_t each = fill(&one);
     struct log_range range;
 
-    waited_end = 0;
     assert_false(log_read_written(one.log, 0, (uint32_t)(3 * each),
                                   &(struct log_cursor){0}, &range));
-    /* A search by the index reads 8 KiB from that batch on. */
-    assert_true(waited_end >= range.bytes + 8192);
+    hits_left = waited_count = 0;
+    log_set_visible_end(one.log, range.end_offset);
+    assert_int_equal(waited_count, 0);
+    assert_readers_end_at(&one, 3);
     log_range_unpin(&range);
     one_close(&one);
     one_fini(&one);
+}
+
+static void no_reader_passes_the_visible_end_after_a_read_error(void **state)
+{
+    static const enum err errs[] = {ERR_DISK, ERR_LIMIT};
+
+    for (size_t i = 0; i < ARRAY_COUNT(errs); i++) {
+        struct log_found found;
+        struct one_log one;
+
+        (void)fill(&one);
+        read_err = errs[i];
+        log_set_visible_end(one.log, 7);
+        assert_int_equal(log_visible_end(one.log), 7);
+        assert_int_equal(read_at(&one, 6), ERR_DISK);
+        assert_int_equal(log_find_time(one.log, 7, &found, NULL), ERR_DISK);
+        read_err = ERR_NONE;
+        assert_readers_end_at(&one, 7);
+        one_close(&one);
+        one_fini(&one);
+    }
+}
+
+/* After a start, the log does not know where an open transaction begins. */
+static void show_open_transaction(enum err err)
+{
+    struct one_log one;
+
+    open_log(&one);
+    txn_write(&one, "0ax 1by 0cz | 0dz");
+    one_close(&one);
+    one_open(&one, true);
+    hits_left = waited_count = 0;
+    read_err = err;
+    one_show(&one);
+    read_err = ERR_NONE;
+    assert_int_equal(waited_count, 0);
+    assert_string_equal(txn_read(&one), "x");
+    one_close(&one);
+    one_fini(&one);
+}
+
+static void the_stable_end_moves_without_waiting_for_a_read(void **state)
+{
+    show_open_transaction(ERR_NONE);
+}
+
+static void no_reader_passes_the_stable_end_after_a_read_error(void **state)
+{
+    show_open_transaction(ERR_DISK);
 }
 
 static void read_after_cuts(int64_t first_cut)
@@ -149,8 +231,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_miss_hides_or_widens_damage),
-        cmocka_unit_test(the_visible_end_moves_without_reading_older_batches),
-        cmocka_unit_test(a_read_for_a_follower_loads_the_next_visible_end),
+        cmocka_unit_test(the_visible_end_moves_without_waiting_for_a_read),
+        cmocka_unit_test(a_follower_moves_the_visible_end_without_a_wait),
+        cmocka_unit_test(no_reader_passes_the_visible_end_after_a_read_error),
+        cmocka_unit_test(the_stable_end_moves_without_waiting_for_a_read),
+        cmocka_unit_test(no_reader_passes_the_stable_end_after_a_read_error),
         cmocka_unit_test(a_late_read_does_not_create_a_dropped_segment),
     };
 
