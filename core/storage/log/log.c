@@ -364,7 +364,8 @@ static void log_describe(void *arg, struct small_files_point *point)
 
     point->visible = log_visible_end(log);
     /* A recovery stores its point before the owner sets the visible end. */
-    if (log->change != NULL && point_cuts(&log->flush.point) == 0) {
+    if ((log->change != NULL || log->needs_sync) &&
+        point_cuts(&log->flush.point) == 0) {
         point->visible = MAX(point->visible, log->loaded.visible);
     }
     point->epochs_crc = log->epochs_crc;

@@ -2,8 +2,8 @@
  *
  * A step hands its work to the log's flush, and the next one runs when that is
  * idle. The steps before the cut only work ahead: log_truncate() still checks
- * everything, and blocks for any sync that is missing. That is the way of a
- * damaged log, and of a restart below the log's end.
+ * everything, and blocks for any sync that is missing. A damaged log takes that
+ * path, and so does a restart below the log's end.
  *
  * Invariants:
  * 1. From the lowered point until the cut is on disk, no other point is noted
@@ -41,7 +41,7 @@ struct log_change {
 
 static const log_change_step change_no_steps[] = {NULL};
 
-/* NULL: none is running. */
+/* Returns the running change, or NULL. */
 static struct log_change *change_of(const struct log *log)
 {
     return log->change == NULL
@@ -51,8 +51,7 @@ static struct log_change *change_of(const struct log *log)
 
 static void change_wake(struct log *log)
 {
-    struct log_change *change =
-        container_of(log->change, struct log_change, hooks);
+    struct log_change *change = change_of(log);
 
     if (!change->is_running) {
         env_soon(log->env, &change->task);
@@ -61,8 +60,7 @@ static void change_wake(struct log *log)
 
 static void change_forget(struct log *log)
 {
-    struct log_change *change =
-        container_of(log->change, struct log_change, hooks);
+    struct log_change *change = change_of(log);
 
     segment_unref(change->load.segment);
     mem_free(change);
@@ -263,7 +261,8 @@ static const log_change_step *const change_steps[] = {
     [LOG_CHANGE_SYNC] =
         (const log_change_step[]){change_sync, change_store_point, change_wait,
                                   NULL},
-    [LOG_CHANGE_LOAD] = (const log_change_step[]){change_load_tail, NULL},
+    [LOG_CHANGE_LOAD] =
+        (const log_change_step[]){change_load_tail, change_wait, NULL},
     [LOG_CHANGE_TRUNCATE] =
         (const log_change_step[]){change_sync, change_store_visible,
                                   change_leave_wal, change_load_mark,

@@ -143,7 +143,23 @@ static void nothing_is_cut_if_the_kept_file_finds_no_room(void **state)
     end_after_power_cut(CUT);
 }
 
-static void open_unsynced(void)
+static void do_cancel(void *arg)
+{
+    log_change_cancel(one.log);
+}
+
+static void a_running_load_can_be_cancelled(void **state)
+{
+    begin(BATCHES);
+    start_change(LOG_CHANGE_LOAD, 0);
+    simenv_run(one.simenv, do_cancel, NULL);
+    make_room();
+    assert_int_equal(change_err, ERR_CANCELLED);
+    assert_int_equal(change(LOG_CHANGE_LOAD, 0), ERR_NONE);
+    end_after_power_cut(END);
+}
+
+static void open_without_sync(void)
 {
     struct log_options options = {.folder = ONE_FOLDER,
                                   .topic = STR_LIT("orders"),
@@ -154,6 +170,11 @@ static void open_unsynced(void)
 
     assert_false(log_open_unsynced(simenv_env(one.simenv), &options, &one.log,
                                    &one.report, NULL));
+}
+
+static void open_unsynced(void)
+{
+    open_without_sync();
     if (log_needs_sync(one.log)) {
         assert_int_equal(change(LOG_CHANGE_SYNC, 0), ERR_NONE);
     }
@@ -168,6 +189,30 @@ static void a_recovery_without_room_flushes_all_records(void **state)
     open_unsynced();
     assert_int_equal(log_flushed_end(one.log), 3);
     end_after_power_cut(3);
+}
+
+static void do_flush(void *arg)
+{
+    log_flush(one.log);
+}
+
+/* Retention asks for such a sync, while other partitions are still opened. */
+static void a_sync_before_a_recovery_ends_keeps_the_high_watermark(void **state)
+{
+    begin(2);
+    one_show(&one);
+    simclock_run_for_ms(&one.clock, WAIT_MS);
+    (void)one_append(&one, (struct one_batch){.count = 3});
+    one_kill(&one);
+    open_without_sync();
+    assert_true(log_needs_sync(one.log));
+    assert_int_equal(one.report.visible_end, 6);
+    simenv_run(one.simenv, do_flush, NULL);
+    simclock_run_for_ms(&one.clock, WAIT_MS);
+    one_kill(&one);
+    one_open(&one, false);
+    assert_int_equal(one.report.visible_end, 6);
+    end_after_power_cut(9);
 }
 
 static void a_start_syncs_a_cut_that_a_kill_has_interrupted(void **state)
@@ -237,7 +282,10 @@ int main(void)
         cmocka_unit_test(a_restart_without_room_never_stores_its_start),
         cmocka_unit_test(retention_runs_while_a_cut_waits_for_room),
         cmocka_unit_test(nothing_is_cut_if_the_kept_file_finds_no_room),
+        cmocka_unit_test(a_running_load_can_be_cancelled),
         cmocka_unit_test(a_recovery_without_room_flushes_all_records),
+        cmocka_unit_test(
+            a_sync_before_a_recovery_ends_keeps_the_high_watermark),
         cmocka_unit_test(a_start_syncs_a_cut_that_a_kill_has_interrupted),
         cmocka_unit_test(a_start_syncs_the_name_of_a_new_restarted_log),
         cmocka_unit_test(a_cut_fails_if_a_newer_state_of_producers_stays),
