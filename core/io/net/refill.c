@@ -18,7 +18,7 @@ enum { REFILL_BYTES = 256 << 10, REFILL_SMALL_BYTES = 16 << 10 };
 
 struct refill {
     struct work work;
-    struct part range; /* with a descriptor of its own */
+    struct part range; /* with a descriptor of its own, or -1 */
     struct budget *budget;
     void (*wake)(void *arg); /* NULL: it was dropped */
     void *arg;
@@ -28,18 +28,23 @@ struct refill {
     uint8_t bytes[];
 };
 
+static void refill_read(struct refill *refill, int fd)
+{
+    const struct part *range = &refill->range;
+    ssize_t got =
+        DISK_METER(DISK_CALL_PLAIN, pread(fd, refill->bytes, range->bytes,
+                                          (off_t)range->position));
+
+    refill->read_bytes = got < 0 ? 0 : (size_t)got;
+}
+
 static void refill_run(struct work *work)
 {
     struct refill *refill = container_of(work, struct refill, work);
-    const struct part *range = &refill->range;
 
-    if (range->fd >= 0) {
-        ssize_t got = DISK_METER(DISK_CALL_PLAIN,
-                                 pread(range->fd, refill->bytes, range->bytes,
-                                       (off_t)range->position));
-
-        refill->read_bytes = got < 0 ? 0 : (size_t)got;
-        close(range->fd);
+    if (refill->range.fd >= 0) {
+        refill_read(refill, refill->range.fd);
+        close(refill->range.fd);
     }
 }
 
@@ -65,7 +70,6 @@ struct refill *refill_start(struct part range, struct budget *budget,
         range.bytes = MIN(range.bytes, (uint32_t)REFILL_SMALL_BYTES);
         budget_charge(budget, range.bytes);
     }
-    range.fd = fcntl(range.fd, F_DUPFD_CLOEXEC, 0);
     refill = mem_alloc(sizeof(*refill) + range.bytes);
     *refill = (struct refill){.work = {.run = refill_run, .done = refill_done},
                               .range = range,
@@ -73,6 +77,10 @@ struct refill *refill_start(struct part range, struct budget *budget,
                               .wake = wake,
                               .arg = arg,
                               .is_running = true};
+    refill->range.fd = fcntl(range.fd, F_DUPFD_CLOEXEC, 0);
+    if (refill->range.fd < 0) { /* a wait is better than a lost connection */
+        refill_read(refill, range.fd);
+    }
     refill->work.client = budget == NULL ? WORK_URGENT : 0;
     read_work_submit(&refill->work);
     return refill;

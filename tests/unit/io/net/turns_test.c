@@ -4,6 +4,7 @@
 #include "io/loop/read_work.h"
 #include "io/net/refill.h"
 
+#include <sys/resource.h>
 #include <sys/sendfile.h>
 
 enum { RANGES = 12, RANGE_BYTES = 2 << 20, RUNS_MAX = 64, BUSY_JOBS = 20 };
@@ -101,11 +102,44 @@ static void the_refill_of_a_link_waits_for_no_other_read(void **state)
     world_close(&w);
 }
 
+static void check_refill(void *arg)
+{
+    struct str bytes = refill_bytes(refill);
+    bool is_right = bytes.len == 1 && (uint8_t)*bytes.ptr == world_file_byte(7);
+
+    refill_drop(&refill);
+    atomic_store(&refilled, is_right ? 2 : 3);
+}
+
+static void refill_without_descriptors(struct net_world *w)
+{
+    struct rlimit usual;
+
+    must(getrlimit(RLIMIT_NOFILE, &usual) == 0);
+    must(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}) == 0);
+    refill =
+        refill_start((struct part){.position = 7, .bytes = 1, .fd = w->file},
+                     NULL, check_refill, NULL);
+    must(setrlimit(RLIMIT_NOFILE, &usual) == 0);
+}
+
+static void a_refill_needs_no_free_descriptor(void **state)
+{
+    struct net_world w = world_init();
+
+    world_open(&w, 1, 16 << 20);
+    world_do(&w, refill_without_descriptors);
+    assert_true(world_reaches(&refilled, 2));
+    assert_int_equal(refilled, 2);
+    world_close(&w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_turn_sends_its_limit_and_then_small_shares),
         cmocka_unit_test(the_refill_of_a_link_waits_for_no_other_read),
+        cmocka_unit_test(a_refill_needs_no_free_descriptor),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
