@@ -1,7 +1,9 @@
 """Accepted losses and compaction take no good record, and raise no alarm."""
 import shutil
 
+import cold
 import pytest
+import slow
 from cluster import until
 from placing import create_on
 from test_conflicts import conflicts
@@ -53,7 +55,8 @@ def test_a_forced_gap_does_not_outvote_the_copy_with_the_records(cluster):
 
 
 def test_an_epoch_that_compaction_removed_is_no_conflict(new_cluster):
-    cluster = new_cluster(**{"storage.retention_check": "50ms"}).start()
+    cluster = new_cluster(**{"storage.retention_check": "50ms",
+                             "storage.scan_rate": 0}).start()
     one, two, three = cluster
     create_on(one, "t", [1, 2, 3], **{
         "segment.bytes": MIB, "cleanup.policy": "compact",
@@ -72,14 +75,16 @@ def test_an_epoch_that_compaction_removed_is_no_conflict(new_cluster):
           lambda: b"replaced" not in segments(one, "t")[0].read_bytes())
     two.stop()
     shutil.rmtree(two.data / "log/t-0")
-    cluster.start(two)
+    two.slow = slow.SlowDisk(two.folder, read_mb=500)
+    two.start(**two.slow.env)
     until("broker 2 is in sync",
           lambda: 2 in cluster.partition("t")["IsrNodes"] and stored(two, "t"))
     elect(cluster, 2)
     before = cluster.read("t")
-    cluster.start(three)
-    until("broker 3 is judged", lambda: conflicts(two) or len(
-        cluster.partition("t")["IsrNodes"]) == 3)
+    with cold.off_loops(two):
+        cluster.start(three)
+        until("broker 3 is judged", lambda: conflicts(two) or len(
+            cluster.partition("t")["IsrNodes"]) == 3)
     assert not conflicts(two)
     assert cluster.read("t") == before
     elect(cluster, 3)

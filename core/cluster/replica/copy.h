@@ -100,7 +100,8 @@ struct copy {
     struct list raising;
     int64_t proposed_start;
     struct list short_of_isr;
-    bool has_loaded_gap; /* a reader thread has read for feed_find_gap() */
+    int64_t loaded_offset;   /* a reader thread has read the batch there, ... */
+    int64_t loaded_until_ms; /* ... which counts as cached until then */
     /* As a follower: */
     struct fetcher *fetcher; /* NULL: it does not follow */
     struct list member;      /* of the fetcher */

@@ -13,6 +13,7 @@ enum {
      * its loads do not queue behind those of partitions that catch up. */
     FEED_LOADS_MAX = 4,
     FEED_IN_SYNC_LOADS_MAX = 32,
+    FEED_LOADED_MS = 5000, /* a follower repeats its report well within this */
 };
 
 /* The producer state for a follower. It outlives its feed while it is read. */
@@ -115,6 +116,19 @@ static void feed_load_run(struct log_job *job)
                                   &load->range);
 }
 
+/* The feed has no session: the load was for feed_find_gap(). */
+static void feed_note_loaded(const struct feed *feed, int64_t offset)
+{
+    struct copies *copies = feed->feeder->copies;
+    struct copy *copy =
+        copy_find(copies, feed->last.topic, feed->last.partition);
+
+    if (copy != NULL) {
+        copy->loaded_offset = offset;
+        copy->loaded_until_ms = env_now_ms(copies->env) + FEED_LOADED_MS;
+    }
+}
+
 static void feed_load_done(struct log_job *job)
 {
     struct feed_load *load = container_of(job, struct feed_load, job);
@@ -124,6 +138,9 @@ static void feed_load_done(struct log_job *job)
     if (load->feed == NULL) {
         feed_load_free(load);
         return;
+    }
+    if (load->feed->copy == NULL) {
+        feed_note_loaded(load->feed, load->offset);
     }
     feed_queue(load->feed);
     if (load->err && !is_current) { /* retention may have taken the segment */
@@ -292,16 +309,17 @@ static bool feed_find_gap(struct feed *feed, struct copy *copy,
     if (!conflict_core_skips_epoch(report, ends, &to)) {
         return true;
     }
-    if (!copy->has_loaded_gap) {
-        cached_begin();
-    }
+    cached_begin();
     err = log_read_written(log, from, 1, &cursor, &first);
-    log_range_unpin(&first);
-    copy->has_loaded_gap = !copy->has_loaded_gap && !cached_end();
-    if (copy->has_loaded_gap) {
-        feed_load(feed, &feed->feeder->behind, log, from, 1);
-        return false;
+    if (!cached_end()) {
+        if (copy->loaded_offset != from ||
+            env_now_ms(copy->copies->env) >= copy->loaded_until_ms) {
+            feed_load(feed, &feed->feeder->behind, log, from, 1);
+            return false;
+        }
+        err = log_read_written(log, from, 1, &cursor, &first);
     }
+    log_range_unpin(&first);
     ends->has_gap = !err && first.end_offset > to;
     return true;
 }

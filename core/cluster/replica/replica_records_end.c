@@ -45,8 +45,10 @@ static int64_t replica_seek_hidden(struct replica *replica, int32_t epoch,
     if (hidden.is_whole && hidden.to == end) {
         return hidden.from;
     }
-    hidden =
-        log_find_hidden(replica->log, end, hidden, RECORDS_END_BATCHES_MAX);
+    /* On a loop, replica_log() lets retention close the files again. */
+    hidden = log_find_hidden(loop_current() == NULL ? replica->log
+                                                    : replica_log(replica),
+                             end, hidden, RECORDS_END_BATCHES_MAX);
     must(pthread_mutex_lock(&replica->hidden_lock) == 0);
     if (!cached_has_missed() &&
         (replica->hidden_epoch != epoch || end >= replica->hidden.to)) {
