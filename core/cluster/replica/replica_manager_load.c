@@ -113,7 +113,7 @@ static char *load_sibling(const struct opening *part)
                             (int)name.len, name.ptr, (int)part->partition);
 }
 
-/* On the owner's loop, as the next three. */
+/* On the owner's loop. The next three functions run there too. */
 static void load_assign(struct opening *part)
 {
     if (part->err == ERR_NONE) {

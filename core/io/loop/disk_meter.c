@@ -37,7 +37,7 @@ void disk_meter_begin(enum disk_call kind)
     }
     meter_own.kind = kind;
     meter_own.began_ms = loop_coarse_ms();
-    meter_own.began_us = kind == DISK_CALL_PLAIN ? 0 : loop_clock_us();
+    meter_own.began_us = kind == DISK_CALL_PLAIN ? 0 : clock_now_us();
     atomic_store_explicit(&meter_own.slot->began_ms, meter_own.began_ms,
                           memory_order_relaxed);
 }
@@ -49,7 +49,7 @@ long disk_meter_end(long result)
     atomic_store_explicit(&meter_own.slot->began_ms, 0, memory_order_relaxed);
     meter_own.total_ms += now_ms - meter_own.began_ms;
     if (meter_own.kind != DISK_CALL_PLAIN) {
-        meter_own.sync_us += loop_clock_us() - meter_own.began_us;
+        meter_own.sync_us += clock_now_us() - meter_own.began_us;
     }
     if (meter_own.kind == DISK_CALL_SYNC && result == 0) {
         must(pthread_mutex_lock(&meter_lock) == 0);

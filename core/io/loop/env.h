@@ -33,6 +33,12 @@ struct env_task {
     bool queued;      /* private */
 };
 
+/* Whether the task will run, so that its memory is still needed. */
+static inline bool env_task_is_queued(const struct env_task *task)
+{
+    return task->queued;
+}
+
 /* A blocking job. run: on a disk thread; done: on the loop that submitted,
  * later, exactly once. Jobs of one key (a key is the process's, not the loop's)
  * run one after the other, in the order of submission; those of one loop are

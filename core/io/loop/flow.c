@@ -23,8 +23,7 @@
  *    every microsecond on exactly one step. */
 #include "io/loop/flow.h"
 #include "base/must.h"
-
-#include <time.h>
+#include "io/loop/clock.h"
 
 enum flow_state {
     FLOW_IDLE,
@@ -35,19 +34,11 @@ enum flow_state {
     FLOW_LAST,
 };
 
-static int64_t flow_clock_us(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 void flow_measure(struct flow *flow, struct flow_times *times)
 {
     must(flow->state == FLOW_IDLE);
     flow->times = times;
-    times->begun_us = times->booked_us = flow_clock_us();
+    times->begun_us = times->booked_us = clock_now_us();
 }
 
 int64_t flow_book_until_now(struct flow *flow)
@@ -58,7 +49,7 @@ int64_t flow_book_until_now(struct flow *flow)
     if (times == NULL) {
         return 0;
     }
-    now = flow_clock_us();
+    now = clock_now_us();
     times->us[times->at] += (uint64_t)(now - times->booked_us);
     times->booked_us = now;
     return now - times->begun_us;

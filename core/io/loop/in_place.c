@@ -35,7 +35,7 @@ bool in_place_hold(struct loop *loop, struct work *work)
     if (!work->is_small_sync || place->held != NULL || place->is_running) {
         return false;
     }
-    place->held_us = loop_clock_us();
+    place->held_us = clock_now_us();
     if (!sync_pace_allows(&place->pace, place->held_us)) {
         return false;
     }
@@ -85,7 +85,7 @@ bool in_place_step(struct loop *loop)
     }
     if (!place->has_worked && loop->undelivered == NULL) {
         lane = work_pool_claim(loop->loops->pool, place->held);
-    } else if (loop_clock_us() - place->held_us < IN_PLACE_HOLD_US) {
+    } else if (clock_now_us() - place->held_us < IN_PLACE_HOLD_US) {
         return true;
     }
     if (lane == NULL) {

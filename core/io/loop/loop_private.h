@@ -2,6 +2,7 @@
 #ifndef RUN_LOOP_PRIVATE_H
 #define RUN_LOOP_PRIVATE_H
 
+#include "io/loop/clock.h"
 #include "io/loop/disk_limit_core.h"
 #include "io/loop/loop.h"
 #include "io/loop/stall_core.h"
@@ -94,12 +95,7 @@ struct loops {
 
 extern const struct env_ops env_loop_ops;
 
-static inline int64_t loop_clock_us(void)
-{
-    return (int64_t)(uv_hrtime() / 1000);
-}
-
-/* Cheaper than loop_clock_us(), and some milliseconds behind it. */
+/* Cheaper than clock_now_us(), and some milliseconds behind it. */
 static inline int64_t loop_coarse_ms(void)
 {
     struct timespec now;

@@ -248,7 +248,7 @@ void work_finish(struct work *work, bool was_in_place)
 
     if (work->is_small_sync) {
         sync_pace_note(&home->in_place.pace, work->took_us, was_in_place,
-                       loop_clock_us());
+                       clock_now_us());
     }
     must(home->jobs > 0);
     home->jobs--;
@@ -263,10 +263,10 @@ static void work_delivered(struct mail *mail)
 
 void work_run_timed(struct work *work)
 {
-    int64_t began_us = work->is_small_sync ? loop_clock_us() : 0;
+    int64_t began_us = work->is_small_sync ? clock_now_us() : 0;
 
     work->run(work);
-    work->took_us = work->is_small_sync ? loop_clock_us() - began_us : 0;
+    work->took_us = work->is_small_sync ? clock_now_us() - began_us : 0;
 }
 
 static void work_lane_begin(struct work_pool *pool, struct work_lane *lane,

@@ -266,13 +266,7 @@ size_t link_queued_bytes(const struct link *link)
 
 /* ---- a plain socket ---- */
 
-/* The length of the frame may have left already, so the link cannot go on. */
-static ssize_t out_file_is_short(void)
-{
-    errno = EIO;
-    return -1;
-}
-
+/* Fails if the file is short: the frame's length may have left already. */
 static ssize_t out_send_range(struct link *link, const struct part *range)
 {
     off_t position = (off_t)range->position;
@@ -285,7 +279,11 @@ static ssize_t out_send_range(struct link *link, const struct part *range)
         return -1;
     }
     sent = sendfile(link->fd, range->fd, &position, bytes);
-    return sent == 0 ? out_file_is_short() : sent;
+    if (sent == 0) {
+        errno = EIO;
+        return -1;
+    }
+    return sent;
 }
 
 /* Sends from the head of the queue with one call, and gives its result. */

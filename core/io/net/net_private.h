@@ -185,7 +185,7 @@ bool conn_in_is_wanted(const struct conn *conn);
 bool conn_out_send(struct conn *conn);
 /* The oldest answer is there and waits for the socket. */
 bool conn_out_is_due(const struct conn *conn);
-/* The output goes on with cold bytes of a file: has a thread read them. */
+/* Starts a refill for the cold bytes at the head of the output. */
 void conn_out_refill(struct conn *conn);
 /* Something has come or left: it is not idle. */
 void conn_touch(struct conn *conn);

@@ -294,7 +294,7 @@ static void manager_run_task(struct env_task *task)
         manager_publish(manager);
     }
     /* A waiter may change something, which queues this task again. */
-    while (manager->loading == 0 && !task->queued &&
+    while (manager->loading == 0 && !env_task_is_queued(task) &&
            (node = list_pop(&manager->waits)) != NULL) {
         struct manager_wait *wait =
             container_of(node, struct manager_wait, node);
@@ -302,7 +302,8 @@ static void manager_run_task(struct env_task *task)
         wait->done(wait->arg);
         mem_free(wait);
     }
-    if (manager->is_stopping && manager->loading == 0 && !task->queued) {
+    if (manager->is_stopping && manager->loading == 0 &&
+        !env_task_is_queued(task)) {
         manager->done(manager->done_arg);
     }
 }

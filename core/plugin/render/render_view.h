@@ -54,8 +54,8 @@ struct render_view {
     size_t scanned_bytes; /* as they are stored */
 };
 
-/* Any loop. log_read() of at least one batch. With `aborted`, it stops at the
- * last stable offset, and fills and sorts that list. */
+/* log_read() of at least one batch, on the same threads. With `aborted`, it
+ * stops at the last stable offset, and fills and sorts that list. */
 MUST_USE enum err render_view_pin(struct log *log, int64_t offset,
                                   uint32_t max_bytes, struct log_range *out,
                                   struct aborted_list *aborted);

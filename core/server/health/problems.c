@@ -66,9 +66,7 @@ const char *problem_kind_name(enum problem_kind kind)
 
 bool problem_is_fatal(const struct problem *problem)
 {
-    return problem_kinds[problem->kind].is_fatal ||
-           (problem->kind == PROBLEM_DISK &&
-            strcmp(problem->cause, "full") == 0);
+    return problem->is_fatal || problem_kinds[problem->kind].is_fatal;
 }
 
 void problems_gather(struct problems *problems,

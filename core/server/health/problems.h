@@ -81,6 +81,7 @@ struct problem {
      * once, so name the broker where it matters. */
     struct str text;
     struct str remedy;
+    bool is_fatal;        /* although its kind is not */
     struct problem *next; /* private */
 };
 

@@ -44,7 +44,8 @@ void problems_survey_queues(struct queue_survey *survey)
 
 /* cause: completes "the disk of broker 1 is". */
 static void problems_add_disk(struct problems *problems, const char *cause,
-                              struct str figures, const char *remedy)
+                              bool is_fatal, struct str figures,
+                              const char *remedy)
 {
     struct problem problem = {
         .kind = PROBLEM_DISK,
@@ -52,7 +53,8 @@ static void problems_add_disk(struct problems *problems, const char *cause,
         .text = arena_printf(problems->arena, "the disk of broker %d is %s: %s",
                              controller_node_id(problems->options->controller),
                              cause, figures.ptr),
-        .remedy = str_of(remedy)};
+        .remedy = str_of(remedy),
+        .is_fatal = is_fatal};
 
     problems_add(problems, &problem);
 }
@@ -78,7 +80,7 @@ static void problems_check_space(struct problems *problems, struct loop *loop)
             units_size_about(arena, (int64_t)options->reserve_bytes));
     }
     problems_add_disk(
-        problems, "full", figures,
+        problems, "full", true, figures,
         "enlarge the volume or its quota, or free space with `tidemark topic "
         "trim`, `tidemark topic delete` or a shorter retention; never delete "
         "files in log/. Producers, transactions and pipelines then continue");
@@ -97,7 +99,7 @@ static void problems_check_speed(struct problems *problems)
     if (problems_is_hanging(disk)) {
         problems->is_disk_slow = true;
         problems_add_disk(
-            problems, "hanging",
+            problems, "hanging", false,
             arena_printf(arena, "a call to it has not returned for %s",
                          units_duration_about(arena, disk->longest_call_ms)),
             "check whether the file system is frozen or the volume is "
@@ -105,7 +107,7 @@ static void problems_check_speed(struct problems *problems)
     } else if (disk_limit_is_slow(&disk->spell, disk->now_ms)) {
         problems->is_disk_slow = true;
         problems_add_disk(
-            problems, "slow",
+            problems, "slow", false,
             arena_printf(arena,
                          "a sync takes about %lld ms instead of 10 ms or less; "
                          "this began %s ago",
@@ -130,7 +132,7 @@ static void problems_check_queue(struct problems *problems)
         return;
     }
     problems_add_disk(
-        problems, "saturated",
+        problems, "saturated", false,
         arena_printf(arena,
                      "%lld syncs and other jobs wait for it, and at this pace "
                      "a new job would wait about %lld ms; this began %s ago",

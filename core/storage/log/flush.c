@@ -19,9 +19,14 @@ static void flush_kick(struct flush *flush);
 static void flush_kick_point(struct flush *flush);
 static void flush_retry_fire(struct env_timer *timer);
 
+struct barrier *flush_barrier(const struct flush *flush)
+{
+    return wal_barrier(flush->wal.member.wal);
+}
+
 static void flush_submit(struct flush *flush, struct barrier_job *job)
 {
-    barrier_submit(wal_barrier(flush->wal.member.wal), flush->env, job);
+    barrier_submit(flush_barrier(flush), flush->env, job);
 }
 
 static void flush_fire(struct env_timer *timer)
@@ -399,8 +404,11 @@ static void flush_keep(struct why **kept, enum err err, const struct why *why)
     }
 }
 
-enum err flush_sync_logs(struct flush *flush, const struct flush_item *items,
-                         uint32_t count, struct why *why)
+/* Any thread; blocks. Syncs the .log files. Once that has failed, it always
+ * does: the kernel reports a lost write only once. */
+static enum err flush_sync_logs(struct flush *flush,
+                                const struct flush_item *items, uint32_t count,
+                                struct why *why)
 {
     enum err err = ERR_NONE;
 
@@ -684,9 +692,8 @@ static uint64_t flush_client(const struct flush *flush)
     if (flush->takes_steps) {
         return BARRIER_STEPS;
     }
-    return is_bulk && wal_barrier(flush->wal.member.wal) != NULL
-               ? BARRIER_BACKGROUND
-               : flush->client;
+    return is_bulk && flush_barrier(flush) != NULL ? BARRIER_BACKGROUND
+                                                   : flush->client;
 }
 
 /* What the job takes over from what is pending. */

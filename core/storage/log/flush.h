@@ -98,7 +98,7 @@ struct flush_wal {
 };
 
 struct flush {
-    struct env *env; /* private from here on */
+    struct env *env; /* from here on, only for the files of storage/log */
     const char *folder;
     char *sibling; /* may be NULL */
     const struct flush_calls *calls;
@@ -216,6 +216,8 @@ void flush_release_point(struct flush *flush);
 /* Around the steps of log_change.c. The end releases the point. */
 void flush_begin_steps(struct flush *flush);
 void flush_end_steps(struct flush *flush);
+/* The barrier that its jobs may share, or NULL. */
+struct barrier *flush_barrier(const struct flush *flush);
 /* The next sync includes this file of the folder, which has cut records. */
 void flush_kept(struct flush *flush, const char *path);
 /* Must be idle. Whether such a file was removed for lack of space, since the
@@ -224,7 +226,7 @@ bool flush_take_lost_kept(struct flush *flush);
 /* A recovery's sync waits for its next try, and the caller has synced the
  * segment and the folder. Counts all batches as flushed. Blocks. */
 MUST_USE enum err flush_recovered(struct flush *flush);
-/* Syncs its .log now; blocks. */
+/* Any thread; blocks. Syncs its .log now. */
 MUST_USE enum err flush_sync_segment(struct flush *flush,
                                      struct segment *segment, struct why *why);
 /* As flush_lower(), before all segments go, and the log begins again at mark.

@@ -7,11 +7,6 @@
 /* flush.c */
 struct small_files_point flush_point_at(struct flush *flush,
                                         struct view_mark mark);
-/* Any thread; blocks. Syncs the .log files. Once that has failed, it always
- * does: the kernel reports a lost write only once. */
-MUST_USE enum err flush_sync_logs(struct flush *flush,
-                                  const struct flush_item *items,
-                                  uint32_t count, struct why *why);
 /* Lets the timer of the point fire within a second. */
 void flush_start_timer(struct flush *flush);
 void flush_tell_idle(struct flush *flush);

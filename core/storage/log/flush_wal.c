@@ -70,10 +70,9 @@ static void flush_wal_checkpoint(struct wal_member *member)
 static enum err flush_wal_sync_now(struct wal_member *member, struct why *why)
 {
     struct flush *flush = flush_of(member);
-    struct flush_item item = {.segment = flush->wal.segment};
+    struct segment *segment = flush->wal.segment;
 
-    return item.segment == NULL ? ERR_NONE
-                                : flush_sync_logs(flush, &item, 1, why);
+    return segment == NULL ? ERR_NONE : flush_sync_segment(flush, segment, why);
 }
 
 /* The file of the active segment may be closed again, once it is synced. */

@@ -236,12 +236,12 @@ struct log_range {
     void *pin; /* keeps the file open: log_range_unpin() once, any loop */
 };
 
-/* Any loop, within one turn. The bytes from the batch that holds offset on, up
- * to the visible end: at most max_bytes, but with whole_first at least the
- * first batch. One range; a segment's end ends it. It begins with a whole
- * batch; bytes 0: nothing is visible, or the first batch has more than
- * max_bytes. Errors: ERR_OFFSET_OUT_OF_RANGE (below the start, above the end),
- * ERR_DAMAGED (the bytes there are known to be bad), ERR_DISK.
+/* Any loop, or a thread that has pinned the log. Gives the bytes from the batch
+ * that holds offset on, up to the visible end: at most max_bytes, but with
+ * whole_first at least the first batch. The range begins with a whole batch,
+ * and lies in one segment. bytes 0: nothing is visible, or the first batch has
+ * more than max_bytes. Errors: ERR_OFFSET_OUT_OF_RANGE (below the start, above
+ * the end), ERR_DAMAGED (the bytes there are known to be bad), ERR_DISK.
  * Source: KIP-74. */
 MUST_USE enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
                            bool whole_first, struct log_range *out);

@@ -299,7 +299,7 @@ static void change_end(struct log_change *change)
     }
     change->order.done(change->order.arg, change->err);
     if (!change->hooks.is_stalled) {
-        barrier_expect(wal_barrier(log->flush.wal.member.wal), -1);
+        barrier_expect(flush_barrier(&log->flush), -1);
     }
     mem_free(change);
 }
@@ -340,7 +340,7 @@ static void change_lack_room(struct log_change *change)
         }
     } else if (!change->hooks.is_stalled) {
         change->hooks.is_stalled = true;
-        barrier_expect(wal_barrier(log->flush.wal.member.wal), -1);
+        barrier_expect(flush_barrier(&log->flush), -1);
     }
 }
 
@@ -414,7 +414,7 @@ void log_change_start(struct log *log, const struct log_change_order *order)
         .task = {.run = change_run, .may_wait = true},
         .listed_end = -1};
     flush_begin_steps(&log->flush);
-    barrier_expect(wal_barrier(log->flush.wal.member.wal), +1);
+    barrier_expect(flush_barrier(&log->flush), +1);
     change_wake(log);
 }
 

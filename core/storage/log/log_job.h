@@ -14,7 +14,7 @@
 /* Caller's memory, in use until done. */
 struct log_job {
     struct log *log; /* stays open until done has returned */
-    /* May run twice, and must then discard its first result. */
+    /* May run twice. The caller discards the result of a failed try. */
     void (*run)(struct log_job *job);
     void (*done)(struct log_job *job); /* only after log_job_submit() */
     struct work work;                  /* private */

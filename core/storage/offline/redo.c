@@ -24,12 +24,12 @@
 #include "storage/files/names.h"
 #include "storage/files/small_files.h"
 #include "storage/wal/wal_files.h"
+#include "storage/wal/wal_policy_core.h"
 #include "storage/wal/wal_record_core.h"
 #include "wire/batch.h"
 #include <stdlib.h>
 
 enum {
-    REDO_FILE_BYTES_MAX = 256 << 20, /* three times what a broker writes */
     REDO_CLAIM_BYTES_MAX = 4096,
     REDO_LISTINGS_MAX = 3,
     REDO_SHARING_LOGS_MIN = 8,
@@ -192,7 +192,7 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
     struct wal_record record;
     char *bytes = NULL;
     size_t count = 0;
-    enum err err = disk_read_all(redo->disk, path, REDO_FILE_BYTES_MAX, &bytes,
+    enum err err = disk_read_all(redo->disk, path, WAL_FILE_BYTES_MAX, &bytes,
                                  &count, why);
 
     mem_free(path);

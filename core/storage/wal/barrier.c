@@ -41,7 +41,7 @@ struct barrier {
     int64_t slow_ms;
     _Atomic uint32_t loop_count;
     _Atomic uint32_t expected; /* logs that take steps */
-    _Atomic bool expects_more; /* one has begun since the last look */
+    _Atomic bool expects_more; /* has risen since the timer last fired */
     struct work sync;
     enum err err; /* of the last sync */
     struct why why;
@@ -50,7 +50,7 @@ struct barrier {
     struct env_task *drained;   /* may be NULL */
     struct list waiting;        /* barrier_job.node */
     _Atomic uint64_t begun;     /* syncs so far */
-    _Atomic uint64_t succeeded; /* the number of the last sync that has */
+    _Atomic uint64_t succeeded; /* the number of the last successful sync */
     _Atomic bool is_disabled;
     _Atomic bool is_slow; /* the running sync has taken slow_ms */
     bool is_syncing;

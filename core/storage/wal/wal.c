@@ -574,7 +574,7 @@ static void wal_rest(struct wal *wal)
 
     if (wal->is_broken || is_unused) {
         wal_buffer_free(&wal->queue);
-        if (wal->closed != NULL && !wal->task.queued &&
+        if (wal->closed != NULL && !env_task_is_queued(&wal->task) &&
             (wal->options.sibling != NULL ||
              barrier_drain(wal->barrier, &wal->task)) &&
             wal_writer_detach(&wal->loop, false)) {

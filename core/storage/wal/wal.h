@@ -35,7 +35,7 @@ struct wal_counts {
 struct wal_options {
     struct env *env;
     const char *folder; /* that of all logs; copied */
-    /* That of another loop, not used yet; shares its files. NULL: the first. */
+    /* Another loop's log, unused so far, whose files it shares; or NULL. */
     const struct wal *sibling;
     struct wal_limits limits;
     uint64_t reserve_bytes; /* of the volume; the files stay well above it */

@@ -13,6 +13,9 @@
 
 #include "base/base.h"
 
+/* A replay refuses a larger file. */
+enum { WAL_FILE_BYTES_MAX = 256 << 20 };
+
 /* The appends of one second. */
 struct wal_window {
     uint32_t count;

@@ -13,14 +13,13 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "io/loop/clock.h"
 #include "storage/wal/wal_files.h"
 #include <pthread.h>
-#include <time.h>
 
 enum {
     WAL_RECENT_WRITES = 2, /* a loop with records in one of them is busy */
     WAL_MARGIN_BYTES = 64 << 20, /* stay free, beside the reserve */
-    WAL_SECOND_US = 1000000,
 };
 
 struct wal_writer {
@@ -272,14 +271,6 @@ bool wal_writer_submit(struct wal_loop *loop, struct wal_buffer *records,
     return takes;
 }
 
-static int64_t wal_clock_us(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * WAL_SECOND_US + now.tv_nsec / 1000;
-}
-
 /* In a turn. The parts of one request reach their loops at slightly
  * different times. Without this wait, the first part would get a sync of its
  * own, and the request would wait for two. */
@@ -288,9 +279,9 @@ static void wal_writer_gather(struct wal_writer *writer)
     int64_t wait_us = wal_policy_gather_us(writer->state.write_us);
 
     if (wait_us > 0 && wal_writer_misses_busy_loop(writer)) {
-        int64_t until_us = wal_clock_us() + wait_us;
-        struct timespec until = {until_us / WAL_SECOND_US,
-                                 until_us % WAL_SECOND_US * 1000};
+        int64_t until_us = clock_now_us() + wait_us;
+        struct timespec until = {until_us / CLOCK_SECOND_US,
+                                 until_us % CLOCK_SECOND_US * 1000};
 
         (void)pthread_cond_timedwait(&writer->gathered, &writer->lock, &until);
     }
@@ -316,7 +307,7 @@ static void wal_writer_write(struct wal_loop *own)
     struct wal_writer *writer = own->writer;
     struct wal_buffer *records = &writer->writing;
     uint64_t number = writer->next_write++;
-    int64_t began_us = wal_clock_us();
+    int64_t began_us = clock_now_us();
     struct why why;
     enum err err = wal_writer_prepare_files(writer, &why);
 
@@ -337,7 +328,7 @@ static void wal_writer_write(struct wal_loop *own)
     }
     wal_lock(writer);
     writer->state.has_files = wal_files_exist(&writer->files);
-    writer->state.write_us = wal_clock_us() - began_us;
+    writer->state.write_us = clock_now_us() - began_us;
     list_each(node, &writer->loops)
     {
         if (wal_loop_of(node)->write == number) {

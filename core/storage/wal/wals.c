@@ -2,10 +2,10 @@
 #include "storage/wal/wals.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "io/loop/call.h"
 
-/* More loops fill a file faster, so it may be larger. A replay reads files of
- * up to 256 MiB. */
+/* More loops fill a file faster, so it may be larger. */
 enum { WALS_FILE_SCALE_MAX = 3 };
 
 struct wals_loop {
@@ -32,6 +32,8 @@ struct wals *wals_open(struct loops *loops, const struct wal_options *options)
 
     wals->loops = loops;
     own.limits.checkpoint_bytes *= MIN(count, (unsigned)WALS_FILE_SCALE_MAX);
+    must(2 * own.limits.checkpoint_bytes + own.limits.queue_bytes_max <
+         WAL_FILE_BYTES_MAX);
     own.is_allowed = &wals->is_allowed;
     for (unsigned i = 0; i < count; i++) {
         own.env = loop_env(loops_at(loops, i));
