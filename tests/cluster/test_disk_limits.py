@@ -268,6 +268,7 @@ def test_a_paused_broker_blames_the_pause(cluster):
     assert (problem["problem"], problem["broker"]) == ("stall", paused.id)
     log = said(paused)[before:]
     assert "paused by a signal" in log and "network" not in log
+    assert "cluster recover" not in log
 
 
 @pytest.mark.slow
@@ -293,8 +294,9 @@ def test_the_status_of_a_paused_single_broker(new_cluster):
 @pytest.mark.parametrize("size", [1, 3])
 def test_a_broker_whose_syncs_hang_still_reports_it(new_cluster, size):
     cluster = new_cluster(size, **{"limits.disk_threads": 1})
+    files = ".log:meta.db:quorum/term"  # a controller hands over in a new term
     one, asked = start(
-        cluster, **blocking(cluster[1], 300, "sync", ".log:meta.db", times=1000)
+        cluster, **blocking(cluster[1], 300, "sync", files, times=1000)
     )
     cluster.produce(create_on(cluster, "t", one), [b"before"])
     (one.folder / "arm").touch()

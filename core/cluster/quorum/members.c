@@ -250,8 +250,8 @@ enum err quorum_form(struct quorum *q, const struct quorum_voter *voters,
     if (!storage_is_new(q->storage)) {
         return why_set(why, ERR_EXISTS, "this node is in a cluster already");
     }
-    if (!step_is_running(q)) {
-        return why_set(why, ERR_BUSY, "the quorum is not running");
+    if (!step_is_running(q) || !storage_is_quiet(q->storage)) {
+        return why_set(why, ERR_BUSY, "the quorum is not ready");
     }
     err = members_store_first(q, voters, count, why);
     if (err == ERR_NONE) {

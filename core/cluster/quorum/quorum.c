@@ -473,6 +473,7 @@ static void quorum_storage_closed(void *arg)
     if (q->started) {
         raft_close(&q->raft, NULL);
     }
+    arena_reset(&q->waiting.arena);
     mem_free(q);
     closed(closed_arg);
 }
@@ -557,6 +558,7 @@ enum err quorum_open(struct env *env, const struct quorum_options *options,
         .ahead_bytes = q->options.limits.no_room ? 0 : QUORUM_AHEAD_BYTES,
         .machine_applied = options->machine->applied(options->machine),
         .persisted = step_persisted,
+        .term_stored = transport_send_waiting,
         .failed = quorum_storage_failed,
         .lacks_room = quorum_lacks_room,
         .arg = q,

@@ -270,7 +270,7 @@ bool quorum_members_are_agreed(const struct quorum *quorum);
 
 /* Founds a cluster on a node that was opened without voters. Only ONE of the
  * voters may call this. The others stay empty, elect it and get its log.
- * Errors: ERR_EXISTS (the log is not empty), ERR_BUSY (not started yet),
+ * Errors: ERR_EXISTS (the log is not empty), ERR_BUSY (try again later),
  * ERR_INVALID (the list), ERR_DISK, ERR_FULL. */
 MUST_USE enum err quorum_form(struct quorum *quorum,
                               const struct quorum_voter *voters, uint32_t count,

@@ -55,6 +55,19 @@ struct transfer {
     struct env_timer deadline;
 };
 
+struct transport_frame {
+    uint64_t to;
+    struct str bytes;
+};
+
+/* Frames that wait until the term and the vote are on disk. */
+struct transport_waiting {
+    struct arena arena;
+    struct transport_frame *frames;
+    uint32_t count;
+    uint32_t capacity;
+};
+
 struct quorum_images {
     uint64_t to[QUORUM_MEMBERS_MAX]; /* members that are being sent one */
     uint32_t count;
@@ -97,6 +110,7 @@ struct quorum {
     int32_t leader_term;     /* as it was told to the owner */
     struct election election;
     struct transfer transfer;
+    struct transport_waiting waiting;
     int64_t appended_ms; /* when the last write began */
     struct quorum_images images;
     struct list queued; /* proposals that no entry was made of yet */
@@ -239,7 +253,9 @@ void step_confirm_early(struct quorum *quorum,
 /* The index of a membership that the leader has not synced yet, and so does not
  * send (guard G8); 0: none. */
 uint64_t transport_held(const struct quorum *quorum);
-/* Serialises and hands out, now: the message lives until the next step. */
+/* Serialises the message now, because it lives only until the next step. */
 void transport_send(struct quorum *quorum, const struct raft_message *message);
+/* The term and the vote are on disk. arg: the quorum. */
+void transport_send_waiting(void *arg);
 
 #endif

@@ -3,9 +3,10 @@
  * The library is a function: one event in, one list of duties out. The duties
  * are done in this order, which is the point of the whole file:
  *
- *   1. term and vote, durable before anything else is said or done;
- *   2. entries, into the log; their end on disk is an event of its own;
- *   3. messages, serialised: they may run ahead of (2), never of (1);
+ *   1. term and vote, to the disk;
+ *   2. entries, into the log, after (1); their end on disk is an event of its
+ *      own;
+ *   3. messages, serialised: they may run ahead of (2), but wait for (1);
  *   4. what was committed and is on disk here is applied.
  *
  * What follows from carrying out one update (a membership to confirm, the
@@ -78,13 +79,10 @@ bool step_is_lone_follower(struct quorum *q)
 
 static void step_keep_term(struct quorum *q)
 {
-    struct why why;
-
     if (raft_current_term(&q->raft) > INT32_MAX) {
         quorum_fail_text(q, ERR_INVALID, "there are no more terms");
-    } else if (storage_keep_term(q->storage, step_term(q),
-                                 raft_voted_for(&q->raft), &why) != ERR_NONE) {
-        quorum_fail(q, &why);
+    } else {
+        storage_store_term(q->storage, step_term(q), raft_voted_for(&q->raft));
     }
 }
 

@@ -161,7 +161,7 @@ int32_t storage_term_of(const struct storage *storage, uint64_t index)
 
 bool storage_is_quiet(const struct storage *storage)
 {
-    return list_is_empty(&storage->queue);
+    return list_is_empty(&storage->queue) && !storage->term_job.is_running;
 }
 
 /* Says when the volume gets full, and when it has space again. */
@@ -231,30 +231,6 @@ uint64_t storage_starts(const struct storage *storage)
 bool storage_was_clean(const struct storage *storage)
 {
     return storage->clean;
-}
-
-/* The mark is the end of what is known to be on disk; what a cut that waits
- * will take is not counted (invariant 2). */
-enum err storage_keep_term(struct storage *storage, int32_t term, uint64_t vote,
-                           struct why *why)
-{
-    struct stable_term next = storage->kept;
-    enum err err;
-
-    must(term >= storage->kept.term);
-    next.term = term;
-    next.vote = vote;
-    next.mark_index = storage->durable;
-    next.mark_term = storage_term_of(storage, storage->durable);
-    next.starts += storage->begun ? 0 : 1;
-    err = stable_keep_term(storage->env->disk, storage->folder, &storage->slots,
-                           &next, why);
-    if (err == ERR_NONE) {
-        storage->kept = next;
-        storage->is_new = false;
-        storage->begun = true;
-    }
-    return err;
 }
 
 /* Gives the highest index of the job that is still in the log as it was
@@ -442,6 +418,7 @@ static void storage_pump(struct storage *storage)
         struct storage_job *job = container_of(node, struct storage_job, node);
 
         if (storage->broken || storage->stalled ||
+            storage->term_job.is_running ||
             (job->block == NULL && storage->under_way > 0)) {
             return;
         }
@@ -647,6 +624,7 @@ static void storage_pump_run(struct env_task *task)
 
     storage_pump(storage);
     if (storage->closed == NULL || storage->abandoned ||
+        storage->term_job.is_running ||
         (!storage->broken && !storage->stalled && !storage_is_quiet(storage))) {
         return;
     }

@@ -2,8 +2,8 @@
  * checkpoint.
  *
  * Entries are appended and cut in memory at once (tail.h) and on disk in the
- * same order, later; options.persisted tells how far the disk has come. Term
- * and vote are on disk when the call returns: nothing is said before.
+ * same order, later; options.persisted tells how far the disk has come. A new
+ * term or vote reaches the disk before any later entry.
  *
  * Belongs to the loop of env. A failed write or sync is told once, through
  * options.failed; the storage does nothing after that. */
@@ -25,6 +25,8 @@ struct storage_options {
     uint64_t machine_applied;
     /* Entries up to index are on disk. Never inside a call of this module. */
     void (*persisted)(void *arg, uint64_t index);
+    /* storage_is_storing_term() has become false. */
+    void (*term_stored)(void *arg);
     void (*failed)(void *arg, const struct why *why);
     /* An entry finds no space on the disk; it is tried again. */
     void (*lacks_room)(void *arg);
@@ -45,6 +47,7 @@ const struct tail *storage_tail(const struct storage *storage);
 const struct stable_checkpoint *storage_checkpoint(const struct storage *s);
 /* options.id, with the generation that the folder has. */
 uint64_t storage_id(const struct storage *storage);
+/* The newest term and vote, which may not be on disk yet. */
 int32_t storage_term(const struct storage *storage);
 uint64_t storage_vote(const struct storage *storage);
 /* How often this node started; this time counts from the first
@@ -79,9 +82,14 @@ enum storage_room storage_room(struct storage *storage, uint64_t reserve_bytes,
 /* Of all entries on disk, and what is around them. */
 uint64_t storage_log_bytes(const struct storage *storage);
 
-/* Durable on return. Errors: ERR_DISK, ERR_FULL: the node ends. */
+/* Durable on return. No other term may be on its way to the disk.
+ * Errors: ERR_DISK, ERR_FULL: the node ends. */
 MUST_USE enum err storage_keep_term(struct storage *storage, int32_t term,
                                     uint64_t vote, struct why *why);
+/* The same on a disk thread, once this run is counted. */
+void storage_store_term(struct storage *storage, int32_t term, uint64_t vote);
+/* Whether the newest term or vote is not on disk yet. */
+bool storage_is_storing_term(const struct storage *storage);
 
 /* Entries from first on; what the log has from there is cut. Payloads are
  * copied. apart: each may be cut later on, in front of the next one. */

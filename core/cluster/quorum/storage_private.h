@@ -1,6 +1,7 @@
 /* storage_private.h - struct storage, for the files that share the work on it:
  *
- * storage.c       the queue of what the disk has to do; term, checkpoints, end
+ * storage.c       the queue of what the disk has to do; checkpoints, end
+ * storage_term.c  term, vote and mark
  * storage_load.c  from files to a storage, and whether it may vote
  * storage_install.c  an image replaces the log
  * storage_read.c  entries for followers, from memory or from the disk */
@@ -22,13 +23,24 @@ struct storage_warming {
     int64_t until_ms; /* ... which count as cached until then */
 };
 
+/* A write of the file `term` on a disk thread. */
+struct storage_term_job {
+    struct work work;
+    struct stable_slots slots;
+    struct stable_term term;
+    struct why why;
+    enum err err;
+    bool is_running;
+};
+
 struct storage {
     struct env *env;
     struct storage_options options;
     char *folder;
     struct log *log;
-    struct stable_slots slots; /* where it is kept: */
-    struct stable_term kept;
+    struct stable_slots slots;
+    struct stable_term kept; /* ahead of the disk while term_job runs */
+    struct storage_term_job term_job;
     bool is_new;
     bool clean; /* the run before this one ended cleanly */
     bool begun; /* this run is counted in kept.starts */

@@ -2,7 +2,8 @@
  *
  * Out: an AppendEntries of the library names a range; the entries are ours to
  * add, and what is too long for one frame becomes several, each of which is a
- * correct message of its own.
+ * correct message of its own. While a new term or vote is not on disk, frames
+ * wait in memory.
  *
  * In: decoded and checked (transport_core.h, check_core.h), then what the
  * library is known to do wrong with late, old and doubled messages is kept from
@@ -16,6 +17,7 @@
  *   G5   an answer that is older than what is known is dropped;
  *   G9   what a checkpoint covers is cut off the front of a message;
  *   G12  a pre-vote of an older term is answered with our term. */
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -30,17 +32,41 @@ enum {
     /* For one message of the library. It takes the rest for lost, and repeats
      * it when the member refuses the next message. */
     TRANSPORT_FRAMES_MAX = 8,
+    /* Further frames are dropped, as by a network: Raft repeats them. */
+    TRANSPORT_WAITING_MAX = 4 * QUORUM_MEMBERS_MAX,
 };
 
 static void transport_put(struct quorum *q, struct arena *arena,
                           const struct raft_message *message)
 {
+    struct transport_waiting *waiting = &q->waiting;
     struct str frame;
 
-    if (q->options.send != NULL &&
-        transport_encode(message, arena, &frame) == ERR_NONE) {
-        q->options.send(q->options.network, message->server_id, frame);
+    if (q->options.send == NULL ||
+        transport_encode(message, arena, &frame) != ERR_NONE) {
+        return;
     }
+    if (!storage_is_storing_term(q->storage)) {
+        q->options.send(q->options.network, message->server_id, frame);
+    } else if (waiting->count < TRANSPORT_WAITING_MAX) {
+        frame = arena_str(&waiting->arena, frame);
+        *ARRAY_PUSH(&waiting->arena, waiting->frames, waiting->count,
+                    waiting->capacity) =
+            (struct transport_frame){message->server_id, frame};
+    }
+}
+
+void transport_send_waiting(void *arg)
+{
+    struct quorum *q = arg;
+    struct transport_waiting *waiting = &q->waiting;
+
+    for (uint32_t i = 0; i < waiting->count && step_is_running(q); i++) {
+        q->options.send(q->options.network, waiting->frames[i].to,
+                        waiting->frames[i].bytes);
+    }
+    arena_reset(&waiting->arena);
+    *waiting = (struct transport_waiting){0};
 }
 
 /* One frame of entries from m's previous index on; gives how many went in. */

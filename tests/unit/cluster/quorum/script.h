@@ -32,14 +32,24 @@ static inline void letter_run(void *arg)
     quorum_receive(letter->node->quorum, letter->from, letter->frame);
 }
 
-static inline void tell(struct one_node *n, uint64_t from,
-                        const struct raft_message *message)
+static inline void deliver(struct one_node *n, uint64_t from,
+                           const struct raft_message *message)
 {
     struct letter letter = {.node = n, .from = from};
 
     assert_int_equal(transport_encode(message, &n->arena, &letter.frame),
                      ERR_NONE);
     simenv_run(n->sim, letter_run, &letter);
+}
+
+/* Also waits for a new term or vote, so that the node's answer has left. */
+static inline void tell(struct one_node *n, uint64_t from,
+                        const struct raft_message *message)
+{
+    deliver(n, from, message);
+    while (storage_is_storing_term(n->quorum->storage)) {
+        assert_true(simclock_step(&n->clock));
+    }
 }
 
 struct append {
