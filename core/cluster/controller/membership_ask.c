@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "io/loop/stall.h"
 
 enum {
     ASK_ROUND_MS = 100,
@@ -261,6 +262,9 @@ static void ask_tell_reason(struct membership *m, const struct why *why)
     if (strcmp(why->text, m->reason.text) != 0) {
         m->reason = *why;
         m->reason_ms = now_ms;
+    }
+    if (stall_of_control_loop(ASK_TELL_MS).lasted_ms > 0) {
+        return; /* the peers only seem silent */
     }
     if ((is_new && now_ms - MAX(m->reason_ms, m->told_ms) >= ASK_TELL_MS) ||
         now_ms - m->told_ms >= ASK_TELL_AGAIN_MS) {

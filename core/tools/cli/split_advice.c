@@ -48,9 +48,11 @@ struct str split_advice_remedy(const struct split_advices *all,
         return advice->remedy;
     }
     return arena_printf(arena,
-                        "the plugin has placed every record so far, so let "
-                        "each producer name one fixed partition (see \"Name "
-                        "one partition\" in the page Partitioners); or %s",
+                        "the plugin has placed every record so far; if it "
+                        "never returns nil or keeps a record after an error, "
+                        "let each producer name one fixed partition (see "
+                        "\"Name one partition\" in the page Partitioners); or "
+                        "%s",
                         advice->remedy.ptr);
 }
 

@@ -128,9 +128,10 @@ static enum err ask_connect(struct ask *ask, const char *folder,
     case ENOENT:
     case ECONNREFUSED:
         return why_set(why, ERR_CLOSED,
-                       "no broker runs with the data folder \"%s\": start it, "
-                       "or name another folder with --data, or a running "
-                       "broker with --server HOST:PORT or --profile NAME",
+                       "no broker runs with the data folder \"%s\": start it "
+                       "or wait until it has started, or name another folder "
+                       "with --data, or a running broker with --server "
+                       "HOST:PORT or --profile NAME",
                        folder);
     case EACCES:
         return ask_denied(folder, why);

@@ -121,7 +121,8 @@ static const struct {
     [DOCTOR_SILENT] =
         {"the server accepts connections and says nothing",
          "check that it is a Kafka broker; if it is, its output "
-         "says what it waits for, unless it is paused or blocked by its disk"},
+         "says what it waits for, unless it is paused or blocked by its disk. "
+         "It may log that this command has tried HTTP and TLS"},
 };
 
 /* Whether a Kafka broker is there; if not, says what it is. */

@@ -173,9 +173,9 @@ def test_a_plan_needs_a_config_and_a_broker(tmp_path):
     done = run(tmp_path, "plan")
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr == (
-        'tidemark: no broker runs with the data folder "./data": start it, or '
-        "name another folder with --data, or a running broker with "
-        "--server HOST:PORT or --profile NAME\n")
+        'tidemark: no broker runs with the data folder "./data": start it or '
+        "wait until it has started, or name another folder with --data, or a "
+        "running broker with --server HOST:PORT or --profile NAME\n")
     assert [p.name for p in tmp_path.iterdir()] == ["config.lua"]
 
 

@@ -69,7 +69,8 @@ def test_both_commands_name_the_client_and_the_setting(served: Serving) -> None:
     assert 4 < row["parts"] / row["split_batches"] <= PARTITIONS
     assert 'client "shop" (confluent-kafka-python)' in row["advice"]
     assert "partitioner=murmur2_random" in row["remedy"]
-    remedy = ("the plugin has placed every record so far, so let each producer "
+    remedy = ("the plugin has placed every record so far; if it never returns "
+              "nil or keeps a record after an error, let each producer "
               'name one fixed partition (see "Name one partition" in the page '
               f"Partitioners); or {row['remedy']}")
     assert findings(served, "bad") == [{

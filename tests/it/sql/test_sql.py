@@ -223,8 +223,9 @@ def test_a_mistake_is_shown_where_it_is(folder):
 def test_without_a_broker_it_says_so(tmp_path):
     assert ask(str(tmp_path), "select 1", code=1) == (
         f'tidemark: no broker runs with the data folder "{tmp_path}": '
-        "start it, or name another folder with --data, or a running broker "
-        "with --server HOST:PORT or --profile NAME\n")
+        "start it or wait until it has started, or name another folder with "
+        "--data, or a running broker with --server HOST:PORT or --profile "
+        "NAME\n")
 
 
 def test_queries_come_from_a_pipe(folder):
