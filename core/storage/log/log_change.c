@@ -425,7 +425,7 @@ bool log_is_changing(const struct log *log)
 
 bool log_change_holds_start(const struct log *log)
 {
-    return log->change != NULL && !log->change->is_stalled;
+    return log_start_is_held(log);
 }
 
 bool log_will_cut(const struct log *log)

@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
-#include "storage/log/log_change.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/names.h"
 #include "storage/producer/producer_files_core.h"
@@ -414,7 +413,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     enum err err = ERR_NONE;
 
     if (log_compact_is_busy(log) || log_repair_holds_segments(log) ||
-        log_change_holds_start(log)) {
+        log_start_is_held(log)) {
         *next_ms = LOG_RETAIN_RETRY_MS;
         return ERR_NONE;
     }

@@ -478,6 +478,12 @@ static inline bool log_repair_holds_segments(const struct log *log)
     return log->repair != NULL && log->repair->holds_segments;
 }
 
+/* log_change_holds_start(), for the files that a change calls. */
+static inline bool log_start_is_held(const struct log *log)
+{
+    return log->change != NULL && !log->change->is_stalled;
+}
+
 /* The hook stop(), if a repair is running. */
 static inline void log_repair_stop(struct log *log)
 {
