@@ -74,7 +74,7 @@ def test_promote_names_each_reason_and_changes_nothing(source, copy_of):
     copy = copy_of("calm", "busy", "open", "read", "moved")
     with (Connection(source.bootstrap, client_id="a\x1b[2J\nb") as raw,
           Producer(source.bootstrap, "id") as producer, copy.connect() as here,
-          concurrent.futures.ThreadPoolExecutor() as pool):
+          concurrent.futures.ThreadPoolExecutor(1) as pool):
         producer.init()
         producer.send("open", b"v")
         join(raw, "g\n\x1b", "read")
@@ -84,7 +84,7 @@ def test_promote_names_each_reason_and_changes_nothing(source, copy_of):
         whole = pool.submit(copy.run, *PROMOTE, code=1)
         part = pool.submit(copy.run, *PROMOTE, "calm", "calm")
         offset = 0
-        while not whole.done():
+        while not part.done():
             calls.append(raw, "busy", batch([b"v"]))
             calls.commit(raw, "mover", "moved", offset := offset + 1)
             time.sleep(0.2)
