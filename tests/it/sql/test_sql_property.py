@@ -236,7 +236,9 @@ def test_every_number_column_reads_text_as_a_number(copy):
     assert [rows for rows in run(copy.folder, queries) if rows] == []
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("SQL_SEEDS", "2"))))
+@pytest.mark.parametrize("seed", [0, *(
+    pytest.param(seed, marks=pytest.mark.slow)
+    for seed in range(1, int(os.environ.get("SQL_SEEDS", "2"))))])
 def test_random_queries_agree_with_a_plain_copy(copy, seed):
     # `history` grows every 10 s, so its joins would have no bound.
     before, _, after = copy.take([t for t in copy.declared if t != "history"])
