@@ -30,8 +30,8 @@ struct share_fetch {
 /* Both requests have these fields, in structs of their own. */
 #define SHARE_FETCH_ADD_TOPIC(request, topic)                                  \
     for (int32_t j = 0; j < (topic)->partitions_count; j++) {                  \
-        __auto_type from = &(topic)->partitions[j];                            \
-        __auto_type batch = from->acknowledgement_batches;                     \
+        __extension__ __auto_type from = &(topic)->partitions[j];              \
+        __extension__ __auto_type batch = from->acknowledgement_batches;       \
         struct share_item *item = share_request_add(                           \
             (request), (topic)->topic_id, from->partition_index);              \
                                                                                \
