@@ -116,7 +116,7 @@ static void feed_load_run(struct log_job *job)
                                   &load->range);
 }
 
-/* The feed has no session: the load was for feed_find_gap(). */
+/* Lets feed_find_gap() count the batch at offset as cached. */
 static void feed_note_loaded(const struct feed *feed, int64_t offset)
 {
     struct copies *copies = feed->feeder->copies;

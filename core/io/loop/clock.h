@@ -1,5 +1,5 @@
 /* clock.h - the machine's monotonic clock, for durations within a turn or on a
- * thread without a loop. All other code takes its time from env.h. */
+ * thread without a loop. Deadlines on a loop use env_now_ms() instead. */
 #ifndef LOOP_CLOCK_H
 #define LOOP_CLOCK_H
 
