@@ -476,7 +476,7 @@ def test_the_worker_needs_no_acl_and_masks_see_its_name(start):
 
 def test_a_script_gets_its_secret_and_logs_through_the_broker(
         start, monkeypatch):
-    monkeypatch.setenv("PEPPER", "hot")
+    monkeypatch.setenv("PEPPER", "hot chili")
     op = start()
     op.apply(config("processor = { 's', key = secret('env:PEPPER') }"),
              s="""local key
@@ -486,12 +486,13 @@ def test_a_script_gets_its_secret_and_logs_through_the_broker(
         on_record = function(record)
           tm.log.warn("saw " .. record.value)
           tm.emit { value = tostring(tm.hash.hmac_sha256(key, "a")
-                                     == tm.hash.hmac_sha256("hot", "a")) }
+                                     == tm.hash.hmac_sha256("hot chili", "a")) }
         end }""")
     op.send("src", "v")
     assert op.values("out", 1) == ["true"]
     assert 'pipeline "p": saw v' in op.broker.log()
-    assert b"hot" not in pathlib.Path(f"/proc/{op.pid()}/environ").read_bytes()
+    environment = pathlib.Path(f"/proc/{op.pid()}/environ").read_bytes()
+    assert b"hot chili" not in environment
 
 
 def test_a_removed_pipeline_ends_its_worker(op):

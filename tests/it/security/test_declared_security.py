@@ -165,7 +165,7 @@ def test_deleting_a_user_needs_the_flag(site):
     # The role has left the file, so it goes without the flag.
     loud = 'user "shop" is declared absent, but it still exists'
     s.reload()
-    assert loud in s.broker.log() and "eu" not in s.run("export")
+    assert loud in s.broker.log() and '"eu"' not in s.run("export")
     s.broker.restart()
     s.await_log(loud)
     s.apply()

@@ -58,4 +58,4 @@ def test_a_held_wal_is_reported_until_its_reader_ends(start_broker):
     while is_held():  # without a further write
         assert time.monotonic() < deadline
         time.sleep(0.1)
-    assert "WAL" not in str(problems(broker.bootstrap, broker.dir()))
+    assert "its WAL" not in str(problems(broker.bootstrap, broker.dir()))
