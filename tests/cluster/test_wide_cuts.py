@@ -134,8 +134,9 @@ def test_a_cut_reads_nothing_cold_on_a_loop(new_cluster):
     old.start(120, **disk.env, FAULT_CALLS="sync", FAULT_HOW="slow",
               FAULT_MS=700, FAULT_AT=1, FAULT_TIMES=10**9,
               FAULT_PATHS=VOLUME + ":.cut")
-    until("the records are kept", lambda: len(list(
-        old.data.glob("log/wide-*/*.cut"))) >= 10, pause=0.005)
+    # A .cut file exists before the loop has copied the loaded records into it.
+    until("the records are kept",
+          lambda: old.log.read_text().count("and kept in") >= 10, pause=0.005)
     old.pause()
     slow.evict(old.data.glob("log/wide-*/*"))
     evicted = slow.now()
