@@ -5,8 +5,8 @@
 
 #define ADMIN_SOCKET "admin.sock"
 #define ADMIN_NO_CONTROLLER                                                    \
-    "this broker reaches no majority of the cluster: see `tidemark cluster "   \
-    "status`"
+    "this broker reaches no majority of the cluster, or a disk is too slow: "  \
+    "see `tidemark cluster status`"
 /* ASCII's "cancel" at the end of a line: the row is incomplete, and is skipped.
  */
 #define ASK_CANCEL '\030'

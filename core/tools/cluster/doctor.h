@@ -59,8 +59,8 @@ void doctor_check_listeners(struct doctor *doctor, const char *folder);
 bool doctor_check_groups(struct doctor *doctor, char *folder,
                          struct str cluster);
 /* The same for the problems that `cluster status` reports. Says nothing about a
- * single broker. */
-void doctor_check_cluster(struct doctor *doctor, const char *folder,
+ * single broker. False: the broker runs, but has no controller. */
+bool doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster);
 /* If the broker of that data folder runs but does not answer in time, tells the
  * problems that `cluster status` reports, and returns true. */

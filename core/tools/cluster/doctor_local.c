@@ -392,10 +392,11 @@ bool doctor_check_stall(struct doctor *doctor, const char *folder)
     return problems != NULL;
 }
 
-void doctor_check_cluster(struct doctor *doctor, const char *folder,
+bool doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster)
 {
     struct cluster_view view = {.folder = folder};
+    bool lacks_controller = false;
     struct why why;
 
     (void)!cluster_view_read(&view, &why);
@@ -409,8 +410,10 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
                 STR_NULL);
         }
         doctor_tell_problems(doctor, at);
+        lacks_controller = view.is_running && view.controller < 0;
     }
     cluster_view_close(&view);
+    return !lacks_controller;
 }
 
 struct str doctor_read_address(struct doctor *doctor, char *folder)

@@ -110,9 +110,15 @@ static void doctor_take_cluster(void *arg, const struct jsontree *row,
 static void doctor_check_place(struct doctor *doctor, char *place,
                                struct str cluster)
 {
-    doctor_check_cluster(doctor, place, cluster);
+    bool has_controller = doctor_check_cluster(doctor, place, cluster);
+
     doctor_check_certificates(doctor, place);
-    if (doctor_check_groups(doctor, place, cluster)) {
+    if (!has_controller) {
+        doctor_tell(doctor, "groups", DOCTOR_SKIPPED,
+                    STR_LIT("consumer groups were not checked: that needs "
+                            "the controller"),
+                    STR_NULL);
+    } else if (doctor_check_groups(doctor, place, cluster)) {
         doctor_check_partitioners(doctor, place);
     }
 }

@@ -32,8 +32,9 @@ static void job_take_row(void *arg, const struct jsontree *row, struct str text)
         answer->job->mode = auth_mode_of(jsontree_member(row, "mode")->text);
         if (jsontree_member(row, "stale")->whole != 0 &&
             !answer->job->is_optional) {
-            print_warning("this broker reaches no majority of the cluster, so "
-                          "it may not know the latest changes");
+            print_warning("this broker reaches no majority of the cluster, or "
+                          "a disk is too slow, so it may not know the latest "
+                          "changes");
         }
         return;
     }
