@@ -236,7 +236,7 @@ static void take_tick(struct world *w)
 
     w->now_ms += LAG_MS;
     w->log.durable = w->log.end++;
-    liveness_core_tick(&w->liveness, 9, w->wanted, w->now_ms);
+    liveness_core_tick(&w->liveness, 9, w->wanted, false, w->now_ms);
     (void)isr_core_tick(&w->leader, LAG_MS);
     advance(w, &w->leader);
     if (isr_core_propose(&w->leader, &w->log, &w->arena, &ask)) {

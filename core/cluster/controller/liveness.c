@@ -116,7 +116,7 @@ void liveness_review(struct liveness *liveness)
     }
 }
 
-static void liveness_log_cut_off(void)
+static void liveness_log_cut_off(const struct controller *controller)
 {
     struct stall stall = stall_of_control_loop(LIVENESS_SILENT_MS);
 
@@ -126,6 +126,10 @@ static void liveness_log_cut_off(void)
               "again: it stalled for %.1f s, because %s",
               (double)stall.lasted_ms / 1000,
               stall_core_words(stall.cause)->reason);
+    } else if (quorum_is_term_overdue(controller->quorum)) {
+        trace(TRACE_WARN,
+              "this broker leads no partition until it hears from a controller "
+              "again: its disk is too slow for the election");
     } else {
         trace(TRACE_WARN,
               "this broker cannot reach a majority of the cluster, and leads "
@@ -145,7 +149,7 @@ static void liveness_tell(struct liveness *liveness)
         return;
     }
     if (core->is_cut_off && !liveness->told.is_cut_off) {
-        liveness_log_cut_off();
+        liveness_log_cut_off(controller);
     } else if (!core->is_cut_off && liveness->told.is_cut_off) {
         trace(TRACE_INFO, "this broker reaches the majority again");
     }
@@ -379,7 +383,9 @@ void liveness_tick(struct liveness *liveness)
         liveness_lead(liveness, &quorum);
     }
     liveness_core_tick(&liveness->core, quorum_applied(controller->quorum),
-                       liveness->wanted, env_now_ms(controller->env));
+                       liveness->wanted,
+                       quorum_is_term_overdue(controller->quorum),
+                       env_now_ms(controller->env));
     liveness_send(liveness, &quorum);
     controller_clocks_review(controller);
     liveness_tell(liveness);

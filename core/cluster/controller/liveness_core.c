@@ -14,7 +14,7 @@ void liveness_core_touch(struct liveness_core *core, int64_t at_ms,
 }
 
 void liveness_core_tick(struct liveness_core *core, uint64_t applied,
-                        uint64_t wanted, int64_t now_ms)
+                        uint64_t wanted, bool is_term_overdue, int64_t now_ms)
 {
     bool was_paused = now_ms - core->tick_ms >= LIVENESS_PAUSE_MS;
 
@@ -27,11 +27,11 @@ void liveness_core_tick(struct liveness_core *core, uint64_t applied,
         core->deaf_until_ms = now_ms + LIVENESS_GRACE_MS;
     }
     /* wanted falls when a new controller drops uncommitted entries. */
-    if (applied >= MIN(core->goal, wanted)) {
+    if (applied >= MIN(core->goal, wanted) && !is_term_overdue) {
         core->goal = wanted;
         core->goal_ms = now_ms;
         core->is_stuck = false;
-    } else if (was_paused || core->is_cut_off) {
+    } else if (was_paused || (core->is_cut_off && !is_term_overdue)) {
         core->goal_ms = now_ms; /* the disk is not to blame for this time */
     } else if (now_ms - core->goal_ms >= LIVENESS_STUCK_MS) {
         core->is_stuck = true;

@@ -68,9 +68,10 @@ void liveness_core_init(struct liveness_core *core, int64_t now_ms);
 void liveness_core_touch(struct liveness_core *core, int64_t at_ms,
                          int64_t now_ms);
 /* Call it every LIVENESS_TICK_MS. wanted: the index that this node should have
- * applied. */
+ * applied. is_term_overdue: its disk holds up an election. The node may then
+ * know no controller, and so no wanted index. */
 void liveness_core_tick(struct liveness_core *core, uint64_t applied,
-                        uint64_t wanted, int64_t now_ms);
+                        uint64_t wanted, bool is_term_overdue, int64_t now_ms);
 /* The shortest time within which a majority of the voters was heard. */
 int64_t liveness_core_majority_ms(const int64_t *silent_ms, uint32_t voters);
 

@@ -276,6 +276,11 @@ static void ask_tell_reason(struct membership *m, const struct why *why)
 
 static void ask_perform(struct membership *m, const struct forming_plan *plan)
 {
+    static const struct why slow_disk = {
+        .text =
+            "this broker waits, because its disk is too slow for the "
+            "election of a controller: check the volume of its data folder"};
+
     m->refusals = plan->action == FORMING_REFUSED ? m->refusals + 1 : 0;
     if (plan->action == FORMING_FOUND) {
         ask_found(m);
@@ -286,7 +291,9 @@ static void ask_perform(struct membership *m, const struct forming_plan *plan)
     } else if (m->refusals > ASK_REFUSALS_MAX) {
         ask_give_up(m, m->options.quorum.failed, &plan->why);
     } else {
-        if (plan->action != FORMING_REFUSED) {
+        if (quorum_is_term_overdue(m->quorum)) {
+            ask_tell_reason(m, &slow_disk);
+        } else if (plan->action != FORMING_REFUSED) {
             ask_tell_reason(m, &plan->why);
         }
         ask_call_all(m, plan);

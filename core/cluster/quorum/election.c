@@ -7,7 +7,8 @@
 #include "cluster/quorum/quorum_private.h"
 
 enum {
-    ELECTION_NOTICE_MS = 10, /* until the others have seen the close too */
+    ELECTION_NOTICE_MS = 10,  /* until the others have seen the close too */
+    ELECTION_BACKOFF_MAX = 6, /* in election time-outs */
 };
 
 void election_note_leader(struct quorum *q, int32_t term)
@@ -23,6 +24,23 @@ static bool election_has_leader(const struct quorum *q)
     return q->lead_term != 0 ||
            (q->election.heard_term == quorum_term(q) &&
             env_now_ms(q->env) < q->election.trusted_until_ms);
+}
+
+/* T7. A voter with a slow disk answers late, so each failed election gives the
+ * next election more time. Every leader writes an entry (G3), so the terms
+ * after the last entry are those that failed. */
+uint32_t election_backoff_ms(const struct quorum *q)
+{
+    int32_t term = quorum_term(q);
+    int32_t failed;
+
+    if (q->lead_term != 0 || q->election.heard_term == term ||
+        storage_vote(q->storage) == 0) {
+        return 0;
+    }
+    failed = term - 1 - storage_term_of(q->storage, quorum_last(q));
+    return (uint32_t)MIN(MAX(failed, 0), ELECTION_BACKOFF_MAX) *
+           q->options.limits.election_ms;
 }
 
 /* Asks for pre-votes, again and again, until the term changes, a leader is

@@ -558,7 +558,7 @@ enum err quorum_open(struct env *env, const struct quorum_options *options,
         .ahead_bytes = q->options.limits.no_room ? 0 : QUORUM_AHEAD_BYTES,
         .machine_applied = options->machine->applied(options->machine),
         .persisted = step_persisted,
-        .term_stored = transport_send_waiting,
+        .term_stored = step_term_stored,
         .failed = quorum_storage_failed,
         .lacks_room = quorum_lacks_room,
         .arg = q,
@@ -618,6 +618,13 @@ uint64_t quorum_leader(const struct quorum *q)
 int32_t quorum_term(const struct quorum *q)
 {
     return storage_term(q->storage);
+}
+
+bool quorum_is_term_overdue(const struct quorum *q)
+{
+    return storage_is_storing_term(q->storage) &&
+           env_now_ms(q->env) - q->waiting.since_ms >=
+               q->options.limits.election_ms;
 }
 
 uint64_t quorum_starts(const struct quorum *q)

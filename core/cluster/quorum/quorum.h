@@ -208,6 +208,9 @@ bool quorum_is_leader(const struct quorum *quorum);
 /* Who leads, 0 when that is not known. */
 uint64_t quorum_leader(const struct quorum *quorum);
 int32_t quorum_term(const struct quorum *quorum);
+/* Whether the disk has kept a new term or vote waiting for an election
+ * time-out. The node sends no frame until the write ends. */
+bool quorum_is_term_overdue(const struct quorum *quorum);
 /* The number of this run of the node, once it leads or follows: a run raises it
  * on disk before it changes anything there. */
 uint64_t quorum_starts(const struct quorum *quorum);

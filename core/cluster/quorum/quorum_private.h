@@ -62,6 +62,7 @@ struct transport_frame {
 
 /* Frames that wait until the term and the vote are on disk. */
 struct transport_waiting {
+    int64_t since_ms; /* when the first write began */
     struct arena arena;
     struct transport_frame *frames;
     uint32_t count;
@@ -208,6 +209,8 @@ void progress_send_entry(struct quorum *quorum, uint64_t index);
 
 /* A message from the leader of term has come. */
 void election_note_leader(struct quorum *quorum, int32_t term);
+/* How much longer than the library's time-out this node waits for a leader. */
+uint32_t election_backoff_ms(const struct quorum *quorum);
 /* Campaigns soon. rank: the number of voters that try first. */
 void election_hurry(struct quorum *quorum, uint32_t rank);
 /* Answers a request for a vote (true), or prepares it for the library. */
@@ -239,6 +242,8 @@ void step_campaign(struct quorum *quorum);
 int step_run(struct quorum *quorum, struct raft_event *event);
 /* Entries up to index are on disk. */
 void step_persisted(void *arg, uint64_t index);
+/* Sends the frames that waited, and restarts the election time-out. */
+void step_term_stored(void *arg);
 void step_timer_fire(struct env_timer *timer);
 /* This node leads, and there is nobody else. */
 bool step_is_alone(const struct quorum *quorum);
@@ -255,7 +260,7 @@ void step_confirm_early(struct quorum *quorum,
 uint64_t transport_held(const struct quorum *quorum);
 /* Serialises the message now, because it lives only until the next step. */
 void transport_send(struct quorum *quorum, const struct raft_message *message);
-/* The term and the vote are on disk. arg: the quorum. */
-void transport_send_waiting(void *arg);
+/* The term and the vote are on disk. */
+void transport_send_waiting(struct quorum *quorum);
 
 #endif

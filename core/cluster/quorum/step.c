@@ -81,9 +81,12 @@ static void step_keep_term(struct quorum *q)
 {
     if (raft_current_term(&q->raft) > INT32_MAX) {
         quorum_fail_text(q, ERR_INVALID, "there are no more terms");
-    } else {
-        storage_store_term(q->storage, step_term(q), raft_voted_for(&q->raft));
+        return;
     }
+    if (!storage_is_storing_term(q->storage)) {
+        q->waiting.since_ms = env_now_ms(q->env);
+    }
+    storage_store_term(q->storage, step_term(q), raft_voted_for(&q->raft));
 }
 
 /* The batch of an update is a token of ours, or the library's barrier. */
@@ -298,15 +301,17 @@ static bool step_confirm_next(struct quorum *q)
     return true;
 }
 
-/* A time-out in the past would be the same one again, at once and for ever
- * (T3). A voter that is alone waits for nobody. */
+/* A time-out in the past would fire again and again (T3). A voter that is alone
+ * waits for nobody. A node that stores its term has sent nothing in it yet, so
+ * it must not give that term up (T6). */
 static void step_set_timer(struct quorum *q)
 {
     raft_time now = (raft_time)env_now_ms(q->env);
-    raft_time due = raft_timeout(&q->raft);
+    raft_time due = raft_timeout(&q->raft) + election_backoff_ms(q);
     raft_time least = MAX(1, q->options.limits.heartbeat_ms / 4);
 
-    if (q->broken || q->closing || step_is_alone(q)) {
+    if (q->broken || q->closing || step_is_alone(q) ||
+        storage_is_storing_term(q->storage)) {
         env_timer_stop(q->env, &q->timer);
         return;
     }
@@ -546,6 +551,17 @@ void step_persisted(void *arg, uint64_t index)
         progress_send_entry(q, held);
     }
     env_soon(q->env, &q->turn);
+}
+
+void step_term_stored(void *arg)
+{
+    struct quorum *q = arg;
+
+    transport_send_waiting(q);
+    if (step_is_running(q)) {
+        q->raft.election_timer_start = (raft_time)env_now_ms(q->env); /* T6 */
+        step_set_timer(q);
+    }
 }
 
 /* At each tick the leader sends a heartbeat to every member. Otherwise their

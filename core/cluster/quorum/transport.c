@@ -56,9 +56,8 @@ static void transport_put(struct quorum *q, struct arena *arena,
     }
 }
 
-void transport_send_waiting(void *arg)
+void transport_send_waiting(struct quorum *q)
 {
-    struct quorum *q = arg;
     struct transport_waiting *waiting = &q->waiting;
 
     for (uint32_t i = 0; i < waiting->count && step_is_running(q); i++) {

@@ -13,6 +13,7 @@ struct world {
     int64_t now_ms;
     uint64_t applied;
     uint64_t wanted;
+    bool is_term_overdue;
 };
 
 enum { NOBODY = 0, MAJORITY = 1, PEER = 2, ALL = MAJORITY | PEER };
@@ -28,7 +29,8 @@ static enum liveness_verdict pass(struct world *w, int64_t ms, int heard)
         if (heard & PEER) {
             liveness_core_hear(&w->peer, w->now_ms, false);
         }
-        liveness_core_tick(&w->core, w->applied, w->wanted, w->now_ms);
+        liveness_core_tick(&w->core, w->applied, w->wanted, w->is_term_overdue,
+                           w->now_ms);
     }
     return liveness_core_judge(&w->core, &w->peer, w->now_ms);
 }
@@ -147,6 +149,22 @@ static void a_busy_or_cut_off_node_is_not_stuck(void **state)
     assert_false(w.core.is_stuck);
 }
 
+static void a_node_that_cannot_store_its_term_is_stuck(void **state)
+{
+    for (int heard = NOBODY; heard <= ALL; heard++) {
+        struct world w = healthy();
+
+        w.is_term_overdue = true;
+        pass(&w, 3800, heard);
+        assert_false(w.core.is_stuck);
+        pass(&w, 200, heard);
+        assert_true(w.core.is_stuck);
+        w.is_term_overdue = false;
+        pass(&w, 200, heard);
+        assert_false(w.core.is_stuck);
+    }
+}
+
 static void the_majority_is_as_recent_as_its_last_member(void **state)
 {
     const int64_t silent_ms[] = {0, 700, 40, 9000, 10};
@@ -232,6 +250,7 @@ int main(void)
         cmocka_unit_test(a_node_that_was_cut_off_listens_before_it_fences),
         cmocka_unit_test(a_node_that_cannot_apply_is_stuck_until_it_does),
         cmocka_unit_test(a_busy_or_cut_off_node_is_not_stuck),
+        cmocka_unit_test(a_node_that_cannot_store_its_term_is_stuck),
         cmocka_unit_test(the_majority_is_as_recent_as_its_last_member),
         cmocka_unit_test(silence_counts_from_the_last_word_of_the_controller),
         cmocka_unit_test(the_controller_vouches_only_for_skipped_heartbeats),

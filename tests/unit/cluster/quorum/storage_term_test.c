@@ -2,7 +2,7 @@
  * depends on them waits. */
 #include "unit/cluster/quorum/script.h"
 
-enum { STEPS_MAX = 12, MANY = 1000 };
+enum { STEPS_MAX = 12, MANY = 1000, ELECTION_MS = 1000 };
 
 static void deliver_request(struct one_node *n, uint64_t from, uint64_t term)
 {
@@ -115,6 +115,64 @@ static void a_close_waits_for_the_term(void **state)
     assert_int_equal(quorum_term(opened(state)->quorum), 5);
 }
 
+/* The node becomes a candidate in term 2, and begins to store that term. */
+static void win_pre_vote(struct one_node *n)
+{
+    simclock_run_for_ms(&n->clock, 2 * ELECTION_MS);
+    deliver(n, 2,
+            &(struct raft_message){.type = RAFT_REQUEST_VOTE_RESULT,
+                                   .request_vote_result = {.version = 2,
+                                                           .term = 2,
+                                                           .vote_granted = true,
+                                                           .pre_vote = true}});
+    assert_int_equal(quorum_term(n->quorum), 2);
+}
+
+/* Runs until the node asks for votes again; returns the simulated time. */
+static int64_t next_request_ms(struct one_node *n)
+{
+    int64_t began_us = n->clock.now_us;
+    uint32_t mark = n->sent_count;
+
+    while (said(n, mark, RAFT_REQUEST_VOTE) == NULL) {
+        assert_true(simclock_step(&n->clock));
+    }
+    return (n->clock.now_us - began_us) / 1000;
+}
+
+static void t6_the_timeout_begins_when_the_term_is_stored(void **state)
+{
+    struct one_node *n = opened(state);
+
+    simenv_set_pace(n->sim, (struct simenv_pace){.work_us = 60000000});
+    win_pre_vote(n);
+    simenv_set_pace(n->sim, (struct simenv_pace){0});
+    assert_false(quorum_is_term_overdue(n->quorum));
+    simclock_run_for_ms(&n->clock, 3 * ELECTION_MS);
+    assert_true(quorum_is_term_overdue(n->quorum));
+    (void)next_request_ms(n);
+    assert_false(quorum_is_term_overdue(n->quorum));
+    assert_int_equal(quorum_term(n->quorum), 2);
+    assert_in_range(next_request_ms(n), ELECTION_MS - 1, 2 * ELECTION_MS);
+}
+
+static void t7_failed_elections_get_longer_until_a_leader_speaks(void **state)
+{
+    struct one_node *n = opened(state);
+
+    simenv_set_pace(n->sim, (struct simenv_pace){0});
+    win_pre_vote(n);
+    (void)next_request_ms(n);
+    for (int failed = 0; failed < 10; failed++) {
+        int least_ms = (1 + MIN(failed, 6)) * ELECTION_MS;
+
+        assert_in_range(next_request_ms(n), least_ms - 1,
+                        least_ms + ELECTION_MS);
+    }
+    deliver_entries(n, (uint64_t)quorum_term(n->quorum), 0);
+    assert_in_range(next_request_ms(n), ELECTION_MS - 1, 2 * ELECTION_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +182,8 @@ int main(void)
         ONE(the_frames_that_wait_are_limited),
         ONE(a_failed_write_ends_the_node_without_a_vote),
         ONE(a_close_waits_for_the_term),
+        ONE(t6_the_timeout_begins_when_the_term_is_stored),
+        ONE(t7_failed_elections_get_longer_until_a_leader_speaks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

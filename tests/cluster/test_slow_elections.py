@@ -1,0 +1,72 @@
+"""Elections in which a broker needs seconds to store its term and vote."""
+
+import placing
+import pytest
+from folders import said
+
+from cluster import until
+
+
+def start(cluster, sync_ms):
+    """A broker's term is slow once its folder has the file `arm`. Returns the
+    controller, the broker that campaigns first, and the third broker."""
+    for node in cluster:
+        node.spawn(
+            FAULT_HOW="slow",
+            FAULT_MS=sync_ms,
+            FAULT_AT=1,
+            FAULT_TIMES=1000,
+            FAULT_CALLS="sync",
+            FAULT_PATHS="quorum/term",
+            FAULT_ARM=node.folder / "arm",
+        )
+    for node in cluster:
+        assert node.serves(60), node.told()
+    cluster.wait_brokers()
+    controller = cluster.controller()
+    first, third = cluster.others(controller)
+    placing.create_on(first, "t", [first.id, third.id, controller.id])
+    cluster.produce("t", [b"before"])
+    cluster.wait_in_sync()
+    return controller, first, third
+
+
+def test_a_candidate_whose_disk_hangs_says_so_and_is_fenced(new_cluster):
+    cluster = new_cluster(3)
+    controller, hung, third = start(cluster, 300_000)
+    before = len(said(hung))
+    (hung.folder / "arm").touch()
+    controller.kill()
+    hung.wait_says("is stuck or full")
+    hung.wait_says("its disk is too slow for the election")
+    log = said(hung)[before:]
+    assert "network" not in log and "cluster recover" not in log
+
+    controller.spawn()
+    until(
+        "another broker leads",
+        lambda: cluster.partition("t", node=third)["LeaderId"]
+        in (controller.id, third.id),
+    )
+    assert "keeps up" not in said(hung)[before:]
+    hung.kill()
+    cluster.start()
+    assert cluster.produce("t", [b"after"]) > 0
+
+
+@pytest.mark.parametrize(
+    "slow",
+    [
+        pytest.param([1], id="voter"),
+        pytest.param([0], id="candidate", marks=pytest.mark.slow),
+        pytest.param([0, 1], id="both", marks=pytest.mark.slow),
+    ],
+)
+def test_two_brokers_elect_with_syncs_beyond_the_timeout(new_cluster, slow):
+    cluster = new_cluster(3)
+    controller, *others = start(cluster, 1500)
+    for index in slow:
+        (others[index].folder / "arm").touch()
+    controller.kill()
+    cluster.wait_brokers()  # only a controller can fence the killed broker
+    assert cluster.produce("t", [b"after"]) > 0
