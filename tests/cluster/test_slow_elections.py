@@ -1,4 +1,4 @@
-"""Elections in which a broker needs seconds to store its term and vote."""
+"""Brokers elect a controller and register while their syncs take seconds."""
 
 import placing
 import pytest
@@ -7,18 +7,23 @@ from folders import said
 from cluster import until
 
 
+def slow_syncs(path, sync_ms):
+    return {
+        "FAULT_HOW": "slow",
+        "FAULT_MS": sync_ms,
+        "FAULT_AT": 1,
+        "FAULT_TIMES": 1000,
+        "FAULT_CALLS": "sync",
+        "FAULT_PATHS": path,
+    }
+
+
 def start(cluster, sync_ms):
     """A broker's term is slow once its folder has the file `arm`. Returns the
     controller, the broker that campaigns first, and the third broker."""
     for node in cluster:
         node.spawn(
-            FAULT_HOW="slow",
-            FAULT_MS=sync_ms,
-            FAULT_AT=1,
-            FAULT_TIMES=1000,
-            FAULT_CALLS="sync",
-            FAULT_PATHS="quorum/term",
-            FAULT_ARM=node.folder / "arm",
+            **slow_syncs("quorum/term", sync_ms), FAULT_ARM=node.folder / "arm"
         )
     for node in cluster:
         assert node.serves(60), node.told()
@@ -70,3 +75,11 @@ def test_two_brokers_elect_with_syncs_beyond_the_timeout(new_cluster, slow):
     controller.kill()
     cluster.wait_brokers()  # only a controller can fence the killed broker
     assert cluster.produce("t", [b"after"]) > 0
+
+
+def test_a_broker_joins_although_its_disk_record_takes_seconds(cluster):
+    """The write outlasts the broker's links, so it must register again."""
+    node = cluster.others(cluster.controller())[0]
+    node.kill()
+    node.start(60, **slow_syncs("log/.disk", 4500))
+    cluster.wait_brokers()

@@ -68,8 +68,21 @@ static void disk_store(struct controller *controller,
         disk_sync_parent(disk, path, &why) != ERR_NONE) {
         trace(TRACE_WARN, "%s", why.text);
     }
+    controller->disk.is_durable = is_stored;
     arena_reset(&arena);
     mem_free(path);
+}
+
+static bool disk_has_stored(const struct controller_disk *disk,
+                            const struct disk_record *record)
+{
+    struct arena arena = {0};
+    bool has_stored = disk->is_durable &&
+                      str_eq(disk_record_encode(record, &arena),
+                             disk_record_encode(&disk->facts.record, &arena));
+
+    arena_reset(&arena);
+    return has_stored;
 }
 
 enum err controller_disk_load(struct controller *controller, struct why *why)
@@ -182,7 +195,10 @@ void controller_disk_register(struct controller *controller,
     }
     record =
         disk_record_next(facts, registered, verdict, controller->incarnation);
-    disk_store(controller, &record);
+    /* A slow write outlasts the links, and the registration begins again. */
+    if (!disk_has_stored(&controller->disk, &record)) {
+        disk_store(controller, &record);
+    }
     command->disk_id = verdict.disk_id;
     command->is_checked = true;
     command->is_old = verdict.is_old;

@@ -25,7 +25,8 @@ struct controller_boot {
 
 struct controller_disk {
     struct disk_facts facts;
-    bool is_stored; /* this run has written log/.disk */
+    bool is_stored;  /* this run has written log/.disk, or has tried to */
+    bool is_durable; /* its last write succeeded */
     bool is_judged;
     bool was_old;
     bool was_registered; /* log/.disk had the registered disk and run */
