@@ -316,7 +316,7 @@ def test_a_broker_whose_syncs_hang_still_reports_it(new_cluster, size):
         told = one.cli("doctor", "--data", one.data, status=1).stdout
         assert "is hanging" in told and ":9092" not in told
         if size > 1:
-            assert "consumer groups were not checked" in told
+            assert "groups and partitioners were not checked" in told
             assert "disk is too slow" in get(one, "/health")[1]
             assert "disk is too slow" in one.cli("health", status=1).stdout
         assert metric(one, "disk_slow") == 1

@@ -133,8 +133,8 @@ static void liveness_log_cut_off(const struct controller *controller)
     } else {
         trace(TRACE_WARN,
               "this broker cannot reach a majority of the cluster, and leads "
-              "no partition until it can: check the other brokers and the "
-              "network");
+              "no partition until it can: check the other brokers, their "
+              "disks and the network");
     }
 }
 

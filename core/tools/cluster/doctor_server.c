@@ -294,6 +294,9 @@ static void server_check_broker(struct doctor *doctor,
         place.remedy = STR_LIT("start that broker, or repair the network to "
                                "it: the cluster has no controller, and needs a "
                                "majority of its brokers");
+    } else if (told->brokers_count > 1) {
+        place.remedy = arena_printf(
+            arena, "%s. If that broker is down, start it", place.remedy.ptr);
     }
     if (!place_look(&place, &response)) {
         return;

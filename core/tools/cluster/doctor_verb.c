@@ -115,8 +115,8 @@ static void doctor_check_place(struct doctor *doctor, char *place,
     doctor_check_certificates(doctor, place);
     if (!has_controller) {
         doctor_tell(doctor, "groups", DOCTOR_SKIPPED,
-                    STR_LIT("consumer groups were not checked: that needs "
-                            "the controller"),
+                    STR_LIT("consumer groups and partitioners were not "
+                            "checked: that needs the controller"),
                     STR_NULL);
     } else if (doctor_check_groups(doctor, place, cluster)) {
         doctor_check_partitioners(doctor, place);
