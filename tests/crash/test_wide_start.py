@@ -151,3 +151,26 @@ def test_a_stop_on_a_busy_disk_is_clean_without_barriers(node):
         for record in list(wal_records(path))[1:2]:
             os.truncate(path, record.at)
     assert AS_CRASH in node.start(120).log.read_text()
+
+
+def test_a_hurried_stop_skips_the_queued_syncs_of_open_logs(node):
+    """The logs that close first wait behind the jobs of all other logs."""
+    node.settings["limits.disk_threads"] = 1
+    disk = slow.SlowDisk(node.folder)
+    node.start(**disk.env, **NO_VOLUME)
+    with node.connect(timeout=120) as connection:
+        wide = Wide.create(connection, partitions=300)
+    wide.fill_wal(node)
+    disk.set(sync_ms=BUSY_MS)
+    began = slow.now()
+    soon(lambda: len([sync for sync in disk.syncs(began)
+                      if re.search(PARTITION, sync.path)]) >= 20, 120)
+    node.stop()
+    assert "not sealed" in node.told()
+    assert (node.data / ".clean").exists()
+    # A seal writes the time index, which would only cost time.
+    indexes = node.data.glob("log/wide-*/*.timeindex")
+    assert sum(path.stat().st_size > 0 for path in indexes) < 150
+    wide.acked = [n - 1 for n in wide.acked]  # these are sent again
+    wide.finish(node.start(120))
+    assert not re.search(f"damage|{AS_CRASH}", node.log.read_text())

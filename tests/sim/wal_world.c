@@ -667,6 +667,9 @@ static void hurry_and_start(void)
     for (int i = 0; i < w.count && !is_dead(); i++) {
         struct partition *p = &w.partitions[i];
 
+        if (chance(25)) { /* the remaining logs begin to close in the hurry */
+            log_hurry(true);
+        }
         act(do_close, p);
         ends[i] = p->is_half_cut ? 0 : log_end_offset(p->log);
         p->left = wal_holds(&p->log->flush.wal.member) ? p->log : NULL;

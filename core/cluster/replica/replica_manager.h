@@ -46,6 +46,9 @@ void replica_manager_watch_damage(struct replica_manager *manager,
 struct gate_joiner *replica_manager_joiner(struct replica_manager *manager);
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
+/* For a stop that runs out of time: the logs close all at once, and stay
+ * unsealed (storage/log/log_hurry.h). */
+void replica_manager_hurry(struct replica_manager *manager);
 /* Adds the counts of all write-ahead logs to out. */
 void replica_manager_count_wals(const struct replica_manager *manager,
                                 struct wal_counts *out);

@@ -20,8 +20,7 @@ enum {
      * more, a sync of the metadata would wait in a long queue, and a stop that
      * runs out of time would have sealed few logs. */
     DROPPING_MIN = 16,
-    /* For each loop at a stop, if the logs can share syncs of the volume, or
-     * need none. */
+    /* For each loop at a stop, if the logs can share syncs of the volume. */
     DROPPING_SHARED = 1024,
 };
 
@@ -179,9 +178,13 @@ static uint32_t drop_width(const struct replica_manager *manager)
 {
     unsigned loops = loops_count(manager->options.loops);
 
+    /* Only a closing log skips its queued syncs, which hold up the others. */
+    if (manager->is_closing && log_hurries()) {
+        return UINT32_MAX;
+    }
     if (manager->is_closing &&
-        (log_hurries() || barrier_serves(wal_barrier(wals_here(manager->wals)),
-                                         (size_t)manager->open_count))) {
+        barrier_serves(wal_barrier(wals_here(manager->wals)),
+                       (size_t)manager->open_count)) {
         return DROPPING_SHARED * loops;
     }
     return MAX(DROPPING_MIN, 2 * manager->options.disk_threads);
@@ -208,6 +211,12 @@ static void drop_more(struct replica_manager *manager)
             drop_unopened(drop);
         }
     }
+}
+
+void replica_manager_hurry(struct replica_manager *manager)
+{
+    log_hurry(true);
+    drop_more(manager);
 }
 
 static void drop_fenced(struct env_fence *fence)

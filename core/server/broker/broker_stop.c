@@ -297,7 +297,9 @@ static void broker_stop_hurry(struct env_timer *timer)
     struct server *server = container_of(timer, struct server, hurry_timer);
 
     server->unsealed_count = broker_open_count(server);
-    log_hurry(server->ready && server->unsealed_count > 0);
+    if (server->ready && server->unsealed_count > 0) {
+        replica_manager_hurry(server->replica_manager);
+    }
 }
 
 void broker_stop(struct server *server)

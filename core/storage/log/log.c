@@ -500,10 +500,21 @@ static void log_close_files(struct log *log)
     }
 }
 
-void log_close(struct log *log, void (*done)(void *arg), void *arg)
+/* Writes the indexes and producers' states that spare a start its recovery. */
+static void log_close_seal(struct log *log)
 {
     struct why why;
+    enum err err = segment_seal(log_active(log), &why);
 
+    if (err && !file_err_passes(err)) {
+        log_fail(log, &why);
+    }
+    flush_close(&log->flush, err == ERR_NONE);
+    log_close_files(log);
+}
+
+void log_close(struct log *log, void (*done)(void *arg), void *arg)
+{
     must(log->state == LOG_OPEN);
     log_append_stop(log);
     log->state = LOG_CLOSING;
@@ -514,15 +525,12 @@ void log_close(struct log *log, void (*done)(void *arg), void *arg)
     log_doomed_stop(log);
     flush_close(&log->flush, false);
     if (!log->broken && !log->unchanged) {
-        enum err err = segment_seal(log_active(log), &why);
-
-        if (err && !file_err_passes(err)) {
-            log_fail(log, &why);
+        if (!log_hurries()) {
+            log_close_seal(log);
         }
-        flush_close(&log->flush, err == ERR_NONE);
-        log_close_files(log);
         log_flush_epochs(log);
-        flush_now(&log->flush);
+        /* A close in a hurry does not wait for the write-ahead log's sync. */
+        flush_direct(&log->flush);
     }
     /* Never from inside the call. */
     env_timer_set(log->env, &log->close_timer, 0);
