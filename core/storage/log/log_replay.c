@@ -213,8 +213,21 @@ static int log_stored_compare(const void *a, const void *b)
     return (left->offset < right->offset) - (left->offset > right->offset);
 }
 
-/* Loads the best stored state; gives the offset that it is as of. */
-static int64_t log_states_load(struct log_states *states)
+/* Kafka's snapshot lacks the ended transactions that still hold the last stable
+ * offset. So above the high watermark it cannot replace an unreadable state of
+ * ours, and the batches are replayed. The list is sorted. */
+static bool log_state_is_incomplete(const struct log_states *states,
+                                    const struct log_stored *state,
+                                    int64_t high_watermark)
+{
+    return state->kind == STORED_KAFKA &&
+           states->list[0].kind != STORED_KAFKA &&
+           state->offset > MAX(high_watermark, states->log->segments[0]->base);
+}
+
+/* Loads the best stored state, and returns its offset. */
+static int64_t log_states_load(struct log_states *states,
+                               int64_t high_watermark)
 {
     struct log *log = states->log;
 
@@ -224,7 +237,9 @@ static int64_t log_states_load(struct log_states *states)
               log_stored_compare);
     }
     for (uint32_t i = 0; i < states->count; i++) {
-        if (log_state_load(states, &states->list[i]) == ERR_NONE) {
+        if (!log_state_is_incomplete(states, &states->list[i],
+                                     high_watermark) &&
+            log_state_load(states, &states->list[i]) == ERR_NONE) {
             return states->list[i].offset;
         }
     }
@@ -447,7 +462,7 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
     err = disk_list(log->env->disk, log->folder, log_states_add, &states, why);
     if (!err) {
         log_states_tidy(&states);
-        notes.from = log_states_load(&states);
+        notes.from = log_states_load(&states, notes.stable_end);
         err = log_aborts_check(log, notes.from, &notes.read_bytes, why);
         for (uint32_t i = 0; !err && i < log->segment_count; i++) {
             if (i > 0 && log->segments[i]->base >= notes.from) {

@@ -104,6 +104,30 @@ static void a_roll_on_a_full_disk_changes_no_outcome(void **state)
     copy_end(&one);
 }
 
+/* Kafka's snapshot does not have the transaction, because it has ended. */
+static void a_damaged_state_shows_no_unreplicated_commit(void **state)
+{
+    char path[NAMES_PATH_BYTES];
+    uint8_t marker[MARKER_BYTES];
+    struct one_log one;
+
+    copy_open(&one, 1, 1 << 20);
+    txn_write(&one, "0ax 1ay");
+    marker_write(marker, 1, 0,
+                 &(struct control_marker){.type = CONTROL_COMMIT});
+    copy_store(&one, str_sub(marker, sizeof(marker)), 0);
+    one_close(&one);
+    names_path(path, ONE_FOLDER, 3, NAMES_DEEP);
+    assert_true(simdisk_rot(one.sim, path, 9, 1));
+    names_join(path, ONE_FOLDER, NAMES_STATE);
+    (void)simdisk_rot(one.sim, path, 9, 1);
+    one_open(&one, true);
+    log_set_visible_end(one.log, 2);
+    assert_int_equal(log_visible_end(one.log), 2);
+    assert_int_equal(log_stable_end(one.log), 1);
+    copy_end(&one);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +136,7 @@ int main(void)
         cmocka_unit_test(a_changed_index_fails_the_read_until_it_is_rebuilt),
         cmocka_unit_test(a_log_without_aborts_has_no_index),
         cmocka_unit_test(a_roll_on_a_full_disk_changes_no_outcome),
+        cmocka_unit_test(a_damaged_state_shows_no_unreplicated_commit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

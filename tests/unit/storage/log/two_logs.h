@@ -28,9 +28,9 @@ static inline void copy_end(struct one_log *one)
     one_fini(one);
 }
 
-/* Waits for the disk, and shows the batch to readers. */
-static inline void copy_append(struct one_log *one, struct str batch,
-                               int32_t epoch)
+/* Appends the batch, and waits for the disk. */
+static inline void copy_store(struct one_log *one, struct str batch,
+                              int32_t epoch)
 {
     struct one_append *a = ARENA_NEW(&one->arena, struct one_append);
     uint8_t *bytes = arena_alloc(&one->arena, batch.len);
@@ -46,6 +46,13 @@ static inline void copy_append(struct one_log *one, struct str batch,
     while (log_flushed_end(one->log) < log_end_offset(one->log)) {
         simclock_run_for_ms(&one->clock, 10);
     }
+}
+
+/* Also raises the high watermark. */
+static inline void copy_append(struct one_log *one, struct str batch,
+                               int32_t epoch)
+{
+    copy_store(one, batch, epoch);
     one_show(one);
 }
 
