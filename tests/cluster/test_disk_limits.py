@@ -14,6 +14,7 @@ import pytest
 import slow
 from folders import create_on, said
 from records import batch
+from slow import blocking
 from test_commands import get, rows, status
 from test_full import MadeUp, fill
 
@@ -74,19 +75,6 @@ def assert_logged_once(node, cause):
         cause,
         "no longer the limit",
     ]
-
-
-def blocking(node, seconds, call, paths="/log/t-", times=1):
-    """Such calls block once the file `arm` exists."""
-    return {
-        "FAULT_HOW": "slow",
-        "FAULT_MS": seconds * 1000,
-        "FAULT_AT": 1,
-        "FAULT_TIMES": times,
-        "FAULT_CALLS": call,
-        "FAULT_PATHS": paths,
-        "FAULT_ARM": node.folder / "arm",
-    }
 
 
 @contextlib.contextmanager

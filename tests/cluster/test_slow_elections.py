@@ -3,28 +3,16 @@
 import placing
 import pytest
 from folders import said
+from slow import blocking
 
 from cluster import until
 
 
-def slow_syncs(path, sync_ms):
-    return {
-        "FAULT_HOW": "slow",
-        "FAULT_MS": sync_ms,
-        "FAULT_AT": 1,
-        "FAULT_TIMES": 1000,
-        "FAULT_CALLS": "sync",
-        "FAULT_PATHS": path,
-    }
-
-
-def start(cluster, sync_ms):
+def start(cluster, seconds):
     """A broker's term is slow once its folder has the file `arm`. Returns the
     controller, the broker that campaigns first, and the third broker."""
     for node in cluster:
-        node.spawn(
-            **slow_syncs("quorum/term", sync_ms), FAULT_ARM=node.folder / "arm"
-        )
+        node.spawn(**blocking(node, seconds, "sync", "quorum/term", 1000))
     for node in cluster:
         assert node.serves(60), node.told()
     cluster.wait_brokers()
@@ -38,7 +26,7 @@ def start(cluster, sync_ms):
 
 def test_a_candidate_whose_disk_hangs_says_so_and_is_fenced(new_cluster):
     cluster = new_cluster(3)
-    controller, hung, third = start(cluster, 300_000)
+    controller, hung, third = start(cluster, 300)
     before = len(said(hung))
     (hung.folder / "arm").touch()
     controller.kill()
@@ -69,7 +57,7 @@ def test_a_candidate_whose_disk_hangs_says_so_and_is_fenced(new_cluster):
 )
 def test_two_brokers_elect_with_syncs_beyond_the_timeout(new_cluster, slow):
     cluster = new_cluster(3)
-    controller, *others = start(cluster, 1500)
+    controller, *others = start(cluster, 1.5)
     for index in slow:
         (others[index].folder / "arm").touch()
     controller.kill()
@@ -81,5 +69,6 @@ def test_a_broker_joins_although_its_disk_record_takes_seconds(cluster):
     """The write outlasts the broker's links, so it must register again."""
     node = cluster.others(cluster.controller())[0]
     node.kill()
-    node.start(60, **slow_syncs("log/.disk", 4500))
+    (node.folder / "arm").touch()
+    node.start(60, **blocking(node, 4.5, "sync", "log/.disk", 1000))
     cluster.wait_brokers()

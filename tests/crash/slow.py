@@ -39,6 +39,19 @@ def evict(paths):
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+def blocking(node, seconds, call, paths="/log/t-", times=1):
+    """For fault_shim.c: such calls block once the file `arm` exists."""
+    return {
+        "FAULT_HOW": "slow",
+        "FAULT_MS": int(seconds * 1000),
+        "FAULT_AT": 1,
+        "FAULT_TIMES": times,
+        "FAULT_CALLS": call,
+        "FAULT_PATHS": paths,
+        "FAULT_ARM": node.folder / "arm",
+    }
+
+
 class SlowDisk:
     """Start the broker with `env`. The speed may change while it runs."""
 

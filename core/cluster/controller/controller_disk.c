@@ -195,7 +195,8 @@ void controller_disk_register(struct controller *controller,
     }
     record =
         disk_record_next(facts, registered, verdict, controller->incarnation);
-    /* A slow write outlasts the links, and the registration begins again. */
+    /* Peers drop their links during a slow write, so the registration is
+     * repeated. Another write would make them drop the links again. */
     if (!disk_has_stored(&controller->disk, &record)) {
         disk_store(controller, &record);
     }

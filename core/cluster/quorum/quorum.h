@@ -208,7 +208,7 @@ bool quorum_is_leader(const struct quorum *quorum);
 /* Who leads, 0 when that is not known. */
 uint64_t quorum_leader(const struct quorum *quorum);
 int32_t quorum_term(const struct quorum *quorum);
-/* Whether the disk has kept a new term or vote waiting for an election
+/* Whether the write of a new term or vote has taken longer than an election
  * time-out. The node sends no frame until the write ends. */
 bool quorum_is_term_overdue(const struct quorum *quorum);
 /* The number of this run of the node, once it leads or follows: a run raises it
