@@ -174,6 +174,7 @@ local ours = {
     { 1019, "LIMIT", true, "a limit of this broker is reached", wire = "THROTTLING_QUOTA_EXCEEDED" },
     { 1020, "STOPPING", true, "the broker is stopping", wire = "NOT_LEADER_OR_FOLLOWER" },
     { 1021, "SYSTEM", false, "the operating system refused the call", wire = "UNKNOWN_SERVER_ERROR" },
+    { 1022, "UNKNOWN_VERB", false, "the broker does not know the verb", wire = "UNSUPPORTED_VERSION" },
 }
 
 return { kafka = kafka, ours = ours }
