@@ -3,12 +3,17 @@
 
 #include "metadata/model/topic_core.h"
 
+/* An adoption is stored as a stop with this reason. It is a part of the stored
+ * format, so it must not be reworded. */
+#define MIRROR_ADOPTION_MARK STR_LIT("the mirror is adopting the empty topic")
+
 const char *mirror_state_name(enum mirror_state state)
 {
     static const char *const names[] = {[MIRROR_NONE] = "",
                                         [MIRROR_COPYING] = "copying",
                                         [MIRROR_STOPPED] = "stopped",
-                                        [MIRROR_PROMOTED] = "promoted"};
+                                        [MIRROR_PROMOTED] = "promoted",
+                                        [MIRROR_ADOPTING] = "stopped"};
 
     return names[state];
 }
@@ -57,11 +62,6 @@ bool mirror_copies_config(struct str name)
     return copies && topic_config_find(name) != NULL;
 }
 
-bool mirror_is_adopting(const struct mirror_config *config)
-{
-    return str_eq(config->reason, STR_LIT(MIRROR_ADOPTING));
-}
-
 struct mirror_config mirror_config_parse(struct str text)
 {
     struct mirror_config config = {0};
@@ -74,18 +74,23 @@ struct mirror_config mirror_config_parse(struct str text)
         return config;
     }
     config.state = mirror_state_of(mirror_take_word(&text));
-    config.reason = text;
+    if (config.state == MIRROR_STOPPED && str_eq(text, MIRROR_ADOPTION_MARK)) {
+        config.state = MIRROR_ADOPTING;
+    } else {
+        config.reason = text;
+    }
     return config;
 }
 
 struct str mirror_config_text(const struct mirror_config *config,
                               struct arena *arena)
 {
+    struct str reason = config->state == MIRROR_ADOPTING ? MIRROR_ADOPTION_MARK
+                                                         : config->reason;
     char id[UUID_TEXT_BYTES];
 
     uuid_text(config->source_id, id);
     return arena_printf(arena, "%.*s %s %s%s%.*s", STR_ARG(config->name), id,
                         mirror_state_name(config->state),
-                        config->reason.len > 0 ? " " : "",
-                        STR_ARG(config->reason));
+                        reason.len > 0 ? " " : "", STR_ARG(reason));
 }

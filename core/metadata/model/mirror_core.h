@@ -24,9 +24,6 @@ enum { MIRROR_OFFSET_EPOCH = -2 }; /* the leader epoch of a copied offset */
 #define MIRROR_BY_PROMOTE "promote"
 #define MIRROR_BY_FORCE   "promote --force"
 
-/* The reason of the short stop with which an adoption begins. */
-#define MIRROR_ADOPTING "the mirror is adopting the empty topic"
-
 /* The format of a refusal; it takes the mirror's name. */
 #define MIRROR_READ_ONLY                                                       \
     "it is a mirror's copy, which is read-only: use the source, or first run " \
@@ -37,6 +34,7 @@ enum mirror_state {
     MIRROR_COPYING,
     MIRROR_STOPPED,
     MIRROR_PROMOTED,
+    MIRROR_ADOPTING, /* read-only until all leaders confirm that it is empty */
 };
 
 /* The value of TOPIC_MIRROR: "NAME SOURCE_ID STATE", and then perhaps a reason.
@@ -60,9 +58,8 @@ MUST_USE enum err topic_check_mirror(const struct topic *topic,
 struct str mirror_of_source(struct str source);
 /* Whether this topic config follows the source. */
 bool mirror_copies_config(struct str name);
-bool mirror_is_adopting(const struct mirror_config *config);
 
-/* "copying" */
+/* The stored word, such as "copying". An adoption has "stopped". */
 const char *mirror_state_name(enum mirror_state state);
 /* Borrows from the text. Null and any wrong text give MIRROR_NONE. */
 struct mirror_config mirror_config_parse(struct str text);
@@ -72,7 +69,8 @@ struct str mirror_config_text(const struct mirror_config *config,
 /* state: as in topic_settings.mirror. */
 static inline bool mirror_is_read_only(int64_t state)
 {
-    return state == MIRROR_COPYING || state == MIRROR_STOPPED;
+    return state == MIRROR_COPYING || state == MIRROR_STOPPED ||
+           state == MIRROR_ADOPTING;
 }
 
 #endif

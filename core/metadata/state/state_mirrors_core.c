@@ -44,10 +44,10 @@ static enum err mirrors_check_change(const struct topic *topic,
     struct str worker = mirror_of_source(source);
     bool is_allowed =
         now.state == MIRROR_COPYING
-            ? next == NULL ||
-                  (next->state != MIRROR_NONE && !mirror_is_adopting(next) &&
-                   uuid_eq(next->source_id, now.source_id))
-            : next != NULL && mirror_is_adopting(&now) && worker.len > 0;
+            ? next == NULL || (next->state != MIRROR_NONE &&
+                               next->state != MIRROR_ADOPTING &&
+                               uuid_eq(next->source_id, now.source_id))
+            : next != NULL && now.state == MIRROR_ADOPTING && worker.len > 0;
 
     return is_allowed && (worker.len == 0 || str_eq(worker, now.name))
                ? ERR_NONE
@@ -67,7 +67,7 @@ static enum err mirrors_check_alter(const struct state *state,
                 mirror_config_parse(c->configs[i].value);
 
             return topic->settings.mirror == MIRROR_NONE &&
-                           mirror_is_adopting(&next)
+                           next.state == MIRROR_ADOPTING
                        ? mirrors_check_new(state, topic->name, why)
                        : mirrors_check_change(topic, c->source, &next, why);
         }

@@ -98,7 +98,7 @@ static struct mirror_status *walk_judge(const struct mirror_walk *walk,
     if (config.state == MIRROR_PROMOTED) { /* it needs no source */
         it->state = MIRROR_IS_PROMOTED;
         it->problem = str_is_null(shared) ? it->problem : STR_NULL;
-    } else if (config.state == MIRROR_STOPPED && !mirror_is_adopting(&config)) {
+    } else if (config.state == MIRROR_STOPPED) {
         it->state = MIRROR_IS_STOPPED;
         it->problem =
             arena_printf(walk->arena, "%.*s; " MIRROR_STOP_REMEDY,

@@ -61,11 +61,10 @@ static void changes_set(struct changes *changes,
 
 static void changes_set_state(struct changes *changes,
                               const struct round_topic *topic,
-                              enum mirror_state state, const char *reason)
+                              enum mirror_state state)
 {
     struct mirror_config config = {changes->round->mirror->name,
-                                   topic->source->topic_id, state,
-                                   str_of(reason)};
+                                   topic->source->topic_id, state, STR_LIT("")};
 
     changes_set(changes, topic, STR_LIT(TOPIC_MIRROR),
                 mirror_config_text(&config, &changes->arena));
@@ -112,7 +111,7 @@ static void changes_plan(struct changes *changes, struct round_topic *topic,
     int32_t partitions = topic->source->partitions_count;
 
     if (topic->local != NULL && topic->copy == NULL) {
-        changes_set_state(changes, topic, MIRROR_STOPPED, MIRROR_ADOPTING);
+        changes_set_state(changes, topic, MIRROR_ADOPTING);
         return;
     }
     if (topic->local == NULL) {
@@ -126,8 +125,8 @@ static void changes_plan(struct changes *changes, struct round_topic *topic,
                                                      .count = partitions,
                                                      .assignments_count = -1};
     }
-    if (topic->copy == NULL || mirror_is_adopting(&topic->copy->config)) {
-        changes_set_state(changes, topic, MIRROR_COPYING, "");
+    if (topic->copy == NULL || topic->copy->config.state == MIRROR_ADOPTING) {
+        changes_set_state(changes, topic, MIRROR_COPYING);
     }
     changes_copy_configs(changes, topic, there, here);
 }
@@ -142,8 +141,9 @@ static void changes_check_empty(struct changes *changes)
     for (size_t i = 0; i < changes->count; i++) {
         const struct round_topic *topic = changes->topics[i];
 
-        if (topic->copy == NULL ? topic->local != NULL
-                                : mirror_is_adopting(&topic->copy->config)) {
+        if (topic->copy == NULL
+                ? topic->local != NULL
+                : topic->copy->config.state == MIRROR_ADOPTING) {
             ends[count].topic = topic->local;
             ends[count++].offsets = arena_array(
                 &changes->arena, (size_t)topic->local->partitions_count,
@@ -339,8 +339,9 @@ static bool changes_are_due(const struct round *round,
                             const struct round_topic *topic, bool is_first)
 {
     if (topic->copy == NULL || topic->copy->config.state != MIRROR_COPYING) {
-        return topic->copy == NULL ? is_first
-                                   : mirror_is_adopting(&topic->copy->config);
+        return topic->copy == NULL
+                   ? is_first
+                   : topic->copy->config.state == MIRROR_ADOPTING;
     }
     return is_first &&
            (round->copies_configs || map_find(&round->failed, topic->name) ||

@@ -60,7 +60,7 @@ static const char *topics_check(const struct round *round,
         return "the source does not list all partitions; check the topic there";
     }
     if (copy != NULL && !uuid_is_zero(copy->config.source_id) &&
-        !mirror_is_adopting(&copy->config) &&
+        copy->config.state != MIRROR_ADOPTING &&
         !uuid_eq(copy->config.source_id, source->topic_id)) {
         if (uuid_is_zero(source->topic_id)) {
             return "the source's topic has no id any more; check that "

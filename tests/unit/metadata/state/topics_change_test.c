@@ -217,7 +217,8 @@ static enum err world_mirror(struct world *w, const char *source,
 
 static void late_commands_of_a_mirror_are_refused(void **unused)
 {
-    static const char adopting[] = "stopped " MIRROR_ADOPTING;
+    static const char adopting[] =
+        "stopped the mirror is adopting the empty topic";
     static const struct {
         const char *source;
         const char *state;
