@@ -65,7 +65,7 @@ $(PARTS):
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N PROGRAM=FILE
 	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
-	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos.py
+	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos/chaos.py
 damage-test: $(BIN) $(SHIMS) ## damages each kind of file in each way; SEED=N: at other places
 	@OUT=$(OUT) ALL_ROWS=1 HOURS=1 tests/cluster/run --dist load test_damaged_files.py
 upgrade-test: $(BIN) $(SHIMS) $(RELEASED) ## a rolling upgrade from each released version, under load

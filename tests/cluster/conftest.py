@@ -9,6 +9,12 @@ import pytest
 from cluster import Cluster
 
 
+def pytest_collection_modifyitems(items):
+    """Orders the files by name, whatever their folder, so that the heavy tests
+    of one subject do not all run at the same time."""
+    items.sort(key=lambda item: item.path.name)
+
+
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_protocol(item):
     """A test with the marker `alone` waits for the running tests, and keeps

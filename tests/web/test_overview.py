@@ -16,7 +16,7 @@ SOME = re.compile(r"^[1-9]")
 
 def test_three_brokers_whose_controller_is_killed(start_brokers, console):
     """The console opens after the data is there, so its first sample has it.
-    tests/cluster/test_rate_history.py waits for the samples after a kill."""
+    tests/cluster/cli/test_rate_history.py waits for samples after a kill."""
     cluster = start_brokers(3)
     wait_for(lambda: cluster.rows(
         "select count(*) as n from brokers where state = 'live'") == [{"n": 3}])

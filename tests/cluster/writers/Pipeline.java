@@ -15,7 +15,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Pipeline BOOTSTRAP GROUP ID NAME SOURCE TARGET [COMPACTED]: a worker; see
- * ../chaos_pipeline.py.
+ * ../chaos/chaos_pipeline.py.
  */
 public class Pipeline {
     static final Random CHANCE = new Random();

@@ -5,7 +5,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Writer BOOTSTRAP NAME [TIMEOUT_MS]: see ../writer_process.py. */
+/** Writer BOOTSTRAP NAME [TIMEOUT_MS]: see writer_process.py. */
 public class Writer {
     public static void main(String[] args) {
         Map<String, Object> settings = new HashMap<>(

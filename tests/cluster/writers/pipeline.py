@@ -1,5 +1,5 @@
 """pipeline.py BOOTSTRAP GROUP ID NAME SOURCE TARGET [COMPACTED]: a worker with
-confluent-kafka; see ../chaos_pipeline.py."""
+confluent-kafka; see ../chaos/chaos_pipeline.py."""
 import contextlib
 import faulthandler
 import itertools

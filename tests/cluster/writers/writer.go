@@ -1,4 +1,4 @@
-// writer BOOTSTRAP NAME TIMEOUT_MS: franz-go, see ../writer_process.py.
+// writer BOOTSTRAP NAME TIMEOUT_MS: franz-go, see writer_process.py.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// writer.js BOOTSTRAP NAME: see ../writer_process.py. It sends one record at a
+// writer.js BOOTSTRAP NAME: see writer_process.py. It sends one record at a
 // time, and chooses the partition itself.
 'use strict'
 

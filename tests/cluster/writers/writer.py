@@ -1,4 +1,4 @@
-"""writer.py CLIENT BOOTSTRAP NAME [TIMEOUT_MS]: see ../writer_process.py."""
+"""writer.py CLIENT BOOTSTRAP NAME [TIMEOUT_MS]: see writer_process.py."""
 import functools
 import json
 import logging

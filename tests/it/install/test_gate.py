@@ -301,8 +301,9 @@ def test_ci_runs_both_targets_and_has_one_total(tmp_path, test, total):
     ids=["left-out", "named"])
 def test_the_runner_fails_for_a_test_that_does_not_exist(tmp_path, args, said):
     """The copy has no tests, and so lacks those that TSan leaves out."""
-    (tmp_path / "tests/it").mkdir(parents=True)
-    shutil.copy(ROOT / "tests/it/run", tmp_path / "tests/it")
+    for name in "tests/it/run", "tests/lib/subjects.sh":
+        (tmp_path / name).parent.mkdir(parents=True)
+        shutil.copy(ROOT / name, tmp_path / name)
     done = run(tmp_path, "tests/it/run", *args)
     assert done.returncode != 0 and said in done.stderr
     assert done.stdout == "0 passed, 1 failed\n"

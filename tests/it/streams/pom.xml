@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Kafka Streams, for tests/cluster/test_streams.py. The version comes from
+  <!-- Kafka Streams, for tests/cluster/transactions. The version comes from
        ../clients.txt: mvn -Dkafka.version=... -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>tidemark.tests</groupId>

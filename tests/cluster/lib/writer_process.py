@@ -17,7 +17,7 @@ import threading
 import clients
 from node import die_with_parent
 
-HERE = pathlib.Path(__file__).resolve().parent / "writers"
+HERE = pathlib.Path(__file__).resolve().parents[1] / "writers"
 PYTHON = (clients.BUILD / "new/bin/python", HERE / "writer.py")
 
 
