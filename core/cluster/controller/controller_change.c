@@ -11,6 +11,7 @@
 #include "cluster/controller/controller_private.h"
 
 #include "cluster/controller/spread.h"
+#include "metadata/model/feature_core.h"
 
 enum { BACKLOG_BYTES_MAX = 64 << 20 };
 
@@ -142,12 +143,8 @@ static enum err controller_change_encode(struct controller_change *change,
 {
     int32_t needed = command_level(change->command.type);
 
-    if (level < needed) {
-        return why_set(&change->why, ERR_UNSUPPORTED_VERSION,
-                       "this change needs feature level %d, and the cluster is "
-                       "at %d: `tidemark cluster status` names the brokers "
-                       "that hold it back",
-                       needed, level);
+    if (feature_require(level, needed, &change->why, "this change needs")) {
+        return ERR_UNSUPPORTED_VERSION;
     }
     return command_encode(&change->command, level, &change->arena,
                           &change->item.bytes);

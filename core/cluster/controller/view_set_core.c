@@ -1,15 +1,14 @@
 /* view_set_core.c - see view_set_core.h. */
 #include "cluster/controller/view_set_core.h"
 
+#include "metadata/model/feature_core.h"
+
 enum err view_set_check(const struct state *state, struct str name,
                         const struct view_wanted *wanted, struct why *why)
 {
-    if (state->schema_version < STATE_SCHEMA_OF_FEATURES) {
-        return why_set(why, ERR_UNSUPPORTED_VERSION,
-                       "views need feature level %d, and the cluster is at %d: "
-                       "`tidemark cluster status` names the brokers that hold "
-                       "it back",
-                       STATE_SCHEMA_OF_FEATURES, (int)state->schema_version);
+    if (feature_require(state->schema_version, STATE_SCHEMA_OF_FEATURES, why,
+                        "views need")) {
+        return ERR_UNSUPPORTED_VERSION;
     }
     return topics_check_view(&state->topics, name, wanted->from, why);
 }

@@ -11,6 +11,7 @@
 #include "cluster/repair/repair_job.h"
 #include "cluster/repair/repair_marks.h"
 #include "cluster/repair/repair_serve.h"
+#include "metadata/model/feature_core.h"
 
 enum {
     REPAIR_WORKING_MAX = 4, /* partitions in a round at one time */
@@ -551,10 +552,10 @@ static enum err repair_check_acceptance(struct repair *repair,
         return why_set(why, ERR_NOT_LEADER_OR_FOLLOWER,
                        "the partition has another leader now: try again");
     }
-    if (repair_is_old_level(repair)) {
-        return why_set(why, ERR_UNSUPPORTED_VERSION,
-                       "accepting a loss needs feature level 8: see `tidemark "
-                       "cluster status`");
+    if (feature_require(repair_state(repair)->schema_version,
+                        STATE_SCHEMA_OF_FEATURES, why,
+                        "accepting a loss needs")) {
+        return ERR_UNSUPPORTED_VERSION;
     }
     if (part != NULL && part->acceptance != NULL) {
         return why_set(why, ERR_BUSY,

@@ -1,6 +1,8 @@
 /* repair_text.c - see repair_text.h. */
 #include "cluster/repair/repair_text.h"
 
+#include "metadata/model/feature_core.h"
+
 /* The name by which operators know the topic. */
 static const char *text_topic(const struct topic *topic)
 {
@@ -28,7 +30,8 @@ struct str repair_text_progress(const struct repair_finding *finding,
                             err_text(verdict->err));
     }
     if (finding->is_old_level) {
-        return STR_LIT("a repair in place needs feature level 8");
+        return STR_LIT(
+            "a repair in place needs feature level 8: " FEATURE_REMEDY);
     }
     return arena_printf(
         arena, "waiting for broker %d%s", verdict->broker,

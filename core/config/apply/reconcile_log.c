@@ -3,6 +3,7 @@
 
 #include "base/trace.h"
 #include "config/plan/plan_text.h"
+#include "metadata/model/feature_core.h"
 #include "plugin/lua/value.h"
 #include "plugin/view/view_describe.h"
 
@@ -160,11 +161,12 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
 void reconcile_log_level(const struct settings *settings, const char *subject,
                          int needed, int level)
 {
-    trace(TRACE_WARN,
-          "the %s of %s need feature level %d, and the cluster is at %d: "
-          "they are created when all brokers are upgraded, and "
-          "cluster.max_feature_level allows it",
-          subject, reconcile_log_path(settings), needed, level);
+    struct why why;
+
+    if (feature_require(level, needed, &why, "the %s of %s need", subject,
+                        reconcile_log_path(settings))) {
+        trace(TRACE_WARN, "%s; they are then created automatically", why.text);
+    }
 }
 
 void reconcile_log_remedy(const struct settings *settings, size_t lines)

@@ -14,6 +14,7 @@
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
 #include "config/plan/policy_order_core.h"
+#include "metadata/model/feature_core.h"
 
 enum {
     POLICY_RETRY_MS = 50,
@@ -276,13 +277,15 @@ static void policy_retry(struct env_timer *timer)
 
 static void policy_warn_of_level(const struct settings *settings, int level)
 {
-    trace(TRACE_WARN,
-          "security needs feature level %d, and the cluster is at %d, so %s "
-          "until all brokers are upgraded and none has a lower "
-          "cluster.max_feature_level",
-          STATE_SCHEMA_OF_FEATURES, level,
-          settings_has_login(settings) ? "listeners with a login let nobody in"
-                                       : "it has no effect");
+    struct why why;
+
+    if (feature_require(level, STATE_SCHEMA_OF_FEATURES, &why,
+                        "security needs")) {
+        trace(TRACE_WARN, "%s; until then, %s", why.text,
+              settings_has_login(settings)
+                  ? "listeners with a login let nobody in"
+                  : "it has no effect");
+    }
 }
 
 static struct reconcile_policy *

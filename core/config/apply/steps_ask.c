@@ -1,6 +1,8 @@
 /* steps_ask.c - a call over MESH_ASK, whose reply is lines of JSON. */
 #include "config/apply/steps_ask.h"
 
+#include "wire/verb_error.h"
+
 enum {
     ASK_RETRY_MS = 100,
     ASK_CALL_MS = 60000, /* a link to a hung broker closes much sooner */
@@ -18,8 +20,7 @@ static void steps_ask_take(struct steps_ask *ask, const struct jsontree *line)
     if (jsontree_member(line, "done")->whole != 0) {
         ask->outcome = STEPS_ASK_DONE;
     } else if (error.len > 0) {
-        (void)why_set(&ask->why, ERR_INVALID, "%.*s", STR_ARG(error));
-        ask->outcome = strstr(ask->why.text, "no such verb") == ask->why.text
+        ask->outcome = verb_error_read(line, &ask->why) == ERR_UNKNOWN_VERB
                            ? STEPS_ASK_TOO_OLD
                            : STEPS_ASK_REFUSED;
     } else if (ask->row != NULL) {

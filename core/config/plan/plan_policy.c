@@ -8,6 +8,7 @@
 #include "config/plan/policy_order_core.h"
 #include "config/plan/policy_text.h"
 #include "config/plan/policy_views_core.h"
+#include "metadata/model/feature_core.h"
 #include "plugin/view/topic_view_core.h"
 
 /* Each client costs a pass over all ACLs. */
@@ -419,11 +420,11 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
     plan->strays += settings->strict ? policy->declarable : 0;
     if (policy->count > 0 &&
         look->state.schema_version < STATE_SCHEMA_OF_FEATURES) {
-        policy->error = arena_printf(
-            &plan->arena,
-            "needs feature level %d, and the cluster is at %d: upgrade all "
-            "brokers, and remove cluster.max_feature_level",
-            STATE_SCHEMA_OF_FEATURES, (int)look->state.schema_version);
+        struct why why;
+
+        (void)feature_require(look->state.schema_version,
+                              STATE_SCHEMA_OF_FEATURES, &why, "needs");
+        policy->error = arena_str(&plan->arena, str_of(why.text));
         plan->kinds[PLAN_ERROR]++;
         return;
     }

@@ -8,6 +8,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "config/settings/settings_schemas.h"
+#include "metadata/model/feature_core.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -510,14 +511,12 @@ struct subjects_plan subjects_compare(const struct subjects_input *input,
     size_t count = input->settings->subject_count;
     struct subjects_work work = {.input = input, .arena = arena};
     struct subject *all = arena_array(arena, count, sizeof(*all));
+    struct why why;
 
-    if (count > 0 && input->level > 0 && input->level < REGISTRY_LEVEL) {
+    if (count > 0 && input->level > 0 &&
+        feature_require(input->level, REGISTRY_LEVEL, &why, "schemas need")) {
         subjects_tell(&work, wanted, SUBJECT_ERROR, NULL,
-                      arena_printf(arena,
-                                   "schemas need feature level %d, and the "
-                                   "cluster is at %d: upgrade all brokers, and "
-                                   "check cluster.max_feature_level",
-                                   REGISTRY_LEVEL, input->level));
+                      arena_str(arena, str_of(why.text)));
         return work.plan;
     }
     work.script = registry_script_open();

@@ -7,6 +7,7 @@
 #include "coordinator/consumer/consumer_describe_core.h"
 #include "coordinator/consumer/consumer_heartbeat_core.h"
 #include "coordinator/consumer/consumer_store_core.h"
+#include "metadata/model/feature_core.h"
 #include "metadata/model/pipeline_core.h"
 #include "security/acl/principal_core.h"
 
@@ -295,12 +296,11 @@ coordinator_admit_beat(struct coordinator_consumer_heartbeat *beat)
         return why_set(&beat->why, ERR_GROUP_ID_NOT_FOUND,
                        COORDINATOR_IS_SHARE);
     }
-    if (controller_state(coordinator->options.controller)->schema_version <
-        STATE_SCHEMA_OF_FEATURES) {
-        return why_set(&beat->why, ERR_COORDINATOR_NOT_AVAILABLE,
-                       "group.protocol=consumer needs feature level %d: "
-                       "upgrade all brokers",
-                       STATE_SCHEMA_OF_FEATURES);
+    if (feature_require(
+            controller_state(coordinator->options.controller)->schema_version,
+            STATE_SCHEMA_OF_FEATURES, &beat->why,
+            "group.protocol=consumer needs")) {
+        return ERR_COORDINATOR_NOT_AVAILABLE;
     }
     if (expression.len > 0 && beat->request.member_epoch >= 0 &&
         !matcher_has_room(&coordinator->matcher, expression)) {

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "metadata/model/feature_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "wire/throttle_config_core.h"
@@ -575,6 +576,12 @@ static struct str topic_config_chomp(struct str value)
     return value;
 }
 
+/* The feature level, as far as topic configs depend on it. */
+static int32_t topic_config_level(const struct topic_config_change *change)
+{
+    return change->has_older_brokers ? 7 : change->is_below_level_9 ? 8 : 9;
+}
+
 enum err topic_config_admit(const struct topic_config_change *change,
                             struct str name, struct str *value, struct why *why)
 {
@@ -594,23 +601,21 @@ enum err topic_config_admit(const struct topic_config_change *change,
                        config->name);
     }
     if (config->words == cleanup_words && settings.cleanup_policy == 0 &&
-        change->has_older_brokers) {
-        return why_set(why, ERR_INVALID_CONFIG,
-                       "an empty %s needs feature level 8: upgrade all "
-                       "brokers, or set retention.ms=-1",
-                       config->name);
+        feature_require(topic_config_level(change), 8, why, "an empty %s needs",
+                        config->name)) {
+        return feature_suggest(why, ERR_INVALID_CONFIG, "set retention.ms=-1");
     }
     if ((config->field == FIELD(decode) || settings.takes_dead_letters) &&
-        change->is_below_level_9) {
-        return why_set(why, ERR_INVALID_CONFIG,
-                       "%s needs feature level 9: upgrade all brokers",
-                       config->name);
+        feature_require(topic_config_level(change), 9, why, "%s needs",
+                        config->name)) {
+        return ERR_INVALID_CONFIG;
     }
-    if (config->field == FIELD(committed_only) && change->is_below_level_9) {
-        return why_set(why, ERR_INVALID_CONFIG,
-                       "%s needs feature level 9: upgrade all brokers, or set "
-                       "isolation.level=read_committed in the consumers",
-                       config->name);
+    if (config->field == FIELD(committed_only) &&
+        feature_require(topic_config_level(change), 9, why, "%s needs",
+                        config->name)) {
+        return feature_suggest(
+            why, ERR_INVALID_CONFIG,
+            "set isolation.level=read_committed in the consumers");
     }
     if (config->type == TOPIC_CONFIG_DOUBLE && change->has_older_brokers &&
         !topic_config_is_decimal(*value)) {

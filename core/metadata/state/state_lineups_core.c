@@ -2,6 +2,8 @@
  * part of state_core.c. */
 #include "metadata/state/draft_core.h"
 
+#include "metadata/model/feature_core.h"
+
 /* codec: NULL for an item. */
 static void state_place_row(struct rows *rows, struct str topic, int32_t place,
                             const struct attachment *a,
@@ -410,11 +412,8 @@ void state_link_lanes(struct state_step *step)
 
 enum err state_allows_queues(const struct state *state, struct why *why)
 {
-    return state->schema_version >= STATE_SCHEMA_OF_QUEUES
-               ? ERR_NONE
-               : why_set(why, ERR_UNSUPPORTED_VERSION,
-                         "queues need feature level 9: upgrade all brokers, "
-                         "and check cluster.max_feature_level");
+    return feature_require(state->schema_version, STATE_SCHEMA_OF_QUEUES, why,
+                           "queues need");
 }
 
 struct map state_find_queue_letters(const struct state *state)

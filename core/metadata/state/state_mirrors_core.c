@@ -1,6 +1,7 @@
 /* state_mirrors_core.c - protects mirrored topics from other commands, and
  * other topics from mirrors. A part of state_core.c. */
 #include "metadata/model/mirror_core.h"
+#include "metadata/model/feature_core.h"
 #include "metadata/state/state_private.h"
 
 /* Whether the broker itself writes to a topic of this name. */
@@ -23,9 +24,9 @@ static bool mirrors_has_writer(const struct topics *topics, struct str name)
 static enum err mirrors_check_new(const struct state *state, struct str name,
                                   struct why *why)
 {
-    if (state->schema_version < STATE_SCHEMA_OF_AGREEMENTS) {
-        return why_set(why, ERR_UNSUPPORTED_VERSION,
-                       "mirrors need feature level 9: upgrade all brokers");
+    if (feature_require(state->schema_version, STATE_SCHEMA_OF_AGREEMENTS, why,
+                        "mirrors need")) {
+        return ERR_UNSUPPORTED_VERSION;
     }
     return mirrors_has_writer(&state->topics, name)
                ? why_set(why, ERR_POLICY_VIOLATION,

@@ -1,18 +1,14 @@
 /* state_pipelines_core.c - checks pipelines, and protects their topics from
  * other commands. state_lineups_core.c stores them. A part of state_core.c. */
 #include "metadata/model/pipeline_check_core.h"
+#include "metadata/model/feature_core.h"
 #include "metadata/model/topics_private.h"
 #include "metadata/state/state_private.h"
 
 enum err state_allows_pipelines(const struct state *state, struct why *why)
 {
-    return state->schema_version >= STATE_SCHEMA_OF_PIPELINES
-               ? ERR_NONE
-               : why_set(why, ERR_UNSUPPORTED_VERSION,
-                         "pipelines need feature level %d, and the cluster is "
-                         "at %d: `tidemark cluster status` names the brokers "
-                         "that hold it back",
-                         STATE_SCHEMA_OF_PIPELINES, (int)state->schema_version);
+    return feature_require(state->schema_version, STATE_SCHEMA_OF_PIPELINES,
+                           why, "pipelines need");
 }
 
 enum err state_check_pipeline(const struct state *state, struct str name,

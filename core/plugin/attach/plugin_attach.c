@@ -6,6 +6,7 @@
  * finds that the other has just made what it wanted to make, it takes that. */
 #include "plugin/attach/plugin_attach.h"
 
+#include "metadata/model/feature_core.h"
 #include "plugin/attach/internal_topics.h"
 #include "plugin/host/plugin_files.h"
 #include "plugin/lua/data_file.h"
@@ -59,10 +60,10 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
     for (int32_t i = 0;
          state->schema_version < REGISTRY_LEVEL && i < spec->files_count; i++) {
         if (plugin_files_names_schemas(spec->files[i].text)) {
-            return why_set(why, ERR_INVALID_CONFIG,
-                           "%.*s needs feature level %d for tm.schema: finish "
-                           "the upgrade of all brokers first",
-                           STR_ARG(spec->plugin), REGISTRY_LEVEL);
+            (void)feature_require(state->schema_version, REGISTRY_LEVEL, why,
+                                  "for tm.schema, %.*s needs",
+                                  STR_ARG(spec->plugin));
+            return ERR_INVALID_CONFIG;
         }
     }
     if (state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
@@ -82,10 +83,9 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
     if (reason == NULL) {
         return ERR_NONE;
     }
-    return why_set(why, ERR_INVALID_CONFIG,
-                   "%.*s needs feature level %d for %s: finish the upgrade of "
-                   "all brokers first",
-                   STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES, reason);
+    (void)feature_require(state->schema_version, STATE_SCHEMA_OF_FEATURES, why,
+                          "for %s, %.*s needs", reason, STR_ARG(spec->plugin));
+    return ERR_INVALID_CONFIG;
 }
 
 /* The state stores the definition without reading it. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "io/net/line_server.h"
+#include "wire/verb_error.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -124,6 +125,12 @@ void admin_done(struct admin_call *call)
     admin_end(call);
 }
 
+void admin_refuse(struct admin_call *call, enum err err, const char *reason)
+{
+    verb_error_write(call->out, err, str_of(reason));
+    admin_end(call);
+}
+
 void admin_fail(struct admin_call *call, const char *format, ...)
 {
     va_list args;
@@ -132,8 +139,7 @@ void admin_fail(struct admin_call *call, const char *format, ...)
     va_start(args, format);
     vsnprintf(why.text, sizeof(why.text), format, args);
     va_end(args);
-    JSON_ROW(call->out, JSON_WORD("error", why.text));
-    admin_end(call);
+    admin_refuse(call, ERR_INVALID, why.text);
 }
 
 const struct admin_verb *admin_find(const struct admin_options *options,
@@ -179,7 +185,8 @@ struct admin_call *admin_begin(struct admin *admin,
     call->request = tree;
     call->verb = admin_find(call->options, admin_text(call, "verb"));
     if (call->verb == NULL) {
-        admin_fail(call, "no such verb; {\"verb\":\"help\"} lists all");
+        admin_refuse(call, ERR_UNKNOWN_VERB,
+                     VERB_ERROR_UNKNOWN "; {\"verb\":\"help\"} lists all");
         return NULL;
     }
     return rights_check_verb(call) ? call : NULL;

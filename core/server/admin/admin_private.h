@@ -102,6 +102,8 @@ struct admin_call *admin_begin(struct admin *admin,
 struct line_conn *admin_socket(const struct admin_call *call);
 /* Frees a call whose last line has been written. */
 void admin_end(struct admin_call *call);
+/* As admin_fail(), with a code that callers can test: see verb_error.h. */
+void admin_refuse(struct admin_call *call, enum err err, const char *reason);
 /* Drops a user. The last one completes admin_close(). */
 void admin_release(void *arg);
 

@@ -5,6 +5,7 @@
 #include "server/admin/security_verbs.h"
 
 #include "io/net/tls_ca.h"
+#include "metadata/model/feature_core.h"
 #include "security/acl/seal.h"
 #include "security/acl/security_change.h"
 
@@ -22,11 +23,9 @@ static enum err renewal_open_ca(struct security_change *change,
 {
     const struct image *image = controller_image(change->controller);
 
-    if (image->feature_level < STATE_SCHEMA_OF_AGREEMENTS) {
-        return why_set(why, ERR_UNSUPPORTED_VERSION,
-                       "a new CA needs feature level %d: upgrade all brokers, "
-                       "and see `tidemark cluster status`",
-                       STATE_SCHEMA_OF_AGREEMENTS);
+    if (feature_require(image->feature_level, STATE_SCHEMA_OF_AGREEMENTS, why,
+                        "a new CA needs")) {
+        return ERR_UNSUPPORTED_VERSION;
     }
     if (str_is_null(auth->ca_certificate)) {
         return why_set(

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/memtext.h"
+#include "wire/verb_error.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -106,7 +107,7 @@ static void guests_refuse(int fd, const char *reason)
     struct memtext text;
     struct str line;
 
-    JSON_ROW(memtext_open(&text), JSON_WORD("error", reason));
+    verb_error_write(memtext_open(&text), ERR_INVALID, str_of(reason));
     line = memtext_get(&text);
     (void)send(fd, line.ptr, line.len, MSG_NOSIGNAL);
     memtext_free(&text);

@@ -4,6 +4,9 @@
  * passed on unread: the command line merges them, outside the control loop. */
 #include "server/admin/admin_private.h"
 
+#include "metadata/model/feature_core.h"
+#include "wire/verb_error.h"
+
 enum { RELAY_TIMEOUT_MS = 8000 }; /* less than ASK_TIMEOUT_MS */
 
 /* In the arena of the call. */
@@ -57,11 +60,21 @@ static void relay_failed(struct relay *relay, enum err err)
     }
 }
 
+/* Parses only a reply that begins with an error, because rows can be long. */
+static bool relay_lacks_verb(struct str reply, struct arena *arena)
+{
+    const struct str start = STR_LIT("{\"error\":");
+    struct jsontree *line;
+
+    return str_eq(str_sub(reply.ptr, MIN(reply.len, start.len)), start) &&
+           jsontree_parse(reply, arena, &line, NULL) == ERR_NONE &&
+           verb_error_read(line, NULL) == ERR_UNKNOWN_VERB;
+}
+
 static void relay_answered(struct mesh_call *asked)
 {
     struct relay *relay = container_of(asked, struct relay, asked);
     const struct str done = STR_LIT(ADMIN_DONE_LINE);
-    const struct str unknown = STR_LIT("{\"error\":\"no such verb");
     struct str reply = asked->reply;
     enum err err = asked->err;
 
@@ -70,16 +83,20 @@ static void relay_answered(struct mesh_call *asked)
         relay_failed(relay, err);
         return;
     }
-    if (str_eq(str_sub(reply.ptr, MIN(reply.len, unknown.len)), unknown)) {
+    if (relay_lacks_verb(reply, &relay->call->arena)) {
         mesh_call_end(asked);
         if (relay->scope == ADMIN_CAPABLE) {
             relay_next(relay);
             return;
         }
-        admin_fail(relay->call,
-                   "no such verb on broker %d, which runs an older version: "
-                   "upgrade it",
-                   relay->to);
+        admin_refuse(
+            relay->call, ERR_UNKNOWN_VERB,
+            arena_printf(
+                &relay->call->arena,
+                VERB_ERROR_UNKNOWN
+                " on broker %d, which runs an older version: upgrade it",
+                relay->to)
+                .ptr);
         return;
     }
     relay->is_last =
@@ -98,14 +115,16 @@ static bool relay_can_name_caller(const struct admin_call *call)
 
 bool relay_check_level(struct admin_call *call)
 {
-    if (relay_can_name_caller(call)) {
-        return true;
+    struct why why;
+    enum err err = feature_require(
+        controller_state(call->options->controller)->schema_version,
+        STATE_SCHEMA_OF_FEATURES, &why,
+        "reaching another broker for this caller needs");
+
+    if (err) {
+        admin_refuse(call, err, why.text);
     }
-    admin_fail(call,
-               "reaching another broker for this caller needs feature level "
-               "%d: upgrade all brokers, and see `tidemark cluster status`",
-               STATE_SCHEMA_OF_FEATURES);
-    return false;
+    return !err;
 }
 
 static void relay_send(struct relay *relay, struct mesh *mesh)

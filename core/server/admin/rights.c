@@ -61,8 +61,7 @@ static void rights_answer(struct admin_call *call, struct str text,
                 STR_ARG(text));
     text = arena_printf(&call->arena, "%.*s; %.*s", STR_ARG(text),
                         STR_ARG(remedy));
-    JSON_ROW(call->out, JSON_TEXT("error", text), JSON_BOOL("denied", true));
-    admin_end(call);
+    admin_refuse(call, ERR_DENIED, text.ptr);
 }
 
 /* access: NULL if only superusers may ask. */

@@ -7,6 +7,7 @@
  *
  * Source: KIP-546. */
 #include "server/api/client_quotas.h"
+#include "metadata/model/feature_core.h"
 #include "server/api/dispatch.h"
 #include "base/map.h"
 #include "security/acl/security_change.h"
@@ -115,12 +116,11 @@ static enum err alter_quotas_read_percentage(
         return why_set(why, ERR_INVALID_REQUEST,
                        QUOTA_KEY_PERCENTAGE " must be a number above 0");
     }
-    if (controller_image(r->api->options.controller)->feature_level <
-        STATE_SCHEMA_OF_AGREEMENTS) {
-        return why_set(
-            why, ERR_INVALID_REQUEST,
-            "%s needs feature level %d: upgrade all brokers, or leave it out",
-            QUOTA_KEY_PERCENTAGE, STATE_SCHEMA_OF_AGREEMENTS);
+    if (feature_require(
+            controller_image(r->api->options.controller)->feature_level,
+            STATE_SCHEMA_OF_AGREEMENTS, why, "%s needs",
+            QUOTA_KEY_PERCENTAGE)) {
+        return feature_suggest(why, ERR_INVALID_REQUEST, "leave it out");
     }
     out->quota.request_percentage = in->value;
     return ERR_NONE;

@@ -6,6 +6,8 @@
  * Source: KIP-98, KIP-890. */
 #include "server/api/produce_private.h"
 
+#include "metadata/model/feature_core.h"
+
 enum {
     /* Versions of Produce. */
     PRODUCE_TXN_ABORTABLE_FROM = 11, /* knows TRANSACTION_ABORTABLE */
@@ -32,8 +34,7 @@ enum err produce_txn_check(struct produce_part *part,
     if (image->feature_level < STATE_SCHEMA_OF_FEATURES) {
         return produce_txn_refuse(
             part, ERR_NOT_ENOUGH_REPLICAS,
-            "transactions need feature level 8: upgrade all brokers, and see "
-            "`tidemark cluster status`");
+            "transactions need feature level 8: " FEATURE_REMEDY);
     }
     if (str_is_null(p->body.transactional_id)) {
         return produce_txn_refuse(

@@ -1,6 +1,7 @@
 /* session.c - the life of a session, and the gate before a login. */
 #include "server/api/session_private.h"
 
+#include "metadata/model/feature_core.h"
 #include "server/api/admin_verb.h"
 #include "metadata/model/names_core.h"
 #include "base/mem.h"
@@ -193,8 +194,7 @@ static void session_tell_refusal(struct api_request *r,
             r, controller_image(r->api->options.controller)->feature_level <
                        STATE_SCHEMA_OF_FEATURES
                    ? "came to a listener with a login, which needs feature "
-                     "level 8: upgrade all brokers, and remove "
-                     "cluster.max_feature_level"
+                     "level 8: " FEATURE_REMEDY
                    : "came to a listener with a login before security.mode was "
                      "stored: if this repeats, run `tidemark apply`");
     } else if (session->state == SESSION_OPEN ||

@@ -65,7 +65,7 @@ origin_ask(struct origin *origin, int32_t broker, struct str request,
     if (err == ERR_NONE || err == ERR_DENIED) {
         return err;
     }
-    if (strstr(why->text, "no such verb") != NULL) {
+    if (err == ERR_UNKNOWN_VERB) {
         return why_set(why, ERR_UNSUPPORTED,
                        "a broker runs a version of Tidemark without backups: "
                        "upgrade broker %d and the one on this machine first",

@@ -9,6 +9,7 @@
 #include "io/net/local_address.h"
 #include "io/loop/child.h"
 #include "plugin/registry/registry_script.h"
+#include "wire/verb_error.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -236,10 +237,7 @@ static enum err ask_line(struct ask *ask, struct str line, struct str *rest,
     if (err) {
         err = why_wrap(why, ERR_INVALID, "the broker's answer is not JSON");
     } else if (first != NULL && str_eq(first->name, STR_LIT("error"))) {
-        err = why_set(why,
-                      jsontree_member(tree, "denied")->whole != 0 ? ERR_DENIED
-                                                                  : ERR_INVALID,
-                      "%.*s", STR_ARG(first->text));
+        err = verb_error_read(tree, why);
     } else if (first != NULL && str_eq(first->name, STR_LIT("done"))) {
         ask->is_done = true;
     } else if (first != NULL && str_eq(first->name, STR_LIT("attached"))) {
@@ -339,8 +337,7 @@ enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
     struct str request =
         JSON_PRINT(&arena, JSON_WORD("verb", "connect"),
                    JSON_IF(node >= 0, JSON_NUMBER("broker", node)));
-    struct why reason = {""};
-    enum err err = ask_run(&asked, folder, request, &reason);
+    enum err err = ask_run(&asked, folder, request, why);
 
     arena_reset(&arena);
     if (!err) {
@@ -351,12 +348,8 @@ enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
     if (asked.fd >= 0) {
         close(asked.fd);
     }
-    if (why_set(why, err, "%s", reason.text) != ERR_INVALID) {
-        return err;
-    }
-    if (strstr(reason.text, "no such verb") == NULL &&
-        strstr(reason.text, "needs feature level") == NULL) {
-        return ERR_CLOSED;
+    if (err != ERR_UNKNOWN_VERB && err != ERR_UNSUPPORTED_VERSION) {
+        return err == ERR_INVALID ? ERR_CLOSED : err;
     }
     /* A listener would not know the principal of a job's caller. */
     return ask_is_job ? ERR_INVALID : ERR_UNSUPPORTED;

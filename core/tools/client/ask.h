@@ -31,7 +31,7 @@ static inline bool ask_is_remote(const char *place)
  * them in place of the text.
  * request: a JSON object. row: NULL ignores the rows.
  * Errors: ERR_CLOSED (no broker runs there, or it went away), ERR_DENIED,
- *         ERR_TIMEOUT, ERR_INVALID (the broker refuses; why has its words).
+ *         ERR_TIMEOUT; if the broker refuses, those of verb_error_read().
  */
 MUST_USE enum err ask(const char *place, struct str request,
                       void (*row)(void *arg, const struct jsontree *row,

@@ -79,7 +79,7 @@ static void faults_ask(struct faults *faults, int32_t broker)
               JSON_PRINT(arena, JSON_WORD("verb", "live.problems"),
                          JSON_NUMBER("broker", broker)),
               faults_take, faults, &why);
-    if (err && strstr(why.text, "no such verb") == NULL) {
+    if (err && err != ERR_UNKNOWN_VERB) {
         faults_add(
             faults,
             (struct cluster_problem){

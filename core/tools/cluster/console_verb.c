@@ -92,7 +92,7 @@ static enum err console_ask(struct console_link *link)
         ask_change(link->cli.place, JSON_WORD("verb", "console.link"),
                    console_take, link, &link->cli.why);
 
-    if (err && strstr(link->cli.why.text, "no such verb") != NULL) {
+    if (err == ERR_UNKNOWN_VERB) {
         return why_set(&link->cli.why, err,
                        "this broker runs a version of Tidemark without the web "
                        "console: upgrade and restart it");

@@ -97,7 +97,7 @@ static enum err transaction_read(struct cli *cli, struct json_member selection,
               JSON_PRINT(rows->arena, JSON_WORD("verb", "transaction.list"),
                          selection),
               transaction_take, rows, &cli->why);
-    if (err && strstr(cli->why.text, "no such verb") != NULL) {
+    if (err == ERR_UNKNOWN_VERB) {
         return why_set(&cli->why, err,
                        "a broker runs a version of Tidemark without "
                        "transactions: see `tidemark cluster status`");

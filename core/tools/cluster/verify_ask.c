@@ -21,13 +21,17 @@ static void verify_ask(struct verify_broker *broker, const char *verb,
 {
     struct arena arena = {0};
     struct why why;
+    enum err err;
 
-    if (str_is_null(broker->failure) &&
-        ask(broker->run->job.view.folder,
-            JSON_PRINT(&arena, JSON_WORD("verb", verb),
-                       JSON_NUMBER("broker", broker->id), more),
-            row, arg, &why)) {
-        broker->failure = strstr(why.text, "no such verb") != NULL
+    if (!str_is_null(broker->failure)) {
+        return;
+    }
+    err = ask(broker->run->job.view.folder,
+              JSON_PRINT(&arena, JSON_WORD("verb", verb),
+                         JSON_NUMBER("broker", broker->id), more),
+              row, arg, &why);
+    if (err) {
+        broker->failure = err == ERR_UNKNOWN_VERB
                               ? STR_LIT("it runs an older version: upgrade it")
                               : arena_str(&broker->arena, str_of(why.text));
     }

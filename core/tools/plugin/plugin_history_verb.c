@@ -3,6 +3,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "base/streams.h"
+#include "metadata/model/feature_core.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/plugin/option_json.h"
@@ -317,7 +318,7 @@ static void history_print_changes(const struct args *args,
     } else if (!args_has(args, "json")) {
         printf("\nno change is recorded%s\n",
                stored->look.state.schema_version < STATE_SCHEMA_OF_FEATURES
-                   ? ": that needs feature level 8"
+                   ? ": that needs feature level 8; " FEATURE_REMEDY
                    : "");
     }
 }

@@ -131,7 +131,8 @@ static bool group_ask_states(struct group_live *live, sqlite3_context *context)
     err = live->source->ask(live->source->arg,
                             STR_LIT("{\"verb\":\"live.members\"}"),
                             group_take_member, live, &why);
-    if (err && err != ERR_INVALID) {
+    if (err && err != ERR_INVALID && err != ERR_UNKNOWN_VERB &&
+        err != ERR_UNSUPPORTED_VERSION) {
         sqlite3_result_error(context, why.text, -1);
         return false;
     }

@@ -5,6 +5,7 @@
 #include "tools/sql/mistake.h"
 
 #include "base/args.h"
+#include "metadata/model/feature_core.h"
 #include "tools/sql/page.h"
 #include "tools/sql/tokens.h"
 
@@ -66,10 +67,10 @@ static enum err mistake_table(struct str text, struct str name,
                       "lists all",
                       STR_ARG(name));
     } else if (str_eq(guess.nearest, name)) {
-        (void)why_set(&mistake->why, ERR_INVALID,
-                      "the table \"%.*s\" needs a higher feature level: "
-                      "`tidemark cluster status` shows the cluster's level",
-                      STR_ARG(name));
+        (void)why_set(
+            &mistake->why, ERR_INVALID,
+            "the table \"%.*s\" needs a higher feature level: " FEATURE_REMEDY,
+            STR_ARG(name));
     } else {
         (void)why_set(&mistake->why, ERR_INVALID,
                       "there is no table \"%.*s\"; did you mean \"%.*s\"?",

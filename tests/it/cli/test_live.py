@@ -74,7 +74,8 @@ def test_a_wrong_topic_is_refused(data_dir):
         answer = ask(data_dir / "admin.sock",
                      {"verb": "live.producers", "topic": wrong})
         assert answer == [
-            {"error": '"topic" must be a text or an array of texts'}]
+            {"error": '"topic" must be a text or an array of texts',
+             "code": "INVALID"}]
 
 
 @pytest.mark.parametrize("client", (

@@ -336,5 +336,5 @@ def test_the_config_and_tm_schema_need_level_9(tmp_path):
             "topic", "create", "t", "--config", "tidemark.decode=false",
             code=1)[1]
         old.config('topics = { t = { serializers = { "of" } } }')
-        assert "needs feature level 9 for tm.schema" in "".join(
+        assert "for tm.schema, of needs feature level 9" in "".join(
             old.run("apply", "--yes", code=1))
