@@ -37,6 +37,7 @@ struct subjects_work {
     const struct registry *registry; /* after the steps so far */
     const struct jsontree *answer;   /* to the last request, or ... */
     struct str refusal;              /* ... its message */
+    const struct jsontree *error;    /* the body of that refusal, or NULL */
 };
 
 void subjects_add(struct subjects_plan *plan, struct subject_item item,
@@ -106,8 +107,12 @@ static bool subjects_try(struct subjects_work *work,
     struct jsontree *tree;
     struct why why;
 
+    work->error = NULL;
     if (answer.status != 200) {
         work->refusal = subjects_refusal(answer.body, &work->scratch);
+        if (!jsontree_parse(answer.body, &work->scratch, &tree, &why)) {
+            work->error = tree;
+        }
         return false;
     }
     if (jsontree_parse(answer.body, &work->scratch, &tree, &why) ||
@@ -348,21 +353,20 @@ static const struct diff *subjects_diff(struct subjects_work *work,
     return diff;
 }
 
-/* "line 3: ..." becomes a place in the included file. */
+/* The error's line becomes a place in the included file. */
 static void subjects_refuse_schema(struct subjects_work *work,
                                    const struct subject *subject)
 {
     const struct settings_subject *wanted = subject->wanted;
     struct subject_item *item =
         subjects_tell(work, wanted, SUBJECT_ERROR, "schema", work->refusal);
-    char *rest;
 
     work->plan.new_errors += subject->is_edited;
-    if (wanted->schema_file != NULL &&
-        strncmp(item->text.ptr, "line ", strlen("line ")) == 0) {
+    if (wanted->schema_file != NULL && work->error != NULL &&
+        jsontree_number(work->error, "line") > 0) {
         item->file = wanted->schema_file;
-        item->line = (int)strtol(item->text.ptr + strlen("line "), &rest, 10);
-        item->text = str_of(rest + strspn(rest, ": "));
+        item->line = (int)jsontree_number(work->error, "line");
+        item->text = jsontree_bytes(work->error, "reason", work->arena);
     }
 }
 

@@ -139,11 +139,10 @@ int schema_verb_check(const struct args *args)
         cli_fail(&cli, "%s is %s, but the subject is %s: check both names",
                  path, check_type(path, latest).ptr,
                  schema_client_type(latest).ptr);
-    } else if (strncmp(answer.message.ptr, "line ", strlen("line ")) == 0) {
-        cli_fail(&cli, "%s:%s%s", path, answer.message.ptr + strlen("line "),
-                 strstr(answer.message.ptr, "reference") != NULL
-                     ? " (--reference NAME=SUBJECT)"
-                     : "");
+    } else if (answer.line > 0) {
+        cli_fail(&cli, "%s:%" PRId64 ": %s%s", path, answer.line,
+                 answer.reason.ptr,
+                 answer.needs_reference ? " (--reference NAME=SUBJECT)" : "");
     } else {
         cli_fail(&cli, "%s: %s", path, answer.message.ptr);
     }

@@ -7,7 +7,8 @@ struct schema_answer schema_client_send(struct cli *cli, const char *method,
                                         struct str target, struct str body)
 {
     static const struct jsontree empty;
-    struct schema_answer answer = {-1, STR_LIT(""), &empty};
+    struct schema_answer answer = {
+        .error = -1, .message = STR_LIT(""), .body = &empty};
     const struct registry_request request = {
         .method = str_of(method), .target = target, .body = body};
     struct arena *arena = cli->args->arena;
@@ -21,10 +22,14 @@ struct schema_answer schema_client_send(struct cli *cli, const char *method,
         return answer;
     }
     if (reply.status == 200) {
-        return (struct schema_answer){0, STR_LIT(""), tree};
+        return (struct schema_answer){.message = STR_LIT(""), .body = tree};
     }
     answer.error = jsontree_number(tree, "error_code");
     answer.message = jsontree_bytes(tree, "message", arena);
+    answer.reason = jsontree_bytes(tree, "reason", arena);
+    answer.reason = answer.reason.len > 0 ? answer.reason : answer.message;
+    answer.line = jsontree_number(tree, "line");
+    answer.needs_reference = jsontree_member(tree, "needs_reference")->whole;
     if (reply.status == 403 || reply.status == 503) {
         schema_client_need(cli, answer);
     }

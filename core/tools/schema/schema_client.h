@@ -8,6 +8,7 @@
 
 /* The error codes of the API that the commands tell apart. */
 enum {
+    SCHEMA_NO_PATH = 404,
     SCHEMA_NO_SUBJECT = 40401,
     SCHEMA_CONFLICT = 42205,
     SCHEMA_TOO_LARGE = 42209,
@@ -18,6 +19,10 @@ struct schema_answer {
     int64_t error;               /* 0: none; -1: there is no answer */
     struct str message;          /* of the error, with a NUL */
     const struct jsontree *body; /* after an error, it is empty */
+    /* Details of an error, as in lib/errors.lua. Older brokers send none. */
+    struct str reason; /* with a NUL; by default the message */
+    int64_t line;      /* below 1: none */
+    bool needs_reference;
 };
 
 /* Sends a request; a change overrides the subject's mode. The command fails if

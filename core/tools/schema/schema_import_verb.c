@@ -5,7 +5,8 @@
 #include "tools/schema/schema_source.h"
 #include <inttypes.h>
 
-/* No registry has this schema, so it conflicts with every id that is in use. */
+/* Older brokers cannot check an id alone, so they get a dry run of this schema.
+ * No registry has it, so it conflicts with every id that is in use. */
 #define IMPORT_PROBE                                                           \
     "{\"type\":\"fixed\",\"name\":\"tidemark.Probe\",\"size\":1}"
 
@@ -47,8 +48,7 @@ static bool import_take(struct import *im, struct str item,
     const char *reason = answer.message.ptr;
 
     if (answer.error == SCHEMA_UNSUPPORTED) { /* its remedy is for clients */
-        reason =
-            arena_str(im->arena, str_sub(reason, strcspn(reason, ":"))).ptr;
+        reason = answer.reason.ptr;
     }
     if (answer.error != 0) {
         import_report(im, item, reason);
@@ -111,6 +111,25 @@ import_register(struct import *im, const struct source_version *version,
                            import_member(tree, "metadata"))));
 }
 
+/* Gives SCHEMA_CONFLICT if the version's id or number is in use. The schema
+ * itself cannot be checked before its references are copied. */
+static struct schema_answer
+import_check_ids(struct import *im, const struct source_version *version)
+{
+    struct str rest =
+        arena_printf(im->arena, "/ids/%" PRId64 "/free?version=%" PRId64,
+                     version->id, version->number);
+    struct str target = registry_script_target(im->arena, "/subjects/",
+                                               version->subject, rest.ptr);
+    struct schema_answer answer =
+        schema_client_send(&im->cli, "GET", target, STR_NULL);
+
+    return answer.error != SCHEMA_NO_PATH
+               ? answer
+               : import_post(im, version, true,
+                             JSON_WORD("schema", IMPORT_PROBE));
+}
+
 static void import_find_conflicts(struct import *im)
 {
     size_t count = im->source.version_count;
@@ -118,20 +137,17 @@ static void import_find_conflicts(struct import *im)
 
     for (size_t i = 0; i < count && cli_is_ok(&im->cli); i++) {
         const struct source_version *version = im->source.versions[i];
-        /* The real schema cannot be checked before its references are copied.
-         */
-        struct schema_answer probe =
-            import_post(im, version, true, JSON_WORD("schema", IMPORT_PROBE));
+        struct schema_answer ids = import_check_ids(im, version);
         struct schema_answer real;
 
         schema_source_progress("checking version", i + 1, count);
-        if (probe.error != SCHEMA_CONFLICT) {
+        if (ids.error != SCHEMA_CONFLICT) {
             continue;
         }
         real = import_register(im, version, true);
         if (real.error != 0 && ++conflicts <= CONFLICTS_SHOWN) {
             import_take(im, import_name(im, version),
-                        real.error == SCHEMA_CONFLICT ? real : probe);
+                        real.error == SCHEMA_CONFLICT ? real : ids);
         }
     }
     if (conflicts > 0) {

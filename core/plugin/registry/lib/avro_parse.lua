@@ -18,7 +18,7 @@ local json_text = require("lib.json_text")
 ---@field named table<string, avro.Type>
 ---@field line_of registry.LineOf
 ---@field defaults table[] the fields that have a default
----@field flaw? string see `registry.Parsed`
+---@field flaw? registry.Flaw see `registry.Parsed`
 
 local kind_of = json_text.kind
 local NAME_BYTES_MAX, SCALE_MAX = 1000, 300
@@ -42,7 +42,7 @@ end
 ---@type fun(parser: avro.Parser, condition: any, holder: table, key: any, format: string, ...: any)
 local function tolerate(parser, condition, holder, key, format, ...)
     if not (condition or parser.flaw) then
-        parser.flaw = ("line %d: " .. format):format(parser.line_of(holder, key), ...)
+        parser.flaw = { line = parser.line_of(holder, key), reason = format:format(...) }
     end
 end
 
@@ -161,10 +161,10 @@ function read_type(parser, holder, key, space)
     local json, shape = holder[key], kind_of(holder[key])
     if shape == "string" then
         local found = parser.named[full_name(json, space)] or parser.named[json]
-        check(parser, found, holder, key, (NAMED[json] or INNER[json])
-            and 'this type needs an object of its own: write {"type": "%s", ...} in place of its name'
-            or 'unknown type "%s": use a primitive type such as "int" or "string", define the type before this use, '
-            .. 'or add it to "references"', json)
+        check(parser, found or not (NAMED[json] or INNER[json]), holder, key,
+            'this type needs an object of its own: write {"type": "%s", ...} in place of its name', json)
+        found = found or errors.unresolved(parser.line_of(holder, key) or 1, 'unknown type "%s": use a primitive type '
+            .. 'such as "int" or "string", define the type before this use, or add it to "references"', json)
         holder[key] = found.name
         return found
     end
@@ -226,7 +226,7 @@ end
 
 ---@param text string
 ---@param named table<string, avro.Type> has the imported types, and gets those of the text
----@return avro.Type root, any json, registry.LineOf line_of, string? flaw
+---@return avro.Type root, any json, registry.LineOf line_of, registry.Flaw? flaw
 return function(text, named)
     local json, line_of = json_text.parse(text)
     local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }

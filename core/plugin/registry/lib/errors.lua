@@ -3,6 +3,9 @@
 ---@class registry.Error
 ---@field error_code integer its first three digits are the status of HTTP
 ---@field message string
+---@field reason? string the message without its line, or without a remedy that only suits clients
+---@field line? integer of the schema's text
+---@field needs_reference? boolean another reference may correct the mistake
 
 local errors = {}
 
@@ -14,13 +17,39 @@ function errors.raise(code, format, ...)
     error({ error_code = code, message = format:format(...) }, 0)
 end
 
+---@param line integer?
+---@param reason string
+---@param needs_reference boolean?
+---@return any never
+local function refuse(line, reason, needs_reference)
+    local message = line and ("line %d: %s"):format(line, reason) or reason
+    error({ error_code = 42201, message = message, reason = reason, line = line, needs_reference = needs_reference }, 0)
+end
+
 ---Refuses a schema.
 ---@param line integer? of its text
 ---@param format string the mistake and its remedy
 ---@param ... any
 ---@return any never
 function errors.invalid(line, format, ...)
-    return errors.raise(42201, "%s%s", line and ("line %d: "):format(line) or "", format:format(...))
+    return refuse(line, format:format(...))
+end
+
+---As `invalid`, for a name that the schema's references do not define properly.
+---@param line integer?
+---@param format string
+---@param ... any
+---@return any never
+function errors.unresolved(line, format, ...)
+    return refuse(line, format:format(...), true)
+end
+
+---Refuses a member of the request's body.
+---@param name string
+---@return any never
+function errors.unsupported(name)
+    local reason = ("this registry does not support \"%s\""):format(name)
+    error({ error_code = 42210, message = reason .. ": send the request without it", reason = reason }, 0)
 end
 
 return errors

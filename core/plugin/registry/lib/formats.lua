@@ -4,7 +4,11 @@
 ---@class registry.Parsed
 ---@field identity string equal for equal schemas; it need not cover the references
 ---@field form string the schema with its references: see `struct registry_schema`
----@field flaw? string a mistake that other registries accept. Only an import can bring such a schema in
+---@field flaw? registry.Flaw a mistake that other registries accept. Only an import can bring such a schema in
+
+---@class registry.Flaw
+---@field line integer?
+---@field reason string
 
 ---@class registry.Import
 ---@field name string as the importing schema calls it

@@ -35,7 +35,8 @@ local resource ---@type schema.Resource of the node that is being read
 ---@param ... any
 local function expect(is_good, holder, key, format, ...)
     if not is_good then
-        errors.invalid(resource.all.parsed.line_of(holder, key) or 1, "%s%s " .. format,
+        local refuse = resource.all.parsed == parsed and errors.invalid or errors.unresolved
+        refuse(resource.all.parsed.line_of(holder, key) or 1, "%s%s " .. format,
             resource.all.parsed == parsed and "" or "in a referenced schema, ",
             type(key) == "number" and "item " .. key or '"' .. key .. '"', ...)
     end
@@ -171,7 +172,9 @@ function readers.ref(json, name, node)
     if not home then
         local imports, uri, fragment = resource.all.parsed.imports, ref:match("^([^#]*)#?(.*)")
         local import = imports[ref] or imports[uri] or imports[refs.join(resource.uri, uri)]
-        expect(import, json, name, 'names another document: register it, and add "%s" to the references', uri)
+        import = import or errors.unresolved(resource.all.parsed.line_of(json, name) or 1,
+            '%s"%s" names another document: register it, and add "%s" to the references',
+            resource.all.parsed == parsed and "" or "in a referenced schema, ", name, uri)
         target, home = refs.resolve("#" .. fragment, import.top)
     end
     expect(kind_of(target) == "object" or type(target) == "boolean", json, name,

@@ -92,8 +92,8 @@ local function find_direct(file, references)
         local line = file.import_lines and file.import_lines[i]
         local schema = given[path] or built_in(path) or open_package(path, not line) and UNDEFINED
         if not schema then
-            errors.invalid(line, "the import %s is unknown: register that file, and add a reference with this name",
-                literals.quote(path))
+            errors.unresolved(line,
+                "the import %s is unknown: register that file, and add a reference with this name", literals.quote(path))
         elseif is_seen[path] then
             errors.invalid(line, "%s is imported twice: remove one", literals.quote(path))
         end

@@ -116,8 +116,8 @@ local function link_field(linker, field, scope)
         local target = resolve(linker, field, "type_name", scope)
         field.target, field.type = target, field.type or target and (target.is_enum and "enum" or "message")
         if model.SCALARS[field.type] or target and (target.is_enum or false) ~= (field.type == "enum") then
-            errors.invalid(field.line, "the type of %s is %s, but that of %s is not: compile the file again with its "
-                .. "references", field.name, field.type, field.type_name:sub(2))
+            errors.unresolved(field.line, "the type of %s is %s, but that of %s is not: compile the file again with "
+                .. "its references", field.name, field.type, field.type_name:sub(2))
         end
     end
 end

@@ -16,7 +16,7 @@ local IMPORT_FIRST = "import into a cluster before producers register schemas th
 local function read_strictly(request)
     local new = candidate.read(request.body)
     if new.parsed.flaw and not store.ids(new.fingerprint)[1] then
-        errors.invalid(nil, "%s", new.parsed.flaw)
+        errors.invalid(new.parsed.flaw.line, "%s", new.parsed.flaw.reason)
     end
     return new
 end
@@ -100,6 +100,22 @@ local function store_version(request, new, version)
     return read.show(request, version, schema)
 end
 
+---Refuses an id that another schema has, and a version number that has another id.
+---@param subject string
+---@param id integer
+---@param number integer?
+---@param fingerprint string? of the schema that may have the id already
+local function check_conflicts(subject, id, number, fingerprint)
+    local stored, version = store.schema(id), number and versions.find(subject, number)
+    if stored and stored.fingerprint ~= fingerprint then
+        errors.raise(42205, "id %d belongs to another schema here, and an id never changes its meaning: %s", id,
+            IMPORT_FIRST)
+    elseif version and version.id ~= id then
+        errors.raise(42205, "version %d of \"%s\" has the id %d here, not %d: %s", number, subject, version.id, id,
+            IMPORT_FIRST)
+    end
+end
+
 ---Registers with the id, and perhaps the version, of another registry. That one has checked compatibility.
 ---@param request registry.Request
 ---@param id integer
@@ -107,17 +123,10 @@ end
 ---@return table
 local function import(request, id, number)
     local subject, new = request.subject, candidate.read(request.body, true)
-    local stored = store.schema(id)
-    if stored and stored.fingerprint ~= new.fingerprint then
-        errors.raise(42205, "id %d belongs to another schema here, and an id never changes its meaning: %s", id,
-            IMPORT_FIRST)
-    end
+    check_conflicts(subject, id, number, new.fingerprint)
     local version = number and versions.find(subject, number) or not number and find_version(new, subject)
     if version and version.id == id then
         return read.show(request, version)
-    elseif version and number then
-        errors.raise(42205, "version %d of \"%s\" has the id %d here, not %d: %s", number, subject, version.id, id,
-            IMPORT_FIRST)
     end
     store.need("alter", store.DEFAULTS) -- all subjects share the ids
     if settings.mode(subject) ~= "IMPORT" and not request.is_declared then
@@ -168,6 +177,15 @@ function register.add(request)
     id = store.ids(new.fingerprint)[1] or versions.number(store.last_id() + 1)
         or errors.raise(42209, "an import has used the highest id, so new schemas need the mode IMPORT and a free id")
     return store_version(request, new, { subject = subject, version = next_number(subject), id = id })
+end
+
+---Refuses an id or a version that is in use. An import asks this before it copies anything.
+---@param request registry.Request
+---@return table
+function register.check_free(request)
+    local id = versions.number(request.number) or errors.raise(42202, "\"%s\" is not an id", request.number)
+    check_conflicts(request.subject, id, versions.number(request.query.version))
+    return { id = id }
 end
 
 ---Keeps the ids up to the given one for an import.

@@ -24,6 +24,7 @@ local ROUTES = {
     ["/subjects/S/versions/N"] = { GET = read.version, DELETE = delete.version },
     ["/subjects/S/versions/N/schema"] = { GET = function(request) return read.version(request).schema end },
     ["/subjects/S/versions/N/referencedby"] = { GET = read.referrers },
+    ["/subjects/S/ids/N/free"] = { GET = register.check_free },
     ["/schemas"] = { GET = read.schemas },
     ["/schemas/types"] = { GET = function() return { "AVRO", "JSON", "PROTOBUF" } end },
     ["/schemas/ids/N"] = { GET = read.schema },
@@ -105,7 +106,7 @@ local function read_body(text)
     end
     for _, name in ipairs(UNSUPPORTED) do
         if not is_empty(body[name]) then
-            errors.raise(42210, "this registry does not support \"%s\": send the request without it", name)
+            errors.unsupported(name)
         end
     end
     return body
@@ -152,7 +153,11 @@ return function(method, target, body, is_declared)
     end
     if not utf8.len(result.message) then
         result.message = result.message:gsub("[\128-\255]", "?")
+        result.reason = result.reason and result.reason:gsub("[\128-\255]", "?")
     end
     local code = result.error_code
+    if not is_declared then -- clients of the REST API get only the members that they know
+        result = { error_code = code, message = result.message }
+    end
     return code < 1000 and code or code // 100, tm.json.encode(result), request.is_final
 end
