@@ -44,7 +44,8 @@ void live_check_mirror(struct admin_call *call)
     int64_t round = jsontree_number(call->request, "round");
     int32_t term = controller_term(call->options->controller);
     struct mirror_worker *worker = mirror_workers_find(workers, name);
-    struct str failure = mirror_workers_failure(workers, name, &call->arena);
+    struct str failure = mirror_fault_line(
+        &call->arena, mirror_workers_failure(workers, name, &call->arena));
 
     if (!str_is_null(failure)) {
         ADMIN_ROW(call, JSON_OBJECT("check", JSON_TEXT("problem", failure)));

@@ -162,7 +162,7 @@ bool metrics_gather_mirrors(struct metrics *m)
         if (values != NULL) {
             values[0] =
                 at->state == MIRROR_IS_COPYING ? (double)at->lag : (double)NAN;
-            values[1] = at->state == MIRROR_IS_WAITING && at->problem.len > 0;
+            values[1] = at->state == MIRROR_IS_WAITING && at->problem != NULL;
             values[2] = at->state == MIRROR_IS_STOPPED;
             values[3] = at->state == MIRROR_IS_PROMOTED;
         }

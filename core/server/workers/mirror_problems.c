@@ -4,64 +4,41 @@
 #include "base/trace.h"
 #include "server/workers/workers_private.h"
 
-#include <ctype.h>
-
 enum {
     MIRROR_GRACE_MS = 10000,
     MIRROR_REVIEW_MS = 1000,
     MIRROR_TOPICS_A_MS = 4, /* more topics make the pause longer */
 };
 
-/* The problem as one line, without a leading "partition 3: ". So all brokers
- * have the same words for a source that is away. */
-static char *mirror_problems_cause(const struct mirror_status *status,
-                                   struct arena *arena)
+static const char *mirror_problems_one_line(const char *text,
+                                            struct arena *arena)
 {
-    char *text = arena_alloc(arena, status->problem.len + 1);
-    int skipped = 0;
+    char *line = arena_alloc(arena, strlen(text) + 1);
 
-    for (size_t i = 0; i < status->problem.len; i++) {
-        text[i] = status->problem.ptr[i] == '\n' ? ' ' : status->problem.ptr[i];
+    for (size_t i = 0; text[i] != '\0'; i++) {
+        line[i] = text[i] == '\n' ? ' ' : text[i];
     }
-    if (status->state == MIRROR_IS_WAITING) {
-        (void)sscanf(text, "partition %*[0-9]: %n", &skipped);
-    }
-    return text + skipped;
+    return line;
 }
 
-/* Reasons to wait that differ only in numbers, such as offsets, are equal. */
-static struct str mirror_problems_key(const struct mirror_status *status,
-                                      const char *text, struct arena *arena)
-{
-    char *words = arena_alloc(arena, strlen(text) + 1);
-
-    for (size_t len = 0; *text != '\0'; text++) {
-        if (status->state != MIRROR_IS_WAITING ||
-            !isdigit((unsigned char)*text)) {
-            words[len++] = *text;
-        }
-    }
-    return arena_printf(arena, "%s %d %s", status->mirror.ptr,
-                        (int)status->state, words);
-}
-
+/* The text omits the fault's partition, so that all brokers have the same words
+ * for a source that is away. */
 void mirror_problems_add(struct mirror_problems *all,
                          const struct mirror_status *status)
 {
+    const struct mirror_fault *fault = status->problem;
     struct arena scratch = {0};
-    char *text = mirror_problems_cause(status, &scratch);
-    char *end = strrchr(text, ';');
-    const char *remedy = "the mirror retries automatically";
+    const char *text = mirror_problems_one_line(fault->text, &scratch);
+    const char *remedy =
+        fault->remedy == NULL
+            ? "the mirror retries automatically"
+            : mirror_problems_one_line(fault->remedy, &scratch);
     const char *subject = " is";
-    struct mirror_problem *problem;
-    struct str key;
+    struct str key = arena_printf(&scratch, "%s %d %s %s", status->mirror.ptr,
+                                  (int)status->state, fault->cause,
+                                  fault->subject == NULL ? "" : fault->subject);
+    struct mirror_problem *problem = map_find(&all->by_key, key);
 
-    if (end != NULL) {
-        remedy = end + strspn(end, "; ");
-        *end = '\0';
-    }
-    key = mirror_problems_key(status, text, &scratch);
-    problem = map_find(&all->by_key, key);
     if (problem == NULL) {
         problem = ARENA_NEW(&all->arena, struct mirror_problem);
         problem->key = arena_str(&all->arena, key);
@@ -147,12 +124,13 @@ void mirror_problems_review(struct workers *workers)
     }
     controller_task_schedule(&workers->task, 1);
     while ((status = mirror_status_next(review->walk)) != NULL) {
-        if (status->topic.len == 0 && status->problem.len == 0) {
+        if (status->topic.len == 0 && status->problem == NULL) {
             /* The controller may lack the setting, and so report nothing. */
-            status->problem = STR_LIT(
-                "it has no copy yet; `tidemark mirror status` has the reason");
+            status->problem = mirror_fault_new(
+                &review->arena, "no_copy", NULL, "it has no copy yet",
+                "`tidemark mirror status` has the reason");
         }
-        if (status->problem.len > 0) {
+        if (status->problem != NULL) {
             mirror_problems_note(review, status, now_ms);
         }
         if (++review->topics % MIRROR_TOPICS_A_TURN == 0) {

@@ -34,7 +34,8 @@ struct mirror_review {
     bool has_news; /* the setting or a copy has changed since it began */
 };
 
-/* Adds a status's problem, or joins it to an equal one. status: borrowed. */
+/* Adds a status's fault, or joins it to a problem with the same cause and
+ * subject. status: borrowed. */
 void mirror_problems_add(struct mirror_problems *all,
                          const struct mirror_status *status);
 void mirror_problems_fini(struct mirror_problems *all);

@@ -10,23 +10,23 @@ struct mirror_finding mirror_report_find(const struct mirror_report *report,
 {
     const struct mirror_finding *found = map_find(&report->last.topics, topic);
     struct mirror_finding it =
-        found == NULL ? (struct mirror_finding){STR_NULL, -1, -1, -1} : *found;
+        found == NULL ? (struct mirror_finding){NULL, -1, -1, -1} : *found;
 
     it.seen_at_ms = it.seen_at_ms == 0 ? report->last.wall_ms : it.seen_at_ms;
     return it;
 }
 
 static void report_add(struct mirror_report *report, struct str topic,
-                       const struct jsontree *object)
+                       const struct jsontree *object,
+                       const struct mirror_fault *problem)
 {
-    struct str problem = jsontree_member(object, "problem")->text;
     struct mirror_finding *it =
         ARENA_NEW(&report->next.arena, struct mirror_finding);
 
     it->lag = jsontree_number(object, "lag");
     it->offsets = jsontree_number(object, "offsets");
     it->seen_at_ms = it->lag < 0 ? -1 : 0;
-    if (it->lag < 0 && problem.len > 0) {
+    if (it->lag < 0 && problem != NULL) {
         *it = mirror_report_find(report, topic);
     }
     it->problem = problem;
@@ -44,20 +44,22 @@ static void report_parse(struct work *work)
     void *finding;
 
     if (jsontree_parse(next->line, &next->arena, &row, &why)) {
-        next->problem = arena_printf(
-            &next->arena, "cannot read the worker's report: %s", why.text);
+        (void)why_wrap(&why, ERR_MALFORMED, "cannot read the worker's report");
+        next->problem =
+            mirror_fault_new(&next->arena, "bad_report", NULL, why.text, NULL);
         return;
     }
-    next->problem = jsontree_member(row, "problem")->text;
+    next->problem = mirror_fault_read(&next->arena, row);
     /* A failed round has no topics, and keeps the last known lags. */
     for (size_t at = 0;
-         next->problem.len > 0 &&
+         next->problem != NULL &&
          map_next(&report->last.topics, &at, &topic, &finding);) {
-        report_add(report, topic, row);
+        report_add(report, topic, row, next->problem);
     }
     for (struct jsontree *list = row->first; list != NULL; list = list->next) {
         for (struct jsontree *at = list->first; at != NULL; at = at->next) {
-            report_add(report, jsontree_member(at, "topic")->text, at);
+            report_add(report, jsontree_member(at, "topic")->text, at,
+                       mirror_fault_read(&next->arena, at));
         }
     }
 }

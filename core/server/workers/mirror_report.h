@@ -7,18 +7,19 @@
 
 #include "base/map.h"
 #include "cluster/controller/controller_task.h"
+#include "server/workers/mirror_fault.h"
 
 struct mirror_finding {
-    struct str problem; /* null: none */
-    int64_t lag;        /* the last known one, as `offsets`; -1: unknown */
+    const struct mirror_fault *problem; /* NULL: none */
+    int64_t lag; /* the last known one, as `offsets`; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms; /* wall time of the lag; 0: that of the row */
 };
 
 struct mirror_row {
     struct str line;
-    struct str problem; /* of the whole round; null: none */
-    struct map topics;  /* a finding for each topic */
+    const struct mirror_fault *problem; /* of the whole round; NULL: none */
+    struct map topics;                  /* a finding for each topic */
     int64_t wall_ms;
     int64_t fresh_until_ms;
     struct arena arena;

@@ -21,37 +21,46 @@ struct mirror_walk {
 
 struct json mirror_status_begin_row(const struct mirror_status *it, FILE *out)
 {
-    return JSON_BEGIN(out, JSON_TEXT("mirror", it->mirror),
-                      JSON_TEXT("topic", it->topic),
-                      JSON_WORD("state", mirror_status_names[it->state]),
-                      JSON_NULL_IF(it->state != MIRROR_IS_COPYING,
-                                   JSON_NUMBER("lag", it->lag)),
-                      JSON_NUMBER_OR_NULL("seen_at", it->seen_at_ms),
-                      JSON_TEXT("problem", it->problem),
-                      JSON_NUMBER_OR_NULL("last_lag", it->lag),
-                      JSON_NUMBER_OR_NULL("offsets", it->offsets),
-                      JSON_BOOL("has_copy", it->has_copy));
+    struct json row = JSON_BEGIN(
+        out, JSON_TEXT("mirror", it->mirror), JSON_TEXT("topic", it->topic),
+        JSON_WORD("state", mirror_status_names[it->state]),
+        JSON_NULL_IF(it->state != MIRROR_IS_COPYING,
+                     JSON_NUMBER("lag", it->lag)),
+        JSON_NUMBER_OR_NULL("seen_at", it->seen_at_ms));
+
+    mirror_fault_write(&row, it->problem);
+    JSON_ADD(&row, JSON_NUMBER_OR_NULL("last_lag", it->lag),
+             JSON_NUMBER_OR_NULL("offsets", it->offsets),
+             JSON_BOOL("has_copy", it->has_copy));
+    return row;
 }
 
 /* The problem that all topics of a mirror share on this broker. */
-static struct str walk_shared_problem(const struct mirror_walk *walk,
-                                      struct str mirror)
+static const struct mirror_fault *
+walk_shared_problem(const struct mirror_walk *walk, struct str mirror)
 {
     struct mirror_worker *worker = mirror_workers_find(walk->workers, mirror);
+    const struct mirror_fault *failure =
+        mirror_workers_failure(walk->workers, mirror, walk->arena);
     const struct mirror_row *row;
 
-    if (worker == NULL || worker->failure.text[0] != '\0') {
-        return mirror_workers_failure(walk->workers, mirror, walk->arena);
+    if (failure != NULL) {
+        return failure;
     }
     row = walk->is_controller ? &worker->round.last : &worker->waiting.last;
-    if (str_is_null(row->problem) &&
+    if (row->problem == NULL &&
         row->fresh_until_ms <= env_now_ms(walk->workers->task.env)) {
-        return arena_printf(walk->arena,
-                            "broker %d has no recent report from its worker; "
-                            "if this lasts, check that the source answers",
-                            walk->self);
+        const char *self =
+            arena_printf(walk->arena, "broker %d", walk->self).ptr;
+
+        return mirror_fault_new(
+            walk->arena, "no_report", self,
+            arena_printf(walk->arena, "%s has no recent report from its worker",
+                         self)
+                .ptr,
+            "if this lasts, check that the source answers");
     }
-    return arena_str(walk->arena, row->problem);
+    return mirror_fault_copy(walk->arena, row->problem);
 }
 
 /* A waiting topic with the results of the last round. */
@@ -71,7 +80,7 @@ static struct mirror_status *walk_new(const struct mirror_walk *walk,
                                  .seen_at_ms = found.seen_at_ms,
                                  .next = walk->rest};
     if (walk->is_controller) {
-        it->problem = arena_str(walk->arena, found.problem);
+        it->problem = mirror_fault_copy(walk->arena, found.problem);
     }
     return it;
 }
@@ -92,27 +101,31 @@ static struct mirror_status *walk_judge(const struct mirror_walk *walk,
 {
     struct mirror_config config = topic_mirror(topic);
     struct mirror_status *it = walk_new(walk, config.name, topic->name);
-    struct str shared = walk_shared_problem(walk, config.name);
+    const struct mirror_fault *shared = walk_shared_problem(walk, config.name);
 
     it->has_copy = true;
     if (config.state == MIRROR_PROMOTED) { /* it needs no source */
         it->state = MIRROR_IS_PROMOTED;
-        it->problem = str_is_null(shared) ? it->problem : STR_NULL;
+        it->problem = shared == NULL ? it->problem : NULL;
     } else if (config.state == MIRROR_STOPPED) {
+        const char *reason = arena_str(walk->arena, config.reason).ptr;
+
         it->state = MIRROR_IS_STOPPED;
         it->problem =
-            arena_printf(walk->arena, "%.*s; " MIRROR_STOP_REMEDY,
-                         STR_ARG(config.reason), it->mirror.ptr, it->topic.ptr);
+            mirror_fault_new(walk->arena, "stopped", reason, reason,
+                             arena_printf(walk->arena, MIRROR_STOP_REMEDY,
+                                          it->mirror.ptr, it->topic.ptr)
+                                 .ptr);
     } else if (walk_is_involved(walk, topic)) {
-        it->problem = str_is_null(shared) ? it->problem : shared;
-        if (str_is_null(it->problem)) {
+        it->problem = shared == NULL ? it->problem : shared;
+        if (it->problem == NULL) {
             const struct mirror_report *waiting =
                 &mirror_workers_find(walk->workers, config.name)->waiting;
 
-            it->problem = arena_str(
+            it->problem = mirror_fault_copy(
                 walk->arena, mirror_report_find(waiting, topic->name).problem);
         }
-        if (walk->is_controller && str_is_null(it->problem) && it->lag >= 0 &&
+        if (walk->is_controller && it->problem == NULL && it->lag >= 0 &&
             config.state == MIRROR_COPYING) {
             it->state = MIRROR_IS_COPYING;
         }
@@ -125,8 +138,8 @@ static void walk_add_rest(struct mirror_walk *walk,
                           const struct mirror_worker *worker)
 {
     struct str mirror = str_of(worker->name);
-    struct str problem = walk_shared_problem(walk, mirror);
-    bool has_round = walk->is_controller && str_is_null(problem);
+    const struct mirror_fault *problem = walk_shared_problem(walk, mirror);
+    bool has_round = walk->is_controller && problem == NULL;
     const struct map *chosen = &worker->round.last.topics;
     bool has_topic = false;
     struct str name;
@@ -152,8 +165,10 @@ static void walk_add_rest(struct mirror_walk *walk,
         walk->rest = walk_new(walk, mirror, STR_NULL);
         walk->rest->problem =
             has_round && map_count(chosen) == 0
-                ? STR_LIT("no topic of the source matches; check `topics` and "
-                          "`except`, and the rights of the mirror's user")
+                ? mirror_fault_new(walk->arena, "no_match", NULL,
+                                   "no topic of the source matches",
+                                   "check `topics` and `except`, and the "
+                                   "rights of the mirror's user")
                 : problem;
     }
 }

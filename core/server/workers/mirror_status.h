@@ -3,10 +3,8 @@
 #ifndef WORKERS_MIRROR_STATUS_H
 #define WORKERS_MIRROR_STATUS_H
 
-#include "base/jsonwrite.h"
+#include "server/workers/mirror_fault.h"
 
-/* Only the controller knows the lag. On another broker, a sound copy is waiting
- * without a problem. A merged row that is still like that gets this problem. */
 #define MIRROR_UNREPORTED                                                      \
     "the controller has not reported on it; if this lasts, check that all "    \
     "brokers have the same setting `mirrors`"
@@ -35,8 +33,8 @@ struct mirror_status {
     struct str topic; /* null: the mirror has no topic yet */
     bool has_copy;
     enum mirror_status_state state;
-    struct str problem; /* "text; remedy"; null: none */
-    int64_t lag;        /* these three are the last known ones; -1: unknown */
+    const struct mirror_fault *problem; /* NULL: none */
+    int64_t lag; /* these three are the last known ones; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms;
     struct mirror_status *next;

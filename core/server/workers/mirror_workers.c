@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "config/settings/settings.h"
+#include "metadata/model/feature_core.h"
 #include "metadata/model/mirror_core.h"
 
 #include <stdlib.h>
@@ -63,17 +64,19 @@ static void mirror_workers_failed(struct worker_process *process,
     }
 }
 
+static bool mirror_workers_has_level(const struct workers *workers)
+{
+    return controller_image(workers->task.controller)->feature_level >=
+           STATE_SCHEMA_OF_PIPELINES;
+}
+
 static void mirror_workers_start(struct mirror_worker *it)
 {
     struct worker_process *process = &it->process;
     const struct controller_task *task = &process->workers->task;
 
-    if (controller_image(task->controller)->feature_level <
-        STATE_SCHEMA_OF_PIPELINES) {
-        (void)why_set(&it->failure, ERR_INVALID,
-                      "mirrors need feature level 9; upgrade all brokers, and "
-                      "remove cluster.max_feature_level");
-    } else if (process->workers->is_started && worker_process_is_due(process)) {
+    if (mirror_workers_has_level(process->workers) &&
+        process->workers->is_started && worker_process_is_due(process)) {
         trace(TRACE_INFO, "mirror \"%s\" is starting", it->name);
         it->start_ms = env_now_ms(task->env);
         worker_process_start(process, it->name,
@@ -155,21 +158,34 @@ struct mirror_worker *mirror_workers_find(const struct workers *workers,
     return it;
 }
 
-struct str mirror_workers_failure(const struct workers *workers,
-                                  struct str name, struct arena *arena)
+const struct mirror_fault *mirror_workers_failure(const struct workers *workers,
+                                                  struct str name,
+                                                  struct arena *arena)
 {
     const struct mirror_worker *it = mirror_workers_find(workers, name);
-    int32_t self = controller_node_id(workers->task.controller);
+    char self[32];
 
+    snprintf(self, sizeof(self), "broker %d",
+             controller_node_id(workers->task.controller));
     if (it == NULL) {
-        return arena_printf(arena,
-                            "broker %d lacks this mirror; add it to `mirrors` "
-                            "on every broker and send SIGHUP, or, if the "
-                            "source is gone for good, "
-                            "run `tidemark mirror promote %.*s --force`",
-                            self, STR_ARG(name));
+        return mirror_fault_new(
+            arena, "no_setting", self,
+            arena_printf(arena, "%s lacks this mirror", self).ptr,
+            arena_printf(arena,
+                         "add it to `mirrors` on every broker and send SIGHUP, "
+                         "or, if the source is gone for good, run `tidemark "
+                         "mirror promote %.*s --force`",
+                         STR_ARG(name))
+                .ptr);
     }
-    return it->failure.text[0] == '\0' ? STR_NULL
-                                       : arena_printf(arena, "on broker %d, %s",
-                                                      self, it->failure.text);
+    if (!mirror_workers_has_level(workers)) {
+        return mirror_fault_new(arena, "feature_level", NULL,
+                                "mirrors need feature level 9", FEATURE_REMEDY);
+    }
+    if (it->failure.text[0] == '\0') {
+        return NULL;
+    }
+    return mirror_fault_of_message(
+        arena, "worker_failed", self,
+        arena_printf(arena, "on %s, %s", self, it->failure.text).ptr);
 }

@@ -15,7 +15,7 @@ struct mirror_worker {
     bool is_wanted;
     struct worker_process process;
     int64_t start_ms;
-    struct why failure; /* why no process runs, with the remedy; or empty */
+    struct why failure; /* why its process has ended; or empty */
     struct mirror_report waiting;
     struct mirror_report round;
     int64_t asked_round; /* raised to ask the process for a check */
@@ -31,9 +31,10 @@ void mirror_workers_set(struct workers *workers,
 /* Valid in this turn. NULL: the setting lacks it. */
 struct mirror_worker *mirror_workers_find(const struct workers *workers,
                                           struct str name);
-/* Why this broker runs no worker for the mirror; null: it runs one. */
-struct str mirror_workers_failure(const struct workers *workers,
-                                  struct str name, struct arena *arena);
+/* Why this broker runs no worker for the mirror; NULL: it runs one. */
+const struct mirror_fault *mirror_workers_failure(const struct workers *workers,
+                                                  struct str name,
+                                                  struct arena *arena);
 /* For the workers' task: starts and ends the processes. */
 void mirror_workers_follow(struct workers *workers);
 

@@ -191,8 +191,7 @@ static enum err convert_refuse(const struct convert *convert, enum err err,
                        convert->fetch_offset);
     }
     return why_set(why, ERR_CORRUPT,
-                   "the source sent a damaged batch at offset %" PRId64
-                   "; check its log, or let another replica lead there",
+                   "the source sent a damaged batch at offset %" PRId64,
                    convert->fetch_offset);
 }
 

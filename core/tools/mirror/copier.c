@@ -25,8 +25,25 @@ struct copier_search {
 
 /* --- problems --- */
 
+/* The partition's object in a report, from mem_. */
+static char *copier_describe(const struct copied_partition *partition,
+                             struct mirror_fault fault)
+{
+    struct memtext text;
+    struct json row =
+        JSON_BEGIN(memtext_open(&text), JSON_TEXT("topic", partition->topic));
+    char *object;
+
+    fault.partition = partition->index;
+    mirror_fault_write(&row, &fault);
+    jsonwrite_end(&row);
+    object = str_dup(memtext_get(&text));
+    memtext_free(&text);
+    return object;
+}
+
 void copier_note(struct copier *copier, struct copied_partition *partition,
-                 const char *problem)
+                 const struct mirror_fault *problem)
 {
     int64_t now_ms = client_now_ms();
 
@@ -38,12 +55,13 @@ void copier_note(struct copier *copier, struct copied_partition *partition,
         now_ms +
         MIN((now_ms - partition->problem_since_ms) / 4, COPIER_RETRY_MS_MAX);
     mem_free(partition->problem);
-    partition->problem = str_dup(str_of(problem));
+    partition->problem =
+        problem == NULL ? NULL : copier_describe(partition, *problem);
     pthread_mutex_unlock(&copier->lock);
 }
 
 void copier_fail(struct copier *copier, struct copied_partition *partition,
-                 const char *problem)
+                 const struct mirror_fault *problem)
 {
     partition->phase = COPIED_FAILED;
     copier_note(copier, partition, problem);
@@ -55,7 +73,9 @@ void copier_stop(struct copier *copier, struct copied_partition *partition,
 {
     struct why why;
 
-    copier_fail(copier, partition, reason->text);
+    copier_fail(
+        copier, partition,
+        &(struct mirror_fault){.cause = "stopping", .text = reason->text});
     (void)why_wrap(reason, ERR_INVALID, "partition %d", partition->index);
     if (mirror_stop(partition->topic, partition->topic_id, reason->text,
                     &why)) {
@@ -76,15 +96,11 @@ void copier_report(struct copier *copier)
     pthread_mutex_lock(&copier->lock);
     for (size_t at = 0; map_next(&copier->partitions, &at, &key, &value);) {
         const struct copied_partition *p = value;
-        struct why why;
 
         if (p->is_wanted && p->problem != NULL &&
             p->problem_since_ms < before_ms &&
             map_put(&named, p->topic, value) == NULL) {
-            (void)why_set(&why, ERR_BUSY, "partition %d: %s", p->index,
-                          p->problem);
-            JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("topic", p->topic),
-                                        JSON_WORD("problem", why.text)));
+            JSON_ADD(&list, JSON_SPLICE(str_of(p->problem)));
         }
     }
     pthread_mutex_unlock(&copier->lock);
@@ -117,13 +133,15 @@ static void copier_want(struct copier_search *search,
 
     if (p == NULL) {
         p = MEM_NEW(struct copied_partition);
-        *p = (struct copied_partition){
-            .topic = str_of(str_dup(topic->name)),
-            .topic_id = topic->id,
-            .index = index,
-            .problem = mem_dupz("the source has not answered yet"),
-            .problem_since_ms = client_now_ms(),
-            .refused_offset = -1};
+        *p = (struct copied_partition){.topic = str_of(str_dup(topic->name)),
+                                       .topic_id = topic->id,
+                                       .index = index,
+                                       .problem_since_ms = client_now_ms(),
+                                       .refused_offset = -1};
+        p->problem = copier_describe(
+            p,
+            (struct mirror_fault){.cause = "starting",
+                                  .text = "the source has not answered yet"});
         (void)map_put(&search->copier->partitions, key, p);
     }
     p->is_wanted = true;
@@ -206,27 +224,47 @@ copier_reader_of(struct copier *copier,
     return reader;
 }
 
+/* Why the partition got no reader. leader: NULL if it has none. */
+static const struct mirror_fault *
+copier_explain(struct arena *arena, const struct copied_partition *p,
+               const struct metadata_response_broker *leader)
+{
+    const char *address;
+
+    if (leader == NULL) {
+        return mirror_fault_new(arena, "no_leader", NULL,
+                                "it has no leader at the source",
+                                "check that cluster");
+    }
+    if (p->source_start >= 0) {
+        return mirror_fault_new(arena, "many_leaders", NULL,
+                                "the source has more than 256 leaders",
+                                "divide its topics among several mirrors");
+    }
+    address =
+        arena_printf(arena, "%.*s:%d", STR_ARG(leader->host), leader->port).ptr;
+    return mirror_fault_new(
+        arena, "silent_leader", address,
+        arena_printf(arena, "its leader at the source, %s, does not answer",
+                     address)
+            .ptr,
+        "check that this broker can reach that address");
+}
+
 static void copier_hand(struct copier_search *search,
                         struct copied_partition *p, int32_t leader)
 {
     const struct metadata_response_broker *broker = NULL;
     struct source_reader *reader = NULL;
-    struct why why = {"it has no leader at the source; check that cluster"};
 
     for (int32_t i = 0; i < search->metadata.brokers_count; i++) {
         if (search->metadata.brokers[i].node_id == leader) {
             broker = &search->metadata.brokers[i];
-            (void)why_set(&why, ERR_CLOSED,
-                          "its leader at the source, %.*s:%d, does not answer; "
-                          "check that this broker can reach that address",
-                          STR_ARG(broker->host), broker->port);
         }
     }
     pthread_mutex_lock(&search->copier->lock);
     if (broker != NULL && p->source_start >= 0) {
         reader = copier_reader_of(search->copier, broker);
-        why = (struct why){"the source has more than 256 leaders; divide its "
-                           "topics among several mirrors"};
     }
     if (reader != NULL) {
         p->phase = COPIED_NEW;
@@ -236,7 +274,8 @@ static void copier_hand(struct copier_search *search,
     }
     pthread_mutex_unlock(&search->copier->lock);
     if (reader == NULL) {
-        copier_note(search->copier, p, why.text);
+        copier_note(search->copier, p,
+                    copier_explain(&search->arena, p, broker));
     }
 }
 
@@ -299,7 +338,10 @@ static void copier_assign(struct copier_search *search, struct client *source)
         for (int32_t i = 0; i < topics[t].partitions_count; i++) {
             chosen[t][i]->source_start = starts[t].offsets[i];
             if (err && !err_is_retriable(err) && starts[t].offsets[i] < 0) {
-                copier_note(search->copier, chosen[t][i], why.text);
+                copier_note(search->copier, chosen[t][i],
+                            mirror_fault_of_message(
+                                arena, err_name(err),
+                                search->copier->mirror->servers, why.text));
             } else {
                 copier_hand(search, chosen[t][i],
                             topics[t].partitions[i].leader_id);
@@ -308,12 +350,35 @@ static void copier_assign(struct copier_search *search, struct client *source)
     }
 }
 
+/* Returns the fault of the partitions that are still due afterwards. The client
+ * tries the servers in turn, so the subject is their whole list. */
+static const struct mirror_fault *
+copier_find_leaders(struct copier_search *search, struct client *source,
+                    const struct client_topics *topics)
+{
+    struct why why;
+    enum err err = client_metadata(source, topics, &search->arena,
+                                   &search->metadata, &why);
+
+    if (err) {
+        return mirror_fault_of_message(&search->arena, err_name(err),
+                                       search->copier->mirror->servers,
+                                       why.text);
+    }
+    copier_assign(search, source);
+    client_try_another(source); /* this broker's metadata may be stale */
+    return mirror_fault_new(&search->arena, "no_topic", NULL,
+                            "the source lacks or denies it",
+                            "check the topic and the mirror's rights there");
+}
+
 static void copier_turn(struct copier *copier, struct client *source,
                         struct mirror_listing *listing)
 {
     struct copier_search search = {.copier = copier, .listing = listing};
     int64_t index = listing->index;
     struct client_topics topics;
+    const struct mirror_fault *problem;
     struct why why;
     struct str key;
     void *value;
@@ -327,15 +392,10 @@ static void copier_turn(struct copier *copier, struct client *source,
     }
     topics = copier_sweep(&search);
     pthread_mutex_unlock(&copier->lock);
-    if (topics.count > 0 && !client_metadata(source, &topics, &search.arena,
-                                             &search.metadata, &why)) {
-        copier_assign(&search, source);
-        client_try_another(source); /* this broker's metadata may be stale */
-        why = (struct why){"the source lacks or denies it; check the topic "
-                           "and the mirror's rights there"};
-    }
+    problem =
+        topics.count > 0 ? copier_find_leaders(&search, source, &topics) : NULL;
     for (size_t at = 0; map_next(&search.due, &at, &key, &value);) {
-        copier_note(copier, value, why.text);
+        copier_note(copier, value, problem);
     }
     map_fini(&search.due);
     arena_reset(&search.arena);

@@ -26,7 +26,8 @@ struct copied_partition {
     /* These need the lock. */
     bool is_wanted; /* this broker leads it, and the topic is being copied */
     bool has_reader;
-    char *problem; /* from mem_; NULL: it is being copied */
+    char *problem; /* its object in a report, from mem_; NULL: it is being
+                      copied */
     int64_t problem_since_ms;
     int64_t retry_ms;
 
@@ -73,20 +74,19 @@ struct str copier_key(struct str topic, struct uuid id, int32_t index,
 
 /* Prints the topics that have had a problem for longer than a failover. */
 void copier_report(struct copier *copier);
-/* Takes the lock. problem: NULL if the partition is being copied. */
+/* Takes the lock. problem: copied; NULL if the partition is being copied. */
 void copier_note(struct copier *copier, struct copied_partition *partition,
-                 const char *problem);
+                 const struct mirror_fault *problem);
 /* The same, and ends the partition's attempt. */
 void copier_fail(struct copier *copier, struct copied_partition *partition,
-                 const char *problem);
+                 const struct mirror_fault *problem);
 /* The same, and stops the whole topic for good. */
 void copier_stop(struct copier *copier, struct copied_partition *partition,
                  struct why *reason);
 
-/* Sets a new partition's position from our log. */
-MUST_USE enum err local_log_begin(struct client *local,
-                                  struct copied_partition *partition,
-                                  struct why *why);
+/* Sets a new partition's position from our log, or ends its attempt. */
+void local_log_begin(struct source_reader *reader,
+                     struct copied_partition *partition);
 /* Appends the batches of all partitions, and passes on their log starts. */
 MUST_USE enum err local_log_append(struct source_reader *reader,
                                    struct why *why);

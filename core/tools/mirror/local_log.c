@@ -37,9 +37,7 @@ static enum err local_log_error(int16_t code, struct why *why)
 {
     enum err err = client_error(code);
 
-    return err ? why_set(why, err,
-                         "this cluster answers: %s; run `tidemark doctor`",
-                         err_text(err))
+    return err ? why_set(why, err, "this cluster answers: %s", err_text(err))
                : ERR_NONE;
 }
 
@@ -74,8 +72,7 @@ static enum err local_log_read_last(struct client *local,
                                str_sub(in->records.ptr,
                                        (size_t)MAX(in->records.bytes, 0)))) {
         return why_set(why, ERR_BUSY,
-                       "the copy's last record is not replicated here yet; see "
-                       "`tidemark cluster status`");
+                       "the copy's last record is not replicated here yet");
     }
     return err;
 }
@@ -108,8 +105,21 @@ static enum err local_log_read_producers(struct client *local,
     return local_log_error(in->error_code, why);
 }
 
-enum err local_log_begin(struct client *local, struct copied_partition *p,
-                         struct why *why)
+static void local_log_fail(struct copier *copier, struct copied_partition *p,
+                           enum err err, const struct why *why)
+{
+    const struct mirror_fault fault = {
+        .cause = err_name(err),
+        .subject = "this cluster",
+        .text = why->text,
+        .remedy = err == ERR_BUSY ? "see `tidemark cluster status`"
+                                  : "run `tidemark doctor`"};
+
+    copier_fail(copier, p, &fault);
+}
+
+static enum err local_log_find_end(struct client *local,
+                                   struct copied_partition *p, struct why *why)
 {
     struct mirror_append_partition asked = {
         .topic_id = p->topic_id, .index = p->index, .log_start = -1};
@@ -139,6 +149,17 @@ enum err local_log_begin(struct client *local, struct copied_partition *p,
     return err;
 }
 
+void local_log_begin(struct source_reader *reader,
+                     struct copied_partition *partition)
+{
+    struct why why;
+    enum err err = local_log_find_end(reader->local, partition, &why);
+
+    if (err) {
+        local_log_fail(reader->copier, partition, err, &why);
+    }
+}
+
 static void local_log_take(struct copier *copier, struct copied_partition *p,
                            const struct mirror_appended_partition *result)
 {
@@ -152,7 +173,7 @@ static void local_log_take(struct copier *copier, struct copied_partition *p,
         why = (struct why){"a batch exceeds 120 MiB, the limit with replicas"};
         copier_stop(copier, p, &why);
     } else if (err) {
-        copier_fail(copier, p, why.text);
+        local_log_fail(copier, p, err, &why);
     } else if (p->batches.len > 0) {
         copier_note(copier, p, NULL);
     }

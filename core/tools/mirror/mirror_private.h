@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "base/trace.h"
 #include "metadata/model/mirror_core.h"
+#include "server/workers/mirror_fault.h"
 #include "tools/client/client.h"
 
 /* The setting; it never changes in a worker. */

@@ -8,6 +8,7 @@
 #include "tools/client/ask.h"
 #include "tools/client/client.h"
 #include "tools/mirror/mirror_commands.h"
+#include "tools/mirror/promote_core.h"
 
 #include <poll.h>
 
@@ -22,8 +23,8 @@ struct promote {
     struct map chosen;  /* some of them */
     struct str *topics; /* their names */
     size_t count;
-    struct jsontree *answer; /* the last one of mirror.check */
-    struct map before;       /* the first check's objects, by promote_key() */
+    struct jsontree *answer;       /* the last one of mirror.check */
+    const struct jsontree *before; /* the first check */
 };
 
 static struct str promote_text(const struct promote *p,
@@ -32,28 +33,14 @@ static struct str promote_text(const struct promote *p,
     return jsontree_bytes(row, name, p->arena);
 }
 
-static struct str promote_key(const struct promote *p,
-                              const struct jsontree *row)
+static void promote_refuse(struct promote *p, struct promote_refusal refusal)
 {
-    struct str topic = promote_text(p, row, "topic");
-    struct str group = promote_text(p, row, "group");
+    const char *name = refusal.topic.len > 0 ? refusal.topic.ptr : p->mirror;
 
-    return str_is_null(group)
-               ? topic
-               : arena_printf(p->arena, "%s %s", topic.ptr, group.ptr);
-}
-
-/* Prints one reason, unless the topic is not chosen. */
-static void promote_refuse(struct promote *p, struct str topic,
-                           const char *word, struct str reason)
-{
-    if (map_find(&p->chosen, topic) != NULL) {
-        cli_fail(&p->cli, "nothing was promoted:");
-        print_field(stderr, arena_printf(p->arena, "  %s: %s: %s",
-                                         topic.len > 0 ? topic.ptr : p->mirror,
-                                         word, reason.ptr));
-        fputc('\n', stderr);
-    }
+    cli_fail(&p->cli, "nothing was promoted:");
+    print_field(stderr, arena_printf(p->arena, "  %s: %s: %s", name,
+                                     refusal.word, refusal.reason.ptr));
+    fputc('\n', stderr);
 }
 
 static void promote_add(struct promote *p, struct mirror_status *status)
@@ -63,7 +50,10 @@ static void promote_add(struct promote *p, struct mirror_status *status)
         return;
     }
     if (p->is_forced && !status->has_copy) {
-        promote_refuse(p, status->topic, "no copy", status->problem);
+        struct str reason = mirror_fault_line(p->arena, status->problem);
+
+        promote_refuse(
+            p, (struct promote_refusal){status->topic, "no copy", reason});
     }
     *ARRAY_PUSH_LEAN(p->arena, p->topics, p->count) = status->topic;
 }
@@ -143,110 +133,7 @@ static const struct jsontree *promote_ask(struct promote *p)
     return check;
 }
 
-static void promote_judge_topic(struct promote *p, struct str topic,
-                                const struct jsontree *row)
-{
-    const struct jsontree *before = map_find(&p->before, topic);
-    long long lag, partition;
-
-    if (before == NULL || row == NULL || jsontree_number(row, "lag") < 0 ||
-        promote_text(p, before, "problem").len > 0 ||
-        promote_text(p, row, "problem").len > 0) {
-        struct str problem =
-            row == NULL ? STR_NULL : promote_text(p, row, "problem");
-
-        promote_refuse(
-            p, topic, "waiting",
-            problem.len > 0
-                ? problem
-                : STR_LIT("it was not copying all the time; try again"));
-        return;
-    }
-    lag = jsontree_number(row, "lag");
-    partition = jsontree_number(row, "open_transaction");
-    if (lag != 0) {
-        promote_refuse(
-            p, topic, "lag",
-            arena_printf(
-                p->arena,
-                "the copy is behind by %lld; wait until it has caught up",
-                lag));
-    }
-    if (jsontree_number(before, "ends") != jsontree_number(row, "ends")) {
-        promote_refuse(
-            p, topic, "writes",
-            STR_LIT("the source still gets records; stop its producers"));
-    }
-    if (partition >= 0) {
-        promote_refuse(
-            p, topic, "transaction",
-            arena_printf(p->arena,
-                         "partition %lld has an open transaction at the "
-                         "source; end it, or wait for its timeout",
-                         partition));
-    }
-}
-
-static void promote_judge_group(struct promote *p, const struct jsontree *row)
-{
-    const struct jsontree *before = map_find(&p->before, promote_key(p, row));
-    struct str member = promote_text(p, row, "member");
-    const char *reason;
-
-    if (!str_is_null(member)) {
-        reason =
-            arena_printf(p->arena, "has a member at the source (%s); stop it",
-                         member.ptr)
-                .ptr;
-    } else if (jsontree_member(row, "is_pending")->whole) {
-        reason = "has pending offsets at the source; wait for their commit";
-    } else if (before == NULL || !str_eq(promote_text(p, before, "offsets"),
-                                         promote_text(p, row, "offsets"))) {
-        reason = "still commits at the source; stop its consumers";
-    } else if (!jsontree_member(row, "is_copied")->whole) {
-        reason = "has offsets that are not copied yet; try again";
-    } else {
-        return;
-    }
-    promote_refuse(p, promote_text(p, row, "topic"), "group",
-                   arena_printf(p->arena, "\"%s\" %s",
-                                promote_text(p, row, "group").ptr, reason));
-}
-
-/* While a coordinator moves, the source omits its groups without an error. */
-static void promote_judge_lost_groups(struct promote *p,
-                                      const struct map *after)
-{
-    struct str key;
-    void *row;
-
-    for (size_t at = 0; map_next(&p->before, &at, &key, &row);) {
-        struct str group = promote_text(p, row, "group");
-
-        if (!str_is_null(group) && map_find(after, key) == NULL) {
-            promote_refuse(
-                p, promote_text(p, row, "topic"), "group",
-                arena_printf(
-                    p->arena,
-                    "\"%s\" is no longer listed at the source; try again",
-                    group.ptr));
-        }
-    }
-}
-
-/* Notes the topics and groups of a check by their keys. */
-static void promote_index(struct promote *p, const struct jsontree *check,
-                          struct map *index)
-{
-    for (const struct jsontree *list = check->first; list != NULL;
-         list = list->next) {
-        for (struct jsontree *at = list->first; at != NULL; at = at->next) {
-            (void)map_put(index, promote_key(p, at), at);
-        }
-    }
-}
-
-/* Fills `before`, and returns the second check. Both are by one process, so
+/* Sets `before`, and returns the second check. Both are by one process, so
  * they have the same source. The second check is the last step before the
  * promotion, because a silent broker can delay the reading of the states. */
 static const struct jsontree *promote_watch(struct promote *p)
@@ -257,8 +144,7 @@ static const struct jsontree *promote_watch(struct promote *p)
     for (int i = 0; cli_is_ok(&p->cli); i++) {
         fputs("Watching the source for 5 s ...\n", stderr);
         worker = jsontree_number(p->answer, "worker");
-        map_fini(&p->before);
-        promote_index(p, check, &p->before);
+        p->before = check;
         (void)poll(NULL, 0, PROMOTE_QUIET_MS);
         promote_choose(p);
         check = promote_ask(p);
@@ -277,44 +163,42 @@ static const struct jsontree *promote_watch(struct promote *p)
 static const struct jsontree *promote_check(struct promote *p)
 {
     const struct jsontree *check = promote_watch(p);
-    const struct jsontree *groups;
-    struct map after = {0};
+    struct promote_topic *topics;
+    struct promote_verdict verdict;
 
     if (!cli_is_ok(&p->cli)) {
         return NULL;
     }
-    promote_index(p, check, &after);
     for (struct jsontree *at = jsontree_member(check, "topics")->first;
          at != NULL && p->cli.args->operand_count == 1; at = at->next) {
-        struct str topic = promote_key(p, at);
+        struct str topic = promote_text(p, at, "topic");
 
         if (map_find(&p->all, topic) == NULL) {
             struct mirror_status *added =
                 ARENA_NEW(p->arena, struct mirror_status);
 
             added->topic = topic;
-            added->problem = STR_LIT("the topic is new; try again");
+            added->problem = mirror_fault_new(p->arena, "new_topic", NULL,
+                                              "the topic is new", "try again");
             promote_add(p, added);
         }
     }
+    topics = arena_array(p->arena, p->count, sizeof(*topics));
     for (size_t i = 0; i < p->count; i++) {
         const struct mirror_status *status = map_find(&p->chosen, p->topics[i]);
 
+        topics[i].name = status->topic;
         if (status->state != MIRROR_IS_COPYING) {
-            promote_refuse(p, status->topic, mirror_status_names[status->state],
-                           status->problem);
-        } else {
-            promote_judge_topic(p, status->topic,
-                                map_find(&after, status->topic));
+            topics[i].state = mirror_status_names[status->state];
+            topics[i].problem = mirror_fault_line(p->arena, status->problem);
         }
     }
-    promote_judge_lost_groups(p, &after);
-    map_fini(&after);
-    groups = jsontree_member(check, "groups")->first;
-    for (const struct jsontree *at = groups; at != NULL; at = at->next) {
-        promote_judge_group(p, at);
+    verdict = promote_judge(
+        &(struct promote_input){topics, p->count, p->before, check}, p->arena);
+    for (size_t i = 0; i < verdict.count; i++) {
+        promote_refuse(p, verdict.refusals[i]);
     }
-    return groups;
+    return jsontree_member(check, "groups")->first;
 }
 
 static bool promote_agree(struct promote *p)
@@ -408,6 +292,5 @@ int mirror_verb_promote(const struct args *args)
     }
     map_fini(&p.all);
     map_fini(&p.chosen);
-    map_fini(&p.before);
     return cli_end(&p.cli);
 }

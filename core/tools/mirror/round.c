@@ -27,23 +27,32 @@ static void round_run(struct round *round, int64_t asked)
     struct memtext topics;
     struct memtext groups;
     struct json rows = jsonwrite_bare(memtext_open(&topics));
+    const struct mirror_fault *problem = NULL;
     struct why why;
     enum err err;
 
     round->groups = jsonwrite_bare(memtext_open(&groups));
-    round->groups_problem = STR_NULL;
+    round->groups_problem = NULL;
     round->number++;
     err = round_follow_topics(round, &why);
-    if (!err) {
+    if (err) {
+        problem = mirror_fault_of_message(&round->arena, err_name(err),
+                                          round->mirror->servers, why.text);
+    } else {
         round_compare(round, &rows);
     }
     for (int check = 0; check < (round->is_check ? 2 : 1); check++) {
-        mirror_print(JSON_PRINT(
-            &round->arena, JSON_NUMBER(check ? "check" : "round", asked),
-            JSON_WORD("problem", err ? why.text : NULL),
-            JSON_ARRAY("topics", JSON_SPLICE(memtext_get(&topics))),
-            JSON_IF(check,
-                    JSON_ARRAY("groups", JSON_SPLICE(memtext_get(&groups))))));
+        struct memtext text;
+        struct json row = JSON_BEGIN(
+            memtext_open(&text), JSON_NUMBER(check ? "check" : "round", asked));
+
+        mirror_fault_write(&row, problem);
+        JSON_ADD(&row, JSON_ARRAY("topics", JSON_SPLICE(memtext_get(&topics))),
+                 JSON_IF(check, JSON_ARRAY("groups",
+                                           JSON_SPLICE(memtext_get(&groups)))));
+        jsonwrite_end_row(&row);
+        mirror_print(memtext_get(&text));
+        memtext_free(&text);
     }
     memtext_free(&topics);
     memtext_free(&groups);

@@ -91,8 +91,9 @@ changes_copy_configs(struct changes *changes, struct round_topic *topic,
         } else if (topic_config_deletes_records(name)) {
             /* With our value, a promotion could delete records. */
             topic->problem =
-                arena_printf(&changes->round->arena,
-                             "%s; change that config at the source", why.text);
+                mirror_fault_new(&changes->round->arena, "bad_config",
+                                 arena_str(&changes->arena, name).ptr, why.text,
+                                 "change that config at the source");
         } else if (!map_put(&changes->round->skipped,
                             arena_printf(&changes->arena, "%s %.*s",
                                          topic->name.ptr, STR_ARG(name)),
@@ -162,12 +163,14 @@ static void changes_check_empty(struct changes *changes)
              usage == wanted && p < topic->local->partitions_count; p++) {
             usage = ends[i].offsets[p];
         }
-        if (usage != wanted) {
-            topic->problem = str_of(
-                usage == USAGE_WRITTEN
-                    ? "a topic of this name has had records here" ROUND_TAKEN
-                    : "a leader here is not ready; see `tidemark cluster "
-                      "status`");
+        if (usage == USAGE_WRITTEN) {
+            topic->problem = mirror_fault_new(
+                &round->arena, "name_taken", NULL,
+                "a topic of this name has had records here", ROUND_TAKEN);
+        } else if (usage != wanted) {
+            topic->problem = mirror_fault_new(&round->arena, "not_ready", NULL,
+                                              "a leader here is not ready",
+                                              "see `tidemark cluster status`");
         }
         if (usage == USAGE_WRITTEN && topic->copy != NULL) {
             changes_set(changes, topic, STR_LIT(TOPIC_MIRROR), STR_NULL);
@@ -214,11 +217,15 @@ static void changes_check(struct round *round, struct round_topic *topic,
         mirror_config_parse(configs_value(here, STR_LIT(TOPIC_MIRROR)));
 
     if (there->error_code != 0 || there->configs_count < 1) {
-        topic->problem = arena_printf(
-            arena,
-            "the source does not report the topic's configs (%s); allow the "
-            "mirror's login describe_configs on it",
-            err_name(client_error(there->error_code)));
+        const char *error = err_name(client_error(there->error_code));
+
+        topic->problem = mirror_fault_new(
+            arena, "no_configs", error,
+            arena_printf(arena,
+                         "the source does not report the topic's configs (%s)",
+                         error)
+                .ptr,
+            "allow the mirror's login describe_configs on it");
     } else if (!str_is_null(configs_value(there, CONFIGS_VIEW))) {
         struct round_view *view = ARENA_NEW(arena, struct round_view);
 
@@ -232,11 +239,13 @@ static void changes_check(struct round *round, struct round_topic *topic,
                uuid_eq(theirs.source_id, id)) {
         topic->is_ignored = true;
     } else if (topic->copy == NULL && ours.state != MIRROR_NONE) {
-        topic->problem = arena_printf(
-            arena,
-            "it belongs to the mirror \"%.*s\"; add it to this mirror's "
-            "`except`, or use that name if you have renamed the mirror",
-            STR_ARG(ours.name));
+        const char *owner = arena_str(arena, ours.name).ptr;
+
+        topic->problem = mirror_fault_new(
+            arena, "other_mirror", owner,
+            arena_printf(arena, "it belongs to the mirror \"%s\"", owner).ptr,
+            "add it to this mirror's `except`, or use that name if you have "
+            "renamed the mirror");
     }
 }
 
@@ -261,10 +270,10 @@ static enum err changes_compare(struct changes *changes, struct why *why)
             changes_find_configs(&local, topic->name);
 
         changes_check(round, topic, &there, &here);
-        if (!topic->is_ignored && str_is_null(topic->problem)) {
+        if (!topic->is_ignored && topic->problem == NULL) {
             changes_plan(changes, topic, &there, &here);
         }
-        (void)(str_is_null(topic->problem)
+        (void)(topic->problem == NULL
                    ? map_remove(&round->failed, topic->name)
                    : map_put(&round->failed, topic->name, round));
     }
@@ -278,12 +287,14 @@ static void changes_take_result(struct changes *changes, struct str name,
     struct round_topic *topic = map_find(&round->by_name, name);
 
     changes->has_changed |= code == 0;
-    if (code != 0 && str_is_null(topic->problem)) {
-        topic->problem = arena_printf(
-            &round->arena,
-            "the topic cannot be created or changed here: %.*s; correct that, "
-            "or add it to the mirror's `except`",
-            STR_ARG(message));
+    if (code != 0 && topic->problem == NULL) {
+        topic->problem = mirror_fault_new(
+            &round->arena, "change_refused", err_name(client_error(code)),
+            arena_printf(&round->arena,
+                         "the topic cannot be created or changed here: %.*s",
+                         STR_ARG(message))
+                .ptr,
+            "correct that, or add it to the mirror's `except`");
         (void)map_put(&round->failed, name, round);
     }
 }
@@ -360,7 +371,7 @@ enum err round_change_topics(struct round *round, bool is_first,
              i++) {
             struct round_topic *topic = &round->topics[i];
 
-            if (str_is_null(topic->problem) &&
+            if (topic->problem == NULL &&
                 changes_are_due(round, topic, is_first)) {
                 changes.topics[changes.count] = topic;
                 changes.names[changes.count++] = topic->name;

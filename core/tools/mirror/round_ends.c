@@ -67,7 +67,8 @@ static int64_t round_sum(const struct round_topic *topic,
 }
 
 /* Sets the lag, or returns why it is unknown. */
-static struct str round_measure(struct round *round, struct round_topic *topic)
+static const struct mirror_fault *round_measure(struct round *round,
+                                                struct round_topic *topic)
 {
     int64_t lag = 0;
 
@@ -77,31 +78,39 @@ static struct str round_measure(struct round *round, struct round_topic *topic)
         int64_t first = topic->at[ROUND_FIRST][p];
 
         if (ours < 0) {
-            return arena_printf(&round->arena,
-                                "the leader of partition %d does not report "
-                                "its end; see `tidemark cluster status`",
-                                p);
+            return mirror_fault_new(
+                &round->arena, "no_local_end", NULL,
+                arena_printf(
+                    &round->arena,
+                    "the leader of partition %d does not report its end", p)
+                    .ptr,
+                "see `tidemark cluster status`");
         }
         if (end < 0 || first < 0 || end > INT64_MAX - lag ||
             (round->is_check && topic->at[ROUND_STABLE][p] < 0)) {
-            return arena_printf(
-                &round->arena,
-                "the source does not report the end of partition %d; check "
-                "that its leader runs and can be reached",
-                p);
+            return mirror_fault_new(
+                &round->arena, "no_source_end", NULL,
+                arena_printf(
+                    &round->arena,
+                    "the source does not report the end of partition %d", p)
+                    .ptr,
+                "check that its leader runs and can be reached");
         }
         if (end < ours) {
-            return arena_printf(&round->arena,
-                                "partition %d ends at %" PRId64
-                                " at the source, but at %" PRId64
-                                " here; if the source has lost records, delete "
-                                "the copy or promote it with --force",
-                                p, end, ours);
+            return mirror_fault_new(
+                &round->arena, "source_behind", NULL,
+                arena_printf(&round->arena,
+                             "partition %d ends at %" PRId64
+                             " at the source, but at %" PRId64 " here",
+                             p, end, ours)
+                    .ptr,
+                "if the source has lost records, delete the copy or promote it "
+                "with --force");
         }
         lag += MAX(end - MAX(ours, first), (int64_t)(end > ours));
     }
     topic->lag = lag;
-    return STR_NULL;
+    return NULL;
 }
 
 /* Notes the ends at which the topic may be promoted. Returns whether it was
@@ -134,21 +143,23 @@ void round_report_topic(struct round *round, struct round_topic *topic,
     int64_t ends = round_sum(topic, ROUND_END);
     int64_t offsets = -1;
     int32_t open = -1;
+    struct json row;
 
     topic->lag = -1;
     if (topic->copy != NULL && topic->copy->config.state == MIRROR_PROMOTED) {
-        topic->problem = STR_NULL; /* it needs no source */
+        topic->problem = NULL; /* it needs no source */
     } else if (topic->at[ROUND_END] != NULL) {
-        struct str problem = round_measure(round, topic);
+        const struct mirror_fault *problem = round_measure(round, topic);
 
-        problem = str_is_null(problem) ? round->groups_problem : problem;
-        topic->problem = str_is_null(topic->problem) ? problem : topic->problem;
+        problem = problem == NULL ? round->groups_problem : problem;
+        topic->problem = topic->problem == NULL ? problem : topic->problem;
     }
     if (topic->copy != NULL && ends >= 0 &&
         round_has_late_writes(round, topic, ends)) {
-        topic->problem =
-            STR_LIT("the source got writes after the promotion, which are not "
-                    "copied; move its producers, and then remove the mirror");
+        topic->problem = mirror_fault_new(
+            &round->arena, "late_writes", NULL,
+            "the source got writes after the promotion, which are not copied",
+            "move its producers, and then remove the mirror");
     }
     if (topic->lag >= 0) {
         offsets = MAX(ends - MAX(round_sum(topic, ROUND_FIRST), 0), topic->lag);
@@ -158,12 +169,13 @@ void round_report_topic(struct round *round, struct round_topic *topic,
                 topic->at[ROUND_STABLE][p] < topic->at[ROUND_END][p] ? p : open;
         }
     }
-    JSON_ADD(
-        rows,
-        JSON_OBJECT(NULL, JSON_TEXT("topic", topic->name),
-                    JSON_NUMBER_OR_NULL("lag", topic->lag),
-                    JSON_NUMBER_OR_NULL("offsets", offsets),
-                    JSON_TEXT("problem", topic->problem),
-                    JSON_IF(round->is_check, JSON_NUMBER_OR_NULL("ends", ends),
-                            JSON_NUMBER_OR_NULL("open_transaction", open))));
+    row = jsonwrite_object(rows, NULL);
+    JSON_ADD(&row, JSON_TEXT("topic", topic->name),
+             JSON_NUMBER_OR_NULL("lag", topic->lag),
+             JSON_NUMBER_OR_NULL("offsets", offsets),
+
+             JSON_IF(round->is_check, JSON_NUMBER_OR_NULL("ends", ends),
+                     JSON_NUMBER_OR_NULL("open_transaction", open)));
+    mirror_fault_write(&row, topic->problem);
+    jsonwrite_end(&row);
 }

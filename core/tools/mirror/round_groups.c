@@ -23,7 +23,7 @@ struct round_group {
 /* Gives the problem to the copies that depend on this leader, and keeps the
  * round from waiting for it again. Returns whether there are any. */
 static bool round_drop_leader(struct round *round, int32_t node,
-                              struct str problem)
+                              const struct mirror_fault *problem)
 {
     bool is_reported = false;
 
@@ -51,8 +51,11 @@ static void round_list_broker(struct round *round, int32_t node,
         group_state_list(round->source, node, &round->arena, out, &why);
 
     if (err) {
-        struct str problem = arena_printf(
-            &round->arena, "the source's broker %d: %s", node, why.text);
+        const char *broker =
+            arena_printf(&round->arena, "the source's broker %d", node).ptr;
+        const struct mirror_fault *problem = mirror_fault_of_message(
+            &round->arena, err_name(err), broker,
+            arena_printf(&round->arena, "%s: %s", broker, why.text).ptr);
         bool is_reported = (err == ERR_TIMEOUT || err == ERR_CLOSED) &&
                            round_drop_leader(round, node, problem);
 
@@ -87,8 +90,10 @@ struct list_groups_response *round_list_groups(struct round *round)
         &round->arena, (size_t)source->brokers_count, sizeof(*lists));
 
     if (round->is_check && round_lacks_coordinator(source)) {
-        round->groups_problem = STR_LIT(
-            "some groups have no coordinator at the source; start its brokers");
+        round->groups_problem =
+            mirror_fault_new(&round->arena, "no_coordinator", NULL,
+                             "some groups have no coordinator at the source",
+                             "start its brokers");
     }
     for (int32_t i = 0; i < source->brokers_count; i++) {
         round_list_broker(round, source->brokers[i].node_id, &lists[i]);
@@ -109,17 +114,23 @@ static struct round_topic *round_resolve(const struct round *round,
 static void round_fail_group(struct round *round, struct round_topic *topic,
                              struct str group, const char *action, enum err err)
 {
-    struct str *problem = topic ? &topic->problem : &round->groups_problem;
+    const struct mirror_fault **problem =
+        topic ? &topic->problem : &round->groups_problem;
 
-    if (err && err != ERR_GROUP_ID_NOT_FOUND && str_is_null(*problem)) {
-        *problem = arena_printf(
-            &round->arena,
-            "could not %s offsets of group \"%.*s\": %s; %s, or leave the "
-            "group out of `groups`",
-            action, STR_ARG(group), err_text(err),
-            err == ERR_GROUP_AUTHORIZATION_FAILED
-                ? "allow the mirror's login to describe it"
-                : "if that lasts, see the coordinator's log");
+    if (err && err != ERR_GROUP_ID_NOT_FOUND && *problem == NULL) {
+        const char *remedy = err == ERR_GROUP_AUTHORIZATION_FAILED
+                                 ? "allow the mirror's login to describe it"
+                                 : "if that lasts, see the coordinator's log";
+
+        *problem = mirror_fault_new(
+            &round->arena, "group_offsets", arena_str(&round->arena, group).ptr,
+            arena_printf(&round->arena,
+                         "could not %s offsets of group \"%.*s\": %s", action,
+                         STR_ARG(group), err_text(err))
+                .ptr,
+            arena_printf(&round->arena,
+                         "%s, or leave the group out of `groups`", remedy)
+                .ptr);
     }
 }
 
@@ -189,6 +200,17 @@ round_copy_offset(struct round *round, const struct group_state *here,
     return offset == MIN(part->committed, end) ? ROUND_COPIED : ROUND_BEHIND;
 }
 
+static const struct mirror_fault *round_lacks_view(struct arena *arena,
+                                                   struct str view)
+{
+    return mirror_fault_new(
+        arena, "no_view", arena_str(arena, view).ptr,
+        arena_printf(arena, "a group reads it through the view \"%.*s\"",
+                     STR_ARG(view))
+            .ptr,
+        "declare the same view here, or add the view to the mirror's `except`");
+}
+
 /* part: the group's first partition in the topic, or in a view of it. */
 static void round_copy_topic(struct round *round, struct round_group *group,
                              struct round_topic *topic,
@@ -205,11 +227,7 @@ static void round_copy_topic(struct round *round, struct round_group *group,
     uint64_t hash = 0;
 
     if (uuid_is_zero(commit.topic_id)) {
-        topic->problem = arena_printf(
-            &round->arena,
-            "a group reads it through the view \"%.*s\"; declare the same view "
-            "here, or add the view to the mirror's `except`",
-            STR_ARG(commit.name));
+        topic->problem = round_lacks_view(&round->arena, commit.name);
         return;
     }
     if (view != NULL) { /* the group may also read the topic itself */

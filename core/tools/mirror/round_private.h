@@ -25,7 +25,7 @@ struct round_topic {
     /* NULL: the source lacks or denies it, or has created it anew. */
     const struct metadata_response_topic *source;
     const struct metadata_response_topic *local; /* NULL without a copy */
-    struct str problem; /* why it is not copied now, with a remedy; or null */
+    const struct mirror_fault *problem; /* why it is not copied now; or NULL */
     int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
     int64_t lag;               /* -1: unknown */
     bool is_ignored; /* the source's is a view, or a copy of our topic */
@@ -52,7 +52,7 @@ struct round {
     struct metadata_response metadata; /* the source's */
     bool is_check;                     /* `mirror promote` has asked for it */
     struct json groups;                /* the rows of a check */
-    struct str groups_problem;         /* may concern any topic; or null */
+    const struct mirror_fault *groups_problem; /* may concern any topic */
     bool copies_configs; /* of all topics; new topics always get theirs */
     struct round_topic *topics;
     size_t topics_count;
@@ -69,7 +69,7 @@ MUST_USE enum err round_change_topics(struct round *round, bool is_first,
                                       bool *has_changed, struct why *why);
 
 #define ROUND_TAKEN                                                            \
-    "; add it to the mirror's `except`, or delete it here if you do not need " \
+    "add it to the mirror's `except`, or delete it here if you do not need "   \
     "its records"
 
 /* Fills `at` of each topic that both sides have. */

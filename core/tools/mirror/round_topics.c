@@ -43,8 +43,8 @@ static void topics_add(struct round *round, struct str name,
 }
 
 /* Removes a source that does not fit the copy. Returns the problem, or NULL. */
-static const char *topics_check(const struct round *round,
-                                struct round_topic *topic)
+static const struct mirror_fault *topics_check(struct round *round,
+                                               struct round_topic *topic)
 {
     const struct metadata_response_topic *source = topic->source;
     const struct mirror_topic *copy = topic->copy;
@@ -53,36 +53,47 @@ static const char *topics_check(const struct round *round,
 
     topic->source = NULL;
     if (source == NULL) {
-        return "the source lacks or hides the topic; create it there, or allow "
-               "the mirror's login to read it";
+        return mirror_fault_new(
+            &round->arena, "no_topic", NULL,
+            "the source lacks or hides the topic",
+            "create it there, or allow the mirror's login to read it");
     }
     if (!topics_sort(source)) {
-        return "the source does not list all partitions; check the topic there";
+        return mirror_fault_new(&round->arena, "no_partition", NULL,
+                                "the source does not list all partitions",
+                                "check the topic there");
     }
     if (copy != NULL && !uuid_is_zero(copy->config.source_id) &&
         copy->config.state != MIRROR_ADOPTING &&
         !uuid_eq(copy->config.source_id, source->topic_id)) {
         if (uuid_is_zero(source->topic_id)) {
-            return "the source's topic has no id any more; check that "
-                   "`servers` names the same cluster";
+            return mirror_fault_new(
+                &round->arena, "no_topic_id", NULL,
+                "the source's topic has no id any more",
+                "check that `servers` names the same cluster");
         }
         if (copy->config.state == MIRROR_COPYING) {
             /* After a failure, the next round tries again. */
             (void)!mirror_stop(topic->name, copy->id, anew, &why);
         }
-        return anew;
+        return mirror_fault_new(&round->arena, "recreated", NULL, anew, NULL);
     }
     if (topic->local != NULL &&
         topic->local->partitions_count > source->partitions_count &&
         (copy == NULL || copy->config.state != MIRROR_PROMOTED)) {
-        return "the topic has more partitions here than at the "
-               "source" ROUND_TAKEN;
+        return mirror_fault_new(
+            &round->arena, "more_partitions", NULL,
+            "the topic has more partitions here than at the source",
+            ROUND_TAKEN);
     }
     topic->source = source;
     return mirror_chooses(round->mirror, topic->name)
                ? NULL
-               : "it is paused, because the mirror no longer chooses it; name "
-                 "it in `topics`, promote it with --force, or delete it";
+               : mirror_fault_new(
+                     &round->arena, "paused", NULL,
+                     "it is paused, because the mirror no longer chooses it",
+                     "name it in `topics`, promote it with --force, or delete "
+                     "it");
 }
 
 /* Reads this cluster's topics, and gives each topic its copy and problem. */
@@ -108,7 +119,7 @@ static enum err topics_link(struct round *round, struct why *why)
     }
     for (size_t i = 0; i < round->topics_count; i++) {
         struct round_topic *topic = &round->topics[i];
-        const char *problem;
+        const struct mirror_fault *problem;
 
         topic->local = map_find(&locals, topic->name);
         topic->copy = map_find(&round->listing.by_name, topic->name);
@@ -118,8 +129,7 @@ static enum err topics_link(struct round *round, struct why *why)
             topic->copy = NULL; /* it was deleted between the two answers */
         }
         problem = topics_check(round, topic);
-        topic->problem =
-            str_is_null(topic->problem) ? str_of(problem) : topic->problem;
+        topic->problem = topic->problem == NULL ? problem : topic->problem;
         (void)map_put(&round->by_name, topic->name, topic);
     }
     map_fini(&locals);

@@ -61,9 +61,7 @@ static enum err source_prepare(struct source_reader *reader, struct why *why)
         if (p->phase == COPIED_NEW || dials != reader->source.dials) {
             reader->session_epoch = 0;
             p->phase = COPIED_RUNNING;
-            if (local_log_begin(reader->local, p, why)) {
-                copier_fail(reader->copier, p, why->text);
-            }
+            local_log_begin(reader, p);
         }
         if (uuid_is_zero(p->source_id)) {
             version = SOURCE_BY_ID - 1;
@@ -147,6 +145,17 @@ static enum err source_send(struct source_reader *reader, struct why *why)
     return exchange_send(&reader->fetch, why);
 }
 
+static const char *source_remedy(enum err err)
+{
+    if (err == ERR_TOPIC_AUTHORIZATION_FAILED) {
+        return "allow the mirror's login to read the topic";
+    }
+    return err == ERR_POLICY_VIOLATION
+               ? "run `tidemark plugin list` there to find a mask or decoder "
+                 "that is disabled or too slow"
+               : "if this lasts, check that broker";
+}
+
 /* An offset is out of range below the log start too. Each attempt asks for that
  * start first, so only a second refusal proves a truncation. */
 static void source_take_error(struct source_reader *reader,
@@ -167,15 +176,12 @@ static void source_take_error(struct source_reader *reader,
     }
     p->is_stuck |= err == ERR_POLICY_VIOLATION || err == ERR_CORRUPT_MESSAGE ||
                    err == ERR_KAFKA_STORAGE_ERROR;
-    (void)why_set(&why, err, "the source %s answers: %s (%s); %s",
-                  reader->source.address, err_text(err), err_name(err),
-                  err == ERR_TOPIC_AUTHORIZATION_FAILED
-                      ? "allow the mirror's login to read the topic"
-                  : err == ERR_POLICY_VIOLATION
-                      ? "run `tidemark plugin list` there to find a mask or "
-                        "decoder that is disabled or too slow"
-                      : "if this lasts, check that broker");
-    copier_fail(reader->copier, p, why.text);
+    (void)why_set(&why, err, "the source %s answers: %s (%s)",
+                  reader->source.address, err_text(err), err_name(err));
+    copier_fail(reader->copier, p,
+                mirror_fault_new(&reader->arena, err_name(err),
+                                 reader->source.address, why.text,
+                                 source_remedy(err)));
 }
 
 static void source_take_batches(struct source_reader *reader,
@@ -195,13 +201,20 @@ static void source_take_batches(struct source_reader *reader,
     if (err == ERR_INVALID) {
         copier_stop(reader->copier, p, &why);
     } else if (err) {
-        copier_fail(reader->copier, p, why.text);
+        copier_fail(reader->copier, p,
+                    mirror_fault_new(
+                        &reader->arena, "damaged_batch", reader->source.address,
+                        why.text,
+                        "check its log, or let another replica lead there"));
     } else if (in->high_watermark < p->convert.end) {
         (void)why_set(&why, ERR_BUSY,
                       "the source ends at offset %" PRId64 " and the copy at "
-                      "%" PRId64 "; if this lasts, the source has lost records",
+                      "%" PRId64,
                       in->high_watermark, p->convert.end);
-        copier_note(reader->copier, p, why.text);
+        copier_note(
+            reader->copier, p,
+            mirror_fault_new(&reader->arena, "source_behind", NULL, why.text,
+                             "if this lasts, the source has lost records"));
     } else if (p->batches.len == 0 && !p->is_stuck) {
         copier_note(reader->copier, p, NULL);
     } else if (p->batches.len > 0 && before.end > 0 &&
@@ -277,9 +290,12 @@ static void source_turn(struct source_reader *reader, void *buffer)
     arena_lend(&reader->arena, buffer, SOURCE_BUFFER_BYTES);
     err = err ? err : source_receive(reader, &why);
     if (err) {
+        const struct mirror_fault *problem = mirror_fault_of_message(
+            &reader->arena, err_name(err), reader->source.address, why.text);
+
         connection_close(&reader->source);
         for (size_t i = 0; i < reader->count; i++) {
-            copier_fail(reader->copier, reader->partitions[i], why.text);
+            copier_fail(reader->copier, reader->partitions[i], problem);
         }
     }
 }
