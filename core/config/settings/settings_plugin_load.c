@@ -4,6 +4,7 @@
 
 #include "metadata/model/pipeline_core.h"
 #include "plugin/attach/runner.h"
+#include "plugin/host/option_types.h"
 #include "plugin/host/review.h"
 #include "config/settings/settings_sent.h"
 
@@ -221,7 +222,7 @@ static const char *load_advise_partitions(const struct plugin_taken *p,
                                           const struct complaint *complaint)
 {
     return p->topic != NULL && p->topic->partitions < 0 &&
-                   strstr(complaint->text, "does not exist (") != NULL
+                   strstr(complaint->text, OPTION_NO_PARTITION) != NULL
                ? "; that number is defaults.partitions: declare the topic's "
                  "partitions, also if it exists already"
                : "";

@@ -384,7 +384,7 @@ static void option_check_partition(lua_State *lua, struct options *o,
                (o->partitions > 0 && partition >= o->partitions)) {
         complaint_add(
             o->complaints, o->place, path.ptr,
-            "partition %lld does not exist (%.*s has %d: 0-%d)",
+            "partition %lld " OPTION_NO_PARTITION "%.*s has %d: 0-%d)",
             (long long)partition,
             STR_ARG(str_is_null(o->topic) ? STR_LIT("the topic") : o->topic),
             (int)o->partitions, (int)o->partitions - 1);

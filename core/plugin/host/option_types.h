@@ -23,4 +23,8 @@ void option_type_convert(lua_State *lua, const struct option_type *type,
                          struct options *options, int declared,
                          struct str path);
 
+/* In the complaint about a partition that the topic lacks. The reader of the
+ * config adds advice to it. */
+#define OPTION_NO_PARTITION "does not exist ("
+
 #endif

@@ -301,7 +301,7 @@ static int evaluate_unknown(lua_State *lua, const char *name)
     }
     nearest = complaint_nearest(str_of(name), names, count);
     if (nearest != NULL) {
-        return luaL_error(lua, EXPLAIN_UNKNOWN "%s\"; did you mean \"%s\"?",
+        return luaL_error(lua, EXPLAIN_UNKNOWN "%s\"" EXPLAIN_GUESS "\"%s\"?",
                           name, nearest);
     }
     return luaL_error(lua, EXPLAIN_UNKNOWN "%s\"", name);

@@ -624,7 +624,7 @@ const char *explain_run(struct arena *arena, struct str source, int line,
     if (remedy == NULL) {
         remedy = explain_name(explain_begin(arena, source, line),
                               arena_str(arena, name).ptr,
-                              strstr(message, "did you mean") != NULL, dotted);
+                              strstr(message, EXPLAIN_GUESS) != NULL, dotted);
     }
     return remedy == NULL ? message
                           : arena_printf(arena, EXPLAIN_UNKNOWN "%.*s\"; %s",

@@ -28,6 +28,8 @@ const char *explain_run(struct arena *arena, struct str source, int line,
 /* How a message about a name without a value begins; the name and a quote
  * follow. */
 #define EXPLAIN_UNKNOWN "unknown name \""
+/* Follows that quote if the message suggests another name. */
+#define EXPLAIN_GUESS "; did you mean "
 
 /* Whether the line begins with a call of name whose result nobody takes. */
 bool explain_is_statement(struct arena *arena, struct str source, int line,

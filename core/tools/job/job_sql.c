@@ -5,6 +5,7 @@
 #include "server/admin/jobs.h"
 #include "base/jsonwrite.h"
 #include "base/map.h"
+#include "tools/sql/mistake.h"
 #include "tools/sql/sql_ask.h"
 #include "metadata/db/db.h"
 #include "metadata/model/topic_config_core.h"
@@ -203,7 +204,7 @@ static enum err query_run(struct query *query, struct str text,
 /* At the broker's limit, --memory does not help. */
 static void query_correct_remedy(struct why *why)
 {
-    char *remedy = strstr(why->text, "; --memory allows more");
+    char *remedy = strstr(why->text, MISTAKE_MEMORY_REMEDY);
 
     if (remedy != NULL) {
         snprintf(remedy, sizeof(why->text) - (size_t)(remedy - why->text),

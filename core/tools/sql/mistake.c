@@ -263,12 +263,12 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
         return why_set(&mistake->why, ERR_CANCELLED, "the query was ended");
     case SQLITE_NOMEM:
         return why_set(&mistake->why, ERR_TOO_LARGE,
-                       "the query needs more memory than it may use; --memory "
-                       "allows more");
+                       "the query needs more memory than it may "
+                       "use" MISTAKE_MEMORY_REMEDY);
     case SQLITE_TOOBIG:
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "a value is larger than a quarter of the memory that "
-                       "the query may use; --memory allows more");
+                       "the query may use" MISTAKE_MEMORY_REMEDY);
     case SQLITE_ERROR:
     case SQLITE_RANGE:
     case SQLITE_MISMATCH:

@@ -7,6 +7,9 @@
 #include "tools/sql/partition_live.h"
 #include "tools/sql/sql.h"
 
+/* Ends a message about memory. A job replaces it at the broker's limit. */
+#define MISTAKE_MEMORY_REMEDY "; --memory allows more"
+
 /* Explains the last error of the connection.
  * text: all queries. at: where the one that failed begins in it.
  * denied: of struct permit; empty: nothing was refused. */

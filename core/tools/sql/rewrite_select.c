@@ -2,6 +2,8 @@
  * columns as SQLite does. */
 #include "tools/sql/rewrite_private.h"
 
+#include "tools/sql/mistake.h"
+
 #include <sqlite3.h>
 
 /* A table of a WITH clause. It is read at its first use: it may name tables
@@ -112,7 +114,7 @@ static struct term *select_stored(struct rewrite *r, struct str schema,
 
     if (text == NULL ||
         sqlite3_prepare_v2(r->db, text, -1, &all, NULL) == SQLITE_NOMEM) {
-        rewrite_fail(r, r->at, "out of memory; --memory allows more");
+        rewrite_fail(r, r->at, "out of memory" MISTAKE_MEMORY_REMEDY);
     }
     for (int i = 0; i < sqlite3_column_count(all); i++) {
         struct str column =
