@@ -15,7 +15,7 @@ def site(tmp_path_factory):
         yield one
 
 
-@pytest.mark.parametrize(("kind", "text", "needs_reference"), [
+@pytest.mark.parametrize("kind, text, needs_reference", [
     ("AVRO", '{"type": "array",\n"items": "Money"}', True),
     ("JSON", '{\n"$ref": "money.json"}', True),
     ("PROTOBUF", 'syntax = "proto3";\nimport "money.proto";', True),

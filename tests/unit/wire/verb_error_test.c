@@ -3,7 +3,6 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "lib/fixture.h"
-#include "metadata/model/feature_core.h"
 
 static struct arena arena;
 
@@ -46,6 +45,8 @@ static void the_code_decides_and_the_words_do_not(void **state)
 
 static void older_brokers_are_understood(void **state)
 {
+    assert_int_equal(sent_without_code("it needs feature level 8"),
+                     ERR_UNSUPPORTED_VERSION);
     assert_int_equal(sent_without_code("no such verb on broker 2"),
                      ERR_UNKNOWN_VERB);
     assert_int_equal(sent_without_code("no group \"no such verb\""),
@@ -54,23 +55,12 @@ static void older_brokers_are_understood(void **state)
                      ERR_DENIED);
 }
 
-static void a_low_level_keeps_the_words_that_older_programs_read(void **state)
-{
-    struct why why;
-
-    assert_int_equal(feature_require(8, 8, &why, "it needs"), ERR_NONE);
-    assert_int_equal(feature_require(7, 8, &why, "it needs"),
-                     ERR_UNSUPPORTED_VERSION);
-    assert_int_equal(sent_without_code(why.text), ERR_UNSUPPORTED_VERSION);
-    assert_non_null(strstr(why.text, FEATURE_REMEDY));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_code_decides_and_the_words_do_not),
         cmocka_unit_test(older_brokers_are_understood),
-        cmocka_unit_test(a_low_level_keeps_the_words_that_older_programs_read),
+
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,8 @@
 #include "tools/mirror/promote_core.h"
 #include "lib/fixture.h"
 
+#include <stdio.h>
+
 #define TOPIC(members) "'topics':[{'topic':'t'," members "}]"
 #define LEVEL          TOPIC("'lag':0,'ends':5")
 #define GROUP(members) LEVEL ",'groups':[{'topic':'t','group':'g'," members "}]"
