@@ -27,9 +27,8 @@ static void use_plan(const struct plan_file *file)
         const struct plan_item *item = &file->plan.items[i];
 
         must(plan_step_write(item, out));
-        must(item->kind != PLAN_DELETE || item->topic.len > 0);
-        fputs(item->wanted == NULL ? item->lineup->file : item->wanted->file,
-              out);
+        must(item->kind != PLAN_DELETE || item->name.len > 0);
+        fputs(item->file, out);
     }
     for (size_t i = 0; i < file->plan.policy.count; i++) {
         const struct policy_item *item = &file->plan.policy.items[i];

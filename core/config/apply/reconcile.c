@@ -5,7 +5,7 @@
  *   steps_preflight, in a reload: can every broker load them?
  *   reconcile_subjects, once: the schemas
  *   reconcile_policy_start_early, once: the revocations that must come first
- *   steps_queue_start -> reconcile_ran: counts, logs, starts the next round
+ *   steps_run_start -> reconcile_ran: counts, logs, starts the next round
  *
  * Each round compares again. So if another broker was first, the item vanishes
  * or is selected anew against that broker's change. */
@@ -17,7 +17,6 @@
 #include "config/apply/steps_preflight.h"
 #include "config/settings/settings_create.h"
 #include "config/plan/policy_order_core.h"
-#include "metadata/model/pipeline_check_core.h"
 
 enum {
     RECONCILE_RETRY_MS = 20,
@@ -50,46 +49,48 @@ static bool reconcile_stays_deleted(const struct reconcile *reconcile,
                                                name, DECLARED_TOPIC));
 }
 
-static bool reconcile_lacks_topic(const struct plan_item *item)
-{
-    return item->wanted != NULL && uuid_is_zero(item->topic_id) &&
-           str_is_null(item->definition_now);
-}
-
 /* The settings have warned of it. The topic still gets its serializers, because
  * a client may create it. */
 static bool reconcile_has_months(const struct plan_item *item)
 {
     return (item->kind == PLAN_CREATE || item->kind == PLAN_CONFIGS) &&
-           item->wanted != NULL && item->wanted->has_months;
+           item->topic.wanted != NULL && item->topic.wanted->has_months;
 }
 
 /* Whether the item belongs to a run at another feature level. */
 static bool reconcile_is_of_other_level(const struct reconcile *reconcile,
                                         const struct plan_item *item)
 {
-    if (item->is_pipeline ||
-        (item->topic.len == 0 && reconcile->options.settings->has_queues)) {
-        return reconcile->result.awaited_level > 0;
+    int awaited = reconcile->result.awaited_level;
+
+    switch (item->resource) {
+    case RESOURCE_VIEW:
+        return awaited == STATE_SCHEMA_OF_FEATURES;
+    case RESOURCE_PIPELINE:
+        return awaited > 0;
+    case RESOURCE_GROUPS:
+        if (reconcile->options.settings->has_queues) {
+            return awaited > 0;
+        }
+        break;
+    case RESOURCE_TOPIC:
+    case RESOURCE_DEFAULTS:
+        break;
     }
-    return plan_item_is_view(item)
-               ? reconcile->result.awaited_level == STATE_SCHEMA_OF_FEATURES
-               : reconcile->options.only_views;
+    return reconcile->options.only_views;
 }
 
 static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                                              const struct plan_item *item)
 {
-    bool stays_deleted = item->kind != PLAN_ERROR &&
-                         reconcile_lacks_topic(item) &&
-                         reconcile_stays_deleted(reconcile, item->topic);
-    bool creates =
-        item->kind == PLAN_CREATE ||
-        (plan_item_has_definition(item) && reconcile_lacks_topic(item));
+    bool stays_deleted = item->kind != PLAN_ERROR && plan_item_is_new(item) &&
+                         reconcile_stays_deleted(reconcile, item->name);
+    bool creates = item->kind == PLAN_CREATE ||
+                   (plan_item_has_definition(item) && plan_item_is_new(item));
     enum reconcile_age age =
         stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
 
-    if (map_find(&reconcile->finished[item->kind], item->topic) != NULL ||
+    if (map_find(&reconcile->finished[item->kind], item->name) != NULL ||
         (stays_deleted && !creates) || reconcile_has_months(item) ||
         reconcile_is_of_other_level(reconcile, item)) {
         return RECONCILE_IGNORE;
@@ -100,7 +101,7 @@ static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                                    reconcile->options.declared);
     }
     return reconcile_select(reconcile->options.occasion, item->kind,
-                            map_find(&reconcile->topics, item->topic) != NULL,
+                            map_find(&reconcile->topics, item->name) != NULL,
                             age);
 }
 
@@ -115,15 +116,15 @@ reconcile_phase_of(const struct reconcile *reconcile,
     if (item->kind == PLAN_PIPELINE) {
         return RECONCILE_PIPELINES;
     }
-    if (item->kind == PLAN_VIEW && reconcile_lacks_topic(item)) {
+    if (item->kind == PLAN_VIEW && plan_item_is_new(item)) {
         return RECONCILE_VIEWS;
     }
-    if (reconcile_lacks_topic(item)) {
+    if (plan_item_is_new(item)) {
         return item->kind == PLAN_LINEUP ? RECONCILE_SERIALIZERS
                                          : RECONCILE_PHASES;
     }
     return reconcile->options.occasion == RECONCILE_RELOAD &&
-                   map_find(&reconcile->topics, item->topic) == NULL
+                   map_find(&reconcile->topics, item->name) == NULL
                ? RECONCILE_FIRST
                : RECONCILE_PLUGINS;
 }
@@ -131,18 +132,20 @@ reconcile_phase_of(const struct reconcile *reconcile,
 static void reconcile_add(struct reconcile *reconcile,
                           const struct plan_item *item)
 {
-    struct steps_queue *queue = &reconcile->queue;
-    struct reconcile_change *change = &reconcile->changes[queue->count];
+    struct steps_run *run = &reconcile->run;
+    struct reconcile_change *change = &reconcile->changes[run->count];
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
     const struct topic *topic =
-        topics_find(&reconcile_state(reconcile)->topics,
-                    plan_item_is_view(item) ? item->view_of : item->topic);
+        topics_find(topics, plan_item_stored_topic(item));
     const struct reconcile_topic *missing =
-        map_find(&reconcile->topics, item->topic);
-    const struct attachment *before = item->attached;
+        map_find(&reconcile->topics, item->name);
+    const struct attachment *before = item->topic.partitioner.attached;
+    struct why why;
 
-    change->step = &queue->steps[queue->count++];
+    change->step = &run->steps[run->count++];
     *change->step = step_of_item(item, &reconcile->round);
-    change->wanted = item->wanted;
+    change->kind = item->kind;
+    change->owner = plan_item_owner(item);
     change->partitions = topic == NULL ? 0 : topic->partitions_count;
     if (plan_item_has_lineup(item)) {
         change->plugins = item->lineup->items;
@@ -150,13 +153,18 @@ static void reconcile_add(struct reconcile *reconcile,
         change->before_count = lineup_count(item->lineup_now);
         before = lineup_at(item->lineup_now, 0);
     } else if (plan_item_is_partitioner(item)) {
-        change->plugins = plan_item_partitioner(item);
+        change->plugins = item->topic.partitioner.wanted;
         change->plugins_count = 1;
         change->before_count = before != NULL;
     } else if (missing->lacks_serializers) {
         change->step->err = ERR_INVALID;
         change->step->error =
             STR_LIT("serializers could not be stored, see above");
+    }
+    if (plan_must_wait(plan_change_of(item, topics), &reconcile->unapplied,
+                       &why)) {
+        change->step->err = ERR_INVALID;
+        change->step->error = arena_str(&reconcile->round, str_of(why.text));
     }
     change->before = arena_array(&reconcile->round,
                                  (size_t)change->before_count, sizeof(*before));
@@ -165,99 +173,46 @@ static void reconcile_add(struct reconcile *reconcile,
     }
 }
 
-/* A pipeline must not begin to use a topic or a view that differs from the
- * file: it could copy records that are declared to be masked. */
-static void reconcile_guard_pipeline(struct reconcile *reconcile,
-                                     const struct map *differing,
-                                     struct step *step)
-{
-    const struct topics *topics = &reconcile_state(reconcile)->topics;
-    const struct pipeline *now = pipelines_find(topics->pipelines, step->topic);
-    struct str name;
-    void *value;
-
-    for (size_t at = 0; map_next(differing, &at, &name, &value);) {
-        if (pipeline_depends_on(step->pipeline, topics, name) &&
-            (now == NULL || !pipeline_depends_on(now, topics, name))) {
-            step->err = ERR_INVALID;
-            step->error = arena_printf(&reconcile->round,
-                                       "was not %s, because \"%.*s\" differs "
-                                       "from the file: run `tidemark apply`",
-                                       now == NULL ? "created" : "changed",
-                                       STR_ARG(name));
-        }
-    }
-}
-
-/* A view must not show fields that its source is declared to mask. phases: one
- * for each item. */
-static void reconcile_guard_views(struct reconcile *reconcile,
-                                  const struct plan *plan,
-                                  const enum reconcile_phase *phases)
+/* Notes the views, and the topics' serializers, that the settings have skipped
+ * because of an error. The plan has no items for them. */
+static void reconcile_note_skipped(struct reconcile *reconcile)
 {
     const struct settings *settings = reconcile->options.settings;
-    struct step *step = reconcile->queue.steps;
-    struct map unguarded = {0};
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
 
     for (const struct settings_skipped *at = settings->skipped; at != NULL;
          at = at->next) {
-        const struct settings_topic *topic =
-            settings_find_topic(settings, str_of(at->topic));
-
-        if (topic != NULL && topic->serializers == NULL) {
-            (void)map_put(&unguarded, str_of(topic->name), reconcile);
-        }
-    }
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_item *item = &plan->items[i];
-
-        if (phases[i] != reconcile->phase) {
-            if (item->kind == PLAN_LINEUP) {
-                (void)map_put(&unguarded, item->topic, reconcile);
-            }
-            continue;
-        }
-        if (item->kind == PLAN_VIEW && !item->is_early &&
-            map_find(&unguarded, item->view_of) != NULL) {
-            step->err = ERR_INVALID;
-            step->error = arena_printf(
-                &reconcile->round,
-                "was not %s, because the serializers of its source differ "
-                "from the file: run `tidemark apply`",
-                reconcile_lacks_topic(item) ? "created" : "changed");
-        }
-        if (item->kind == PLAN_PIPELINE) {
-            reconcile_guard_pipeline(reconcile, &unguarded, step);
-            reconcile_guard_pipeline(reconcile, &reconcile->differing_views,
-                                     step);
-        }
-        step++;
-    }
-    map_fini(&unguarded);
-}
-
-/* Such a view may show more than the file declares. */
-static void reconcile_note_differing_views(struct reconcile *reconcile,
-                                           const struct plan *plan)
-{
-    const struct topics *topics = &reconcile_state(reconcile)->topics;
-    struct map *views = &reconcile->differing_views;
-
-    map_fini(views);
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_item *item = &plan->items[i];
-
-        if (plan_item_is_view(item) && !reconcile_lacks_topic(item)) {
-            (void)map_put(views, item->topic, reconcile);
-        }
-    }
-    for (const struct settings_skipped *at =
-             reconcile->options.settings->skipped;
-         at != NULL; at = at->next) {
-        const struct topic *stored = topics_find(topics, str_of(at->topic));
+        struct lineage_node node = {.resource = RESOURCE_TOPIC,
+                                    .name = str_of(at->topic)};
+        const struct settings_topic *wanted =
+            settings_find_topic(settings, node.name);
+        const struct topic *stored = topics_find(topics, node.name);
 
         if (stored != NULL && topic_is_view(stored)) {
-            (void)map_put(views, stored->name, reconcile);
+            node.resource = RESOURCE_VIEW;
+            node.source = stored->view_of;
+            plan_unapplied_add(&reconcile->unapplied, node);
+        } else if (wanted != NULL && wanted->serializers == NULL) {
+            plan_unapplied_add(&reconcile->unapplied, node);
+        }
+    }
+}
+
+/* Notes the stored views that differ from the file, and the serializers that
+ * still differ after this round. phases: one for each item. */
+static void reconcile_note_unapplied(struct reconcile *reconcile,
+                                     const struct plan *plan,
+                                     const enum reconcile_phase *phases)
+{
+    plan_unapplied_clear(&reconcile->unapplied);
+    reconcile_note_skipped(reconcile);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if ((item->resource == RESOURCE_VIEW && !plan_item_is_new(item)) ||
+            (item->kind == PLAN_LINEUP && phases[i] != reconcile->phase)) {
+            plan_unapplied_add(&reconcile->unapplied,
+                               plan_change_of(item, NULL).node);
         }
     }
 }
@@ -293,16 +248,16 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
     reconcile_log_remedy(reconcile->options.settings, warnings);
     reconcile->has_warned = true;
 
+    reconcile_note_unapplied(reconcile, plan, phases);
     count = counts[reconcile->phase];
     reconcile->changes = arena_array(arena, count, sizeof(*reconcile->changes));
-    reconcile->queue.steps = arena_array(arena, count, sizeof(struct step));
-    reconcile->queue.count = 0;
+    reconcile->run.steps = arena_array(arena, count, sizeof(struct step));
+    reconcile->run.count = 0;
     for (size_t i = 0; i < plan->count; i++) {
         if (phases[i] == reconcile->phase) {
             reconcile_add(reconcile, &plan->items[i]);
         }
     }
-    reconcile_guard_views(reconcile, plan, phases);
 }
 
 /* A broker of a cluster starts even if it could not attach serializers. It must
@@ -363,11 +318,11 @@ static void reconcile_settled(void *arg)
     arena_reset(&reconcile->arena);
     if (reconcile->result.is_refused ||
         reconcile->options.occasion == RECONCILE_AUTO_CREATE) {
-        map_fini(&reconcile->differing_views);
+        plan_unapplied_clear(&reconcile->unapplied);
         reconcile->options.done(reconcile->options.arg, &reconcile->result);
     } else {
         reconcile_policy_start(&reconcile->options, &reconcile->result,
-                               reconcile->differing_views);
+                               reconcile->unapplied);
     }
     mem_free(reconcile);
 }
@@ -413,8 +368,7 @@ static void reconcile_fail_plugins(struct reconcile *reconcile,
 
     reconcile->result.errors++;
     reconcile_log_error(change);
-    if (step->kind != STEP_LINEUP || step_sets_view(step) ||
-        step_sets_pipeline(step)) {
+    if (step->kind != STEP_LINEUP || step->resource != RESOURCE_TOPIC) {
         return;
     }
     if (missing != NULL) {
@@ -434,14 +388,8 @@ static void reconcile_fail_plugins(struct reconcile *reconcile,
 static void reconcile_finish(struct reconcile *reconcile,
                              const struct reconcile_change *change)
 {
-    static const enum plan_kind kinds[] = {[STEP_CREATE] = PLAN_CREATE,
-                                           [STEP_ATTACH] = PLAN_PLUGIN,
-                                           [STEP_LINEUP] = PLAN_LINEUP};
     const struct step *step = change->step;
-    enum plan_kind kind = step_is_shadow(step)       ? PLAN_SHADOW
-                          : step_sets_view(step)     ? PLAN_VIEW
-                          : step_sets_pipeline(step) ? PLAN_PIPELINE
-                                                     : kinds[step->kind];
+    enum plan_kind kind = change->kind;
     struct reconcile_result *result = &reconcile->result;
 
     map_put(&reconcile->finished[kind], step->topic, reconcile);
@@ -498,15 +446,15 @@ static void reconcile_yield(struct reconcile *reconcile)
     env_timer_set(reconcile->env, &reconcile->retry, RECONCILE_RETRY_MS);
 }
 
-static void reconcile_ran(struct steps_queue *queue)
+static void reconcile_ran(struct steps_run *run)
 {
-    struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
+    struct reconcile *reconcile = container_of(run, struct reconcile, run);
     struct reconcile_result *result = &reconcile->result;
     bool has_conflict = false;
 
-    for (size_t i = 0; i < queue->count; i++) {
-        if (reconcile_may_retry(reconcile, &queue->steps[i])) {
-            has_conflict |= reconcile_is_conflict(&queue->steps[i]);
+    for (size_t i = 0; i < run->count; i++) {
+        if (reconcile_may_retry(reconcile, &run->steps[i])) {
+            has_conflict |= reconcile_is_conflict(&run->steps[i]);
         } else {
             reconcile_finish(reconcile, &reconcile->changes[i]);
         }
@@ -531,12 +479,12 @@ static void reconcile_try(struct work *work)
 {
     struct reconcile *reconcile = container_of(work, struct reconcile, work);
 
-    for (size_t i = 0; i < reconcile->queue.count; i++) {
+    for (size_t i = 0; i < reconcile->run.count; i++) {
         const struct reconcile_change *change = &reconcile->changes[i];
         struct why why = {""};
 
         if (change->partitions > 0 &&
-            settings_try_plugins(reconcile->options.settings, change->wanted,
+            settings_try_plugins(reconcile->options.settings, &change->owner,
                                  change->plugins, change->plugins_count,
                                  change->partitions, &why) != ERR_NONE) {
             change->step->err = ERR_INVALID;
@@ -560,7 +508,7 @@ static void reconcile_revoked(void *arg, const struct reconcile_result *early)
         reconcile->result.errors++;
         reconcile_end(reconcile);
     } else {
-        steps_queue_start(&reconcile->queue);
+        steps_run_start(&reconcile->run);
     }
 }
 
@@ -575,18 +523,18 @@ static void reconcile_run_steps(struct reconcile *reconcile)
         options.arg = reconcile;
         reconcile_policy_start_early(&options, &reconcile->changed);
     } else {
-        steps_queue_start(&reconcile->queue);
+        steps_run_start(&reconcile->run);
     }
 }
 
 /* A plugin that cannot be loaded refuses a whole reload. */
-static void reconcile_run(struct steps_queue *queue)
+static void reconcile_run(struct steps_run *run)
 {
-    struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
+    struct reconcile *reconcile = container_of(run, struct reconcile, run);
 
-    for (size_t i = 0; i < reconcile->queue.count; i++) {
+    for (size_t i = 0; i < reconcile->run.count; i++) {
         if (reconcile->phase == RECONCILE_FIRST &&
-            reconcile->queue.steps[i].err != ERR_NONE) {
+            reconcile->run.steps[i].err != ERR_NONE) {
             reconcile_fail_plugins(reconcile, &reconcile->changes[i]);
             reconcile->result.is_refused = true;
         }
@@ -599,9 +547,9 @@ static void reconcile_run(struct steps_queue *queue)
 static void reconcile_preflight(struct reconcile *reconcile)
 {
     if (reconcile->options.occasion == RECONCILE_RELOAD) {
-        steps_preflight(&reconcile->queue, reconcile_run);
+        steps_preflight(&reconcile->run, reconcile_run);
     } else {
-        reconcile_run(&reconcile->queue);
+        reconcile_run(&reconcile->run);
     }
 }
 
@@ -623,7 +571,8 @@ static bool reconcile_awaits_creator(const struct reconcile *reconcile,
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
 
-        if (plan_item_is_partitioner(item) && item->attached == NULL &&
+        if (plan_item_is_partitioner(item) &&
+            item->topic.partitioner.attached == NULL &&
             reconcile_judge(reconcile, item) == RECONCILE_WARN) {
             return true;
         }
@@ -651,10 +600,9 @@ static void reconcile_round(struct reconcile *reconcile)
         reconcile->changed =
             policy_order_find_changed(plan, reconcile_state(reconcile));
     }
-    reconcile_note_differing_views(reconcile, plan);
     reconcile_pick(reconcile, plan);
     plan_free(plan);
-    if (reconcile->queue.count == 0) {
+    if (reconcile->run.count == 0) {
         reconcile_subjects(reconcile, reconcile_end);
     } else if (reconcile->phase == RECONCILE_TOPICS) {
         reconcile_preflight(reconcile);
@@ -673,8 +621,9 @@ void reconcile_start(const struct reconcile_options *options)
 
     reconcile->options = *options;
     reconcile->env = loop_env(controller_loop(options->controller));
+    reconcile->unapplied.cause = PLAN_NOT_SELECTED;
     reconcile->retry.fire = reconcile_retry;
-    reconcile->queue = (struct steps_queue){
+    reconcile->run = (struct steps_run){
         .options = {.controller = options->controller,
                     .plugins = options->plugins,
                     .topic_defaults =

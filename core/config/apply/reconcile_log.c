@@ -38,9 +38,10 @@ static void reconcile_log_removal(const struct reconcile_change *change,
               "%s the %s %s %s %s \"%s\"",
               stays ? "changed the options of" : "removed",
               attachment_stage_name(old->stage), old->plugin.ptr,
-              stays ? "of" : "from",
-              change->wanted == NULL ? "groups" : step_noun(change->step),
-              change->wanted == NULL ? old->pattern.ptr : change->wanted->name);
+              stays ? "of" : "from", resource_noun(change->step->resource),
+              change->step->resource == RESOURCE_GROUPS
+                  ? old->pattern.ptr
+                  : change->step->topic.ptr);
     }
 }
 
@@ -48,16 +49,17 @@ static void reconcile_log_definition(const struct step *step)
 {
     struct arena arena = {0};
     struct str text =
-        step_sets_pipeline(step)
+        step->resource == RESOURCE_PIPELINE
             ? plan_pipeline_text(STR_NULL, step->to.lineup.pipeline, &arena)
             : view_describe(STR_NULL, step->to.lineup.view->definition, &arena);
 
     trace(TRACE_INFO, "%s the %s \"%s\": %s",
-          (step_sets_pipeline(step) ? step->from.lineup == 0
-                                    : uuid_is_zero(step->topic_id))
+          (step->resource == RESOURCE_PIPELINE ? step->from.lineup == 0
+                                               : uuid_is_zero(step->topic_id))
               ? "created"
               : "changed",
-          step_noun(step), step->topic.ptr, value_escape(&arena, text).ptr);
+          resource_noun(step->resource), step->topic.ptr,
+          value_escape(&arena, text).ptr);
     arena_reset(&arena);
 }
 
@@ -68,9 +70,10 @@ void reconcile_log_change(const struct reconcile_change *change)
     for (int32_t i = 0; i < change->before_count; i++) {
         reconcile_log_removal(change, &change->before[i]);
     }
-    if (step_sets_view(change->step) || step_sets_pipeline(change->step)) {
+    if (step_has_definition(change->step)) {
         reconcile_log_definition(change->step);
-    } else if (change->plugins_count == 0 && change->wanted == NULL) {
+    } else if (change->plugins_count == 0 &&
+               change->step->resource == RESOURCE_GROUPS) {
         trace(TRACE_INFO, "no group has an assignor any more");
     } else if (change->plugins_count == 0) {
         trace(TRACE_INFO, "topic \"%s\" has no serializers any more", name);
@@ -83,7 +86,7 @@ void reconcile_log_change(const struct reconcile_change *change)
             trace(TRACE_INFO, "groups \"%s\" have the queue %s, router %s",
                   spec->pattern.ptr, spec->queue.ptr,
                   plugin == NULL ? "none" : plugin);
-        } else if (change->wanted == NULL) {
+        } else if (change->step->resource == RESOURCE_GROUPS) {
             trace(TRACE_INFO, "groups \"%s\" have the assignor %s",
                   spec->pattern.ptr,
                   plugin == NULL ? "of their members" : plugin);
@@ -92,7 +95,7 @@ void reconcile_log_change(const struct reconcile_change *change)
                   attachment_stage_name(spec->stage));
         } else {
             trace(TRACE_INFO, "%s \"%s\" has the %s %s, mode %s",
-                  step_noun(change->step), name,
+                  resource_noun(change->step->resource), name,
                   attachment_stage_name(spec->stage), plugin,
                   spec->words.mode.ptr);
         }
@@ -104,15 +107,16 @@ void reconcile_log_error(const struct reconcile_change *change)
     const struct step *step = change->step;
     const char *file = str_is_null(step->by.file) ? "--set" : step->by.file.ptr;
 
-    if (change->wanted == NULL) {
+    if (change->step->resource == RESOURCE_GROUPS) {
         trace(TRACE_ERROR, "%s:%d: groups: %s", file, step->by.line,
               step->error.ptr);
-    } else if (step_sets_view(step) || step_sets_pipeline(step)) {
+    } else if (step_has_definition(step)) {
         trace(TRACE_ERROR, "%s:%d: %ss.%s: %s", file, step->by.line,
-              step_noun(step), change->wanted->name, step->error.ptr);
+              resource_noun(step->resource), change->step->topic.ptr,
+              step->error.ptr);
     } else {
         trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
-              change->wanted->name,
+              change->step->topic.ptr,
               step->kind == STEP_ATTACH
                   ? attachment_stage_name(step->to.attach.wanted.stage)
                   : "serializers",
@@ -134,10 +138,9 @@ static void reconcile_log_line(void *arg, const struct plan_line *line)
 void reconcile_log_warnings(const struct plan_item *item)
 {
     for (size_t i = 0; i < item->warnings_count; i++) {
-        trace(TRACE_WARN, "%s%s%.*s: %s",
-              item->topic.len > 0 ? plan_item_noun(item) : "groups",
-              item->topic.len > 0 ? "s." : "", STR_ARG(item->topic),
-              item->warnings[i].ptr);
+        trace(TRACE_WARN, "%s%s%.*s: %s", resource_noun(item->resource),
+              resource_has_name(item->resource) ? "s." : "",
+              STR_ARG(item->name), item->warnings[i].ptr);
     }
 }
 
@@ -154,7 +157,7 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
               "%s \"%s\" was not created, because that could undo its "
               "deletion: remove it from the config, or create it with "
               "`tidemark apply`",
-              plan_item_noun(item), item->wanted->name);
+              resource_noun(item->resource), item->name.ptr);
     }
 }
 

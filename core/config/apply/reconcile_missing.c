@@ -122,7 +122,7 @@ void reconcile_find_missing(struct reconcile *reconcile,
         }
     }
     for (size_t i = 0; !is_auto && i < options->settings->view_count; i++) {
-        const struct settings_topic *wanted = &options->settings->views[i];
+        const struct settings_view *wanted = &options->settings->views[i];
 
         if (!wanted->absent &&
             topics_find(&state->topics, str_of(wanted->name)) == NULL) {
@@ -130,7 +130,8 @@ void reconcile_find_missing(struct reconcile *reconcile,
         }
     }
     for (size_t i = 0; !is_auto && i < options->settings->pipeline_count; i++) {
-        const struct settings_topic *wanted = &options->settings->pipelines[i];
+        const struct settings_pipeline *wanted =
+            &options->settings->pipelines[i];
 
         if (!wanted->absent && pipelines_find(state->topics.pipelines,
                                               str_of(wanted->name)) == NULL) {

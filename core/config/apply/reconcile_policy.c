@@ -12,7 +12,6 @@
 #include "config/apply/policy_change.h"
 #include "config/plan/policy_password.h"
 #include "config/plan/policy_text.h"
-#include "config/plan/policy_views_core.h"
 #include "config/plan/policy_order_core.h"
 #include "metadata/model/feature_core.h"
 
@@ -28,7 +27,7 @@ struct reconcile_policy {
     struct env *env;
     struct env_timer retry;
     int conflicts;
-    struct map differing_views;
+    struct plan_unapplied unapplied;
     /* Not NULL: it makes only the changes that come before these topics. */
     const struct map *changed;
 
@@ -45,7 +44,7 @@ static void policy_end(struct reconcile_policy *own)
 {
     own->result.auth_version = own->options.auth_version;
     own->options.done(own->options.arg, &own->result);
-    map_fini(&own->differing_views);
+    plan_unapplied_clear(&own->unapplied);
     mem_free(own);
 }
 
@@ -162,7 +161,8 @@ static void policy_select(struct work *work)
             action = RECONCILE_WARN;
         }
         if (action == RECONCILE_RUN &&
-            policy_views_grants_read(item, &own->differing_views)) {
+            plan_must_wait((struct plan_change){.security = item},
+                           &own->unapplied, NULL)) {
             action = RECONCILE_WARN;
         }
         if (action == RECONCILE_WARN) {
@@ -310,14 +310,14 @@ void reconcile_policy_start_early(const struct reconcile_options *options,
 
 void reconcile_policy_start(const struct reconcile_options *options,
                             const struct reconcile_result *so_far,
-                            struct map differing_views)
+                            struct plan_unapplied unapplied)
 {
     const struct state *state = controller_state(options->controller);
     struct reconcile_policy *own = policy_new(options);
     bool declares = options->settings->security.wanted->count > 0;
 
     own->result = *so_far;
-    own->differing_views = differing_views;
+    own->unapplied = unapplied;
     if (declares && state->schema_version < STATE_SCHEMA_OF_FEATURES) {
         policy_warn_of_level(options->settings, (int)state->schema_version);
         own->result.awaited_level = STATE_SCHEMA_OF_FEATURES;

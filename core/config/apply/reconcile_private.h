@@ -3,7 +3,8 @@
 #define PLAN_RECONCILE_PRIVATE_H
 
 #include "config/apply/reconcile.h"
-#include "config/apply/steps_queue.h"
+#include "config/apply/steps_run.h"
+#include "config/plan/plan_wait_core.h"
 
 /* A declared topic or view that was missing at first, or was auto-created. */
 struct reconcile_topic {
@@ -16,8 +17,9 @@ struct reconcile_topic {
 
 /* A selected item. Unlike the item, it borrows nothing from the state. */
 struct reconcile_change {
+    enum plan_kind kind;
     struct step *step;
-    const struct settings_topic *wanted; /* NULL: the assignors */
+    struct settings_owner owner;
     const struct settings_plugin *plugins;
     int32_t plugins_count;
     int32_t partitions;        /* of the topic; 0: it does not exist */
@@ -44,9 +46,7 @@ struct reconcile {
     struct map topics; /* struct reconcile_topic, by name */
     /* Names of the topics whose item of a kind has run, or failed for good. */
     struct map finished[PLAN_KINDS];
-    /* Names of the stored views that differed from the file in the last round.
-     */
-    struct map differing_views;
+    struct plan_unapplied unapplied; /* as of the last round */
     /* The topics whose former readers must lose their rights first. */
     struct map changed;
     struct work work;
@@ -60,7 +60,7 @@ struct reconcile {
     struct arena round; /* holds the steps and changes of this round */
     enum reconcile_phase phase;
     struct reconcile_change *changes;
-    struct steps_queue queue;
+    struct steps_run run;
     struct env_timer retry;
 };
 
@@ -74,11 +74,11 @@ void reconcile_subjects(struct reconcile *reconcile,
                         void (*done)(struct reconcile *reconcile));
 
 /* reconcile_policy.c: the last part, the security. so_far: is added to.
- * differing_views: get no new readers; it takes the map over.
+ * unapplied: these get no new readers; it takes the set over.
  * options->done: perhaps at once. */
 void reconcile_policy_start(const struct reconcile_options *options,
                             const struct reconcile_result *so_far,
-                            struct map differing_views);
+                            struct plan_unapplied unapplied);
 /* Makes only the changes that must come before these topics: see
  * plan/policy_order_core.h. changed: borrowed. After a failure, the result
  * is_refused. */

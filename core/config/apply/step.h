@@ -5,6 +5,7 @@
 #include "plugin/attach/plugin_attach.h"
 #include "cluster/controller/topic_alter.h"
 #include "cluster/controller/topic_grow.h"
+#include "metadata/model/resource.h"
 
 enum step_kind {
     STEP_CREATE,
@@ -18,17 +19,18 @@ enum step_kind {
 
 struct step {
     enum step_kind kind;
-    struct str topic;
-    /* The source, if the step is about a view; else null. A STEP_LINEUP then
-     * sets the whole view. Of a deletion, steps_queue_start() sets it. */
-    struct str view_of;
+    /* A STEP_LINEUP sets a whole view, and sets or deletes a whole pipeline.
+     * Only steps_order_init() finds out that a deletion is about a view. */
+    enum resource resource;
+    struct str topic;   /* the name of the resource */
+    struct str view_of; /* the source of a view; else null */
     /* Of a pipeline that is created or changed: its topics. Else NULL. */
     const struct pipeline *pipeline;
     struct author by;
     /* A step before this one that gives the topic its plugin; NULL: none does.
-     * The caller's to set. */
+     * steps_order_init() sets it. */
     const struct step *attached;
-    /* For steps_preflight(), where later queues make the rest of a topic. */
+    /* For steps_preflight(), where later runs make the rest of a topic. */
     int32_t declared_partitions; /* 0 or less: the default */
     const struct attachment_spec *declared_partitioner; /* may be NULL */
     /* How the cluster was. */
@@ -62,20 +64,15 @@ struct step {
     struct str error; /* null: it succeeded */
 };
 
-static inline bool step_sets_defaults(const struct step *step)
-{
-    return step->kind == STEP_CONFIGS && step->topic.len == 0;
-}
-
 static inline bool step_sets_view(const struct step *step)
 {
-    return step->kind == STEP_LINEUP && step->to.lineup.view != NULL;
+    return step->kind == STEP_LINEUP && step->resource == RESOURCE_VIEW;
 }
 
-/* Whether the step creates, changes or deletes a pipeline. */
-static inline bool step_sets_pipeline(const struct step *step)
+/* Whether the step sets a view or a pipeline. */
+static inline bool step_has_definition(const struct step *step)
 {
-    return step->kind == STEP_LINEUP && step->to.lineup.pipeline.len > 0;
+    return step_sets_view(step) || step->resource == RESOURCE_PIPELINE;
 }
 
 /* Makes a STEP_LINEUP set a view. Copies the texts. */
@@ -87,17 +84,9 @@ static inline void step_add_view(struct step *step, struct str from,
     *view = (struct view_wanted){.from = arena_str(arena, from),
                                  .definition = arena_str(arena, definition),
                                  .source = "config.lua"};
+    step->resource = RESOURCE_VIEW;
     step->view_of = view->from;
     step->to.lineup.view = view;
-}
-
-/* The subject of the step in messages. */
-static inline const char *step_noun(const struct step *step)
-{
-    if (step_sets_pipeline(step)) {
-        return "pipeline";
-    }
-    return str_is_null(step->view_of) ? "topic" : "view";
 }
 
 /* Whether the step attaches or detaches a shadow_partitioner. */

@@ -17,15 +17,14 @@ static void step_of_create(const struct plan_item *item, struct arena *arena,
                            struct step *step)
 {
     step->kind = STEP_CREATE;
-    step->by = (struct author){.file = str_of(item->wanted->file),
-                               .line = item->wanted->line};
+    step->by = (struct author){.file = str_of(item->file), .line = item->line};
     step->to.create =
         (struct topic_create_spec){.name = step->topic,
                                    .source = "config.lua",
                                    .by = step_stored_author(step, arena)};
-    settings_create_fill(item->wanted, arena, &step->to.create);
-    if (item->wanted->partitioner != NULL) {
-        step->declared_partitioner = &item->wanted->partitioner->spec;
+    settings_create_fill(item->topic.wanted, arena, &step->to.create);
+    if (item->topic.wanted->partitioner != NULL) {
+        step->declared_partitioner = &item->topic.wanted->partitioner->spec;
     }
 }
 
@@ -34,13 +33,15 @@ static void step_of_partitioner(const struct plan_item *item,
 {
     step->kind = STEP_ATTACH;
     step->to.attach = (struct plugin_attach_spec){
-        .topic = step->topic, .wanted = plan_item_partitioner(item)->spec};
+        .topic = step->topic, .wanted = item->topic.partitioner.wanted->spec};
     step->by = step->to.attach.wanted.by;
     step->to.attach.wanted.by = step_stored_author(step, arena);
     step->from.plugin.name = STR_NULL;
-    if (item->attached != NULL) {
-        step->from.plugin.name = arena_str(arena, item->attached->plugin);
-        step->from.plugin.generation = item->attached->generation;
+    if (item->topic.partitioner.attached != NULL) {
+        step->from.plugin.name =
+            arena_str(arena, item->topic.partitioner.attached->plugin);
+        step->from.plugin.generation =
+            item->topic.partitioner.attached->generation;
     }
 }
 
@@ -71,21 +72,23 @@ static void step_of_lineup(const struct plan_item *item, struct arena *arena,
 static void step_of_pipeline(const struct plan_item *item, struct arena *arena,
                              struct step *step)
 {
-    struct str *committed =
-        arena_array(arena, (size_t)item->committed_count, sizeof(*committed));
+    struct str *committed = arena_array(
+        arena, (size_t)item->pipeline.committed_count, sizeof(*committed));
 
-    for (int32_t i = 0; i < item->committed_count; i++) {
-        committed[i] = arena_str(arena, item->committed[i]);
+    for (int32_t i = 0; i < item->pipeline.committed_count; i++) {
+        committed[i] = arena_str(arena, item->pipeline.committed[i]);
     }
-    step->pipeline = item->wanted->pipeline;
-    step->to.lineup.pipeline = item->wanted->definition;
+    step->pipeline = item->pipeline.wanted->pipeline;
+    step->to.lineup.pipeline = item->definition;
     step->to.lineup.committed = committed;
-    step->to.lineup.committed_count = item->committed_count;
+    step->to.lineup.committed_count = item->pipeline.committed_count;
 }
 
 struct step step_of_item(const struct plan_item *item, struct arena *arena)
 {
-    struct step step = {.topic = arena_str(arena, item->topic),
+    struct step step = {.resource = item->resource,
+                        .declared_partitions = plan_item_owner(item).partitions,
+                        .topic = arena_str(arena, item->name),
                         .topic_id = item->topic_id};
 
     if (item->kind == PLAN_CREATE) {
@@ -96,13 +99,10 @@ struct step step_of_item(const struct plan_item *item, struct arena *arena)
         step_of_lineup(item, arena, &step);
     }
     if (item->kind == PLAN_VIEW) {
-        step_add_view(&step, item->wanted->view->from, item->wanted->definition,
+        step_add_view(&step, item->view.wanted->view->from, item->definition,
                       arena);
     } else if (item->kind == PLAN_PIPELINE) {
         step_of_pipeline(item, arena, &step);
-    }
-    if (item->wanted != NULL) { /* assignors have no topic */
-        step.declared_partitions = item->wanted->partitions;
     }
     return step;
 }

@@ -29,7 +29,7 @@ struct steps_change {
 static void steps_change_end(struct steps_change *change, enum err err,
                              const struct why *why)
 {
-    change->done(change->arg, err,
+    change->done(change->arg, change->step, err,
                  err == ERR_NONE ? STR_NULL : str_of(why->text));
     mem_free(change);
 }
@@ -125,7 +125,7 @@ static void steps_change_configs(struct steps_change *own)
     own->step->to.alter.is_by_key = steps_change_is_by_key(own);
     own->alter = (struct topic_alter){.change = steps_change_base(own),
                                       .spec = &own->step->to.alter};
-    if (step_sets_defaults(own->step)) {
+    if (own->step->resource == RESOURCE_DEFAULTS) {
         defaults_alter_start(&own->alter, own->env);
     } else {
         topic_alter_start(&own->alter, own->env);

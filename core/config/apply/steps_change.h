@@ -15,7 +15,8 @@ struct steps_options {
 
 /* Called once, perhaps from within steps_change(). error: valid during the
  * call; null if the step succeeded. */
-typedef void (*steps_change_cb)(void *arg, enum err err, struct str error);
+typedef void (*steps_change_cb)(void *arg, struct step *step, enum err err,
+                                struct str error);
 
 /* options, step: borrowed until done. */
 void steps_change(const struct steps_options *options, struct step *step,

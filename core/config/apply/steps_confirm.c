@@ -21,7 +21,7 @@ struct confirm_peer {
 static struct controller *
 confirm_controller(const struct steps_confirm *confirm)
 {
-    return confirm->queue->options.controller;
+    return confirm->run->options.controller;
 }
 
 static struct env *confirm_env(const struct steps_confirm *confirm)
@@ -42,19 +42,19 @@ static void confirm_keep_partitioner(const struct steps_confirm *confirm,
     undo->to.attach.topic = undo->topic;
     if (now != NULL) {
         *spec =
-            attachment_spec_copy(now, confirm->sources, confirm->queue->arena);
+            attachment_spec_copy(now, confirm->sources, confirm->run->arena);
     }
     spec->stage = stage;
     spec->is_by_key =
         step_is_shadow(undo) || plugin_manager_partitions_by_key(
-                                    confirm->queue->options.plugins, topic->id);
+                                    confirm->run->options.plugins, topic->id);
     spec->by = undo->by;
 }
 
 static void confirm_keep_lineup(const struct steps_confirm *confirm,
                                 const struct lineup *now, struct step *undo)
 {
-    struct arena *arena = confirm->queue->arena;
+    struct arena *arena = confirm->run->arena;
     struct attachment_spec *items =
         arena_array(arena, (size_t)lineup_count(now), sizeof(*items));
 
@@ -75,23 +75,24 @@ static void confirm_keep_lineup(const struct steps_confirm *confirm,
 
 void steps_confirm_prepare(struct steps_confirm *confirm)
 {
-    const struct steps_queue *queue = confirm->queue;
+    const struct steps_run *run = confirm->run;
     const struct state *state = controller_state(confirm_controller(confirm));
 
     confirm->sources =
         state->plugins == NULL ? NULL : plugin_sources_ref(state->plugins);
-    confirm->undos =
-        arena_array(queue->arena, queue->count, sizeof(struct step));
-    for (size_t i = 0; i < queue->count; i++) {
-        const struct step *step = &queue->steps[i];
+    confirm->undos = arena_array(run->arena, run->count, sizeof(struct step));
+    for (size_t i = 0; i < run->count; i++) {
+        const struct step *step = &run->steps[i];
         const struct topic *topic = topics_find(&state->topics, step->topic);
         struct step *undo = &confirm->undos[i];
 
         /* A new topic is safer with its plugins than without them. */
-        if (!step_has_plugins(step) || (topic == NULL && step->topic.len > 0)) {
+        if (!step_has_plugins(step) ||
+            (topic == NULL && resource_has_name(step->resource))) {
             continue;
         }
         *undo = (struct step){.kind = step->kind,
+                              .resource = step->resource,
                               .topic = step->topic,
                               .topic_id = step->topic_id,
                               .by = step->by};
@@ -100,7 +101,7 @@ void steps_confirm_prepare(struct steps_confirm *confirm)
                 confirm, topics_find_lineup(&state->topics, step->topic), undo);
             if (topic != NULL && topic_is_view(topic)) {
                 step_add_view(undo, topic->view_of, topic->view_definition,
-                              queue->arena);
+                              run->arena);
             }
         } else if (topic != NULL) {
             confirm_keep_partitioner(confirm, topic,
@@ -114,17 +115,16 @@ void steps_confirm_prepare(struct steps_confirm *confirm)
  */
 static void confirm_keep_pairs(const struct steps_confirm *confirm)
 {
-    const struct steps_queue *queue = confirm->queue;
+    const struct steps_run *run = confirm->run;
     struct map undos = {0}; /* of changed serializers, by topic */
 
-    for (size_t i = 0; i < queue->count; i++) {
-        if (queue->steps[i].kind == STEP_LINEUP &&
-            queue->steps[i].has_changed) {
-            (void)map_put(&undos, queue->steps[i].topic, &confirm->undos[i]);
+    for (size_t i = 0; i < run->count; i++) {
+        if (run->steps[i].kind == STEP_LINEUP && run->steps[i].has_changed) {
+            (void)map_put(&undos, run->steps[i].topic, &confirm->undos[i]);
         }
     }
-    for (size_t i = 0; i < queue->count; i++) {
-        const struct step *step = &queue->steps[i];
+    for (size_t i = 0; i < run->count; i++) {
+        const struct step *step = &run->steps[i];
         struct step *of_source = step_sets_view(step) && step->has_changed
                                      ? map_find(&undos, step->view_of)
                                      : NULL;
@@ -140,7 +140,7 @@ static void confirm_keep_pairs(const struct steps_confirm *confirm)
 /* Whether the step has changed its plugins, and has failed afterwards. */
 static bool confirm_must_undo(const struct steps_confirm *confirm, size_t i)
 {
-    const struct step *step = &confirm->queue->steps[i];
+    const struct step *step = &confirm->run->steps[i];
 
     return step->has_changed && step->err != ERR_NONE &&
            step_has_plugins(&confirm->undos[i]);
@@ -173,14 +173,14 @@ static void confirm_end(void *arg)
     confirm->done(confirm);
 }
 
-static void confirm_restored(struct steps_queue *restore)
+static void confirm_restored(struct steps_run *restore)
 {
     struct steps_confirm *confirm =
         container_of(restore, struct steps_confirm, restore);
     const struct step *undo = restore->steps;
 
-    for (size_t i = 0; i < confirm->queue->count; i++) {
-        struct step *step = &confirm->queue->steps[i];
+    for (size_t i = 0; i < confirm->run->count; i++) {
+        struct step *step = &confirm->run->steps[i];
 
         if (confirm_must_undo(confirm, i)) {
             step->error = arena_printf(
@@ -195,25 +195,25 @@ static void confirm_restored(struct steps_queue *restore)
 
 static void confirm_restore(struct steps_confirm *confirm)
 {
-    const struct steps_queue *queue = confirm->queue;
-    struct steps_queue *restore = &confirm->restore;
+    const struct steps_run *run = confirm->run;
+    struct steps_run *restore = &confirm->restore;
 
-    *restore = (struct steps_queue){
-        .options = queue->options,
-        .steps = arena_array(queue->arena, queue->count, sizeof(struct step)),
-        .arena = queue->arena,
+    *restore = (struct steps_run){
+        .options = run->options,
+        .steps = arena_array(run->arena, run->count, sizeof(struct step)),
+        .arena = run->arena,
         .done = confirm_restored};
-    for (size_t i = 0; i < queue->count; i++) {
+    for (size_t i = 0; i < run->count; i++) {
         if (confirm_must_undo(confirm, i)) {
             confirm_aim(controller_state(confirm_controller(confirm)),
-                        queue->arena, &confirm->undos[i]);
+                        run->arena, &confirm->undos[i]);
             restore->steps[restore->count++] = confirm->undos[i];
         }
     }
     if (restore->count == 0) {
         confirm_end(confirm);
     } else {
-        steps_queue_start(restore);
+        steps_run_start(restore);
     }
 }
 
@@ -247,10 +247,10 @@ static bool confirm_attaches(const struct step *step,
 static void confirm_fail(const struct steps_confirm *confirm,
                          const struct confirm_failure *failure)
 {
-    const struct steps_queue *queue = confirm->queue;
+    const struct steps_run *run = confirm->run;
 
-    for (size_t i = 0; i < queue->count; i++) {
-        struct step *step = &queue->steps[i];
+    for (size_t i = 0; i < run->count; i++) {
+        struct step *step = &run->steps[i];
 
         if (!step->is_over || step->err != ERR_NONE ||
             !str_eq(step->topic, failure->topic) ||
@@ -259,7 +259,7 @@ static void confirm_fail(const struct steps_confirm *confirm,
         }
         step->err = ERR_INVALID_CONFIG;
         step->error = arena_printf(
-            queue->arena, "broker %d cannot load the %.*s %.*s: %.*s%s",
+            run->arena, "broker %d cannot load the %.*s %.*s: %.*s%s",
             failure->broker_id, STR_ARG(failure->stage),
             STR_ARG(failure->plugin), STR_ARG(failure->problem),
             confirm_must_undo(confirm, i)
@@ -297,7 +297,7 @@ static void confirm_settled_here(void *arg)
 {
     struct steps_confirm *confirm = arg;
 
-    plugin_manager_each(confirm->queue->options.plugins, confirm_check_runner,
+    plugin_manager_each(confirm->run->options.plugins, confirm_check_runner,
                         confirm);
     confirm_count_down(confirm);
 }
@@ -353,7 +353,7 @@ static void confirm_answered(struct steps_ask *ask)
 static void confirm_ask(struct steps_confirm *confirm, int32_t broker_id)
 {
     struct confirm_peer *peer =
-        ARENA_NEW(confirm->queue->arena, struct confirm_peer);
+        ARENA_NEW(confirm->run->arena, struct confirm_peer);
 
     peer->confirm = confirm;
     peer->poll.fire = confirm_list;
@@ -368,10 +368,10 @@ static void confirm_ask(struct steps_confirm *confirm, int32_t broker_id)
     steps_ask_start(&peer->ask);
 }
 
-static bool confirm_has_attached(const struct steps_queue *queue)
+static bool confirm_has_attached(const struct steps_run *run)
 {
-    for (size_t i = 0; i < queue->count; i++) {
-        const struct step *step = &queue->steps[i];
+    for (size_t i = 0; i < run->count; i++) {
+        const struct step *step = &run->steps[i];
 
         if (step_has_plugins(step) && step->is_over && step->err == ERR_NONE) {
             return true;
@@ -384,7 +384,7 @@ void steps_confirm_start(struct steps_confirm *confirm)
 {
     struct controller *controller = confirm_controller(confirm);
     const struct brokers *brokers = controller_state(controller)->brokers;
-    int32_t count = confirm_has_attached(confirm->queue) ? brokers->count : 0;
+    int32_t count = confirm_has_attached(confirm->run) ? brokers->count : 0;
 
     confirm_keep_pairs(confirm);
     confirm->pending = 1;
@@ -392,13 +392,13 @@ void steps_confirm_start(struct steps_confirm *confirm)
         const struct broker *broker = &brokers->items[i];
 
         if (broker->id == controller_node_id(controller)) {
-            plugin_manager_retry(confirm->queue->options.plugins);
+            plugin_manager_retry(confirm->run->options.plugins);
         } else if (broker->state == BROKER_LIVE) {
             confirm_ask(confirm, broker->id);
         } else {
             confirm->skipped(confirm, broker->id);
         }
     }
-    plugin_manager_settle(confirm->queue->options.plugins, confirm_settled_here,
+    plugin_manager_settle(confirm->run->options.plugins, confirm_settled_here,
                           confirm);
 }

@@ -8,24 +8,24 @@
 #ifndef PLAN_STEPS_CONFIRM_H
 #define PLAN_STEPS_CONFIRM_H
 
-#include "config/apply/steps_queue.h"
+#include "config/apply/steps_run.h"
 
 /* Caller's memory, in use from steps_confirm_prepare() until done. */
 struct steps_confirm {
-    struct steps_queue *queue;
+    struct steps_run *run;
     /* A broker is down or does not answer, so it has not loaded the plugins. */
     void (*skipped)(struct steps_confirm *confirm, int32_t broker_id);
     void (*done)(struct steps_confirm *confirm); /* later */
 
     struct plugin_sources *sources; /* private from here on */
-    struct step *undos;             /* one for each step of the queue */
-    struct steps_queue restore;
+    struct step *undos;             /* one for each step of the run */
+    struct steps_run restore;
     uint32_t pending; /* brokers */
 };
 
-/* Just before the queue starts: remembers the plugins that it replaces. */
+/* Just before the run starts: remembers the plugins that it replaces. */
 void steps_confirm_prepare(struct steps_confirm *confirm);
-/* When the queue is done. */
+/* When the run is done. */
 void steps_confirm_start(struct steps_confirm *confirm);
 
 #endif

@@ -8,7 +8,8 @@ static enum err expect_refuse(const struct step *step, struct str found,
     return why_set(why, ERR_INVALID_REQUEST,
                    "%s \"%.*s\" has changed since the plan: %.*s; run "
                    "`tidemark apply` again",
-                   step_noun(step), STR_ARG(step->topic), STR_ARG(found));
+                   resource_noun(step->resource), STR_ARG(step->topic),
+                   STR_ARG(found));
 }
 
 static struct str expect_value(struct arena *arena, struct str value)
@@ -121,13 +122,13 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
     struct str found;
     enum err err = ERR_NONE;
 
-    if (step_sets_defaults(step)) {
+    if (step->resource == RESOURCE_DEFAULTS) {
         return expect_defaults(step, state, why);
     }
     if (step->kind == STEP_LINEUP &&
         step->from.lineup !=
             lineup_index(topics_find_lineup(&state->topics, step->topic))) {
-        if (step_sets_view(step) || step_sets_pipeline(step)) {
+        if (step_has_definition(step)) {
             return expect_refuse(step, STR_LIT("another change came first"),
                                  why);
         }
@@ -136,7 +137,7 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
             "the %ss have changed since the plan; run `tidemark apply` again",
             attachment_stage_name(lineup_stage(step->topic, STR_NULL)));
     }
-    if (step_sets_pipeline(step)) {
+    if (step->resource == RESOURCE_PIPELINE) {
         return ERR_NONE;
     }
     if (step->kind == STEP_CREATE ||

@@ -123,7 +123,7 @@ static struct str log_change(const struct step *step, struct arena *arena)
     case STEP_ATTACH:
         return log_partitioner(step, arena);
     case STEP_LINEUP:
-        if (step_sets_pipeline(step)) {
+        if (step->resource == RESOURCE_PIPELINE) {
             return log_pipeline(step, arena);
         }
         return step_sets_view(step) ? log_view(step, arena)
@@ -153,9 +153,9 @@ void steps_log(const struct step *step)
 {
     struct arena arena = {0};
     struct str subject =
-        step->topic.len == 0
-            ? str_of(step_sets_defaults(step) ? "defaults" : "groups")
-            : arena_printf(&arena, "%s \"%.*s\"", step_noun(step),
+        !resource_has_name(step->resource)
+            ? str_of(resource_noun(step->resource))
+            : arena_printf(&arena, "%s \"%.*s\"", resource_noun(step->resource),
                            STR_ARG(step->topic));
     struct str change = log_change(step, &arena);
     struct str author = log_author(&step->by, &arena);

@@ -25,8 +25,8 @@ struct preflight_topic {
 };
 
 struct preflight {
-    struct steps_queue *queue;
-    void (*done)(struct steps_queue *queue);
+    struct steps_run *run;
+    void (*done)(struct steps_run *run);
     struct arena arena;
     struct map topics;
     struct plugin_sources *sources; /* a reference; NULL: there are none */
@@ -57,7 +57,7 @@ static void preflight_next(struct preflight *preflight);
 
 static const struct state *preflight_state(const struct preflight *preflight)
 {
-    return controller_state(preflight->queue->options.controller);
+    return controller_state(preflight->run->options.controller);
 }
 
 static struct preflight_topic *preflight_topic(struct preflight *preflight,
@@ -85,8 +85,8 @@ static struct preflight_topic *preflight_topic(struct preflight *preflight,
                 ->partitions_count;
     } else if (step->declared_partitions > 0) {
         found->partitions = step->declared_partitions;
-    } else if (step->topic.len > 0) {
-        found->partitions = preflight->queue->options.topic_defaults.partitions;
+    } else if (resource_has_name(step->resource)) {
+        found->partitions = preflight->run->options.topic_defaults.partitions;
     }
     map_put(&preflight->topics, step->topic, found);
     return found;
@@ -183,7 +183,7 @@ static void preflight_refuse(struct preflight *preflight, struct step *step,
         struct preflight_topic *topic = preflight_topic(preflight, step);
 
         step->err = ERR_INVALID_CONFIG;
-        step->error = arena_str(preflight->queue->arena, error);
+        step->error = arena_str(preflight->run->arena, error);
         topic->has_failed = true;
         topic->has_live_failure |=
             step_has_plugins(step) && !step_is_shadow(step);
@@ -233,9 +233,9 @@ static void preflight_loaded_here(struct plugin_preflight *here)
 {
     struct preflight_job *job = container_of(here, struct preflight_job, here);
 
-    preflight_count(
-        job, controller_node_id(job->preflight->queue->options.controller),
-        here->err == ERR_NONE ? NULL : here->why.text);
+    preflight_count(job,
+                    controller_node_id(job->preflight->run->options.controller),
+                    here->err == ERR_NONE ? NULL : here->why.text);
 }
 
 static void preflight_loaded_there(struct steps_ask *ask)
@@ -267,7 +267,7 @@ static struct str preflight_write_request(struct preflight_job *job)
 
 static void preflight_begin(struct preflight_job *job)
 {
-    const struct steps_options *options = &job->preflight->queue->options;
+    const struct steps_options *options = &job->preflight->run->options;
     const struct brokers *brokers = preflight_state(job->preflight)->brokers;
     struct str request = STR_NULL;
 
@@ -298,11 +298,11 @@ static void preflight_begin(struct preflight_job *job)
 
 static void preflight_end(struct preflight *preflight)
 {
-    struct steps_queue *queue = preflight->queue;
-    void (*done)(struct steps_queue *) = preflight->done;
+    struct steps_run *run = preflight->run;
+    void (*done)(struct steps_run *) = preflight->done;
 
-    for (size_t i = 0; i < queue->count; i++) {
-        struct step *step = &queue->steps[i];
+    for (size_t i = 0; i < run->count; i++) {
+        struct step *step = &run->steps[i];
         const struct preflight_topic *topic = preflight_topic(preflight, step);
 
         /* A new partitioner may depend on the output of new serializers. */
@@ -318,7 +318,7 @@ static void preflight_end(struct preflight *preflight)
     map_fini(&preflight->topics);
     arena_reset(&preflight->arena);
     mem_free(preflight);
-    done(queue);
+    done(run);
 }
 
 static void preflight_next(struct preflight *preflight)
@@ -342,22 +342,21 @@ static void preflight_next(struct preflight *preflight)
     }
 }
 
-void steps_preflight(struct steps_queue *queue,
-                     void (*done)(struct steps_queue *queue))
+void steps_preflight(struct steps_run *run, void (*done)(struct steps_run *run))
 {
     struct preflight *preflight = MEM_NEW(struct preflight);
     struct plugin_sources *sources =
-        controller_state(queue->options.controller)->plugins;
+        controller_state(run->options.controller)->plugins;
 
-    preflight->queue = queue;
+    preflight->run = run;
     preflight->done = done;
     preflight->sources = sources == NULL ? NULL : plugin_sources_ref(sources);
     list_init(&preflight->waiting);
-    for (size_t i = 0; i < queue->count; i++) {
-        preflight_note_step(preflight, &queue->steps[i]);
+    for (size_t i = 0; i < run->count; i++) {
+        preflight_note_step(preflight, &run->steps[i]);
     }
-    for (size_t i = 0; i < queue->count; i++) {
-        preflight_add_step(preflight, &queue->steps[i]);
+    for (size_t i = 0; i < run->count; i++) {
+        preflight_add_step(preflight, &run->steps[i]);
     }
     preflight_next(preflight);
 }

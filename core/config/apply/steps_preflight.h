@@ -10,10 +10,10 @@
 #ifndef PLAN_STEPS_PREFLIGHT_H
 #define PLAN_STEPS_PREFLIGHT_H
 
-#include "config/apply/steps_queue.h"
+#include "config/apply/steps_run.h"
 
-/* queue: filled, but not started. done: perhaps at once. */
-void steps_preflight(struct steps_queue *queue,
-                     void (*done)(struct steps_queue *queue));
+/* run: filled, but not started. done: perhaps at once. */
+void steps_preflight(struct steps_run *run,
+                     void (*done)(struct steps_run *run));
 
 #endif

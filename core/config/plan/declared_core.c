@@ -232,21 +232,21 @@ static void declared_add_topic(struct declared_builder *builder,
                          STR_NULL);
 }
 
-/* Also adds a pipeline. */
-static void declared_add_view(struct declared_builder *builder,
-                              const struct settings_topic *view)
+/* Adds a view or a pipeline. */
+static void declared_add_definition(struct declared_builder *builder,
+                                    struct str name, bool is_absent,
+                                    struct str definition,
+                                    const struct settings_lineup *plugins)
 {
-    struct str name = str_of(view->name);
     uint64_t hash = 0;
 
-    if (view->absent) {
+    if (is_absent) {
         declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
         return;
     }
-    fingerprint_text(&hash, view->definition);
+    fingerprint_text(&hash, definition);
     declared_add(builder, name, DECLARED_TOPIC, hash);
-    declared_add_plugins(builder, name, DECLARED_LINEUP, view->serializers,
-                         view->definition);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, plugins, definition);
 }
 
 static void declared_add_subject(struct declared_builder *builder,
@@ -384,10 +384,16 @@ struct declared declared_next(const struct declared *before,
         declared_add_topic(&builder, &settings->topics[i]);
     }
     for (size_t i = 0; i < settings->view_count; i++) {
-        declared_add_view(&builder, &settings->views[i]);
+        const struct settings_view *at = &settings->views[i];
+
+        declared_add_definition(&builder, str_of(at->name), at->absent,
+                                at->definition, at->serializers);
     }
     for (size_t i = 0; i < settings->pipeline_count; i++) {
-        declared_add_view(&builder, &settings->pipelines[i]);
+        const struct settings_pipeline *at = &settings->pipelines[i];
+
+        declared_add_definition(&builder, str_of(at->name), at->absent,
+                                at->definition, at->processor);
     }
     for (size_t i = 0; i < settings->subject_count; i++) {
         declared_add_subject(&builder, &settings->subjects[i]);

@@ -28,6 +28,22 @@ void plan_add_subjects(struct plan *plan, const struct plan_input *input)
         input->settings->strict ? counts[SUBJECT_BLOCKED] : 0;
 }
 
+struct settings_owner plan_item_owner(const struct plan_item *item)
+{
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+        return settings_topic_owner(item->topic.wanted);
+    case RESOURCE_VIEW:
+        return settings_view_owner(item->view.wanted);
+    case RESOURCE_PIPELINE:
+        return settings_pipeline_owner(item->pipeline.wanted);
+    case RESOURCE_GROUPS:
+    case RESOURCE_DEFAULTS:
+        break;
+    }
+    return (struct settings_owner){.resource = item->resource};
+}
+
 void plan_free(struct plan *plan)
 {
     if (plan != NULL) {

@@ -15,18 +15,18 @@
 
 struct plan_failures;
 
+/* Saved plans store these numbers. plan_order_core.c has their order. */
 enum plan_kind {
-    /* Apply does these, in this order. */
-    PLAN_CREATE,
-    PLAN_CONFIGS,
+    PLAN_CREATE,     /* a topic */
+    PLAN_CONFIGS,    /* of a topic, or the defaults */
     PLAN_PARTITIONS, /* more than there are */
     PLAN_COPIES,     /* another replication factor */
-    PLAN_PLUGIN,     /* attach, change or detach */
-    PLAN_LINEUP,   /* serializers or assignors; of a new topic: first of all */
-    PLAN_SHADOW,   /* as PLAN_PLUGIN, for the shadow_partitioner */
-    PLAN_VIEW,     /* create or change; it has the fields of PLAN_LINEUP */
-    PLAN_DELETE,   /* views before topics; pipelines first of all */
-    PLAN_PIPELINE, /* as PLAN_VIEW; it comes before the deletions */
+    PLAN_PLUGIN,     /* attaches, changes or detaches a partitioner */
+    PLAN_LINEUP,     /* a topic's serializers, or the plugins of groups */
+    PLAN_SHADOW,     /* as PLAN_PLUGIN, for the shadow_partitioner */
+    PLAN_VIEW,       /* creates or changes a view with its serializers */
+    PLAN_DELETE,     /* a topic, a view or a pipeline */
+    PLAN_PIPELINE,   /* creates or changes a pipeline with its processor */
     /* Apply does nothing about these. */
     PLAN_ERROR,     /* the file asks for something that is not possible */
     PLAN_UNMANAGED, /* a topic, or a part of one, that the file leaves out */
@@ -110,38 +110,70 @@ struct plan_trial {
     bool spares_stored; /* it changes records only when they are produced */
 };
 
-struct plan_item {
-    enum plan_kind kind;
-    struct str topic;     /* empty: it is about the assignors or defaults */
-    struct uuid topic_id; /* zero: the topic does not exist */
-    /* What the file declares; NULL: it does not mention the topic. */
+/* The data of an item that only one kind of resource has. Each `wanted` is NULL
+ * if the file does not declare the resource, and in a saved plan. */
+struct plan_topic {
     const struct settings_topic *wanted;
-    struct str view_of; /* the source; null: the item is not about a view */
-    /* Of a view or a pipeline; null: it does not exist. */
-    struct str definition_now;
-    bool is_pipeline; /* `topic` is its name, and topic_id is zero */
-    int32_t place;    /* among the pipelines: one may read a topic of another */
-    struct str *committed; /* its topics that get tidemark.committed.only */
-    int32_t committed_count;
-    int64_t backlog; /* records that it will read first; -1: not counted */
-    /* Which part of the topic it is about: "partitions", "partitioner",
-     * "serializers", "assignors", "config", "replication factor"; NULL: the
-     * whole topic. Of groups also "settings" (with queues) and "configs". */
-    const char *part;
-    struct plan_config *configs; /* of the part "config" */
-    size_t configs_count;
-    struct str *reached; /* the topics that take a changed default; sorted */
-    size_t reached_count;
     int32_t from; /* partitions, or copies, that there are ... */
     int32_t to;   /* ... and that there shall be; also of PLAN_CREATE */
     /* A PLAN_DELETE that only trims: each partition's first offset to keep. */
     const int64_t *keep;
-    /* The plugin that the topic has; NULL: it has none. */
-    const struct attachment *attached;
-    const struct plugin_source *source; /* of attached; NULL: as above */
-    const char *digest; /* PLAN_PLUGIN: SHA-256 of the plugin that the file
-                           names; NULL: the topic shall have none */
-    const struct settings_lineup *lineup; /* PLAN_LINEUP: the wanted one */
+    struct plan_plugin partitioner; /* or the shadow, as the part says */
+    int32_t keys;                   /* of the latest records ... */
+    int32_t keys_moved;        /* ... and those that would change partitions */
+    int32_t keys_failed;       /* ... or for which only the new plugin fails */
+    bool has_unkeyed;          /* plugins place records without a key too */
+    struct plan_trial *trials; /* of PLAN_LINEUP */
+    size_t trials_count;
+};
+
+struct plan_view {
+    const struct settings_view *wanted;
+    struct str source;
+    const struct plan_matches *matches; /* NULL: the source has no records */
+};
+
+struct plan_pipeline {
+    const struct settings_pipeline *wanted;
+    struct str *committed; /* its topics that get tidemark.committed.only */
+    int32_t committed_count;
+    int64_t backlog; /* records that it will read first; -1: not counted */
+};
+
+struct plan_defaults {
+    struct str *reached; /* the topics that take a changed default; sorted */
+    size_t reached_count;
+};
+
+struct plan_item {
+    enum plan_kind kind;
+    enum resource resource;
+    struct str name;
+    struct uuid topic_id; /* of an existing topic or view; else zero */
+    /* The part that differs: "partitions", "partitioner", "serializers",
+     * "config", "replication factor"; of groups "assignors", "settings" (with
+     * queues) and "configs". NULL: the whole resource. */
+    const char *part;
+    const char *file; /* of the declaration; NULL: a --set, or there is none */
+    int line;
+    bool is_early; /* selects another row of plan_order_core.c */
+    int32_t place; /* orders the items of one row, before their names do */
+
+    /* All but the member of `resource` are zero. */
+    struct plan_topic topic;
+    struct plan_view view;
+    struct plan_pipeline pipeline;
+    struct plan_defaults defaults;
+
+    /* Of a topic or the defaults. */
+    struct plan_config *configs;
+    size_t configs_count;
+    /* Of a view or a pipeline. */
+    struct str definition;     /* as it is declared */
+    struct str definition_now; /* null: it does not exist */
+
+    /* See plan_item_has_lineup(). */
+    const struct settings_lineup *lineup; /* the wanted one */
     const struct lineup *lineup_now;      /* NULL: it was never set */
     const struct plan_plugin *plugins;    /* those of it that change */
     size_t plugins_count;
@@ -150,29 +182,17 @@ struct plan_item {
      */
     const struct plan_plugin *chain;
     size_t chain_count;
-    const struct plan_origin *origin; /* of the part; NULL: not known */
     /* Which attached plugins are not loaded on which broker; null: all are. */
     struct str failure;
 
-    /* PLAN_PLUGIN: it comes before the configs of the topic: compaction refuses
-     * some plugins, so the topic must have lost such a one. Of a view: it comes
-     * before the serializers of its source, because that order hides more. */
-    bool is_early;
-
-    /* What a look at the files of the broker has found. */
+    /* Findings in the files of the broker. */
+    const struct plan_origin *origin; /* of the part; NULL: not known */
     int64_t bytes;          /* of the topic's records; -1: not known */
     int64_t last_read_ms;   /* when a group last read it; 0: not known */
     int32_t groups;         /* that have committed offsets */
-    int32_t keys;           /* of the latest records ... */
-    int32_t keys_moved;     /* ... and those that would change partitions */
-    int32_t keys_failed;    /* ... or for which only the new plugin fails */
-    bool has_unkeyed;       /* plugins place records without a key too */
     struct plan_loss *loss; /* NULL: it deletes no records */
     /* Of PLAN_DELETE, in place of `loss`: these records go at once. */
     struct plan_loss *contents;
-    const struct plan_matches *matches; /* NULL: the source has no records */
-    struct plan_trial *trials;          /* of PLAN_LINEUP */
-    size_t trials_count;
     struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 
@@ -183,15 +203,26 @@ struct plan_item {
     struct str why; /* the cause of an error and its remedy; may be empty */
 };
 
-static inline bool plan_item_is_view(const struct plan_item *item)
+/* The item's name; of a view, the topic that stores its records. */
+static inline struct str plan_item_stored_topic(const struct plan_item *item)
 {
-    return !str_is_null(item->view_of);
+    return item->resource == RESOURCE_VIEW ? item->view.source : item->name;
 }
 
-static inline bool plan_item_is_defaults(const struct plan_item *item)
+/* Whether the item's resource is not in the cluster yet. */
+static inline bool plan_item_is_new(const struct plan_item *item)
 {
-    return item->topic.len == 0 &&
-           (item->kind == PLAN_CONFIGS || item->configs != NULL);
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+    case RESOURCE_VIEW:
+        return uuid_is_zero(item->topic_id);
+    case RESOURCE_PIPELINE:
+        return str_is_null(item->definition_now);
+    case RESOURCE_GROUPS:
+    case RESOURCE_DEFAULTS:
+        break;
+    }
+    return false;
 }
 
 /* The records that the item deletes in any way; NULL: none. */
@@ -202,16 +233,7 @@ static inline struct plan_loss *plan_item_deleted(const struct plan_item *item)
 
 static inline bool plan_item_drops_replicas(const struct plan_item *item)
 {
-    return item->kind == PLAN_COPIES && item->to < item->from;
-}
-
-/* The subject of the item in messages. */
-static inline const char *plan_item_noun(const struct plan_item *item)
-{
-    if (item->is_pipeline) {
-        return "pipeline";
-    }
-    return plan_item_is_view(item) ? "view" : "topic";
+    return item->kind == PLAN_COPIES && item->topic.to < item->topic.from;
 }
 
 /* Whether the item creates or changes a view or a pipeline. */
@@ -231,13 +253,8 @@ static inline bool plan_item_is_partitioner(const struct plan_item *item)
     return item->kind == PLAN_PLUGIN || item->kind == PLAN_SHADOW;
 }
 
-/* The plugin that such an item asks for. */
-static inline const struct settings_plugin *
-plan_item_partitioner(const struct plan_item *item)
-{
-    return item->kind == PLAN_SHADOW ? item->wanted->shadow
-                                     : item->wanted->partitioner;
-}
+/* The owner of the plugins that a declared item asks for. */
+struct settings_owner plan_item_owner(const struct plan_item *item);
 
 /* All borrowed, until plan_free(). */
 struct plan_input {
@@ -258,7 +275,7 @@ struct plan_input {
 };
 
 struct plan {
-    const struct plan_item *items; /* in the order of their kinds, then names */
+    const struct plan_item *items; /* in the order of an apply */
     size_t count;
     size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
     size_t blocked;           /* ... those that need a flag */

@@ -168,7 +168,7 @@ static void plan_find_undeclared(struct plan_work *work,
             (struct plan_config){.name = has->name, .from = has->value};
     }
     if (count > 0) {
-        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, "config");
+        item = plan_add_topic(work, PLAN_UNMANAGED, wanted, topic, "config");
         item->configs = configs;
         item->configs_count = count;
     }
@@ -244,12 +244,12 @@ bool plan_compare_configs(struct plan_work *work,
     if ((topic == NULL || count > 0) &&
         (plan_settle(work, wanted, topic, after, &why) ||
          plan_check_order(work, configs, count, &why))) {
-        plan_add(work, PLAN_ERROR, wanted, topic, "config")->why =
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, "config")->why =
             arena_printf(work->arena, "%s", why.text);
         return false;
     }
     if (count > 0) {
-        item = plan_add(work, PLAN_CONFIGS, wanted, topic, "config");
+        item = plan_add_topic(work, PLAN_CONFIGS, wanted, topic, "config");
         item->configs = configs;
         item->configs_count = count;
     }

@@ -10,37 +10,41 @@
 #include "base/array.h"
 #include "config/plan/plan_private.h"
 #include "metadata/model/mirror_core.h"
-#include "plugin/view/topic_view_core.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 enum { PLAN_DAY_MS = 24 * 60 * 60 * 1000 };
 
 struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
-                           const struct settings_topic *wanted,
-                           const struct topic *topic, const char *part)
+                           enum resource resource, const char *part)
 {
     struct plan_item *item;
 
     item = ARRAY_PUSH(work->arena, work->items, work->count, work->capacity);
-    *item =
-        (struct plan_item){.kind = kind,
-                           .topic = str_of(wanted == NULL ? "" : wanted->name),
-                           .wanted = wanted,
-                           .part = part,
-                           .bytes = -1,
-                           .backlog = -1,
-                           .why = STR_LIT("")};
-    if (topic != NULL) {
-        item->topic = topic->name;
-        item->topic_id = topic->id;
+    *item = (struct plan_item){.kind = kind,
+                               .resource = resource,
+                               .name = STR_LIT(""),
+                               .part = part,
+                               .bytes = -1,
+                               .why = STR_LIT("")};
+    return item;
+}
+
+struct plan_item *plan_add_topic(struct plan_work *work, enum plan_kind kind,
+                                 const struct settings_topic *wanted,
+                                 const struct topic *topic, const char *part)
+{
+    struct plan_item *item = plan_add(work, kind, RESOURCE_TOPIC, part);
+
+    if (wanted != NULL) {
+        item->topic.wanted = wanted;
+        item->name = str_of(wanted->name);
+        item->file = wanted->file;
+        item->line = wanted->line;
     }
-    if (topic != NULL && topic_is_view(topic)) {
-        item->view_of = topic->view_of;
-        item->definition_now = topic->view_definition;
-    } else if (wanted != NULL && wanted->view != NULL) {
-        item->view_of = wanted->view->from;
+    if (topic != NULL) {
+        item->name = topic->name;
+        item->topic_id = topic->id;
     }
     return item;
 }
@@ -64,7 +68,7 @@ static bool plan_take_partitions(struct plan_work *work, int32_t count,
         work->partitions += count;
         return true;
     }
-    item = plan_add(work, PLAN_ERROR, wanted, topic, "partitions");
+    item = plan_add_topic(work, PLAN_ERROR, wanted, topic, "partitions");
     item->why =
         arena_printf(work->arena,
                      "with these the cluster would have %" PRId64 " "
@@ -85,7 +89,7 @@ static bool plan_take_copies(struct plan_work *work,
     if (wanted->replication_factor <= MAX(brokers, 1)) {
         return true;
     }
-    plan_add(work, PLAN_ERROR, wanted, topic, "replication factor")->why =
+    plan_add_topic(work, PLAN_ERROR, wanted, topic, "replication factor")->why =
         arena_printf(
             work->arena,
             "%d replicas need as many brokers, and the cluster has %d: "
@@ -135,7 +139,8 @@ static bool plan_check_create(struct plan_work *work,
         topics_find_like(&work->input->state->topics, str_of(wanted->name));
 
     if (like != NULL) {
-        plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why = arena_printf(
+        plan_add_topic(work, PLAN_ERROR, wanted, NULL, NULL)
+            ->why = arena_printf(
             work->arena,
             "collides with the existing topic \"%.*s\": names must differ in "
             "more than \".\" and \"_\"",
@@ -162,9 +167,10 @@ static void plan_create(struct plan_work *work,
         !plan_check_create(work, wanted, partitions, &after)) {
         return;
     }
-    plan_add(work, PLAN_CREATE, wanted, NULL, NULL)->to = partitions;
+    plan_add_topic(work, PLAN_CREATE, wanted, NULL, NULL)->topic.to =
+        partitions;
     plan_compare_plugin(work, wanted, NULL, &after);
-    plan_compare_lineup(work, wanted, NULL);
+    plan_compare_serializers(work, wanted, NULL);
 }
 
 static void plan_compare_partitions(struct plan_work *work,
@@ -187,17 +193,18 @@ static void plan_compare_partitions(struct plan_work *work,
                                   topic)) {
             return;
         }
-        item = plan_add(work, PLAN_PARTITIONS, wanted, topic, "partitions");
+        item =
+            plan_add_topic(work, PLAN_PARTITIONS, wanted, topic, "partitions");
     } else {
-        item = plan_add(work, PLAN_ERROR, wanted, topic, "partitions");
+        item = plan_add_topic(work, PLAN_ERROR, wanted, topic, "partitions");
         item->why = arena_printf(
             work->arena,
             "Kafka cannot remove partitions: declare %d, or create another "
             "topic and copy the records",
             from);
     }
-    item->from = from;
-    item->to = wanted->partitions;
+    item->topic.from = from;
+    item->topic.to = wanted->partitions;
 }
 
 static void plan_compare_copies(struct plan_work *work,
@@ -217,9 +224,10 @@ static void plan_compare_copies(struct plan_work *work,
     if (to < 0 || to == from || !plan_take_copies(work, wanted, topic)) {
         return;
     }
-    item = plan_add(work, PLAN_COPIES, wanted, topic, "replication factor");
-    item->from = from;
-    item->to = to;
+    item =
+        plan_add_topic(work, PLAN_COPIES, wanted, topic, "replication factor");
+    item->topic.from = from;
+    item->topic.to = to;
     item->why = to > from ? STR_LIT("new replicas fill in the background")
                           : STR_LIT("the other replicas are deleted");
     if (to < from && !work->input->is_for_broker) {
@@ -259,27 +267,27 @@ static void plan_compare_topic(struct plan_work *work,
     struct why why;
 
     if (plan_check_mirror(work, wanted, topic, &why)) {
-        plan_add(work, PLAN_ERROR, wanted, topic, NULL)->why =
+        plan_add_topic(work, PLAN_ERROR, wanted, topic, NULL)->why =
             arena_str(work->arena, str_of(why.text));
     } else if (topic != NULL && topic_is_view(topic)) {
         if (!wanted->absent) {
-            plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
+            plan_add_topic(work, PLAN_ERROR, wanted, NULL, NULL)->why =
                 STR_LIT("a view has this name: rename the topic, or first "
                         "delete the view with state = \"absent\" in views");
         }
     } else if (pipelines_find(work->input->state->topics.pipelines,
                               str_of(wanted->name)) != NULL) {
         if (!wanted->absent) {
-            plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
+            plan_add_topic(work, PLAN_ERROR, wanted, NULL, NULL)->why =
                 STR_LIT("a pipeline has this name: rename the topic, or first "
                         "delete the pipeline");
         }
     } else if (topic == NULL && !wanted->absent) {
         plan_create(work, wanted);
     } else if (topic == NULL) {
-        plan_compare_lineup(work, wanted, NULL);
+        plan_compare_serializers(work, wanted, NULL);
     } else if (wanted->absent) {
-        plan_add(work, PLAN_DELETE, wanted, topic, NULL);
+        plan_add_topic(work, PLAN_DELETE, wanted, topic, NULL);
     } else {
         int32_t companions = plan_count_companions(
             work, wanted, topic,
@@ -290,7 +298,7 @@ static void plan_compare_topic(struct plan_work *work,
         if ((plan_compare_configs(work, wanted, topic, &after) ||
              work->input->is_for_broker) &&
             plan_take_partitions(work, companions, wanted, topic)) {
-            plan_compare_lineup(work, wanted, topic);
+            plan_compare_serializers(work, wanted, topic);
             plan_compare_plugin(work, wanted, topic, &after);
         }
     }
@@ -326,7 +334,7 @@ static void plan_find_unmanaged(struct plan_work *work)
     while (topics_next(topics, &at, &topic)) {
         if (!plan_is_internal(topics, &queued, topic) &&
             settings_find_topic(settings, topic->name) == NULL) {
-            plan_add(work, PLAN_UNMANAGED, NULL, topic, NULL);
+            plan_add_topic(work, PLAN_UNMANAGED, NULL, topic, NULL);
         }
     }
     map_fini(&queued);
@@ -338,49 +346,15 @@ static void plan_find_unmanaged(struct plan_work *work)
             settings_find_view(settings, lineup->topic) == NULL &&
             settings_find_pipeline(settings, lineup->topic) == NULL) {
             struct plan_item *item =
-                plan_add(work, PLAN_UNMANAGED, NULL, NULL,
-                         lineup_is_pipeline(lineup) ? NULL : "serializers");
+                lineup_is_pipeline(lineup)
+                    ? plan_add(work, PLAN_UNMANAGED, RESOURCE_PIPELINE, NULL)
+                    : plan_add(work, PLAN_UNMANAGED, RESOURCE_TOPIC,
+                               "serializers");
 
-            item->topic = lineup->topic;
-            item->is_pipeline = lineup_is_pipeline(lineup);
+            item->name = lineup->topic;
+            item->definition_now = lineup->pipeline;
         }
     }
-}
-
-/* Where apply comes to the item. */
-static int plan_rank(const struct plan_item *item)
-{
-    if (item->kind == PLAN_DELETE && item->is_pipeline) {
-        return -2;
-    }
-    if (item->kind == PLAN_PIPELINE) {
-        return 2 * PLAN_VIEW; /* its place puts it behind the views */
-    }
-    if (item->kind == PLAN_LINEUP && item->wanted != NULL &&
-        uuid_is_zero(item->topic_id)) {
-        return -1;
-    }
-    if (item->kind == PLAN_DELETE && plan_item_is_view(item) &&
-        !item->is_early) {
-        return 2 * PLAN_DELETE - 1;
-    }
-    if (item->kind == PLAN_CONFIGS && plan_item_is_defaults(item)) {
-        return 2 * PLAN_CONFIGS + 1;
-    }
-    return item->is_early ? 2 * PLAN_CONFIGS - 1 : 2 * (int)item->kind;
-}
-
-static int plan_order(const void *a, const void *b)
-{
-    const struct plan_item *left = a;
-    const struct plan_item *right = b;
-    int order = plan_rank(left) - plan_rank(right);
-
-    order = order != 0 ? order : left->place - right->place;
-    order = order != 0 ? order : str_cmp(left->topic, right->topic);
-    return order != 0 || left->part == NULL || right->part == NULL
-               ? order
-               : strcmp(left->part, right->part);
 }
 
 /* Brokers remember reads in memory only. Whether a broker of the topic is down,
@@ -424,10 +398,9 @@ static void plan_guard(const struct plan_input *input, struct plan_item *item)
     if (item->kind != PLAN_DELETE) {
         return;
     }
-    if (!is_read && item->bytes != 0 && !item->is_pipeline &&
-        !plan_item_is_view(item) &&
+    if (!is_read && item->bytes != 0 && item->resource == RESOURCE_TOPIC &&
         plan_has_forgotten(input,
-                           topics_find(&input->state->topics, item->topic))) {
+                           topics_find(&input->state->topics, item->name))) {
         is_read = true;
         item->why = STR_LIT("it may have been read before a broker stopped");
     }
@@ -445,21 +418,22 @@ static bool plan_is_stray(const struct plan_input *input,
                           const struct plan_item *item)
 {
     return input->settings->strict && item->kind == PLAN_UNMANAGED &&
-           (!uuid_is_zero(item->topic_id) || item->is_pipeline ||
-            plan_item_is_defaults(item) || item->why.len > 0);
+           (!uuid_is_zero(item->topic_id) ||
+            item->resource == RESOURCE_PIPELINE ||
+            item->resource == RESOURCE_DEFAULTS || item->why.len > 0);
 }
 
 /* A topic stays as long as one of its views does. kept: a blocked deletion of a
  * view, by the name of its source. */
 static void plan_guard_source(struct map *kept, struct plan_item *item)
 {
-    const struct plan_item *view = map_find(kept, item->topic);
+    const struct plan_item *view = map_find(kept, item->name);
 
     if (item->kind != PLAN_DELETE) {
         return;
     }
-    if (plan_item_is_view(item) && item->needs != NULL) {
-        (void)map_put(kept, item->view_of, item);
+    if (item->resource == RESOURCE_VIEW && item->needs != NULL) {
+        (void)map_put(kept, item->view.source, item);
     } else if (view != NULL && item->needs == NULL) {
         item->needs = view->needs;
     }
@@ -476,7 +450,7 @@ static void plan_guard_defaults(struct plan_work *work)
         const struct plan_item *item = &work->items[i];
 
         if (item->kind == PLAN_CONFIGS) {
-            has_defaults |= plan_item_is_defaults(item);
+            has_defaults |= item->resource == RESOURCE_DEFAULTS;
             needs = needs != NULL ? needs : item->needs;
         }
     }
@@ -504,7 +478,7 @@ void plan_compare(const struct plan_input *input,
     for (size_t i = 0; i < input->settings->topic_count; i++) {
         plan_compare_topic(&work, &input->settings->topics[i]);
     }
-    plan_compare_lineup(&work, NULL, NULL);
+    plan_compare_groups(&work);
     plan_compare_views(&work);
     plan_compare_pipelines(&work);
     if (!input->is_for_broker) {
@@ -515,9 +489,7 @@ void plan_compare(const struct plan_input *input,
     if (input->look != NULL) {
         input->look(input->arg, work.items, work.count, &plan->arena);
     }
-    if (work.count > 0) {
-        qsort(work.items, work.count, sizeof(work.items[0]), plan_order);
-    }
+    plan_sort(work.items, work.count);
     for (size_t i = 0; i < work.count; i++) {
         plan_guard(input, &work.items[i]);
         plan_guard_source(&kept, &work.items[i]);

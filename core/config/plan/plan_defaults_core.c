@@ -1,7 +1,6 @@
 /* plan_defaults_core.c - compares the file's defaults with the cluster's.
  *
- * Their item is a PLAN_CONFIGS without a topic. The topics are then compared
- * under the new defaults. */
+ * The topics are then compared under the new defaults. */
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
@@ -40,7 +39,7 @@ static struct str plan_static_default(const struct plan_work *work,
 static bool plan_default_differs(const struct plan_work *work, struct str name,
                                  struct plan_config *out)
 {
-    const struct settings_topic *declared =
+    const struct settings_defaults *declared =
         &work->input->settings->defaults.declared;
     const struct settings_config *wanted =
         settings_find_config(&declared->configs, name);
@@ -50,7 +49,7 @@ static bool plan_default_differs(const struct plan_work *work, struct str name,
         .name = name,
         .from = defaults_in(work->input->state->configs, LAYER_DYNAMIC, name)};
     if (wanted == NULL) {
-        out->is_reset = settings_mentions_config(declared, name);
+        out->is_reset = settings_find_config(&declared->resets, name) != NULL;
         out->to = out->is_reset ? initial : STR_NULL;
         return !str_is_null(out->from);
     }
@@ -64,9 +63,10 @@ static struct plan_item *plan_add_defaults(struct plan_work *work,
                                            struct config_list configs)
 {
     struct plan_item *item =
-        plan_add(work, kind, &work->input->settings->defaults.declared, NULL,
-                 "defaults");
+        plan_add(work, kind, RESOURCE_DEFAULTS, "defaults");
 
+    item->file = work->input->settings->defaults.declared.file;
+    item->line = work->input->settings->defaults.declared.line;
     item->configs = configs.items;
     item->configs_count = configs.count;
     return item;
@@ -108,13 +108,13 @@ static void plan_list_reached(struct plan_work *work, struct plan_item *item)
     for (size_t at = 0;
          topics_next(&work->input->state->topics, &at, &topic);) {
         if (!topic->is_lanes && plan_reaches(work, item, topic)) {
-            *ARRAY_PUSH_LEAN(work->arena, item->reached, item->reached_count) =
-                topic->name;
+            *ARRAY_PUSH_LEAN(work->arena, item->defaults.reached,
+                             item->defaults.reached_count) = topic->name;
         }
     }
-    if (item->reached_count > 1) {
-        qsort(item->reached, item->reached_count, sizeof(*item->reached),
-              plan_order_names);
+    if (item->defaults.reached_count > 1) {
+        qsort(item->defaults.reached, item->defaults.reached_count,
+              sizeof(*item->defaults.reached), plan_order_names);
     }
 }
 

@@ -227,27 +227,25 @@ static void file_write_steps(struct json *body, const struct plan *plan)
     steps = jsonwrite_array(body, "steps");
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
-        const struct settings_topic *wanted = item->wanted;
         struct memtext step;
 
         if (plan_step_write(item, memtext_open(&step))) {
             jsonwrite_new_line(&steps);
-            JSON_ADD(&steps,
-                     JSON_OBJECT(
-                         NULL, JSON_NUMBER("kind", item->kind),
-                         JSON_TEXT("topic", item->topic),
-                         JSON_TEXT("view_of", item->view_of),
-                         JSON_BOOL("is_pipeline", item->is_pipeline),
-                         JSON_WORD("part", item->part),
-                         JSON_WORD("file", wanted == NULL ? item->lineup->file
-                                                          : wanted->file),
-                         JSON_NUMBER("line", wanted == NULL ? item->lineup->line
-                                                            : wanted->line),
-                         JSON_IF(item->loss != NULL,
-                                 JSON_NUMBER("deletes", item->loss->records),
-                                 JSON_OPTIONAL(JSON_TEXT(
-                                     "deletes_in", item->loss->part_names))),
-                         JSON_TEXT("step", memtext_get(&step))));
+            JSON_ADD(
+                &steps,
+                JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
+                            JSON_TEXT("topic", item->name),
+                            JSON_TEXT("view_of", item->view.source),
+                            JSON_BOOL("is_pipeline",
+                                      item->resource == RESOURCE_PIPELINE),
+                            JSON_WORD("part", item->part),
+                            JSON_WORD("file", item->file),
+                            JSON_NUMBER("line", item->line),
+                            JSON_IF(item->loss != NULL,
+                                    JSON_NUMBER("deletes", item->loss->records),
+                                    JSON_OPTIONAL(JSON_TEXT(
+                                        "deletes_in", item->loss->part_names))),
+                            JSON_TEXT("step", memtext_get(&step))));
         }
         memtext_free(&step);
     }
@@ -365,9 +363,9 @@ static void file_write_excerpt_of_step(struct json *steps,
         steps,
         JSON_OBJECT(
             NULL, JSON_NUMBER("kind", item->kind), JSON_WORD("file", ""),
-            JSON_BOOL("is_pipeline", item->is_pipeline),
-            JSON_TEXT("topic", item->topic),
-            JSON_TEXT("view_of", item->view_of),
+            JSON_BOOL("is_pipeline", item->resource == RESOURCE_PIPELINE),
+            JSON_TEXT("topic", item->name),
+            JSON_TEXT("view_of", item->view.source),
             JSON_IF(
                 item->loss != NULL, JSON_NUMBER("deletes", item->loss->records),
                 JSON_OPTIONAL(JSON_TEXT("deletes_in", item->loss->part_names))),
@@ -411,22 +409,38 @@ static struct str file_decode(struct str bytes, struct arena *arena)
     return str_sub(decoded, size);
 }
 
+/* The format has no member for the resource, but the other members tell it. */
+static enum resource file_find_resource(const struct jsontree *step,
+                                        const struct plan_item *item)
+{
+    if (item->kind == PLAN_PIPELINE ||
+        jsontree_member(step, "is_pipeline")->whole != 0) {
+        return RESOURCE_PIPELINE;
+    }
+    if (!str_is_null(item->view.source)) {
+        return RESOURCE_VIEW;
+    }
+    if (item->name.len > 0) {
+        return RESOURCE_TOPIC;
+    }
+    return item->kind == PLAN_CONFIGS ? RESOURCE_DEFAULTS : RESOURCE_GROUPS;
+}
+
 /* False: the object is not a step. */
 static bool file_read_step(const struct jsontree *step, struct arena *arena,
                            struct plan_item *out)
 {
-    struct settings_topic *wanted = ARENA_NEW(arena, struct settings_topic);
-    struct settings_lineup *lineup = ARENA_NEW(arena, struct settings_lineup);
     int64_t kind = jsontree_number(step, "kind");
 
     *out = (struct plan_item){
         .kind = (enum plan_kind)kind,
-        .topic = arena_str(arena, jsontree_member(step, "topic")->text),
-        .view_of = jsontree_member(step, "view_of")->text,
+        .name = arena_str(arena, jsontree_member(step, "topic")->text),
+        .view.source = jsontree_member(step, "view_of")->text,
         .part = arena_str(arena, jsontree_member(step, "part")->text).ptr,
-        .is_pipeline = jsontree_member(step, "is_pipeline")->whole != 0,
-        .saved_step = jsontree_member(step, "step")->text,
-        .lineup = lineup};
+        .file = arena_str(arena, jsontree_member(step, "file")->text).ptr,
+        .line = (int)jsontree_number(step, "line"),
+        .saved_step = jsontree_member(step, "step")->text};
+    out->resource = file_find_resource(step, out);
     if (jsontree_number(step, "deletes") >= 0) {
         struct plan_loss *loss = ARENA_NEW(arena, struct plan_loss);
 
@@ -435,15 +449,9 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
             arena_str(arena, jsontree_member(step, "deletes_in")->text);
         out->loss = loss;
     }
-    wanted->name = out->topic.ptr;
-    wanted->file = arena_str(arena, jsontree_member(step, "file")->text).ptr;
-    wanted->line = (int)jsontree_number(step, "line");
-    lineup->file = wanted->file;
-    lineup->line = wanted->line;
-    out->wanted = out->topic.len > 0 || kind == PLAN_CONFIGS ? wanted : NULL;
-    return kind >= 0 && kind < PLAN_ERROR && !str_is_null(out->topic) &&
-           (out->wanted != NULL || kind == PLAN_LINEUP) &&
-           wanted->file != NULL && !str_is_null(out->saved_step);
+    return kind >= 0 && kind < PLAN_ERROR && !str_is_null(out->name) &&
+           (out->name.len > 0 || kind == PLAN_CONFIGS || kind == PLAN_LINEUP) &&
+           out->file != NULL && !str_is_null(out->saved_step);
 }
 
 static bool file_read_body(struct str body, struct plan_file *out)

@@ -99,7 +99,7 @@ static void history_find_attacher(struct plan_look *look,
 {
     struct plan_origin *origin = ARENA_NEW(arena, struct plan_origin);
 
-    if (db_find_attacher(look->db, item->topic, arena, &origin->by,
+    if (db_find_attacher(look->db, item->name, arena, &origin->by,
                          &origin->at_ms, NULL) == ERR_NONE &&
         origin->at_ms > 0) {
         item->origin = origin;
@@ -114,14 +114,14 @@ void plan_look_at_history(struct plan_look *look, struct plan_item *items,
     for (size_t i = 0; i < count; i++) {
         struct plan_item *item = &items[i];
         const struct topic *topic =
-            topics_find(&look->state.topics, item->topic);
+            topics_find(&look->state.topics, item->name);
 
-        if ((topic == NULL && !plan_item_is_defaults(item)) ||
+        if ((topic == NULL && item->resource != RESOURCE_DEFAULTS) ||
             item->kind == PLAN_UNMANAGED) {
             continue;
         }
-        if (topic != NULL && item->attached != NULL &&
-            item->attached == topic->partitioner) {
+        if (topic != NULL && item->topic.partitioner.attached != NULL &&
+            item->topic.partitioner.attached == topic->partitioner) {
             history_find_attacher(look, item, arena);
         }
         for (size_t j = 0; j < item->configs_count; j++) {

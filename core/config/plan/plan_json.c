@@ -61,20 +61,21 @@ static void json_wanted_configs(struct json *object,
 static void json_numbers(struct json *object, const struct plan_item *item)
 {
     int replicas =
-        item->kind == PLAN_CREATE ? item->wanted->replication_factor : 0;
+        item->kind == PLAN_CREATE ? item->topic.wanted->replication_factor : 0;
 
     JSON_ADD(
-        object, JSON_IF(item->from > 0, JSON_NUMBER("from", item->from)),
-        JSON_IF(item->to > 0, JSON_NUMBER("to", item->to)),
+        object,
+        JSON_IF(item->topic.from > 0, JSON_NUMBER("from", item->topic.from)),
+        JSON_IF(item->topic.to > 0, JSON_NUMBER("to", item->topic.to)),
         JSON_IF(replicas > 0, JSON_NUMBER("replication_factor", replicas)),
         JSON_IF(item->bytes >= 0, JSON_NUMBER("bytes", item->bytes)),
         JSON_IF(item->kind == PLAN_DELETE, JSON_NUMBER("groups", item->groups)),
         JSON_IF(item->last_read_ms > 0,
                 JSON_NUMBER("last_read_at", item->last_read_ms)),
-        JSON_IF(item->keys > 0, JSON_NUMBER("keys", item->keys),
-                JSON_NUMBER("keys_moved", item->keys_moved)),
-        JSON_IF(item->keys_failed > 0,
-                JSON_NUMBER("keys_failed", item->keys_failed)));
+        JSON_IF(item->topic.keys > 0, JSON_NUMBER("keys", item->topic.keys),
+                JSON_NUMBER("keys_moved", item->topic.keys_moved)),
+        JSON_IF(item->topic.keys_failed > 0,
+                JSON_NUMBER("keys_failed", item->topic.keys_failed)));
 }
 
 static void json_loss(struct json *object, const char *name,
@@ -113,12 +114,12 @@ static void json_trials(struct json *object, const struct plan_item *item)
 {
     struct json list;
 
-    if (item->trials_count == 0) {
+    if (item->topic.trials_count == 0) {
         return;
     }
     list = jsonwrite_array(object, "trials");
-    for (size_t i = 0; i < item->trials_count; i++) {
-        const struct plan_trial *trial = &item->trials[i];
+    for (size_t i = 0; i < item->topic.trials_count; i++) {
+        const struct plan_trial *trial = &item->topic.trials[i];
 
         JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("plugin", trial->plugin),
                                     JSON_NUMBER("records", trial->records),
@@ -128,17 +129,18 @@ static void json_trials(struct json *object, const struct plan_item *item)
     jsonwrite_end(&list);
 }
 
-/* Definitions are JSON already. */
-static void json_view(struct json *object, const struct plan_item *item)
+static void json_pipeline(struct json *object, const struct plan_pipeline *own)
 {
-    const struct plan_matches *matches = item->matches;
+    JSON_ADD(object,
+             JSON_IF(own->backlog >= 0, JSON_NUMBER("backlog", own->backlog)),
+             JSON_IF(own->committed_count > 0,
+                     JSON_TEXTS("committed_only", own->committed,
+                                own->committed_count)));
+}
 
-    JSON_ADD(object, JSON_OPTIONAL(JSON_RAW("before", item->definition_now)),
-             JSON_RAW("after", item->wanted->definition),
-             JSON_IF(item->backlog >= 0, JSON_NUMBER("backlog", item->backlog)),
-             JSON_IF(item->committed_count > 0,
-                     JSON_TEXTS("committed_only", item->committed,
-                                item->committed_count)));
+static void json_matches(struct json *object,
+                         const struct plan_matches *matches)
+{
     if (matches != NULL && str_is_null(matches->unknown)) {
         JSON_ADD(object, JSON_NUMBER("records", matches->records),
                  JSON_NUMBER("matches", matches->shown),
@@ -146,6 +148,36 @@ static void json_view(struct json *object, const struct plan_item *item)
     } else if (matches != NULL) {
         JSON_ADD(object, JSON_TEXT("uncounted", matches->unknown));
     }
+}
+
+/* Definitions are JSON already. */
+static void json_definition(struct json *object, const struct plan_item *item)
+{
+    JSON_ADD(object, JSON_OPTIONAL(JSON_RAW("before", item->definition_now)),
+             JSON_RAW("after", item->definition));
+    if (item->resource == RESOURCE_PIPELINE) {
+        json_pipeline(object, &item->pipeline);
+    } else {
+        json_matches(object, item->view.matches);
+    }
+}
+
+/* Whether the item's object has the place of its declaration. */
+static bool json_has_place(const struct plan_item *item)
+{
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+        return item->topic.wanted != NULL;
+    case RESOURCE_VIEW:
+        return item->view.wanted != NULL;
+    case RESOURCE_PIPELINE:
+        return item->pipeline.wanted != NULL;
+    case RESOURCE_DEFAULTS:
+        return true;
+    case RESOURCE_GROUPS:
+        break;
+    }
+    return false;
 }
 
 void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
@@ -173,17 +205,18 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         [PLAN_LINEUP] = "plugin",         [PLAN_SHADOW] = "plugin",
         [PLAN_PIPELINE] = "pipeline",     [PLAN_VIEW] = "view"};
     struct arena arena = {0};
-    struct json object = JSON_BEGIN(
-        out, JSON_WORD("kind", kinds[item->kind]),
-        JSON_OPTIONAL(JSON_TEXT("topic", item->topic)),
-        JSON_IF(item->is_pipeline, JSON_TEXT("pipeline", item->topic)),
-        JSON_OPTIONAL(JSON_TEXT("view_of", item->view_of)),
-        JSON_OPTIONAL(JSON_WORD("part", item->part)));
+    struct json object =
+        JSON_BEGIN(out, JSON_WORD("kind", kinds[item->kind]),
+                   JSON_OPTIONAL(JSON_TEXT("topic", item->name)),
+                   JSON_IF(item->resource == RESOURCE_PIPELINE,
+                           JSON_TEXT("pipeline", item->name)),
+                   JSON_OPTIONAL(JSON_TEXT("view_of", item->view.source)),
+                   JSON_OPTIONAL(JSON_WORD("part", item->part)));
 
     if (item->kind == PLAN_CREATE) {
-        json_wanted_configs(&object, &item->wanted->configs);
+        json_wanted_configs(&object, &item->topic.wanted->configs);
     } else if (plan_item_has_definition(item)) {
-        json_view(&object, item);
+        json_definition(&object, item);
     } else if (item->configs != NULL) {
         json_configs(&object, item);
     }
@@ -193,9 +226,9 @@ void plan_json_write(const struct plan_item *item, FILE *out)
     }
     json_trials(&object, item);
     json_numbers(&object, item);
-    if (item->reached_count > 0) {
-        JSON_ADD(&object,
-                 JSON_TEXTS("topics", item->reached, item->reached_count));
+    if (item->defaults.reached_count > 0) {
+        JSON_ADD(&object, JSON_TEXTS("topics", item->defaults.reached,
+                                     item->defaults.reached_count));
     }
     json_loss(&object, "deletes", plan_item_deleted(item));
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
@@ -203,17 +236,18 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT(
                               "plugin", plan_plugin_text(item, &arena))));
         plan_details_write(item, &object);
-    } else if (item->attached != NULL) {
+    } else if (item->topic.partitioner.attached != NULL) {
         JSON_ADD(&object,
-                 JSON_OPTIONAL(JSON_TEXT("plugin", item->attached->plugin)));
+                 JSON_OPTIONAL(JSON_TEXT(
+                     "plugin", item->topic.partitioner.attached->plugin)));
     }
     json_origin(&object, item->origin);
     JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT("failure", item->failure)),
              JSON_OPTIONAL(JSON_WORD("needs", item->needs)),
              JSON_IF(item->why.len > 0, JSON_TEXT("why", item->why)),
-             JSON_IF(item->wanted != NULL,
-                     JSON_OPTIONAL(JSON_WORD("file", item->wanted->file)),
-                     JSON_NUMBER("line", item->wanted->line)));
+             JSON_IF(json_has_place(item),
+                     JSON_OPTIONAL(JSON_WORD("file", item->file)),
+                     JSON_NUMBER("line", item->line)));
     jsonwrite_end(&object);
     arena_reset(&arena);
 }

@@ -34,7 +34,8 @@ static struct plan_item *judge_add_item(struct judge *judge,
     struct plan_item *item =
         ARRAY_PUSH_LEAN(judge->arena, judge->items, judge->count);
 
-    *item = (struct plan_item){.kind = kind, .topic = topic->name};
+    *item = (struct plan_item){
+        .kind = kind, .resource = RESOURCE_TOPIC, .name = topic->name};
     return item;
 }
 
@@ -73,7 +74,7 @@ static void judge_add_deletion(struct judge *judge, const struct topic *topic)
         keep[i] = at->whole;
         at = at->next;
     }
-    item->keep = keep;
+    item->topic.keep = keep;
 }
 
 static void judge_add_topic(struct judge *judge, const struct topic *topic)
@@ -88,7 +89,8 @@ static void judge_add_topic(struct judge *judge, const struct topic *topic)
         judge_add_configs(judge, topic, configs);
     }
     if (partitions > topic->partitions_count && partitions <= INT32_MAX) {
-        judge_add_item(judge, PLAN_PARTITIONS, topic)->to = (int32_t)partitions;
+        judge_add_item(judge, PLAN_PARTITIONS, topic)->topic.to =
+            (int32_t)partitions;
     }
 }
 
@@ -139,11 +141,10 @@ static void judge_topics(struct judge *judge, const struct jsontree *names)
         judge_hide(judge, item);
         warnings = plan_warnings_of(item, arena);
         for (size_t j = 0; j < warnings.count; j++) {
-            plan_judge_add(&judge->found, item->topic, warnings.texts[j],
-                           arena);
+            plan_judge_add(&judge->found, item->name, warnings.texts[j], arena);
         }
         if (item->why.len > 0) {
-            plan_judge_add(&judge->found, item->topic,
+            plan_judge_add(&judge->found, item->name,
                            value_escape(arena, item->why), arena);
         }
     }

@@ -46,7 +46,7 @@ static bool keys_open_sides(struct keys_job *job)
                                &job->sample, topic->partitioner,
                                job->after.partitions, &job->after.partitioner);
     }
-    wanted = job->item->wanted->partitioner;
+    wanted = job->item->topic.wanted->partitioner;
     return str_is_null(wanted->spec.plugin) ||
            !str_eq(wanted->spec.words.mode, STR_LIT("live")) ||
            plan_sample_open(&job->sample, wanted, job->after.partitions,
@@ -141,9 +141,9 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     if (str_is_null(key) && (from < 0 || (to < 0 && !fails))) {
         return;
     }
-    item->keys++;
-    item->keys_failed += fails;
-    item->has_unkeyed |= str_is_null(key);
+    item->topic.keys++;
+    item->topic.keys_failed += fails;
+    item->topic.has_unkeyed |= str_is_null(key);
     if (str_is_null(key) ? to < 0 : MIN(from, to) < PLUGIN_KEEP) {
         return;
     }
@@ -155,7 +155,7 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
     if (to == PLUGIN_KEEP) {
         to = murmur2_partition(key, job->after.partitions);
     }
-    item->keys_moved += from != to;
+    item->topic.keys_moved += from != to;
 }
 
 /* peek's each_batch */
@@ -229,20 +229,21 @@ void plan_keys_count(const struct plan_look *look,
         .sample = plan_sample_begin(look, used),
         .item = used->partitioner != NULL ? used->partitioner : used->growth,
         .before.partitions = count,
-        .after.partitions = used->growth != NULL ? used->growth->to : count};
+        .after.partitions =
+            used->growth != NULL ? used->growth->topic.to : count};
 
     must(job.item != NULL);
     if (job.sample.records > 0 && keys_open_sides(&job)) {
         plan_sample_read(&job.sample, topics, keys_take_batch, &job);
     }
-    if (job.item->keys == 0 && job.sample.why.text[0] != '\0') {
+    if (job.item->topic.keys == 0 && job.sample.why.text[0] != '\0') {
         job.item->why = arena_printf(
             arena, "keys may move, but no sample could be placed: %s",
             job.sample.why.text);
     }
     if (job.before.partitioner.state != NULL &&
-        job.after.partitioner.state == NULL && job.item->keys > 0 &&
-        job.item->keys_moved == 0 && job.item->why.len == 0) {
+        job.after.partitioner.state == NULL && job.item->topic.keys > 0 &&
+        job.item->topic.keys_moved == 0 && job.item->why.len == 0) {
         job.item->why =
             STR_LIT("keys move if a client does not hash them as Java's do; "
                     "librdkafka needs partitioner=murmur2_random for that");

@@ -61,18 +61,17 @@ static void look_try_plugin(const struct plan_look *look,
                             struct plan_item *item, struct arena *arena)
 {
     const struct topic *topic =
-        topics_find(&look->state.topics,
-                    plan_item_is_view(item) ? item->view_of : item->topic);
+        topics_find(&look->state.topics, plan_item_stored_topic(item));
+    struct settings_owner owner = plan_item_owner(item);
     const struct settings_lineup *lineup = item->lineup;
     struct why why = {{0}};
 
     if (topic != NULL &&
         settings_try_plugins(
-            look->settings, item->wanted,
-            lineup == NULL ? plan_item_partitioner(item) : lineup->items,
+            look->settings, &owner,
+            lineup == NULL ? item->topic.partitioner.wanted : lineup->items,
             lineup == NULL ? 1 : lineup->count,
-            MAX(topic->partitions_count, item->wanted->partitions),
-            &why) != ERR_NONE) {
+            MAX(topic->partitions_count, owner.partitions), &why) != ERR_NONE) {
         item->kind = PLAN_ERROR;
         item->why = arena_printf(arena, "%s", why.text);
     }

@@ -94,15 +94,15 @@ void plan_keys_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
 
-/* plan_matches.c: sets item->matches of a view of used->topic. So many views
- * share the limits of reading. */
+/* plan_matches.c: sets item->view.matches of a view of used->topic. So many
+ * views share the limits of reading. */
 void plan_matches_count(const struct plan_look *look,
                         const struct principal *caller,
                         const struct look_topic *used, size_t views,
                         struct plan_item *item, struct arena *arena);
 
-/* plan_trial.c: sets item->trials of the serializers of used->topic. So many
- * items share the limits of reading. */
+/* plan_trial.c: sets item->topic.trials of the serializers of used->topic. So
+ * many items share the limits of reading. */
 void plan_trial_run(const struct plan_look *look,
                     const struct principal *caller,
                     const struct look_topic *used, size_t items,

@@ -255,9 +255,9 @@ static void loss_find_expired(struct loss_job *job,
 /* The first offset that a deletion or a trim leaves. */
 static int64_t loss_first_kept(const struct look_topic *used, int32_t partition)
 {
-    return used->deletion == NULL || used->deletion->keep == NULL
+    return used->deletion == NULL || used->deletion->topic.keep == NULL
                ? INT64_MAX
-               : used->deletion->keep[partition];
+               : used->deletion->topic.keep[partition];
 }
 
 static void loss_find_deleted(struct loss_job *job,
@@ -447,7 +447,7 @@ static void loss_attach(struct plan_item *item, struct plan_loss *loss,
         item->contents = loss;
         return;
     }
-    if (!plan_item_is_defaults(item)) {
+    if (item->resource != RESOURCE_DEFAULTS) {
         item->loss = loss;
         return;
     }

@@ -6,29 +6,6 @@
 
 enum { MASKS_SHOWN_BYTES = 1000 };
 
-struct str plan_member(struct str object, struct str name)
-{
-    struct jsonscan_value value;
-
-    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
-}
-
-struct str plan_find_missing(struct str list, struct str others)
-{
-    struct jsonscan scan = {.at = list.ptr, .end = list.ptr + list.len};
-    struct jsonscan_value value;
-
-    while (list.len > 0 && list.ptr[0] == '[' &&
-           jsonscan_next(&scan, NULL, &value) && value.kind == JSONSCAN_TEXT) {
-        struct str quoted = str_sub(value.text.ptr - 1, value.text.len + 2);
-
-        if (memmem(others.ptr, others.len, quoted.ptr, quoted.len) == NULL) {
-            return quoted;
-        }
-    }
-    return STR_NULL;
-}
-
 static void masks_compare_redact(struct arena *arena, struct plan_item *item,
                                  struct str before, struct str after)
 {

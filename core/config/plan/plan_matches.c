@@ -74,7 +74,7 @@ static bool matches_open_own(struct matches_job *job,
 {
     bool is_open;
 
-    job->sample.context.topic = item->topic;
+    job->sample.context.topic = item->name;
     job->own.context = job->sample.context;
     is_open = matches_open_declared(job, &job->own, item->lineup);
     job->sample.context = job->source.context;
@@ -182,13 +182,13 @@ static struct str matches_refusal(const struct principal *caller,
                                   const struct plan_item *item,
                                   struct arena *arena)
 {
-    struct access read = {ACL_READ, ACL_TOPIC, item->view_of};
+    struct access read = {ACL_READ, ACL_TOPIC, item->view.source};
 
     if (!authorizer_decide(look->state.auth, caller, &read).is_allowed) {
         return arena_printf(arena, "you may not read the topic %.*s",
-                            STR_ARG(item->view_of));
+                            STR_ARG(item->view.source));
     }
-    return item->wanted->view->where.needs_reader
+    return item->view.wanted->view->where.needs_reader
                ? STR_LIT("they depend on the reader")
                : STR_NULL;
 }
@@ -200,7 +200,7 @@ void plan_matches_count(const struct plan_look *look,
 {
     struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
     struct matches_job job = {.sample = plan_sample_begin(look, used),
-                              .view = *item->wanted->view,
+                              .view = *item->view.wanted->view,
                               .paths = plan_paths_of(item, arena),
                               .out = out};
 
@@ -215,7 +215,7 @@ void plan_matches_count(const struct plan_look *look,
                                     job.sample.why.text);
     }
     if (out->records > 0 || !str_is_null(out->unknown)) {
-        item->matches = out;
+        item->view.matches = out;
     }
     if (str_is_null(out->unknown)) {
         plan_paths_warn(&job.paths, out->records, item, arena);

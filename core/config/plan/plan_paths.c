@@ -90,7 +90,7 @@ struct look_paths plan_paths_of(const struct plan_item *item,
     struct look_paths paths = {0};
 
     if (item->kind == PLAN_VIEW) {
-        paths_add_view(&paths, item->wanted->view, arena);
+        paths_add_view(&paths, item->view.wanted->view, arena);
     }
     for (int32_t i = 0; i < item->lineup->count; i++) {
         if (str_eq(item->chain[i].wanted->spec.plugin, STR_LIT("redact"))) {

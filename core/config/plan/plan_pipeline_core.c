@@ -33,8 +33,8 @@ static void plan_list_committed(const struct plan_work *work,
 
     if (!is_settled &&
         (declared == NULL || strcmp(declared->value, "true") == 0)) {
-        *ARRAY_PUSH_LEAN(work->arena, item->committed, item->committed_count) =
-            name;
+        *ARRAY_PUSH_LEAN(work->arena, item->pipeline.committed,
+                         item->pipeline.committed_count) = name;
     }
 }
 
@@ -52,9 +52,9 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
 {
     static const struct settings_lineup none;
     const struct state *state = work->input->state;
-    const struct settings_topic *wanted = item->wanted;
+    const struct settings_pipeline *wanted = item->pipeline.wanted;
     const struct pipeline *pipeline = wanted->pipeline;
-    const struct lineup *now = topics_find_lineup(&state->topics, item->topic);
+    const struct lineup *now = topics_find_lineup(&state->topics, item->name);
     struct why why;
 
     now = lineup_is_pipeline(now) ? now : NULL;
@@ -73,10 +73,10 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
         plan_refuse(work, item, &why);
         return true;
     }
-    if (wanted->serializers == NULL) { /* its processor was skipped */
+    if (wanted->processor == NULL) { /* it failed to load */
         return false;
     }
-    plan_fill_lineup(work, item, wanted->serializers, now);
+    plan_fill_lineup(work, item, wanted->processor, now);
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         plan_list_committed(work, item, pipeline->targets[i]);
     }
@@ -84,13 +84,13 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
         plan_list_committed(work, item,
                             arena_printf(work->arena, "%s.dlq", wanted->name));
     }
-    return item->plugins_count > 0 || item->committed_count > 0 ||
+    return item->plugins_count > 0 || item->pipeline.committed_count > 0 ||
            !str_eq(item->definition_now, wanted->definition);
 }
 
 /* Compares the owners of its topics first. wanted: may be NULL. */
 static void plan_compare_pipeline(struct plan_work *work,
-                                  const struct settings_topic *wanted,
+                                  const struct settings_pipeline *wanted,
                                   struct map *seen)
 {
     struct plan_item *item;
@@ -106,8 +106,12 @@ static void plan_compare_pipeline(struct plan_work *work,
                                                      pipeline_owner_name(name)),
                               seen);
     }
-    item = plan_add(work, PLAN_PIPELINE, wanted, NULL, NULL);
-    item->is_pipeline = true;
+    item = plan_add(work, PLAN_PIPELINE, RESOURCE_PIPELINE, NULL);
+    item->pipeline = (struct plan_pipeline){.wanted = wanted, .backlog = -1};
+    item->name = str_of(wanted->name);
+    item->file = wanted->file;
+    item->line = wanted->line;
+    item->definition = wanted->definition;
     item->place = (int32_t)work->count;
     if (!plan_fill_pipeline(work, item)) {
         work->count--;
@@ -118,13 +122,13 @@ static void plan_compare_pipeline(struct plan_work *work,
 static void plan_guard_pipelines(const struct plan_work *work,
                                  struct plan_item *item)
 {
-    struct pipeline_topic topic = pipeline_topic_of(&work->graph, item->topic);
+    struct pipeline_topic topic = pipeline_topic_of(&work->graph, item->name);
     struct why why;
 
     if ((item->kind == PLAN_DELETE &&
-         pipeline_check_deletion(&work->graph, item->topic, &why)) ||
+         pipeline_check_deletion(&work->graph, item->name, &why)) ||
         (item->kind < PLAN_DELETE &&
-         pipeline_check_topic(&work->graph, item->topic, &topic, &why))) {
+         pipeline_check_topic(&work->graph, item->name, &topic, &why))) {
         plan_refuse(work, item, &why);
     }
 }

@@ -23,6 +23,29 @@ bool plan_option_find(struct str options, struct str name,
     return false;
 }
 
+struct str plan_member(struct str object, struct str name)
+{
+    struct jsonscan_value value;
+
+    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
+}
+
+struct str plan_find_missing(struct str list, struct str others)
+{
+    struct jsonscan scan = {.at = list.ptr, .end = list.ptr + list.len};
+    struct jsonscan_value value;
+
+    while (list.len > 0 && list.ptr[0] == '[' &&
+           jsonscan_next(&scan, NULL, &value) && value.kind == JSONSCAN_TEXT) {
+        struct str quoted = str_sub(value.text.ptr - 1, value.text.len + 2);
+
+        if (memmem(others.ptr, others.len, quoted.ptr, quoted.len) == NULL) {
+            return quoted;
+        }
+    }
+    return STR_NULL;
+}
+
 bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
                          const struct jsonscan_value *from,
                          const struct jsonscan_value *to)
@@ -158,31 +181,29 @@ static void plan_compare_stage(struct plan_work *work,
     struct why why = {{0}};
 
     if (plugin == NULL && now != NULL) {
-        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
+        item = plan_add_topic(work, PLAN_UNMANAGED, wanted, topic, part);
     } else if (plugin == NULL || (is_same && str_is_null(failure))) {
         return;
     } else if (!work->input->is_for_broker &&
                !str_is_null(plugin->spec.plugin) &&
                plugin_attach_allows(str_of(wanted->name), after,
                                     plugin->spec.is_by_key, &why) != ERR_NONE) {
-        item = plan_add(work, PLAN_ERROR, wanted, topic, part);
+        item = plan_add_topic(work, PLAN_ERROR, wanted, topic, part);
         item->why = arena_printf(work->arena, "%s", why.text);
     } else {
-        item = plan_add(work, is_live ? PLAN_PLUGIN : PLAN_SHADOW, wanted,
-                        topic, part);
+        item = plan_add_topic(work, is_live ? PLAN_PLUGIN : PLAN_SHADOW, wanted,
+                              topic, part);
         item->is_early =
             is_live && topic != NULL &&
             (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
             (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
-        item->digest = pair.digest;
         item->chain = memcpy(ARENA_NEW(work->arena, struct plan_plugin), &pair,
                              sizeof(pair));
         item->chain_count = 1;
         item->why = plan_warn_of_mode(&pair, work->arena);
     }
-    item->attached = now;
+    item->topic.partitioner = pair;
     item->failure = failure;
-    item->source = pair.source;
 }
 
 void plan_compare_plugin(struct plan_work *work,

@@ -348,8 +348,9 @@ static struct str plan_lineup_text(const struct plan_item *item,
     const char *to =
         plan_letters_text(item->lineup->has_dead_letters,
                           item->lineup->dead_letter_retention_ms, arena);
-    struct str text = item->topic.len == 0 ? plan_assignors_text(item, arena)
-                                           : plan_serializers_text(item, arena);
+    struct str text = item->resource == RESOURCE_GROUPS
+                          ? plan_assignors_text(item, arena)
+                          : plan_serializers_text(item, arena);
 
     return strcmp(from, to) == 0
                ? text
@@ -359,17 +360,14 @@ static struct str plan_lineup_text(const struct plan_item *item,
 
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
 {
-    struct plan_plugin pair = {.attached = item->attached,
-                               .source = item->source,
-                               .digest = item->digest};
-
     if (plan_item_has_lineup(item)) {
         return plan_lineup_text(item, arena);
     }
-    pair.wanted = plan_item_partitioner(item);
-    return arena_printf(
-        arena, "%s%s%s%.*s",
-        plan_pair_text(&pair, plan_adds_to_new_topic(item), arena).ptr,
-        plan_origin_text(item, item->origin, arena).ptr,
-        item->why.len > 0 ? "; warning: " : "", STR_ARG(item->why));
+    return arena_printf(arena, "%s%s%s%.*s",
+                        plan_pair_text(&item->topic.partitioner,
+                                       plan_adds_to_new_topic(item), arena)
+                            .ptr,
+                        plan_origin_text(item, item->origin, arena).ptr,
+                        item->why.len > 0 ? "; warning: " : "",
+                        STR_ARG(item->why));
 }

@@ -218,7 +218,7 @@ static void policy_warn_of_view(struct policy_look *own, struct str name,
 }
 
 static void policy_warn_of_new_view(struct policy_look *own,
-                                    const struct settings_topic *view)
+                                    const struct settings_view *view)
 {
     struct arena *arena = &own->plan->arena;
     const struct acl *acl =
@@ -253,11 +253,11 @@ static void policy_warn_of_views(struct policy_look *own,
         policy_views_readers(own->loss.after, &plan->policy, &own->plan->arena);
     for (size_t i = 0; i < plan->count; i++) {
         if (plan->items[i].kind == PLAN_VIEW) {
-            (void)map_put(&changed, plan->items[i].topic, own);
+            (void)map_put(&changed, plan->items[i].name, own);
         }
     }
     for (size_t i = 0; i < look->settings->view_count; i++) {
-        const struct settings_topic *view = &look->settings->views[i];
+        const struct settings_view *view = &look->settings->views[i];
         bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
 
         if (is_changed &&

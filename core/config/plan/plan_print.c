@@ -57,14 +57,14 @@ static struct print_group *print_find_group(struct printer *p, struct str topic)
  */
 static bool print_is_repeat(struct printer *p, struct print_line *line)
 {
-    const struct settings_topic *wanted = p->item->wanted;
+    const struct plan_item *item = p->item;
     struct print_line *first;
     struct str key;
 
-    if (p->item->kind != PLAN_ERROR || wanted == NULL || wanted->file == NULL) {
+    if (item->kind != PLAN_ERROR || item->file == NULL) {
         return false;
     }
-    key = arena_printf(&p->arena, "%s:%d: %.*s", wanted->file, wanted->line,
+    key = arena_printf(&p->arena, "%s:%d: %.*s", item->file, item->line,
                        STR_ARG(line->line.text));
     first = map_find(&p->errors, key);
     if (first == NULL) {
@@ -79,7 +79,7 @@ static bool print_is_repeat(struct printer *p, struct print_line *line)
 static void print_take(void *arg, const struct plan_line *told)
 {
     struct printer *p = arg;
-    struct print_group *group = print_find_group(p, p->item->topic);
+    struct print_group *group = print_find_group(p, p->item->name);
     struct print_line *line = ARENA_NEW(&p->arena, struct print_line);
 
     line->line = *told;
@@ -268,11 +268,11 @@ void plan_print(const struct plan *plan, bool has_colours, FILE *out)
         p.item = &plan->items[i];
         plan_tell(p.item, &p.arena, print_take, &p);
         if (p.item->kind == PLAN_CREATE) {
-            print_list_group(&p, p.item->topic);
+            print_list_group(&p, p.item->name);
         }
     }
     for (size_t i = 0; i < plan->count; i++) {
-        print_list_group(&p, plan->items[i].topic);
+        print_list_group(&p, plan->items[i].name);
     }
     print_take_policy(&p, &plan->policy);
     for (struct print_group *group = p.first; group; group = group->next) {

@@ -26,11 +26,13 @@ struct plan_work {
     struct pipeline_graph graph; /* likewise */
 };
 
-/* Adds an item about a topic, or about a part of it. wanted, topic: may be
- * NULL. The item is valid until the next one is added. */
+/* Adds an item, which is valid until the next one is added. */
 struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
-                           const struct settings_topic *wanted,
-                           const struct topic *topic, const char *part);
+                           enum resource resource, const char *part);
+/* The same for a topic. Either `wanted` or `topic` may be NULL. */
+struct plan_item *plan_add_topic(struct plan_work *work, enum plan_kind kind,
+                                 const struct settings_topic *wanted,
+                                 const struct topic *topic, const char *part);
 
 /* Adds a warning to the item. text: in the arena. */
 void plan_warn(struct arena *arena, struct plan_item *item, struct str text);
@@ -38,6 +40,9 @@ void plan_warn(struct arena *arena, struct plan_item *item, struct str text);
 /* plan_defaults_core.c: differences in the cluster's defaults. Call it first.
  */
 void plan_compare_defaults(struct plan_work *work);
+
+/* plan_groups_core.c: differences in the assignors and queues. */
+void plan_compare_groups(struct plan_work *work);
 /* Adds an unmanaged item for each group config. */
 void plan_list_group_configs(struct plan_work *work);
 
@@ -59,11 +64,14 @@ void plan_compare_plugin(struct plan_work *work,
 bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin);
 
 /* plan_lineup_core.c: differences in the serializers of a topic, which may not
- * exist. wanted NULL: in the assignors. Of a view, also in its definition. */
-void plan_compare_lineup(struct plan_work *work,
-                         const struct settings_topic *wanted,
-                         const struct topic *topic);
-
+ * exist. */
+void plan_compare_serializers(struct plan_work *work,
+                              const struct settings_topic *wanted,
+                              const struct topic *topic);
+/* Fills the item with the differences from the stored lineup of its name.
+ * False: there are none, and all brokers run its plugins. */
+bool plan_compare_lineup(struct plan_work *work, struct plan_item *item,
+                         const struct settings_lineup *wanted);
 /* Gives the item both lineups, and their differences. */
 void plan_fill_lineup(struct plan_work *work, struct plan_item *item,
                       const struct settings_lineup *wanted,
@@ -78,16 +86,14 @@ bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
 /* plan_view_core.c: differences in the views; after those of the topics. */
 void plan_compare_views(struct plan_work *work);
 
+/* plan_order_core.c: puts the items into the order of an apply. */
+void plan_sort(struct plan_item *items, size_t count);
+
 /* plan_masks_core.c: warns of serializers that would hide less. */
 void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
 /* One topic or view whose mask does not apply to the role; null: none. */
 struct str plan_find_unmasked(const struct topics *topics, struct str role,
                               struct arena *arena);
-/* The text of a member of a JSON object; empty: there is none. */
-struct str plan_member(struct str object, struct str name);
-/* The first text of a JSON array that `others` lacks, with its quotes; null:
- * there is none. */
-struct str plan_find_missing(struct str list, struct str others);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */
@@ -95,16 +101,18 @@ struct str plan_origin_text(const struct plan_item *item,
                             const struct plan_origin *origin,
                             struct arena *arena);
 
-/* Whether the item gives a topic that does not exist yet its first plugins. */
+/* Whether the item gives a new resource its first plugins. */
 static inline bool plan_adds_to_new_topic(const struct plan_item *item)
 {
-    return item->topic.len > 0 && uuid_is_zero(item->topic_id) &&
-           lineup_count(item->lineup_now) == 0 &&
-           !lineup_is_pipeline(item->lineup_now);
+    return plan_item_is_new(item) && lineup_count(item->lineup_now) == 0;
 }
 
 /* plan_plugin_text.c: of an item with plugins. In the arena. */
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);
+
+/* plan_pipeline_text.c: of a PLAN_PIPELINE. In the arena. */
+struct str plan_pipeline_item_text(const struct plan_item *item,
+                                   struct arena *arena);
 
 /* plan_details.c: the changed keys and lines of the item's plugins, as indented
  * lines in the arena, or as further members of a JSON object. */
@@ -121,6 +129,11 @@ bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
  * name. */
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out);
+/* The text of a member of a JSON object; empty: there is none. */
+struct str plan_member(struct str object, struct str name);
+/* The first text of a JSON array that `others` lacks, with its quotes; null:
+ * there is none. */
+struct str plan_find_missing(struct str list, struct str others);
 /* Whether the plugin would get the same value for the option. */
 bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
                          const struct jsonscan_value *from,

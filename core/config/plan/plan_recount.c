@@ -17,7 +17,7 @@ static struct topic_settings recount_defaults(const struct state *state,
     struct why why;
 
     for (size_t i = 0; i < saved->count; i++) {
-        if (plan_item_is_defaults(&saved->items[i]) &&
+        if (saved->items[i].resource == RESOURCE_DEFAULTS &&
             !jsontree_parse(saved->items[i].saved_step, arena, &step, &why)) {
             for (const struct jsontree *at =
                      jsontree_member(step, "set")->first;
@@ -61,7 +61,9 @@ static struct plan_item recount_item(const struct plan_look *look,
                                      const struct plan_item *saved,
                                      struct arena *arena)
 {
-    struct plan_item item = {.kind = PLAN_UNMANAGED, .topic = saved->topic};
+    struct plan_item item = {.kind = PLAN_UNMANAGED,
+                             .resource = saved->resource,
+                             .name = saved->name};
     struct settings_lineup *lineup;
     struct jsontree *step;
     struct why why;
@@ -81,7 +83,7 @@ static struct plan_item recount_item(const struct plan_look *look,
         jsontree_member(step, "dead_letters")->whole != 0;
     lineup->dead_letter_retention_ms = jsontree_number(step, "retention_ms");
     item.lineup = lineup;
-    item.lineup_now = topics_find_lineup(&look->state.topics, item.topic);
+    item.lineup_now = topics_find_lineup(&look->state.topics, item.name);
     return item;
 }
 

@@ -67,9 +67,8 @@ bool plan_sample_open(struct look_sample *sample,
                       const struct settings_plugin *plugin, int32_t partitions,
                       struct look_plugin *out)
 {
-    struct settings_topic topic = {.name = sample->context.topic.ptr};
-    struct plugin_spec spec = settings_plugin_spec(sample->look->settings,
-                                                   &topic, plugin, partitions);
+    struct plugin_spec spec = settings_plugin_spec(
+        sample->look->settings, sample->context.topic, plugin, partitions);
 
     out->words = plugin->spec.words;
     return plugin_program_new(&spec, &out->program, &sample->why) == ERR_NONE &&

@@ -10,7 +10,7 @@ static struct json plan_step_begin(const struct plan_item *item,
                                    const char *verb, FILE *out)
 {
     return JSON_BEGIN(
-        out, JSON_WORD("do", verb), JSON_TEXT("topic", item->topic),
+        out, JSON_WORD("do", verb), JSON_TEXT("topic", item->name),
         JSON_IF(item->kind != PLAN_CREATE,
                 JSON_NULL_IF(uuid_is_zero(item->topic_id),
                              JSON_UUID("topic_id", item->topic_id))));
@@ -28,12 +28,12 @@ static void plan_step_end(const char *file, int line, struct json *step)
 
 static void plan_step_create(const struct plan_item *item, struct json *step)
 {
-    const struct settings_configs *configs = &item->wanted->configs;
+    const struct settings_configs *configs = &item->topic.wanted->configs;
     struct json values;
 
-    JSON_ADD(
-        step, JSON_NUMBER("partitions", item->to),
-        JSON_NUMBER("replication_factor", item->wanted->replication_factor));
+    JSON_ADD(step, JSON_NUMBER("partitions", item->topic.to),
+             JSON_NUMBER("replication_factor",
+                         item->topic.wanted->replication_factor));
     values = jsonwrite_object(step, "configs");
     for (size_t i = 0; i < configs->count; i++) {
         JSON_ADD(&values,
@@ -118,9 +118,9 @@ static void plan_step_lineup(const struct plan_item *item, struct json *step)
 
 static void plan_step_plugin(const struct plan_item *item, struct json *step)
 {
-    const struct attachment *now = item->attached;
+    const struct attachment *now = item->topic.partitioner.attached;
 
-    plan_step_wanted(&plan_item_partitioner(item)->spec, step);
+    plan_step_wanted(&item->topic.partitioner.wanted->spec, step);
     if (now == NULL || str_is_null(now->plugin)) {
         JSON_ADD(step, JSON_NULL("from"));
     } else {
@@ -131,7 +131,6 @@ static void plan_step_plugin(const struct plan_item *item, struct json *step)
 
 bool plan_step_write(const struct plan_item *item, FILE *out)
 {
-    const struct settings_topic *wanted = item->wanted;
     struct json step;
 
     if (!str_is_null(item->saved_step)) {
@@ -154,8 +153,8 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
                                item->kind == PLAN_COPIES ? "topic.copies"
                                                          : "topic.partitions",
                                out);
-        JSON_ADD(&step, JSON_NUMBER("from", item->from),
-                 JSON_NUMBER("to", item->to));
+        JSON_ADD(&step, JSON_NUMBER("from", item->topic.from),
+                 JSON_NUMBER("to", item->topic.to));
     } else if (item->kind == PLAN_LINEUP) {
         step = plan_step_begin(item, "plugin.lineup", out);
         plan_step_lineup(item, &step);
@@ -163,16 +162,16 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
         return true;
     } else if (item->kind == PLAN_VIEW) {
         step = plan_step_begin(item, "view.set", out);
-        JSON_ADD(&step, JSON_TEXT("definition", wanted->definition));
+        JSON_ADD(&step, JSON_TEXT("definition", item->definition));
         plan_step_lineup(item, &step);
-    } else if (item->is_pipeline) {
+    } else if (item->resource == RESOURCE_PIPELINE) {
         step = plan_step_begin(item, "pipeline.set", out);
-        JSON_ADD(&step, JSON_TEXT("definition", wanted->definition),
-                 JSON_TEXTS("committed_only", item->committed,
-                            item->committed_count));
+        JSON_ADD(&step, JSON_TEXT("definition", item->definition),
+                 JSON_TEXTS("committed_only", item->pipeline.committed,
+                            item->pipeline.committed_count));
         plan_step_lineup(item, &step);
     } else if (plan_item_is_partitioner(item)) {
-        const struct author *by = &plan_item_partitioner(item)->spec.by;
+        const struct author *by = &item->topic.partitioner.wanted->spec.by;
 
         step = plan_step_begin(
             item, item->kind == PLAN_SHADOW ? "plugin.shadow" : "plugin.attach",
@@ -183,7 +182,7 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
     } else {
         step = plan_step_begin(item, "topic.delete", out);
     }
-    plan_step_end(wanted->file, wanted->line, &step);
+    plan_step_end(item->file, item->line, &step);
     return true;
 }
 

@@ -118,7 +118,7 @@ static void strict_detach_plugins(struct settings *settings,
 static void strict_reset_defaults(struct settings *settings,
                                   const struct cluster_configs *configs)
 {
-    struct settings_topic *declared = &settings->defaults.declared;
+    struct settings_defaults *declared = &settings->defaults.declared;
     size_t capacity = declared->resets.count;
     struct str name;
 
@@ -127,7 +127,8 @@ static void strict_reset_defaults(struct settings *settings,
         struct cluster_config applied = {LAYER_APPLIED, value, name, value};
 
         if (!str_is_null(cluster_configs_find(configs, &applied)) &&
-            !settings_mentions_config(declared, name)) {
+            settings_find_config(&declared->configs, name) == NULL &&
+            settings_find_config(&declared->resets, name) == NULL) {
             ARRAY_PUSH(&settings->arena, declared->resets.items,
                        declared->resets.count, capacity)
                 ->name = name.ptr;

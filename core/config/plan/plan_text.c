@@ -9,7 +9,6 @@
 #include "plugin/view/view_describe.h"
 #include "config/plan/plan_warnings.h"
 
-#include <inttypes.h>
 #include <time.h>
 
 enum { PLAN_TOPICS_SHOWN = 10 };
@@ -22,25 +21,37 @@ struct plan_teller {
     void *arg;
 };
 
+/* "topic orders partitions" */
+static struct str plan_subject(const struct plan_item *item,
+                               struct arena *arena)
+{
+    bool has_part = item->part != NULL && item->configs == NULL;
+
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+    case RESOURCE_VIEW:
+    case RESOURCE_PIPELINE:
+        break;
+    case RESOURCE_GROUPS:
+        return arena_printf(arena, "group %s", item->part);
+    case RESOURCE_DEFAULTS:
+        return STR_LIT("defaults");
+    }
+    return arena_printf(arena, "%s %.*s%s%s", resource_noun(item->resource),
+                        STR_ARG(item->name), has_part ? " " : "",
+                        has_part ? item->part : "");
+}
+
 static void plan_say(const struct plan_teller *to, char mark, struct str text)
 {
     static const char *const notes[PLAN_KINDS] = {[PLAN_ERROR] = "[error]"};
     const struct plan_item *item = to->item;
     const char *note = notes[item->kind];
-    bool has_part = item->part != NULL && item->configs == NULL;
-    struct plan_line line = {
-        .mark = mark,
-        .what = arena_printf(to->arena, "%s %.*s%s%s", plan_item_noun(item),
-                             STR_ARG(item->topic), has_part ? " " : "",
-                             has_part ? item->part : ""),
-        .text = text,
-        .note = str_of(note == NULL ? "" : note)};
+    struct plan_line line = {.mark = mark,
+                             .what = plan_subject(item, to->arena),
+                             .text = text,
+                             .note = str_of(note == NULL ? "" : note)};
 
-    if (item->topic.len == 0) {
-        line.what = plan_item_is_defaults(item)
-                        ? STR_LIT("defaults")
-                        : arena_printf(to->arena, "group %s", item->part);
-    }
     if (!str_is_null(item->failure)) {
         line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
                                  text.len > 0 ? "; " : "",
@@ -94,7 +105,7 @@ struct str plan_origin_text(const struct plan_item *item,
                             const struct plan_origin *origin,
                             struct arena *arena)
 {
-    const char *file = item->wanted == NULL ? NULL : item->wanted->file;
+    const char *file = item->file;
 
     if (origin == NULL ||
         (file != NULL && !str_is_null(origin->by.file) &&
@@ -164,14 +175,14 @@ static void plan_tell_configs(const struct plan_teller *to)
 
 static void plan_tell_reached(const struct plan_teller *to)
 {
-    size_t count = to->item->reached_count;
+    size_t count = to->item->defaults.reached_count;
     size_t shown = MIN(count, (size_t)PLAN_TOPICS_SHOWN);
     struct str text = arena_printf(to->arena, "this changes the topic%s",
                                    count == 1 ? "" : "s");
 
     for (size_t i = 0; i < shown; i++) {
         text = arena_printf(to->arena, "%s%s %s", text.ptr, i == 0 ? "" : ",",
-                            to->item->reached[i].ptr);
+                            to->item->defaults.reached[i].ptr);
     }
     plan_say(to, '~',
              shown == count ? text
@@ -181,14 +192,14 @@ static void plan_tell_reached(const struct plan_teller *to)
 
 static void plan_tell_create(const struct plan_teller *to)
 {
-    const struct settings_configs *configs = &to->item->wanted->configs;
+    const struct settings_configs *configs = &to->item->topic.wanted->configs;
     struct arena *arena = to->arena;
-    struct str text = arena_printf(arena, "%d partition%s", to->item->to,
-                                   to->item->to == 1 ? "" : "s");
+    struct str text = arena_printf(arena, "%d partition%s", to->item->topic.to,
+                                   to->item->topic.to == 1 ? "" : "s");
 
-    if (to->item->wanted->replication_factor > 0) {
+    if (to->item->topic.wanted->replication_factor > 0) {
         text = arena_printf(arena, "%.*s, replication factor %d", STR_ARG(text),
-                            to->item->wanted->replication_factor);
+                            to->item->topic.wanted->replication_factor);
     }
     for (size_t i = 0; i < configs->count; i++) {
         struct str name = str_of(configs->items[i].name);
@@ -207,8 +218,8 @@ static void plan_tell_plugins(const struct plan_teller *to)
     struct arena *arena = to->arena;
     struct str text = plan_plugin_text(item, arena);
 
-    for (size_t i = 0; i < item->trials_count; i++) {
-        const struct plan_trial *trial = &item->trials[i];
+    for (size_t i = 0; i < item->topic.trials_count; i++) {
+        const struct plan_trial *trial = &item->topic.trials[i];
 
         text = arena_printf(
             arena, "%s; %s changes %d of the last %d record%s%s", text.ptr,
@@ -253,9 +264,8 @@ static void plan_tell_view(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
     struct arena *arena = to->arena;
-    struct str text =
-        value_escape(arena, view_describe(item->definition_now,
-                                          item->wanted->definition, arena));
+    struct str text = value_escape(
+        arena, view_describe(item->definition_now, item->definition, arena));
 
     if (item->plugins_count > 0 || text.len == 0) {
         text = arena_printf(arena, "%s%sserializers %s", text.ptr,
@@ -264,101 +274,7 @@ static void plan_tell_view(const struct plan_teller *to)
     }
     plan_say(to, str_is_null(item->definition_now) ? '+' : '~',
              arena_printf(arena, "%s%s", text.ptr,
-                          plan_matches_text(item->matches, arena)));
-}
-
-/* Appends "LABEL TEXT" to a list. */
-static struct str plan_append(struct str list, const char *label,
-                              struct str text, struct arena *arena)
-{
-    return arena_printf(arena, "%s%s%s %.*s", list.ptr,
-                        list.len > 0 ? ", " : "", label, STR_ARG(text));
-}
-
-/* "a + b", or "none" */
-static struct str plan_names_text(const struct str *names, int32_t count,
-                                  struct arena *arena)
-{
-    struct str text = count == 0 ? STR_LIT("none") : names[0];
-
-    for (int32_t i = 1; i < count; i++) {
-        text = arena_printf(arena, "%s + %s", text.ptr, names[i].ptr);
-    }
-    return text;
-}
-
-static const char *const plan_pipeline_keys[] = {"from",  "to",     "lookup",
-                                                 "start", "paused", "memory"};
-
-/* out: a value for each key. An empty definition gives the defaults. */
-static void plan_pipeline_values(struct str definition, struct arena *arena,
-                                 struct str *out)
-{
-    struct pipeline p;
-    bool is_valid = pipeline_read(STR_NULL, definition, arena, &p);
-
-    *out++ = is_valid ? p.from : STR_LIT("");
-    *out++ = is_valid ? plan_names_text(p.targets, p.targets_count, arena)
-                      : STR_LIT("");
-    *out++ = plan_names_text(p.lookups, is_valid ? p.lookups_count : 0, arena);
-    *out++ = str_of(p.starts_at_end ? "end" : "first");
-    *out++ = str_of(p.is_paused ? "true" : "false");
-    *out = str_of(units_size_text(arena, p.memory_bytes));
-}
-
-struct str plan_pipeline_text(struct str before, struct str after,
-                              struct arena *arena)
-{
-    struct str from[ARRAY_COUNT(plan_pipeline_keys)];
-    struct str to[ARRAY_COUNT(plan_pipeline_keys)];
-    struct str text = STR_LIT("");
-
-    plan_pipeline_values(str_is_null(before) ? text : before, arena, from);
-    plan_pipeline_values(after, arena, to);
-    for (size_t i = 0; i < ARRAY_COUNT(plan_pipeline_keys); i++) {
-        if (!str_eq(from[i], to[i])) {
-            text = plan_append(
-                text, plan_pipeline_keys[i],
-                str_is_null(before)
-                    ? to[i]
-                    : arena_printf(arena, "%s -> %s", from[i].ptr, to[i].ptr),
-                arena);
-        }
-    }
-    return text;
-}
-
-static void plan_tell_pipeline(const struct plan_teller *to)
-{
-    const struct plan_item *item = to->item;
-    struct arena *arena = to->arena;
-    const struct attachment *now = lineup_at(item->lineup_now, 0);
-    char mark = str_is_null(item->definition_now) ? '+' : '~';
-    struct str text = plan_pipeline_text(item->definition_now,
-                                         item->wanted->definition, arena);
-
-    if (item->plugins_count > 0) {
-        text = plan_append(text, "processor", plan_plugin_text(item, arena),
-                           arena);
-    }
-    if (now != NULL && pipeline_has_state(item->wanted->pipeline) &&
-        (now->flags & ATTACHMENT_HAS_STATE) != 0 &&
-        !str_eq(now->plugin, item->wanted->pipeline->processor.plugin)) {
-        text = arena_printf(arena, "%s; keeps the state of %s", text.ptr,
-                            now->plugin.ptr);
-    }
-    if (item->backlog >= 0) {
-        text = arena_printf(
-            arena, "%s; reads a backlog of %" PRId64 " record%s", text.ptr,
-            item->backlog, item->backlog == 1 ? "" : "s");
-    }
-    if (item->committed_count > 0) {
-        text = arena_printf(
-            arena, "%s%ssets " TOPIC_COMMITTED_ONLY " on %s", text.ptr,
-            text.len > 0 ? "; " : "",
-            plan_names_text(item->committed, item->committed_count, arena).ptr);
-    }
-    plan_say(to, mark, text);
+                          plan_matches_text(item->view.matches, arena)));
 }
 
 /* "4 -> 12" */
@@ -368,10 +284,10 @@ static void plan_tell_numbers(const struct plan_teller *to, char mark)
     struct arena *arena = to->arena;
     struct str text = STR_LIT("");
 
-    if (item->to > 0) {
-        text =
-            arena_printf(arena, "%d -> %d%.*s", item->from, item->to,
-                         STR_ARG(plan_origin_text(item, item->origin, arena)));
+    if (item->topic.to > 0) {
+        text = arena_printf(
+            arena, "%d -> %d%.*s", item->topic.from, item->topic.to,
+            STR_ARG(plan_origin_text(item, item->origin, arena)));
     }
     if (item->why.len > 0) {
         text = arena_printf(arena, "%.*s%s%.*s", STR_ARG(text),
@@ -406,6 +322,25 @@ static void plan_tell_delete(const struct plan_teller *to)
     plan_say(to, '-', text);
 }
 
+static struct str plan_unmanaged_text(const struct plan_item *item,
+                                      struct arena *arena)
+{
+    const struct attachment *partitioner = item->topic.partitioner.attached;
+
+    if (item->resource == RESOURCE_PIPELINE) {
+        return STR_LIT("not in the file, unmanaged; it stays until you write "
+                       "state = \"absent\"");
+    }
+    if (item->why.len > 0) {
+        return value_escape(arena, item->why);
+    }
+    return partitioner == NULL
+               ? STR_LIT("not in the file, unmanaged")
+               : arena_printf(
+                     arena, "%.*s: not in the file, unmanaged",
+                     STR_ARG(value_escape(arena, partitioner->plugin)));
+}
+
 static void plan_tell_change(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
@@ -427,22 +362,14 @@ static void plan_tell_change(const struct plan_teller *to)
         plan_tell_view(to);
         return;
     case PLAN_PIPELINE:
-        plan_tell_pipeline(to);
+        plan_say(to, plan_item_is_new(item) ? '+' : '~',
+                 plan_pipeline_item_text(item, to->arena));
         return;
     case PLAN_DELETE:
         plan_tell_delete(to);
         return;
     case PLAN_UNMANAGED:
-        plan_say(
-            to, '?',
-            item->is_pipeline ? STR_LIT("not in the file, unmanaged; it stays "
-                                        "until you write state = \"absent\"")
-            : item->why.len > 0 ? value_escape(to->arena, item->why)
-            : item->attached == NULL
-                ? STR_LIT("not in the file, unmanaged")
-                : arena_printf(to->arena, "%.*s: not in the file, unmanaged",
-                               STR_ARG(value_escape(to->arena,
-                                                    item->attached->plugin))));
+        plan_say(to, '?', plan_unmanaged_text(item, to->arena));
         return;
     case PLAN_CONFIGS:
     case PLAN_PARTITIONS:
@@ -461,7 +388,7 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
     struct plan_warnings warnings = plan_warnings_of(item, arena);
 
     plan_tell_change(&to);
-    if (item->reached_count > 0) {
+    if (item->defaults.reached_count > 0) {
         plan_tell_reached(&to);
     }
     for (size_t i = 0; i < warnings.count; i++) {
@@ -535,18 +462,19 @@ static size_t plan_count_changed(const struct plan *plan)
 
     for (size_t i = 0; i < plan->count; i++) {
         if (plan->items[i].kind == PLAN_CREATE) {
-            (void)map_put(&created, plan->items[i].topic, &created);
+            (void)map_put(&created, plan->items[i].name, &created);
         }
     }
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
 
         if (item->kind < PLAN_ERROR && item->kind != PLAN_DELETE &&
-            item->needs == NULL && map_find(&created, item->topic) == NULL) {
+            item->needs == NULL && map_find(&created, item->name) == NULL) {
             /* The assignors have no topic either. */
             (void)map_put(&changed,
-                          plan_item_is_defaults(item) ? STR_LIT("the defaults")
-                                                      : item->topic,
+                          item->resource == RESOURCE_DEFAULTS
+                              ? STR_LIT("the defaults")
+                              : item->name,
                           &changed);
         }
     }

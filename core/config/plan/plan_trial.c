@@ -141,11 +141,12 @@ static void trial_report(const struct trial_job *job, struct plan_item *item)
                                                          "make dead letters of",
                                                      [CHAIN_REJECT] = "reject"};
 
-    item->trials =
-        arena_array(job->arena, (size_t)job->count, sizeof(*item->trials));
+    item->topic.trials = arena_array(job->arena, (size_t)job->count,
+                                     sizeof(*item->topic.trials));
     for (int32_t i = 0; i < job->count; i++) {
         const struct trial_plugin *plugin = &job->plugins[i];
-        struct plan_trial *trial = &item->trials[item->trials_count++];
+        struct plan_trial *trial =
+            &item->topic.trials[item->topic.trials_count++];
 
         *trial = (struct plan_trial){
             .plugin = plugin->spec->plugin,
@@ -187,7 +188,7 @@ void plan_trial_run(const struct plan_look *look,
                     const struct look_topic *used, size_t items,
                     struct plan_item *item, struct arena *arena)
 {
-    struct access read = {ACL_READ, ACL_TOPIC, item->topic};
+    struct access read = {ACL_READ, ACL_TOPIC, item->name};
     struct trial_job job = {.sample = plan_sample_begin(look, used),
                             .paths = plan_paths_of(item, arena),
                             .arena = arena};

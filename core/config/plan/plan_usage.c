@@ -78,11 +78,15 @@ static void usage_add_defaults(struct usage *usage, struct plan_item *items,
     struct topic *topic;
 
     for (size_t i = 0; i < count; i++) {
-        if (items[i].kind == PLAN_CONFIGS) {
-            (void)map_put(&changed, items[i].topic, &items[i]);
+        if (items[i].kind != PLAN_CONFIGS) {
+            continue;
+        }
+        if (items[i].resource == RESOURCE_DEFAULTS) {
+            usage->defaults = &items[i];
+        } else {
+            (void)map_put(&changed, items[i].name, &items[i]);
         }
     }
-    usage->defaults = map_find(&changed, STR_LIT(""));
     for (size_t at = 0; usage->defaults != NULL &&
                         topics_next(&usage->look->state.topics, &at, &topic);) {
         if (!topic->is_lanes && map_find(&changed, topic->name) == NULL) {
@@ -99,7 +103,7 @@ static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
     int64_t wanted_ms = item->lineup->dead_letter_retention_ms;
     char room[TOPIC_NAME_BYTES_MAX];
     const struct topic *dlq =
-        topics_find(topics, topic_name_of_dead_letters(item->topic, room));
+        topics_find(topics, topic_name_of_dead_letters(item->name, room));
     struct topic_settings after;
 
     if (dlq == NULL || !item->lineup->has_dead_letters ||
@@ -126,15 +130,15 @@ static const struct topic *usage_new_source(const struct usage *usage,
 {
     const struct topics *topics = &usage->look->state.topics;
     const struct pipeline *now;
-    const struct settings_topic *view;
+    const struct settings_view *view;
     const struct topic *topic;
     struct str from;
 
     if (item->kind != PLAN_PIPELINE) {
         return NULL;
     }
-    from = item->wanted->pipeline->from;
-    now = pipelines_find(topics->pipelines, item->topic);
+    from = item->pipeline.wanted->pipeline->from;
+    now = pipelines_find(topics->pipelines, item->name);
     if (now != NULL && str_eq(now->from, from)) {
         return NULL;
     }
@@ -149,7 +153,7 @@ static const struct topic *usage_new_source(const struct usage *usage,
 static void usage_count_backlog(struct usage *usage, struct plan_item *item,
                                 const struct look_topic *used)
 {
-    const struct pipeline *pipeline = item->wanted->pipeline;
+    const struct pipeline *pipeline = item->pipeline.wanted->pipeline;
     struct str group = arena_printf(&usage->arena, PIPELINE_ID_PREFIX "%s",
                                     pipeline->name.ptr);
     int64_t backlog = 0;
@@ -168,14 +172,14 @@ static void usage_count_backlog(struct usage *usage, struct plan_item *item,
             backlog += p->end - p->start;
         }
     }
-    item->backlog = backlog;
+    item->pipeline.backlog = backlog;
 }
 
 static void usage_add_item(struct usage *usage, struct plan_item *item)
 {
     const struct topic *topic =
         topics_find(&usage->look->state.topics,
-                    item->kind == PLAN_VIEW ? item->view_of : item->topic);
+                    item->kind == PLAN_VIEW ? item->view.source : item->name);
     const struct topic *source = usage_new_source(usage, item);
 
     if (source != NULL) {
@@ -410,7 +414,7 @@ static void usage_try(struct usage *usage, struct plan_item *items,
         struct plan_item *item = &items[i];
         bool is_view = item->kind == PLAN_VIEW;
         const struct look_topic *used =
-            map_find(&usage->topics, is_view ? item->view_of : item->topic);
+            map_find(&usage->topics, plan_item_stored_topic(item));
 
         if (used != NULL && usage_is_tried(item)) {
             (is_view ? plan_matches_count : plan_trial_run)(

@@ -8,9 +8,34 @@
 #include "cluster/controller/view_set_core.h"
 #include "plugin/view/topic_view_core.h"
 
+/* Either `wanted` or `stored` may be NULL. */
+static struct plan_item *plan_add_view(struct plan_work *work,
+                                       enum plan_kind kind,
+                                       const struct settings_view *wanted,
+                                       const struct topic *stored)
+{
+    struct plan_item *item = plan_add(work, kind, RESOURCE_VIEW, NULL);
+
+    if (wanted != NULL) {
+        item->view.wanted = wanted;
+        item->view.source = wanted->view->from;
+        item->name = str_of(wanted->name);
+        item->file = wanted->file;
+        item->line = wanted->line;
+        item->definition = wanted->definition;
+    }
+    if (stored != NULL) {
+        item->view.source = stored->view_of;
+        item->name = stored->name;
+        item->topic_id = stored->id;
+        item->definition_now = stored->view_definition;
+    }
+    return item;
+}
+
 /* False, with an item that says why: the cluster would refuse the view. */
 static bool plan_check_view(struct plan_work *work,
-                            const struct settings_topic *wanted,
+                            const struct settings_view *wanted,
                             const struct topic *view)
 {
     struct view_wanted asked = {.from = wanted->view->from,
@@ -24,7 +49,7 @@ static bool plan_check_view(struct plan_work *work,
          settings_provides_topic(work->input->settings, asked.from))) {
         return true;
     }
-    plan_add(work, PLAN_ERROR, wanted, view, NULL)->why =
+    plan_add_view(work, PLAN_ERROR, wanted, view)->why =
         arena_str(work->arena, str_of(why.text));
     return false;
 }
@@ -74,10 +99,10 @@ static bool plan_may_match_pattern(const struct plan_work *work,
                                    const struct plan_item *item)
 {
     const struct topic *source =
-        topics_find(&work->input->state->topics, item->view_of);
+        topics_find(&work->input->state->topics, item->view.source);
 
-    return source != NULL && item->topic.len > source->name.len &&
-           memcmp(item->topic.ptr, source->name.ptr, source->name.len) == 0 &&
+    return source != NULL && item->name.len > source->name.len &&
+           memcmp(item->name.ptr, source->name.ptr, source->name.len) == 0 &&
            map_find(readers, str_sub(source->id.bytes,
                                      sizeof(source->id.bytes))) != NULL;
 }
@@ -87,7 +112,7 @@ static void plan_warn_of_view(const struct plan_work *work,
 {
     bool is_new = str_is_null(item->definition_now);
 
-    if (is_new && !str_is_null(topic_name_without_dlq(item->view_of))) {
+    if (is_new && !str_is_null(topic_name_without_dlq(item->view.source))) {
         plan_warn(work->arena, item,
                   STR_LIT("dead letters are not masked, and an ACL with a "
                           "prefix or \"*\" allows reading this view of them"));
@@ -98,17 +123,16 @@ static void plan_warn_of_view(const struct plan_work *work,
                                "if a group subscribes to a pattern such as "
                                "\"%.*s.*\", it gets this "
                                "view too, and reads these records twice",
-                               STR_ARG(item->view_of)));
-    } else if (!is_new &&
-               (item->plugins_count > 0 ||
-                !str_eq(item->definition_now, item->wanted->definition))) {
+                               STR_ARG(item->view.source)));
+    } else if (!is_new && (item->plugins_count > 0 ||
+                           !str_eq(item->definition_now, item->definition))) {
         plan_warn(
             work->arena, item,
             STR_LIT("the change applies to old offsets too, but a group does "
                     "not go back for records that it has passed"));
     }
-    if (!item->wanted->view->has_tombstones &&
-        plan_source_is_compacted(work, item->view_of)) {
+    if (!item->view.wanted->view->has_tombstones &&
+        plan_source_is_compacted(work, item->view.source)) {
         plan_warn(
             work->arena, item,
             STR_LIT("the source is compacted, and readers do not learn of "
@@ -132,7 +156,7 @@ static void plan_warn_of_views(struct plan_work *work, size_t first)
 }
 
 static void plan_compare_view(struct plan_work *work,
-                              const struct settings_topic *wanted)
+                              const struct settings_view *wanted)
 {
     const struct topic *stored =
         topics_find(&work->input->state->topics, str_of(wanted->name));
@@ -140,10 +164,15 @@ static void plan_compare_view(struct plan_work *work,
         stored != NULL && topic_is_view(stored) ? stored : NULL;
 
     if (wanted->absent && view != NULL) {
-        plan_add(work, PLAN_DELETE, wanted, view, NULL);
+        plan_add_view(work, PLAN_DELETE, wanted, view);
     } else if (!wanted->absent && wanted->serializers != NULL &&
                plan_check_view(work, wanted, view)) {
-        plan_compare_lineup(work, wanted, view);
+        struct plan_item *item = plan_add_view(work, PLAN_VIEW, wanted, view);
+
+        if (!plan_compare_lineup(work, item, wanted->serializers) &&
+            str_eq(item->definition_now, item->definition)) {
+            work->count--;
+        }
     }
 }
 
@@ -175,7 +204,7 @@ static bool plan_only_removes(const struct plan_item *item)
 static bool plan_definition_narrows(const struct plan_item *item)
 {
     struct str now = item->definition_now;
-    struct str wanted = item->wanted->definition;
+    struct str wanted = item->definition;
     struct str select = plan_member(now, STR_LIT("select"));
     struct str wanted_select = plan_member(wanted, STR_LIT("select"));
     struct str where = plan_member(now, STR_LIT("where"));
@@ -192,7 +221,7 @@ static bool plan_definition_narrows(const struct plan_item *item)
     return (select.len == 0 ||
             (wanted_select.len > 0 &&
              str_is_null(plan_find_missing(wanted_select, select)))) &&
-           (!item->wanted->view->has_tombstones ||
+           (!item->view.wanted->view->has_tombstones ||
             str_eq(plan_member(now, STR_LIT("tombstones")), STR_LIT("true")));
 }
 
@@ -245,10 +274,10 @@ static void plan_order_views(struct plan_work *work)
             !str_is_null(item->definition_now) &&
             (item->kind == PLAN_VIEW || item->kind == PLAN_DELETE);
         const struct plan_item *source =
-            changes_view ? map_find(&sources, item->view_of) : NULL;
+            changes_view ? map_find(&sources, item->view.source) : NULL;
 
         if (item->kind == PLAN_LINEUP) {
-            (void)map_put(&sources, item->topic, item);
+            (void)map_put(&sources, item->name, item);
         } else if (source != NULL) {
             plan_order_view(work, item, source);
         } else if (changes_view && item->kind == PLAN_VIEW &&
@@ -270,20 +299,20 @@ static void plan_keep_sources(struct plan_work *work)
     size_t at = 0;
 
     while (topics_next_view(&work->input->state->topics, &at, &view)) {
-        const struct settings_topic *wanted =
+        const struct settings_view *wanted =
             settings_find_view(settings, view->name);
 
         if (wanted == NULL || !wanted->absent) {
             (void)map_put(&kept, view->view_of, view);
         }
         if (wanted == NULL) {
-            plan_add(work, PLAN_UNMANAGED, NULL, view, NULL);
+            plan_add_view(work, PLAN_UNMANAGED, NULL, view);
         }
     }
     for (size_t i = 0; i < work->count; i++) {
         struct plan_item *item = &work->items[i];
 
-        view = item->kind == PLAN_DELETE ? map_find(&kept, item->topic) : NULL;
+        view = item->kind == PLAN_DELETE ? map_find(&kept, item->name) : NULL;
         if (view != NULL) {
             item->kind = PLAN_ERROR;
             item->why = arena_printf(work->arena,

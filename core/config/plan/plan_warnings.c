@@ -17,25 +17,25 @@ static void warnings_add(struct plan_warnings *list, struct arena *arena,
 static void warnings_add_keys(struct plan_warnings *list,
                               const struct plan_item *item, struct arena *arena)
 {
-    const char *which = item->has_unkeyed ? "" : " with a key";
+    const char *which = item->topic.has_unkeyed ? "" : " with a key";
 
-    if (item->keys_moved > 0) {
-        double percent = 100.0 * item->keys_moved / item->keys;
+    if (item->topic.keys_moved > 0) {
+        double percent = 100.0 * item->topic.keys_moved / item->topic.keys;
 
         warnings_add(list, arena,
                      arena_printf(arena,
                                   "%.*f %% of the last %d records%s would go "
                                   "to another partition",
-                                  percent < 1 ? 2 : 0, percent, item->keys,
-                                  which));
+                                  percent < 1 ? 2 : 0, percent,
+                                  item->topic.keys, which));
     }
-    if (item->keys_failed > 0) {
+    if (item->topic.keys_failed > 0) {
         warnings_add(
             list, arena,
             arena_printf(
                 arena,
                 "the partitioner would fail for %d of the last %d records%s",
-                item->keys_failed, item->keys, which));
+                item->topic.keys_failed, item->topic.keys, which));
     }
 }
 
@@ -93,7 +93,7 @@ static struct str warnings_loss_text(const struct plan_item *item,
                                      const struct plan_loss *loss,
                                      struct arena *arena)
 {
-    bool is_own = str_eq(loss->topic, item->topic);
+    bool is_own = str_eq(loss->topic, item->name);
     struct str text = arena_printf(
         arena, "this would delete %s%s%s%s%s", plan_loss_amount(loss, arena),
         is_own ? "" : " of ", is_own ? "" : loss->topic.ptr,

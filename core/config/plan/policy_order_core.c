@@ -30,7 +30,7 @@ struct map policy_order_find_changed(const struct plan *plan,
         if ((item->kind == PLAN_VIEW && views_hide) ||
             (item->kind == PLAN_LINEUP && !uuid_is_zero(item->topic_id) &&
              lineup_count(item->lineup_now) > 0)) {
-            (void)map_put(&changed, item->topic, present);
+            (void)map_put(&changed, item->name, present);
         }
     }
     for (size_t at = 0; topics_next_view(&state->topics, &at, &view);) {

@@ -80,27 +80,27 @@ static bool reconcile_may_replace(const struct plan_item *item,
     /* After an upgrade, an edit cannot be told from a later apply. To append a
      * serializer is then safer than to leave out a new mask. */
     if (pair->attached == NULL) {
-        return declared->is_first && item->kind == PLAN_LINEUP &&
-               item->wanted != NULL && now->count > 0;
+        return declared->is_first && item->resource == RESOURCE_TOPIC &&
+               now->count > 0;
     }
     source =
         declared_item_source((int32_t)(pair->wanted - item->lineup->items));
     return reconcile_updates_source(
-        pair, declared_since(declared, item->topic, source) >= now->index);
+        pair, declared_since(declared, item->name, source) >= now->index);
 }
 
 static bool reconcile_lineup_is_edited(const struct plan_item *item,
                                        const struct declared *declared)
 {
     const struct lineup *now = item->lineup_now;
-    bool has_new_source = declared_since(declared, item->topic,
+    bool has_new_source = declared_since(declared, item->name,
                                          DECLARED_LINEUP_SOURCE) >= now->index;
 
-    if (declared_since(declared, item->topic, DECLARED_LINEUP) >= now->index) {
+    if (declared_since(declared, item->name, DECLARED_LINEUP) >= now->index) {
         return true;
     }
     if (plan_item_has_definition(item) &&
-        !str_eq(item->definition_now, item->wanted->definition)) {
+        !str_eq(item->definition_now, item->definition)) {
         return false;
     }
     for (size_t i = 0; i < item->plugins_count; i++) {
@@ -122,15 +122,12 @@ static bool reconcile_partitioner_is_edited(const struct plan_item *item,
     bool is_shadow = item->kind == PLAN_SHADOW;
     enum declared_part part =
         is_shadow ? DECLARED_SHADOW : DECLARED_PARTITIONER;
-    struct plan_plugin pair = {.attached = item->attached,
-                               .source = item->source,
-                               .wanted = plan_item_partitioner(item)};
     bool has_new_source =
-        declared_since(declared, item->topic, declared_source_of(part)) >=
+        declared_since(declared, item->name, declared_source_of(part)) >=
         now->index;
 
-    return declared_since(declared, item->topic, part) >= now->index ||
-           reconcile_updates_source(&pair, has_new_source);
+    return declared_since(declared, item->name, part) >= now->index ||
+           reconcile_updates_source(&item->topic.partitioner, has_new_source);
 }
 
 /* Stored assignors must not keep a cluster from getting its first queues. */
@@ -150,12 +147,12 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct state *state,
                                         const struct declared *declared)
 {
-    const struct topic *topic = topics_find(&state->topics, item->topic);
+    const struct topic *topic = topics_find(&state->topics, item->name);
     const struct attachment *now =
         topic == NULL || !plan_item_is_partitioner(item)
             ? NULL
             : topic_partitioner_at(topic,
-                                   plan_item_partitioner(item)->spec.stage);
+                                   item->topic.partitioner.wanted->spec.stage);
     bool is_edited;
 
     if (plan_item_has_lineup(item) && item->lineup_now != NULL) {

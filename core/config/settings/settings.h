@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/mechanism.h"
 #include "metadata/model/attachment_spec_core.h"
+#include "metadata/model/resource.h"
 #include "metadata/model/topic_config_core.h"
 #include "io/net/tls_config.h"
 #include "plugin/host/plugin_files.h"
@@ -126,9 +127,7 @@ struct settings_skipped {
     const struct settings_skipped *next;
 };
 
-/* A topic, a view or a pipeline. A view has only serializers, and the
- * partitions that are declared for its source. So has a pipeline, with its
- * processor in place of the serializers. */
+/* This struct and the next two begin with the name, for settings_sort(). */
 struct settings_topic {
     const char *name;
     const char *file;           /* that declares it; NULL: a --set does */
@@ -144,11 +143,46 @@ struct settings_topic {
     const struct settings_lineup *serializers; /* NULL: likewise */
     bool absent;     /* state = "absent": not created at start */
     bool has_months; /* a config is written as "6M": likewise */
-    /* NULL: not a view. The serializers of a present view are NULL only if
-     * they were skipped. */
+};
+
+struct settings_view {
+    const char *name;
+    const char *file;
+    int line;
+    bool absent;
+    int32_t source_partitions; /* -1: they are not declared */
     const struct topic_view *view;
-    const struct pipeline *pipeline; /* NULL: it is a topic or a view */
-    struct str definition; /* see view/view_write.h and pipeline_read() */
+    struct str definition; /* the view as text: see view/view_write.h */
+    /* NULL: the view is absent, or was skipped because of an error. */
+    const struct settings_lineup *serializers;
+};
+
+struct settings_pipeline {
+    const char *name;
+    const char *file;
+    int line;
+    bool absent;
+    int32_t source_partitions; /* -1: they are not declared */
+    const struct pipeline *pipeline;
+    struct str definition; /* the pipeline as text: see pipeline_read() */
+    /* Has no item if records are only copied. NULL: the pipeline is absent, or
+     * its processor failed to load. */
+    const struct settings_lineup *processor;
+};
+
+/* The defaults of the cluster that the settings give. */
+struct settings_defaults {
+    const char *file;
+    int line;
+    struct settings_configs configs;
+    struct settings_configs resets; /* configs that are set to "default" */
+};
+
+/* The resource that a plugin is attached to, as far as loading needs it. */
+struct settings_owner {
+    enum resource resource;
+    struct str topic;   /* whose records the plugin gets; null for groups */
+    int32_t partitions; /* of that topic; -1: defaults.partitions */
 };
 
 /* Whether it declares a partitioner or a shadow, also as false. */
@@ -260,8 +294,8 @@ struct settings {
          * "segment.bytes", "segment.ms" and "tidemark.flush". */
         struct settings_configs configs;
         /* These two also have auto_create, and the names of defaults_core.h. */
-        struct settings_topic declared; /* all given values, for a plan */
-        struct topic_override *report;  /* for the controller */
+        struct settings_defaults declared; /* for a plan */
+        struct topic_override *report;     /* for the controller */
         int32_t report_count;
     } defaults;
 
@@ -312,9 +346,9 @@ struct settings {
 
     struct settings_topic *topics; /* sorted by name */
     size_t topic_count;
-    struct settings_topic *views; /* likewise */
+    struct settings_view *views; /* likewise */
     size_t view_count;
-    struct settings_topic *pipelines; /* likewise */
+    struct settings_pipeline *pipelines; /* likewise */
     size_t pipeline_count;
     struct settings_subject *subjects; /* see settings_schemas.h */
     size_t subject_count;
@@ -393,10 +427,15 @@ MUST_USE enum err settings_open(struct settings_input *input,
 /* Writes the report to stderr, with the number of errors and their outcome. */
 void settings_tell(const char *report, const char *outcome);
 
-/* Loads plugins of a topic as if it had so many partitions. Any thread.
+struct settings_owner settings_topic_owner(const struct settings_topic *topic);
+struct settings_owner settings_view_owner(const struct settings_view *view);
+struct settings_owner
+settings_pipeline_owner(const struct settings_pipeline *pipeline);
+
+/* Loads plugins as if their topic had so many partitions. Any thread.
  * Errors: those of plugin_program_new(). */
 MUST_USE enum err settings_try_plugins(const struct settings *settings,
-                                       const struct settings_topic *topic,
+                                       const struct settings_owner *owner,
                                        const struct settings_plugin *plugins,
                                        int32_t count, int32_t partitions,
                                        struct why *why);
@@ -420,9 +459,9 @@ void settings_describe_plugin(struct settings_plugin *plugin,
                               const struct plugin_manifest *manifest,
                               struct arena *arena);
 
-/* All that a broker gives a plugin when it loads it. topic: may be NULL. */
+/* All that a broker gives a plugin when it loads it. topic: may be null. */
 struct plugin_spec settings_plugin_spec(const struct settings *settings,
-                                        const struct settings_topic *topic,
+                                        struct str topic,
                                         const struct settings_plugin *plugin,
                                         int32_t partitions);
 
@@ -430,19 +469,19 @@ struct plugin_spec settings_plugin_spec(const struct settings *settings,
 const struct settings_origin *
 settings_find_origin(const struct settings *settings, struct str name);
 
-/* Sorts by name, as the functions below need it. */
-void settings_sort_topics(struct settings_topic *topics, size_t count);
+/* Sorts topics, views or pipelines by name, as the functions below need it. */
+void settings_sort(void *items, size_t count, size_t item_bytes);
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);
 /* Whether they declare the topic, or the plugins or pipeline that own it. */
 bool settings_provides_topic(const struct settings *settings, struct str name);
 /* NULL: the settings do not mention the view. */
-const struct settings_topic *settings_find_view(const struct settings *settings,
-                                                struct str name);
+const struct settings_view *settings_find_view(const struct settings *settings,
+                                               struct str name);
 
 /* NULL: the settings do not mention the pipeline. */
-const struct settings_topic *
+const struct settings_pipeline *
 settings_find_pipeline(const struct settings *settings, struct str name);
 /* The topics and pipelines as an apply of the settings would leave them.
  * stored: may be NULL. */

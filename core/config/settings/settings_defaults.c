@@ -39,7 +39,7 @@ static struct str defaults_value(struct settings *settings, struct str name)
 static void defaults_declare(struct settings *settings, struct str name,
                              struct str value)
 {
-    struct settings_topic *declared = &settings->defaults.declared;
+    struct settings_defaults *declared = &settings->defaults.declared;
     const struct settings_origin *origin = settings_find_origin(
         settings, topic_config_find(name) != NULL
                       ? name
@@ -63,7 +63,7 @@ void settings_gather_defaults(struct settings_work *work)
     struct str name;
 
     settings->defaults.declared =
-        (struct settings_topic){.name = "", .file = settings->config_path};
+        (struct settings_defaults){.file = settings->config_path};
     settings_store_resets(work, work->configs,
                           &settings->defaults.declared.resets);
     for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {

@@ -3,28 +3,49 @@
 
 #include "metadata/model/pipeline_core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
-static int settings_order_name(const void *name, const void *topic)
+static_assert(offsetof(struct settings_topic, name) == 0, "see name_of()");
+static_assert(offsetof(struct settings_view, name) == 0, "see name_of()");
+static_assert(offsetof(struct settings_pipeline, name) == 0, "see name_of()");
+
+/* item: a topic, a view or a pipeline. */
+static struct str name_of(const void *item)
 {
-    return str_cmp(*(const struct str *)name,
-                   str_of(((const struct settings_topic *)topic)->name));
+    return str_of(*(const char *const *)item);
 }
 
-static const struct settings_topic *
-settings_search(const struct settings_topic *sorted, size_t count,
-                struct str name)
+static int settings_order_items(const void *left, const void *right)
+{
+    return str_cmp(name_of(left), name_of(right));
+}
+
+void settings_sort(void *items, size_t count, size_t item_bytes)
+{
+    if (count > 0) {
+        qsort(items, count, item_bytes, settings_order_items);
+    }
+}
+
+static int settings_order_name(const void *name, const void *item)
+{
+    return str_cmp(*(const struct str *)name, name_of(item));
+}
+
+static const void *settings_search(const void *sorted, size_t count,
+                                   size_t item_bytes, struct str name)
 {
     return count == 0 || str_is_null(name)
                ? NULL
-               : bsearch(&name, sorted, count, sizeof(*sorted),
-                         settings_order_name);
+               : bsearch(&name, sorted, count, item_bytes, settings_order_name);
 }
 
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name)
 {
-    return settings_search(settings->topics, settings->topic_count, name);
+    return settings_search(settings->topics, settings->topic_count,
+                           sizeof(*settings->topics), name);
 }
 
 bool settings_provides_topic(const struct settings *settings, struct str name)
@@ -33,7 +54,7 @@ bool settings_provides_topic(const struct settings *settings, struct str name)
     const struct settings_topic *owner =
         str_is_null(owner_name) ? NULL
                                 : settings_find_topic(settings, owner_name);
-    const struct settings_topic *pipeline =
+    const struct settings_pipeline *pipeline =
         settings_find_pipeline(settings, pipeline_owner_name(name));
 
     return settings_find_topic(settings, name) != NULL ||
@@ -42,16 +63,18 @@ bool settings_provides_topic(const struct settings *settings, struct str name)
             settings_has_dead_letters(owner));
 }
 
-const struct settings_topic *settings_find_view(const struct settings *settings,
-                                                struct str name)
+const struct settings_view *settings_find_view(const struct settings *settings,
+                                               struct str name)
 {
-    return settings_search(settings->views, settings->view_count, name);
+    return settings_search(settings->views, settings->view_count,
+                           sizeof(*settings->views), name);
 }
 
-const struct settings_topic *
+const struct settings_pipeline *
 settings_find_pipeline(const struct settings *settings, struct str name)
 {
-    return settings_search(settings->pipelines, settings->pipeline_count, name);
+    return settings_search(settings->pipelines, settings->pipeline_count,
+                           sizeof(*settings->pipelines), name);
 }
 
 const struct settings_config *

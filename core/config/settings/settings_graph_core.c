@@ -38,12 +38,11 @@ static void graph_amend_topic(const struct pipeline_graph *graph,
 static void graph_amend(const struct pipeline_graph *graph, struct str name,
                         struct pipeline_topic *topic)
 {
-    const struct settings_topic *view = settings_find_view(graph->arg, name);
-    const struct settings_topic *wanted =
-        view != NULL ? view : settings_find_topic(graph->arg, name);
+    const struct settings_view *view = settings_find_view(graph->arg, name);
+    const struct settings_topic *wanted = settings_find_topic(graph->arg, name);
 
     topic->is_missing &= !settings_provides_topic(graph->arg, name);
-    if (wanted != NULL && wanted->absent) {
+    if (view != NULL ? view->absent : wanted != NULL && wanted->absent) {
         *topic = (struct pipeline_topic){.is_missing = true};
     } else if (view != NULL) {
         *topic = (struct pipeline_topic){.exists = true,

@@ -107,28 +107,27 @@ static void lineups_check_in_view(struct plugin_taken *p)
 
 static void lineups_add_serializer(struct lineups_taken *l,
                                    const struct setting_given *given,
-                                   const struct settings_topic *topic)
+                                   struct settings_owner owner)
 {
     int32_t place = l->out->count++;
     struct plugin_taken p = {
         .work = l->work,
         .given = given,
-        .topic = topic,
+        .owner = owner,
         .inline_name = arena_printf(l->work->complaints.arena, "%s:%d",
-                                    topic->name, (int)place + 1)
+                                    owner.topic.ptr, (int)place + 1)
                            .ptr,
         .out = &l->items[place]};
     struct why why = {""};
 
     p.out->spec.stage = ATTACHMENT_SERIALIZER;
     settings_take_plugin(&p);
-    if (topic->view != NULL) {
+    if (owner.resource == RESOURCE_VIEW) {
         lineups_check_in_view(&p);
         l->is_wrong |= p.is_wrong;
         return;
     }
-    if (plugin_attach_allows_item(str_of(topic->name), p.out->spec.flags,
-                                  &why)) {
+    if (plugin_attach_allows_item(owner.topic, p.out->spec.flags, &why)) {
         settings_refuse_plugin(&p, why.text);
     }
     if ((p.out->spec.flags & ATTACHMENT_HAS_CODEC) != 0) {
@@ -157,7 +156,7 @@ static bool lineups_is_mixed(const struct value *value)
 /* A single plugin needs no list around it. */
 static void lineups_add_serializers(struct lineups_taken *l,
                                     const struct setting_given *given,
-                                    const struct settings_topic *topic)
+                                    struct settings_owner owner)
 {
     struct complaints *complaints = &l->work->complaints;
     const struct value *value = given->value;
@@ -171,13 +170,13 @@ static void lineups_add_serializers(struct lineups_taken *l,
                       "options belong in the table of their plugin: write { "
                       "\"a\", { \"b\", on_error = \"drop\" } }");
     } else if (value->kind != VALUE_LIST) {
-        lineups_add_serializer(l, given, topic);
+        lineups_add_serializer(l, given, owner);
     } else if (value->table.count > LINEUP_SERIALIZERS_MAX) {
         complaint_add(complaints, value->place, given->path,
                       "a %s can have %d serializers, not %zu: merge some "
                       "into one plugin",
-                      topic->view == NULL ? "topic" : "view",
-                      LINEUP_SERIALIZERS_MAX, value->table.count);
+                      resource_noun(owner.resource), LINEUP_SERIALIZERS_MAX,
+                      value->table.count);
     } else {
         for (size_t i = 0; i < value->table.count; i++) {
             struct setting_given item = {
@@ -186,7 +185,7 @@ static void lineups_add_serializers(struct lineups_taken *l,
                     .ptr,
                 given->source};
 
-            lineups_add_serializer(l, &item, topic);
+            lineups_add_serializer(l, &item, owner);
         }
     }
 }
@@ -234,7 +233,7 @@ void settings_check_serializers(struct settings_work *work,
         return;
     }
     l = lineups_begin(work, list->value->place, LINEUP_SERIALIZERS_MAX);
-    lineups_add_serializers(&l, list, out);
+    lineups_add_serializers(&l, list, settings_topic_owner(out));
     if (letters->source != SETTING_NOT_GIVEN) {
         lineups_take_dead_letter(&l, letters);
     }
@@ -243,27 +242,27 @@ void settings_check_serializers(struct settings_work *work,
 
 void settings_check_view_serializers(struct settings_work *work,
                                      const struct setting_given *list,
-                                     struct settings_topic *out)
+                                     struct settings_view *out)
 {
     struct lineups_taken l = lineups_begin(
         work, (struct value_place){out->file, out->line},
         list->source == SETTING_NOT_GIVEN ? 0 : LINEUP_SERIALIZERS_MAX);
 
     if (list->source != SETTING_NOT_GIVEN) {
-        lineups_add_serializers(&l, list, out);
+        lineups_add_serializers(&l, list, settings_view_owner(out));
     }
     out->serializers = lineups_end(&l, out->name);
 }
 
 void settings_check_processor(struct settings_work *work,
                               const struct setting_given *given,
-                              struct settings_topic *out)
+                              struct settings_pipeline *out)
 {
     struct lineups_taken l =
         lineups_begin(work, (struct value_place){out->file, out->line}, 1);
     struct plugin_taken p = {.work = work,
                              .given = given,
-                             .topic = out,
+                             .owner = settings_pipeline_owner(out),
                              .inline_name = out->name,
                              .out = l.items};
 
@@ -273,7 +272,7 @@ void settings_check_processor(struct settings_work *work,
         l.out->count = 1;
         l.is_wrong = p.is_wrong;
     }
-    out->serializers = lineups_end(&l, out->name);
+    out->processor = lineups_end(&l, out->name);
 }
 
 void settings_check_dead_letters(struct settings_work *work)
@@ -317,6 +316,7 @@ static void lineups_add_item(struct lineups_taken *l, struct str pattern,
     struct plugin_taken p = {
         .work = l->work,
         .given = plugin,
+        .owner = {.resource = RESOURCE_GROUPS},
         .inline_name =
             arena_printf(arena, "%s/%.*s", queue.len > 0 ? "queues" : "groups",
                          STR_ARG(pattern))

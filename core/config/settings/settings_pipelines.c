@@ -124,17 +124,17 @@ static void pipelines_take_topics(struct pipeline_taken *p,
 
 static void pipelines_take_processor(struct pipeline_taken *p,
                                      struct pipeline *pipeline,
-                                     struct settings_topic *out)
+                                     struct settings_pipeline *out)
 {
     const struct settings_topic *source =
         settings_find_topic(p->work->out, pipeline->from);
 
-    out->partitions = source == NULL ? -1 : source->partitions;
+    out->source_partitions = source == NULL ? -1 : source->partitions;
     settings_check_processor(p->work, &p->slots[PIPELINE_FIELD_PROCESSOR], out);
-    if (out->serializers != NULL && out->serializers->count > 0) {
-        pipeline->processor.plugin = out->serializers->items->spec.plugin;
-        pipeline->processor.flags = out->serializers->items->spec.flags;
-    } else if (out->serializers != NULL && pipeline->lookups_count > 0) {
+    if (out->processor != NULL && out->processor->count > 0) {
+        pipeline->processor.plugin = out->processor->items->spec.plugin;
+        pipeline->processor.flags = out->processor->items->spec.flags;
+    } else if (out->processor != NULL && pipeline->lookups_count > 0) {
         complaint_add(
             &p->work->complaints, p->table->place, p->path,
             "only a processor can use a lookup: add one, or remove lookup");
@@ -157,7 +157,7 @@ static struct str pipelines_write(const struct pipeline *p, struct arena *arena)
 
 /* False after a complaint. */
 static bool pipelines_take_one(struct pipeline_taken *p, struct str name,
-                               struct settings_topic *out)
+                               struct settings_pipeline *out)
 {
     struct arena *arena = &p->work->out->arena;
     struct pipeline *pipeline = ARENA_NEW(arena, struct pipeline);
@@ -172,7 +172,7 @@ static bool pipelines_take_one(struct pipeline_taken *p, struct str name,
                                   .starts_at_end = given.start == 1,
                                   .is_paused = given.paused,
                                   .memory_bytes = given.memory};
-    *out = (struct settings_topic){
+    *out = (struct settings_pipeline){
         .name = pipeline->name.ptr,
         .file = arena_str(arena, str_of(p->table->place.file)).ptr,
         .line = p->table->place.line,
@@ -210,7 +210,7 @@ static void pipelines_check_graph(struct settings_work *work)
         return;
     }
     for (size_t i = 0; i < out->pipeline_count; i++) {
-        const struct settings_topic *wanted = &out->pipelines[i];
+        const struct settings_pipeline *wanted = &out->pipelines[i];
         struct str name = wanted->pipeline->name;
         struct why why = {"a topic or a view is declared with this name too: "
                           "rename the pipeline, or remove one of them"};
@@ -251,6 +251,6 @@ void settings_check_pipelines(struct settings_work *work)
             out->pipeline_count++;
         }
     }
-    settings_sort_topics(out->pipelines, out->pipeline_count);
+    settings_sort(out->pipelines, out->pipeline_count, sizeof(*out->pipelines));
     pipelines_check_graph(work);
 }

@@ -182,7 +182,7 @@ static void plugin_take_table(struct plugin_taken *p, const struct value *table)
 
         if (str_eq(key, STR_LIT("1"))) {
             p->plugin = taken.value;
-        } else if (slot != NULL && p->topic != NULL && p->topic->view != NULL) {
+        } else if (slot != NULL && p->owner.resource == RESOURCE_VIEW) {
             p->is_wrong = true;
             complaint_add(&p->work->complaints, taken.value->place, taken.path,
                           "is only for the plugins of a topic: remove it; "
@@ -306,6 +306,7 @@ partitioner_take(struct settings_work *work, const struct setting_given *given,
     struct plugin_taken p = {
         .work = work,
         .given = given,
+        .owner = settings_topic_owner(topic),
         .topic = topic,
         .inline_name =
             stage == ATTACHMENT_PARTITIONER

@@ -132,53 +132,65 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
     return err;
 }
 
-/* The partitions that the settings give a topic. */
-static int32_t load_partitions(const struct settings *settings,
-                               const struct settings_topic *topic)
+struct settings_owner settings_topic_owner(const struct settings_topic *topic)
 {
-    if (topic == NULL) {
-        return 0;
-    }
-    return topic->partitions >= 0 ? topic->partitions
+    return (struct settings_owner){RESOURCE_TOPIC, str_of(topic->name),
+                                   topic->partitions};
+}
+
+struct settings_owner settings_view_owner(const struct settings_view *view)
+{
+    return (struct settings_owner){RESOURCE_VIEW, str_of(view->name),
+                                   view->source_partitions};
+}
+
+struct settings_owner
+settings_pipeline_owner(const struct settings_pipeline *pipeline)
+{
+    return (struct settings_owner){RESOURCE_PIPELINE, pipeline->pipeline->from,
+                                   pipeline->source_partitions};
+}
+
+/* The partitions that the settings give the owner's topic. */
+static int32_t load_partitions(const struct settings *settings,
+                               const struct settings_owner *owner)
+{
+    return owner->partitions >= 0 ? owner->partitions
                                   : settings->defaults.partitions;
 }
 
 struct plugin_spec settings_plugin_spec(const struct settings *settings,
-                                        const struct settings_topic *topic,
+                                        struct str topic,
                                         const struct settings_plugin *plugin,
                                         int32_t partitions)
 {
     struct plugin_spec spec = {.files = plugin->files,
                                .files_count = plugin->spec.files_count,
                                .options = plugin->spec.options,
-                               .topic = topic == NULL ? STR_NULL
-                                                      : str_of(topic->name),
+                               .topic = topic,
                                .partitions = partitions,
                                .node_id = settings->node.id,
                                .generation = 1};
 
-    if (topic != NULL && topic->pipeline != NULL) {
-        spec.topic = topic->pipeline->from;
-    }
     runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
                    &spec);
     return spec;
 }
 
 enum err settings_try_plugins(const struct settings *settings,
-                              const struct settings_topic *topic,
+                              const struct settings_owner *owner,
                               const struct settings_plugin *plugins,
                               int32_t count, int32_t partitions,
                               struct why *why)
 {
     enum err err = ERR_NONE;
 
-    if (partitions == load_partitions(settings, topic)) {
+    if (partitions == load_partitions(settings, owner)) {
         return ERR_NONE; /* they were loaded when the settings were read */
     }
     for (int32_t i = 0; i < count && err == ERR_NONE; i++) {
-        struct plugin_spec spec =
-            settings_plugin_spec(settings, topic, &plugins[i], partitions);
+        struct plugin_spec spec = settings_plugin_spec(settings, owner->topic,
+                                                       &plugins[i], partitions);
         struct plugin_program *program = NULL;
 
         if (!str_is_null(plugins[i].spec.plugin)) {
@@ -221,7 +233,7 @@ static struct value_place load_place(const struct value *value,
 static const char *load_advise_partitions(const struct plugin_taken *p,
                                           const struct complaint *complaint)
 {
-    return p->topic != NULL && p->topic->partitions < 0 &&
+    return p->owner.partitions < 0 &&
                    strstr(complaint->text, OPTION_NO_PARTITION) != NULL
                ? "; that number is defaults.partitions: declare the topic's "
                  "partitions, also if it exists already"
@@ -325,7 +337,7 @@ void settings_describe_plugin(struct settings_plugin *plugin,
 static void load_check_place(struct plugin_taken *p,
                              const struct plugin_manifest *manifest)
 {
-    if (manifest->is_for_views && p->topic != NULL && p->topic->view == NULL) {
+    if (manifest->is_for_views && p->owner.resource == RESOURCE_TOPIC) {
         settings_refuse_plugin(p,
                                "this plugin hides records, which only a view "
                                "can do: attach it to a view of the topic");
@@ -354,7 +366,7 @@ static void load_try(struct plugin_taken *p, bool is_new)
 {
     struct settings *out = p->work->out;
     struct plugin_spec spec = settings_plugin_spec(
-        out, p->topic, p->out, load_partitions(out, p->topic));
+        out, p->owner.topic, p->out, load_partitions(out, &p->owner));
     struct complaints complaints = {.arena = p->work->complaints.arena};
     struct plugin_program *program = NULL;
     const struct complaint *in_order[COMPLAINTS_MAX];

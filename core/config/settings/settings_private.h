@@ -398,7 +398,8 @@ MUST_USE enum err settings_read_source(struct settings_work *work,
 struct plugin_taken {
     struct settings_work *work;
     const struct setting_given *given;
-    const struct settings_topic *topic; /* NULL: it is an assignor */
+    struct settings_owner owner;
+    const struct settings_topic *topic; /* set only for a partitioner */
     const char *inline_name; /* its name if its source is in the config */
     struct settings_plugin *out;
     struct value options; /* a map */
@@ -429,11 +430,11 @@ void settings_check_serializers(struct settings_work *work,
 /* The same for a view, which has none unless they are given. */
 void settings_check_view_serializers(struct settings_work *work,
                                      const struct setting_given *list,
-                                     struct settings_topic *out);
+                                     struct settings_view *out);
 /* The same for the processor of a pipeline. */
 void settings_check_processor(struct settings_work *work,
                               const struct setting_given *given,
-                              struct settings_topic *out);
+                              struct settings_pipeline *out);
 /* Checks declared topics that are the dead letters of others; after sorting. */
 void settings_check_dead_letters(struct settings_work *work);
 void settings_check_groups(struct settings_work *work);

@@ -80,19 +80,6 @@ static void topic_check_collision(struct settings_work *work, struct map *keys,
     }
 }
 
-static int topic_compare(const void *a, const void *b)
-{
-    return strcmp(((const struct settings_topic *)a)->name,
-                  ((const struct settings_topic *)b)->name);
-}
-
-void settings_sort_topics(struct settings_topic *topics, size_t count)
-{
-    if (count > 0) {
-        qsort(topics, count, sizeof(*topics), topic_compare);
-    }
-}
-
 void settings_check_topics(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -114,6 +101,6 @@ void settings_check_topics(struct settings_work *work)
                               &out->topics[out->topic_count++]);
     }
     map_fini(&keys);
-    settings_sort_topics(out->topics, out->topic_count);
+    settings_sort(out->topics, out->topic_count, sizeof(*out->topics));
     settings_check_dead_letters(work);
 }

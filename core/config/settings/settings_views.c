@@ -15,28 +15,32 @@ static void views_refuse(struct settings_work *work,
         "%s", text.ptr);
 }
 
-/* keys: the declared topics and the earlier views, by topic_name_key(). */
+/* keys: the names of the declared topics and the earlier views, by
+ * topic_name_key(). */
 static void views_check_name(struct settings_work *work, struct map *keys,
                              const struct view_declared *view,
-                             struct settings_topic *out)
+                             struct settings_view *out)
 {
     struct arena *arena = work->complaints.arena;
     char into[TOPIC_NAME_BYTES_MAX];
-    const struct settings_topic *other =
-        view->is_absent ? NULL
-                        : map_put(keys, topic_name_key(view->name, into), out);
+    const char *const *other =
+        view->is_absent
+            ? NULL
+            : (const char *const *)map_put(
+                  keys, topic_name_key(view->name, into), (void *)&out->name);
 
     if (settings_find_topic(work->out, view->name) != NULL) {
         views_refuse(work, view,
                      STR_LIT("a topic is declared with this name too: rename "
                              "the view, or remove one of them"));
     } else if (other != NULL) {
+        bool is_topic = settings_find_topic(work->out, str_of(*other)) != NULL;
+
         views_refuse(work, view,
                      arena_printf(arena,
                                   "collides with %s.%s: names must differ in "
                                   "more than \".\" and \"_\"",
-                                  other->view == NULL ? "topics" : "views",
-                                  other->name));
+                                  is_topic ? "topics" : "views", *other));
     } else if (!str_is_null(topic_name_without_dlq(view->name))) {
         views_refuse(work, view,
                      STR_LIT("names that end in .dlq are for dead letters: "
@@ -46,7 +50,7 @@ static void views_check_name(struct settings_work *work, struct map *keys,
 
 static void views_check_one(struct settings_work *work,
                             const struct view_declared *view,
-                            struct settings_topic *out)
+                            struct settings_view *out)
 {
     struct arena *arena = &work->out->arena;
     const struct settings_topic *source;
@@ -57,12 +61,11 @@ static void views_check_one(struct settings_work *work,
             .ptr,
         view->serializers == NULL ? SETTING_NOT_GIVEN : SETTING_FROM_FILE};
 
-    *out = (struct settings_topic){
+    *out = (struct settings_view){
         .name = view->name.ptr,
         .file = arena_str(arena, str_of(view->place.file)).ptr,
         .line = view->place.line,
-        .partitions = -1,
-        .replication_factor = -1,
+        .source_partitions = -1,
         .absent = view->is_absent,
         .view = &view->view};
     if (view->is_absent) {
@@ -76,7 +79,7 @@ static void views_check_one(struct settings_work *work,
                                   "write that for the view too",
                                   source->name));
     }
-    out->partitions = source == NULL ? -1 : source->partitions;
+    out->source_partitions = source == NULL ? -1 : source->partitions;
     out->definition = view_write(&view->view, arena);
     if (map_find(&work->widened_views, view->name) != NULL) {
         struct settings_skipped *skipped =
@@ -93,9 +96,9 @@ static void views_check_one(struct settings_work *work,
 /* A loop that fills one table again and again gives each view the last values.
  * seen: the earlier views, by line and definition. */
 static void views_check_twin(struct settings_work *work, struct map *seen,
-                             struct settings_topic *view)
+                             struct settings_view *view)
 {
-    const struct settings_topic *twin;
+    const struct settings_view *twin;
 
     if (view->serializers == NULL || view->view->where.count == 0 ||
         map_find(seen, STR_LIT("")) != NULL) {
@@ -158,7 +161,7 @@ void settings_check_views(struct settings_work *work)
         struct str key = topic_name_key(str_of(out->topics[i].name), into);
 
         if (!out->topics[i].absent && !str_is_null(key)) {
-            (void)map_put(&keys, key, &out->topics[i]);
+            (void)map_put(&keys, key, (void *)&out->topics[i].name);
         }
     }
     for (size_t i = 0; i < out->view_count; i++) {
@@ -168,5 +171,5 @@ void settings_check_views(struct settings_work *work)
     }
     map_fini(&seen);
     map_fini(&keys);
-    settings_sort_topics(out->views, out->view_count);
+    settings_sort(out->views, out->view_count, sizeof(*out->views));
 }

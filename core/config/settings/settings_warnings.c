@@ -183,7 +183,7 @@ static void warnings_check_single(const struct settings *settings, FILE *out)
 static void warnings_check_sources(const struct settings *settings, FILE *out)
 {
     for (size_t i = 0; i < settings->view_count; i++) {
-        const struct settings_topic *view = &settings->views[i];
+        const struct settings_view *view = &settings->views[i];
 
         if (!view->absent &&
             !settings_provides_topic(settings, view->view->from)) {
@@ -196,7 +196,7 @@ static void warnings_check_sources(const struct settings *settings, FILE *out)
 }
 
 static void warnings_check_pipeline(const struct settings *settings,
-                                    const struct settings_topic *wanted,
+                                    const struct settings_pipeline *wanted,
                                     FILE *out)
 {
     struct str name;

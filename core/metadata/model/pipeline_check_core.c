@@ -1,6 +1,7 @@
 /* pipeline_check_core.c - see pipeline_check_core.h. */
 #include "metadata/model/pipeline_check_core.h"
 
+#include "metadata/model/lineage_core.h"
 #include "metadata/model/mirror_core.h"
 
 #define CHECK_STATE_NEEDS                                                      \
@@ -93,22 +94,25 @@ static struct str check_source_of(const struct check *check,
 
 static struct str check_search_topic(struct check *check, struct str topic);
 
+static struct str check_search_outputs(struct check *check,
+                                       struct lineage_node node)
+{
+    struct lineage lineage = lineage_of(node, &check->arena);
+    struct str path = STR_NULL;
+
+    for (size_t i = 0; i < lineage.count && str_is_null(path); i++) {
+        if (!lineage_is_input(&lineage.links[i])) {
+            path = check_search_topic(check, lineage.links[i].topic);
+        }
+    }
+    return path;
+}
+
 static struct str check_search_pipeline(struct check *check,
                                         const struct pipeline *pipeline)
 {
-    struct str path = STR_NULL;
+    struct str path = check_search_outputs(check, lineage_pipeline(pipeline));
 
-    for (int32_t i = 0; i < pipeline->targets_count && str_is_null(path); i++) {
-        path = check_search_topic(check, pipeline->targets[i]);
-    }
-    if (str_is_null(path) && pipeline_has_dead_letters(pipeline)) {
-        path = check_search_topic(check,
-                                  check_join(check, pipeline->name, ".dlq"));
-    }
-    if (str_is_null(path) && pipeline_has_state(pipeline)) {
-        path = check_search_topic(
-            check, check_join(check, pipeline->name, PIPELINE_STATE_SUFFIX));
-    }
     if (str_is_null(path)) {
         return path;
     }
@@ -135,9 +139,14 @@ static struct str check_search_topic(struct check *check, struct str topic)
             path = check_search_pipeline(check, check->graph->pipelines[i]);
         }
     }
-    if (str_is_null(path) &&
-        pipeline_topic_of(check->graph, topic).has_dead_letters) {
-        path = check_search_topic(check, check_join(check, topic, ".dlq"));
+    if (str_is_null(path)) {
+        struct lineage_node node = {
+            .resource = RESOURCE_TOPIC,
+            .name = topic,
+            .has_dead_letters =
+                pipeline_topic_of(check->graph, topic).has_dead_letters};
+
+        path = check_search_outputs(check, node);
     }
     return str_is_null(path) ? path
                              : arena_printf(&check->arena, "%.*s -> %.*s",
@@ -374,14 +383,4 @@ enum err pipeline_check_deletion(const struct pipeline_graph *graph,
         }
     }
     return ERR_NONE;
-}
-
-bool pipeline_depends_on(const struct pipeline *pipeline,
-                         const struct topics *topics, struct str topic)
-{
-    const struct topic *source =
-        topics_resolve(topics, topics_find(topics, pipeline->from));
-
-    return pipeline_uses(pipeline, topic) ||
-           (source != NULL && str_eq(source->name, topic));
 }

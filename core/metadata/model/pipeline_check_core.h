@@ -56,8 +56,5 @@ MUST_USE enum err pipeline_check(const struct pipeline_graph *graph,
 /* Whether the topic or view can be deleted. Errors: ERR_POLICY_VIOLATION. */
 MUST_USE enum err pipeline_check_deletion(const struct pipeline_graph *graph,
                                           struct str topic, struct why *why);
-/* Whether the pipeline uses the topic, or reads a view of it. */
-bool pipeline_depends_on(const struct pipeline *pipeline,
-                         const struct topics *topics, struct str topic);
 
 #endif

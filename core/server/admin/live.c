@@ -96,23 +96,37 @@ static void live_declared_configs(struct json *row,
     jsonwrite_end(&names);
 }
 
+static struct json live_declared_begin(const struct admin_call *call,
+                                       const char *name, const char *file,
+                                       int line, int32_t partitions)
+{
+    return JSON_BEGIN(call->out, JSON_WORD("topic", name),
+                      JSON_WORD("file", file),
+                      JSON_NUMBER_OR_NULL("line", line == 0 ? -1 : line),
+                      JSON_NUMBER_OR_NULL("partitions", partitions));
+}
+
 static void live_declared(struct admin_call *call)
 {
     const struct settings *settings =
         call->options->applied_settings(call->options->arg);
     struct str name = admin_text(call, "topic");
-    const struct settings_topic *topic;
+    const struct settings_topic *topic = settings_find_topic(settings, name);
+    const struct settings_view *view = settings_find_view(settings, name);
 
     if (!admin_require_topic(call, ACL_DESCRIBE)) {
         return;
     }
-    topic = settings_find_topic(settings, name);
-    topic = topic != NULL ? topic : settings_find_view(settings, name);
+    if (view != NULL && !view->absent) {
+        struct json row = live_declared_begin(
+            call, view->name, view->file, view->line, view->source_partitions);
+
+        JSON_ADD(&row, JSON_RAW("configs", STR_LIT("[]")));
+        admin_end_row(call, &row);
+    }
     if (topic != NULL && !topic->absent) {
-        struct json row = JSON_BEGIN(
-            call->out, JSON_TEXT("topic", name), JSON_WORD("file", topic->file),
-            JSON_NUMBER_OR_NULL("line", topic->line == 0 ? -1 : topic->line),
-            JSON_NUMBER_OR_NULL("partitions", topic->partitions));
+        struct json row = live_declared_begin(call, topic->name, topic->file,
+                                              topic->line, topic->partitions);
 
         live_declared_configs(&row, topic);
         admin_end_row(call, &row);

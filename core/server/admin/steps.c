@@ -2,7 +2,7 @@
  * for each.
  *
  *   steps_preflight: every broker tries the plugins, by the verb plugin.load
- *   steps_queue_start: the changes
+ *   steps_run_start: the changes
  *   steps_confirm_start: every broker runs the plugins */
 #include "server/admin/admin.h"
 #include "server/admin/steps_read.h"
@@ -23,7 +23,7 @@ enum {
 struct steps {
     struct admin_call *call;
     struct env *env;
-    struct steps_queue queue;
+    struct steps_run run;
     struct steps_confirm confirm;
     size_t told; /* rows */
     struct env_timer alive;
@@ -33,19 +33,19 @@ struct steps {
 
 /* Writes the rows of the steps that are over, up to the first that is not.
  * False: nobody reads the answer. */
-static bool steps_tell(struct steps_queue *queue)
+static bool steps_tell(struct steps_run *run)
 {
-    struct steps *steps = container_of(queue, struct steps, queue);
+    struct steps *steps = container_of(run, struct steps, run);
     struct admin_call *call = steps->call;
     int64_t now_ms = env_now_ms(steps->env);
 
     if (steps->awaits_plugins) {
         return !call->is_gone;
     }
-    for (; steps->told < queue->count && queue->steps[steps->told].is_over;
+    for (; steps->told < run->count && run->steps[steps->told].is_over;
          steps->told++) {
         (void)ADMIN_ROW(call, JSON_NUMBER("step", steps->told),
-                        JSON_TEXT("error", queue->steps[steps->told].error));
+                        JSON_TEXT("error", run->steps[steps->told].error));
     }
     if (now_ms - steps->told_ms >= STEPS_TELL_MS) {
         steps->told_ms = now_ms;
@@ -59,20 +59,20 @@ static void steps_say_alive(struct env_timer *timer)
 {
     struct steps *steps = container_of(timer, struct steps, alive);
 
-    (void)ADMIN_ROW(steps->call, JSON_NUMBER("running", steps->queue.running));
+    (void)ADMIN_ROW(steps->call, JSON_NUMBER("running", steps->run.running));
     (void)admin_send_rows(steps->call);
     env_timer_set(steps->env, timer, STEPS_ALIVE_MS);
 }
 
 static void steps_end(struct steps *steps)
 {
-    for (size_t i = 0; i < steps->queue.count; i++) {
-        if (steps->queue.steps[i].is_over) {
-            steps_log(&steps->queue.steps[i]);
+    for (size_t i = 0; i < steps->run.count; i++) {
+        if (steps->run.steps[i].is_over) {
+            steps_log(&steps->run.steps[i]);
         }
     }
     steps->awaits_plugins = false;
-    (void)steps_tell(&steps->queue);
+    (void)steps_tell(&steps->run);
     env_timer_stop(steps->env, &steps->alive);
     admin_done(steps->call);
 }
@@ -97,9 +97,9 @@ static void steps_confirmed(struct steps_confirm *confirm)
     workers_settle(steps->call->options->workers, steps_workers_settled, steps);
 }
 
-static void steps_finish(struct steps_queue *queue)
+static void steps_finish(struct steps_run *run)
 {
-    struct steps *steps = container_of(queue, struct steps, queue);
+    struct steps *steps = container_of(run, struct steps, run);
 
     if (steps->awaits_plugins) {
         steps_confirm_start(&steps->confirm);
@@ -108,22 +108,21 @@ static void steps_finish(struct steps_queue *queue)
     }
 }
 
-static void steps_run(struct steps_queue *queue)
+static void steps_begin(struct steps_run *run)
 {
-    struct steps *steps = container_of(queue, struct steps, queue);
+    struct steps *steps = container_of(run, struct steps, run);
 
     if (steps->awaits_plugins) {
-        steps->confirm = (struct steps_confirm){.queue = queue,
-                                                .skipped = steps_tell_skipped,
-                                                .done = steps_confirmed};
+        steps->confirm = (struct steps_confirm){
+            .run = run, .skipped = steps_tell_skipped, .done = steps_confirmed};
         steps_confirm_prepare(&steps->confirm);
     }
-    steps_queue_start(queue);
+    steps_run_start(run);
 }
 
 static void steps_try(void *arg)
 {
-    steps_preflight(arg, steps_run);
+    steps_preflight(arg, steps_begin);
 }
 
 /* A plugin could publish its secret, so only a caller on this machine may point
@@ -148,32 +147,32 @@ static void steps_start(struct admin_call *call)
 {
     const struct admin_options *options = call->options;
     struct steps *steps = ARENA_NEW(&call->arena, struct steps);
-    struct steps_queue *queue = &steps->queue;
+    struct steps_run *run = &steps->run;
     struct why why = {{0}};
     bool deletes = false;
 
-    *queue = (struct steps_queue){
+    *run = (struct steps_run){
         .options = {.controller = options->controller,
                     .plugins = options->plugins,
                     .topic_defaults = options->topic_defaults},
         .arena = &call->arena,
         .progress = steps_tell,
         .done = steps_finish};
-    if (steps_read(call->request, admin_author(call), &call->arena,
-                   &queue->steps, &queue->count, &why) != ERR_NONE) {
+    if (steps_read(call->request, admin_author(call), &call->arena, &run->steps,
+                   &run->count, &why) != ERR_NONE) {
         admin_fail(call, "%s", why.text);
         return;
     }
-    for (size_t i = 0; i < queue->count; i++) {
+    for (size_t i = 0; i < run->count; i++) {
         const struct attachment_spec *plugins;
-        int32_t count = step_plugins(&queue->steps[i], &plugins);
+        int32_t count = step_plugins(&run->steps[i], &plugins);
 
         if (steps_allow_plugins(call, plugins, count, &why) != ERR_NONE) {
             admin_fail(call, "%s", why.text);
             return;
         }
-        steps->awaits_plugins |= step_has_plugins(&queue->steps[i]);
-        deletes |= queue->steps[i].kind == STEP_DELETE;
+        steps->awaits_plugins |= step_has_plugins(&run->steps[i]);
+        deletes |= run->steps[i].kind == STEP_DELETE;
     }
     steps->call = call;
     steps->env = loop_env(controller_loop(options->controller));
@@ -181,9 +180,9 @@ static void steps_start(struct admin_call *call)
     steps->alive.fire = steps_say_alive;
     env_timer_set(steps->env, &steps->alive, STEPS_ALIVE_MS);
     if (steps->awaits_plugins || deletes) {
-        options->note_config(options->arg, steps_try, queue);
+        options->note_config(options->arg, steps_try, run);
     } else {
-        steps_try(queue);
+        steps_try(run);
     }
 }
 

@@ -54,7 +54,10 @@ static void read_configs(struct members *members, struct step *step)
     struct topic_alter_config *configs;
     struct str *from;
 
-    step->topic_id = read_id(members, step_sets_defaults(step));
+    if (step->topic.len == 0) {
+        step->resource = RESOURCE_DEFAULTS;
+    }
+    step->topic_id = read_id(members, step->resource == RESOURCE_DEFAULTS);
     set = members_kind(members, "set", JSONTREE_OBJECT, "an object");
     configs = arena_array(members->arena, members_count(set), sizeof(*configs));
     from = arena_array(members->arena, members_count(set), sizeof(*from));
@@ -210,13 +213,23 @@ static void read_lineup(struct members *members, struct step *step)
         items[lineup->count].stage =
             lineup_stage(step->topic, lineup->pipeline);
         items[lineup->count].pattern = members_text_or_null(&one, "pattern");
-        if (step->topic.len == 0 && members_find(&one, "queue") != NULL) {
+        if (step->resource == RESOURCE_GROUPS &&
+            members_find(&one, "queue") != NULL) {
             items[lineup->count].stage = ATTACHMENT_ROUTER;
             items[lineup->count].queue = members_text(&one, "queue");
         }
         read_plugin(&one, step, &items[lineup->count++]);
         members_leave(members, &one);
     }
+}
+
+/* The serializers of a topic; without a topic, the assignors and queues. */
+static void read_plugins(struct members *members, struct step *step)
+{
+    if (step->topic.len == 0) {
+        step->resource = RESOURCE_GROUPS;
+    }
+    read_lineup(members, step);
 }
 
 static void read_view(struct members *members, struct step *step)
@@ -255,6 +268,7 @@ static void read_pipeline(struct members *members, struct step *step)
         }
         committed[lineup->committed_count++] = at->text;
     }
+    step->resource = RESOURCE_PIPELINE;
     lineup->committed = committed;
     lineup->pipeline = members_text(members, "definition");
     read_lineup(members, step);
@@ -284,7 +298,7 @@ static const struct read_verb {
     {"topic.copies", STEP_COPIES, read_copies},
     {"plugin.attach", STEP_ATTACH, read_attach},
     {"plugin.shadow", STEP_ATTACH, read_shadow},
-    {"plugin.lineup", STEP_LINEUP, read_lineup},
+    {"plugin.lineup", STEP_LINEUP, read_plugins},
     {"view.set", STEP_LINEUP, read_view},
     {"pipeline.set", STEP_LINEUP, read_pipeline},
     {"topic.delete", STEP_DELETE, read_delete},
@@ -314,6 +328,7 @@ static enum err read_step(struct members *members, struct step *step)
         return members->err;
     }
     step->kind = verb->kind;
+    step->resource = RESOURCE_TOPIC; /* unless read() finds another */
     step->topic = members_text(members, "topic");
     step->by.file = members_text_or_null(members, "file");
     step->by.line = (int32_t)members_number(members, "line", 0, INT32_MAX);

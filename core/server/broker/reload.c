@@ -504,7 +504,7 @@ bool reload_prepare_auto_create(struct reload *reload, struct str topic)
     const struct state *state = controller_state(reload->options.controller);
     const struct settings_topic *wanted =
         settings_find_topic(reload_applied(reload), topic);
-    const struct settings_topic *view =
+    const struct settings_view *view =
         settings_find_view(reload_applied(reload), topic);
 
     /* A reader that comes early must not take the name of a view. */

@@ -13,6 +13,7 @@
 #include "base/must.h"
 #include "io/net/line_server.h"
 #include "config/plan/plan_steps.h"
+#include "config/plan/plan_wait_core.h"
 #include <stdio.h>
 
 enum {
@@ -31,21 +32,15 @@ struct apply_batch {
     const struct plan_item **items; /* its steps */
     size_t count;
     size_t told;
-    struct map failed;  /* topics with a step that was not done */
+    struct plan_unapplied failed;
     struct map skipped; /* ids of brokers that were warned of */
 };
-
-/* The item's topic; of a view, its source. */
-static struct str apply_stored_topic(const struct plan_item *item)
-{
-    return plan_item_is_view(item) ? item->view_of : item->topic;
-}
 
 static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
                        struct str error)
 {
     if (!str_is_null(error)) {
-        map_put(&batch->failed, apply_stored_topic(item), batch);
+        plan_unapplied_add(&batch->failed, plan_change_of(item, NULL).node);
     }
     batch->send->told(batch->send->arg, item, error);
 }
@@ -104,18 +99,10 @@ static bool apply_add_step(struct apply_batch *batch,
 {
     size_t bytes =
         (size_t)ftello(batch->text.out) + (batch->count > 0) + step.len;
+    struct why why;
 
-    if (map_find(&batch->failed, apply_stored_topic(item)) != NULL) {
-        apply_tell(
-            batch, item,
-            plan_item_is_view(item)
-                ? STR_LIT("left out, because a step of its source or of "
-                          "another view of it failed")
-                : STR_LIT("left out, because an earlier step of this topic "
-                          "failed"));
-    } else if (item->kind == PLAN_PIPELINE && map_count(&batch->failed) > 0) {
-        apply_tell(batch, item,
-                   STR_LIT("left out, because an earlier step failed"));
+    if (plan_must_wait(plan_change_of(item, NULL), &batch->failed, &why)) {
+        apply_tell(batch, item, str_of(why.text));
     } else if (bytes <= APPLY_REQUEST_BYTES_MAX) {
         JSON_ADD(&batch->steps, JSON_RAW(NULL, step));
         batch->items[batch->count++] = item;
@@ -152,7 +139,7 @@ static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
 /* A declared NAME.dlq travels with NAME, because it must be created first. */
 static struct str apply_family(const struct plan_item *item)
 {
-    struct str topic = apply_stored_topic(item);
+    struct str topic = plan_item_stored_topic(item);
     struct str owner = topic_name_without_dlq(topic);
 
     return str_is_null(owner) ? topic : owner;
@@ -180,7 +167,7 @@ static struct apply_link *apply_link_topics(const struct plan *plan)
             before->next = &links[i];
             links[i].is_follower = true;
         }
-        if (plan->items[i].is_pipeline) {
+        if (plan->items[i].resource == RESOURCE_PIPELINE) {
             map_fini(&last); /* no later step may overtake it */
         }
     }
@@ -208,7 +195,8 @@ static enum err apply_add_topic(struct apply_batch *batch,
 enum err apply_send(const struct apply_send *send, struct why *why)
 {
     const struct plan *plan = send->plan;
-    struct apply_batch batch = {.send = send};
+    struct apply_batch batch = {.send = send,
+                                .failed.cause = PLAN_REQUEST_FAILED};
     struct apply_link *links = apply_link_topics(plan);
     enum err err = ERR_NONE;
 
@@ -224,7 +212,7 @@ enum err apply_send(const struct apply_send *send, struct why *why)
     memtext_free(&batch.text);
     mem_free((void *)batch.items);
     mem_free(links);
-    map_fini(&batch.failed);
+    plan_unapplied_clear(&batch.failed);
     map_fini(&batch.skipped);
     return err;
 }

@@ -9,7 +9,7 @@
 #include "tools/cli/print.h"
 #include "config/plan/plan_text.h"
 #include "config/plan/policy_text.h"
-#include "config/plan/policy_views_core.h"
+#include "config/plan/plan_wait_core.h"
 #include "config/plan/policy_order_core.h"
 #include "config/plan/subjects_write.h"
 #include "tools/client/ask.h"
@@ -29,7 +29,7 @@ struct apply {
     bool is_json;
     bool has_terminal;
     int64_t begun_ms;
-    struct map failed_views; /* a set of names */
+    struct plan_unapplied unapplied;
 };
 
 /* "1 change", "2,000 changes" */
@@ -65,30 +65,42 @@ static void apply_clear_progress(const struct apply *apply)
 void apply_print_result(const struct plan_item *item, struct str error)
 {
     JSON_ROW(stdout, JSON_WORD("kind", "result"),
-             JSON_TEXT("topic", item->topic), JSON_WORD("part", item->part),
+             JSON_TEXT("topic", item->name), JSON_WORD("part", item->part),
              JSON_TEXT("error", error));
+}
+
+/* "topic orders partitions" */
+static const char *apply_subject(const struct plan_item *item,
+                                 struct arena *arena)
+{
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+    case RESOURCE_VIEW:
+    case RESOURCE_PIPELINE:
+        break;
+    case RESOURCE_GROUPS:
+        return "groups";
+    case RESOURCE_DEFAULTS:
+        return "the defaults";
+    }
+    return arena_printf(arena, "%s %.*s%s%s", resource_noun(item->resource),
+                        STR_ARG(item->name), item->part == NULL ? "" : " ",
+                        item->part == NULL ? "" : item->part)
+        .ptr;
 }
 
 static void apply_print_error(const struct apply *apply,
                               const struct plan_item *item, struct str error)
 {
-    const struct settings_topic *wanted = item->wanted;
-    bool has_name = item->topic.len > 0;
+    struct arena arena = {0};
     struct why why;
 
     apply_clear_progress(apply);
-    if (wanted == NULL) {
-        (void)why_set(&why, ERR_INVALID, "%s:%d: groups: %.*s",
-                      item->lineup->file, item->lineup->line, STR_ARG(error));
-        (void)cli_failed(&why);
-        return;
-    }
-    (void)why_set(&why, ERR_INVALID, "%s:%d: %s%s%.*s%s%s: %.*s",
-                  wanted->file == NULL ? "--set" : wanted->file, wanted->line,
-                  has_name ? plan_item_noun(item) : "the", has_name ? " " : "",
-                  STR_ARG(item->topic), item->part == NULL ? "" : " ",
-                  item->part == NULL ? "" : item->part, STR_ARG(error));
+    (void)why_set(&why, ERR_INVALID, "%s:%d: %s: %.*s",
+                  item->file == NULL ? "--set" : item->file, item->line,
+                  apply_subject(item, &arena), STR_ARG(error));
     (void)cli_failed(&why);
+    arena_reset(&arena);
 }
 
 /* apply_send()'s told */
@@ -100,8 +112,8 @@ static void apply_told(void *arg, const struct plan_item *item,
     if (apply->is_json) {
         apply_print_result(item, error);
     }
-    if (!str_is_null(error) && plan_item_is_view(item)) {
-        (void)map_put(&apply->failed_views, item->topic, apply);
+    if (!str_is_null(error)) {
+        plan_unapplied_add(&apply->unapplied, plan_change_of(item, NULL).node);
     }
     if (str_is_null(error)) {
         apply->done++;
@@ -139,7 +151,8 @@ static void apply_policy(const char *folder, const struct policy_plan *policy,
                                   i < done ? STR_NULL : str_of(why.text));
     }
     apply->done += MIN(done, count);
-    /* Behind the changes come only moved lines, which a later apply notes. */
+    /* The steps after `count` only update line numbers, so their failure is
+     * harmless. */
     if (err != ERR_NONE && done < count) {
         (void)why_wrap(&why, err, "security");
         (void)cli_failed(&why);
@@ -183,14 +196,12 @@ static bool apply_subjects(const char *folder, const struct subjects_plan *plan,
     return true;
 }
 
-/* A view whose step has failed may show more than the file declares, so it gets
- * no new readers. */
+/* Returns the changes of security that need not wait for a failed step, and
+ * reports the others. */
 static struct policy_plan apply_withhold(const struct apply *apply,
                                          const struct policy_plan *policy,
                                          struct arena *arena)
 {
-    struct str error =
-        STR_LIT("left out, because the step of a view that it covers failed");
     struct policy_plan rest = *policy;
     struct why why;
 
@@ -199,17 +210,18 @@ static struct policy_plan apply_withhold(const struct apply *apply,
     for (size_t i = 0; i < policy->count; i++) {
         const struct policy_item *item = &policy->items[i];
 
-        if (!policy_views_grants_read(item, &apply->failed_views)) {
+        if (!plan_must_wait((struct plan_change){.security = item},
+                            &apply->unapplied, &why)) {
             rest.items[rest.count++] = *item;
             continue;
         }
         rest.counts[POLICY_ADD]--;
         if (apply->is_json) {
-            apply_print_policy_result(item, error);
+            apply_print_policy_result(item, str_of(why.text));
         }
-        (void)why_set(&why, ERR_INVALID, "%s: %s: %s",
-                      policy_subject(item, arena).ptr,
-                      policy_text(item, arena).ptr, error.ptr);
+        (void)why_wrap(&why, ERR_INVALID, "%s: %s",
+                       policy_subject(item, arena).ptr,
+                       policy_text(item, arena).ptr);
         (void)cli_failed(&why);
     }
     return rest;
@@ -250,6 +262,7 @@ static int apply_run(const char *folder, const struct plan *plan,
     enum err err;
 
     apply->has_terminal = isatty(STDERR_FILENO) != 0;
+    apply->unapplied.cause = PLAN_REQUEST_FAILED;
     apply->begun_ms = client_now_ms();
     err = policy_ask_prepare(&plan->policy, arena, &why);
     if (!err) {
@@ -272,7 +285,7 @@ static int apply_run(const char *folder, const struct plan *plan,
 
         apply_policy(folder, &rest, apply);
     }
-    map_fini(&apply->failed_views);
+    plan_unapplied_clear(&apply->unapplied);
     return apply_end(apply, arena);
 }
 

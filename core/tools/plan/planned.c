@@ -290,11 +290,41 @@ struct settings *planned_empty_settings(void)
     return settings;
 }
 
-/* Settings that declare only the deletions of a saved plan. */
-static struct settings *planned_declare_deletions(const struct plan *saved)
+static void planned_declare_deletion(struct settings *settings,
+                                     const struct plan_item *item)
 {
     static const struct topic_view any_view;
     static const struct pipeline any_pipeline;
+    const char *name = item->name.ptr;
+
+    /* A changed pipeline counts as deleted too: it no longer uses the deleted
+     * topics, or the plan would have been refused. */
+    if (item->kind != PLAN_DELETE && item->kind != PLAN_PIPELINE) {
+        return;
+    }
+    switch (item->resource) {
+    case RESOURCE_TOPIC:
+        settings->topics[settings->topic_count++] =
+            (struct settings_topic){.name = name, .absent = true};
+        break;
+    case RESOURCE_VIEW:
+        settings->views[settings->view_count++] = (struct settings_view){
+            .name = name, .absent = true, .view = &any_view};
+        break;
+    case RESOURCE_PIPELINE:
+        settings->pipelines[settings->pipeline_count++] =
+            (struct settings_pipeline){
+                .name = name, .absent = true, .pipeline = &any_pipeline};
+        break;
+    case RESOURCE_GROUPS:
+    case RESOURCE_DEFAULTS:
+        break;
+    }
+}
+
+/* Settings that declare only the deletions of a saved plan. */
+static struct settings *planned_declare_deletions(const struct plan *saved)
+{
     struct settings *settings = planned_empty_settings();
 
     settings->topics = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
@@ -304,21 +334,12 @@ static struct settings *planned_declare_deletions(const struct plan *saved)
     settings->pipelines = arena_array(&settings->arena, saved->count,
                                       sizeof(settings->pipelines[0]));
     for (size_t i = 0; i < saved->count; i++) {
-        const struct plan_item *item = &saved->items[i];
-        struct settings_topic gone = {.name = item->topic.ptr, .absent = true};
-
-        if (item->is_pipeline) {
-            /* It no longer uses the deleted topics, or the plan was refused. */
-            gone.pipeline = &any_pipeline;
-            settings->pipelines[settings->pipeline_count++] = gone;
-        } else if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
-            gone.view = &any_view;
-            settings->views[settings->view_count++] = gone;
-        } else if (item->kind == PLAN_DELETE) {
-            settings->topics[settings->topic_count++] = gone;
-        }
+        planned_declare_deletion(settings, &saved->items[i]);
     }
-    settings_sort_topics(settings->pipelines, settings->pipeline_count);
+    settings_sort(settings->views, settings->view_count,
+                  sizeof(*settings->views));
+    settings_sort(settings->pipelines, settings->pipeline_count,
+                  sizeof(*settings->pipelines));
     return settings;
 }
 
@@ -331,8 +352,8 @@ static enum err planned_check_deletions(const struct plan *now, struct why *why)
                            "the saved plan is stale: it deletes %s \"%.*s\", "
                            "which may have been read since; run `tidemark plan "
                            "--out` again",
-                           plan_item_noun(&now->items[i]),
-                           STR_ARG(now->items[i].topic));
+                           resource_noun(now->items[i].resource),
+                           STR_ARG(now->items[i].name));
         }
     }
     return ERR_NONE;

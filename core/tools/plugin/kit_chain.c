@@ -48,7 +48,7 @@ kit_chain_find_of_group(const struct kit_chain *chain)
 }
 
 /* The declared view that --topic names. NULL: none. */
-static const struct settings_topic *
+static const struct settings_view *
 kit_chain_find_view(const struct kit_chain *chain)
 {
     return chain->settings == NULL || str_is_null(chain->topic)
@@ -56,29 +56,37 @@ kit_chain_find_view(const struct kit_chain *chain)
                : settings_find_view(chain->settings, chain->topic);
 }
 
+/* partitions: -1 if they are not declared. serializers: may be NULL. */
+static void
+kit_chain_list_serializers(const struct kit_chain *chain, int32_t partitions,
+                           const struct settings_lineup *serializers,
+                           struct kit_declared *out)
+{
+    out->partitions =
+        partitions >= 0 ? partitions : chain->settings->defaults.partitions;
+    for (int32_t i = 0; serializers != NULL && i < serializers->count; i++) {
+        kit_chain_declare(out, &serializers->items[i]);
+    }
+}
+
 static void kit_chain_list(const struct kit_chain *chain,
                            struct kit_declared *out)
 {
-    const struct settings *settings = chain->settings;
-    const struct settings_topic *topic;
+    const struct settings_topic *topic =
+        settings_find_topic(chain->settings, chain->topic);
+    const struct settings_view *view = kit_chain_find_view(chain);
 
     if (!str_is_null(chain->group)) {
         kit_chain_declare(out, kit_chain_find_of_group(chain));
-        return;
+    } else if (topic != NULL) {
+        kit_chain_list_serializers(chain, topic->partitions, topic->serializers,
+                                   out);
+        kit_chain_declare(out, topic->partitioner);
+        kit_chain_declare(out, topic->shadow);
+    } else if (view != NULL) {
+        kit_chain_list_serializers(chain, view->source_partitions,
+                                   view->serializers, out);
     }
-    topic = settings_find_topic(settings, chain->topic);
-    topic = topic != NULL ? topic : kit_chain_find_view(chain);
-    if (topic == NULL) {
-        return;
-    }
-    out->partitions = topic->partitions >= 0 ? topic->partitions
-                                             : settings->defaults.partitions;
-    for (int32_t i = 0;
-         topic->serializers != NULL && i < topic->serializers->count; i++) {
-        kit_chain_declare(out, &topic->serializers->items[i]);
-    }
-    kit_chain_declare(out, topic->partitioner);
-    kit_chain_declare(out, topic->shadow);
 }
 
 /* Reads the config without running its plugins: those of other topics may be
@@ -234,7 +242,7 @@ static bool kit_chain_start(struct kit *kit, struct str given,
 static void kit_chain_hand_over(const struct kit_chain *chain,
                                 struct decide *decide)
 {
-    const struct settings_topic *view = kit_chain_find_view(chain);
+    const struct settings_view *view = kit_chain_find_view(chain);
 
     for (int32_t i = 0; i < chain->count; i++) {
         kit_hand_over(&chain->kits[i], decide);

@@ -27,9 +27,10 @@ static void rollback_told(void *arg, const struct plan_item *item,
         tally->done++;
         return;
     }
-    (void)why_set(&why, ERR_INVALID, "%.*s%s%s: %.*s", STR_ARG(item->topic),
-                  item->topic.len > 0 ? " " : "",
-                  item->part == NULL ? plan_item_noun(item) : item->part,
+    (void)why_set(&why, ERR_INVALID, "%.*s%s%s: %.*s", STR_ARG(item->name),
+                  item->name.len > 0 ? " " : "",
+                  item->part == NULL ? resource_noun(item->resource)
+                                     : item->part,
                   STR_ARG(error));
     (void)cli_failed(&why);
 }

@@ -168,21 +168,25 @@ static void rollback_declare_topic(struct stored_plugin *stored,
     const struct topics *topics = &stored->look.state.topics;
     struct str name = str_of(topic.name);
     const struct topic *now = topics_find(topics, name);
+    const struct pipeline *pipeline = pipelines_find(topics->pipelines, name);
 
-    topic.pipeline = pipelines_find(topics->pipelines, name);
-    if (topic.pipeline != NULL) {
-        topic.definition = topics_find_lineup(topics, name)->pipeline;
-        settings->pipelines[settings->pipeline_count++] = topic;
-        return;
-    }
-    if (now == NULL || !topic_is_view(now)) {
+    if (pipeline != NULL) {
+        settings->pipelines[settings->pipeline_count++] =
+            (struct settings_pipeline){
+                .name = topic.name,
+                .source_partitions = -1,
+                .pipeline = pipeline,
+                .definition = topics_find_lineup(topics, name)->pipeline,
+                .processor = topic.serializers};
+    } else if (now == NULL || !topic_is_view(now)) {
         settings->topics[settings->topic_count++] = topic;
-        return;
-    }
-    topic.view = view_read_topic(now);
-    topic.definition = now->view_definition;
-    if (topic.view != NULL) {
-        settings->views[settings->view_count++] = topic;
+    } else if (view_read_topic(now) != NULL) {
+        settings->views[settings->view_count++] =
+            (struct settings_view){.name = topic.name,
+                                   .source_partitions = -1,
+                                   .view = view_read_topic(now),
+                                   .definition = now->view_definition,
+                                   .serializers = topic.serializers};
     }
 }
 

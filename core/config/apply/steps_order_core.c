@@ -1,19 +1,10 @@
-/* steps_queue.c - orders the steps, and begins some of them in each turn.
- *
- * Of the steps that attach the same plugin, the first runs alone: it stores the
- * source, which the others find. A view and its source change in the order of
- * the plan, and the later step is left out if the earlier one fails.
- *
- * Invariant: a change may be answered within the call that starts it, so
- * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
-#include "config/apply/steps_queue.h"
+/* steps_order_core.c - see steps_order_core.h. */
+#include "config/apply/steps_order_core.h"
 
-#include "metadata/model/pipeline_check_core.h"
-
-enum { STEPS_RUNNING_MAX = 256 };
+#include "config/plan/plan_wait_core.h"
 
 struct steps_item {
-    struct steps_queue *queue;
+    struct steps_order *order;
     struct step *step;
     struct list node;                 /* in the list of steps that may begin */
     uint32_t waits;                   /* for so many steps */
@@ -29,117 +20,7 @@ struct steps_follower {
 static void steps_release(struct steps_item *item)
 {
     if (--item->waits == 0) {
-        list_push(&item->queue->ready, &item->node);
-    }
-}
-
-/* Without the failed step, the one that waits for it could make a view show
- * fields that were meant to be masked. */
-static void steps_guard_view(struct step *step, const struct step *failed,
-                             struct arena *arena)
-{
-    if (step_sets_view(step) && str_eq(step->view_of, failed->topic)) {
-        step->err = ERR_INVALID;
-        step->error = STR_LIT("left out, because a step of its source failed");
-    } else if (step->kind == STEP_LINEUP && !str_is_null(failed->view_of) &&
-               str_eq(failed->view_of, step->topic)) {
-        step->err = ERR_INVALID;
-        step->error = arena_printf(
-            arena, "left out, because the step of its view %.*s failed",
-            STR_ARG(failed->topic));
-    }
-}
-
-static void steps_guard_defaults(struct step *step, const struct step *failed)
-{
-    if (step_sets_defaults(step) || step_sets_defaults(failed)) {
-        step->err = ERR_INVALID;
-        step->error =
-            step_sets_defaults(step)
-                ? STR_LIT("left out, because the configs of a topic were not "
-                          "changed")
-                : STR_LIT("left out, because the defaults were not changed");
-    }
-}
-
-/* A steps_change_cb. */
-static void steps_changed(void *arg, enum err err, struct str error)
-{
-    struct steps_item *item = arg;
-    struct steps_queue *queue = item->queue;
-
-    queue->running--;
-    item->step->is_over = true;
-    item->step->err = err;
-    item->step->error = arena_str(queue->arena, error);
-    if (item->next != NULL) {
-        item->next->step->is_left_out =
-            err != ERR_NONE && item->next->step->err == ERR_NONE;
-        steps_release(item->next);
-    }
-    for (struct steps_follower *at = item->followers; at; at = at->next) {
-        if (err != ERR_NONE && at->item->step->err == ERR_NONE) {
-            steps_guard_view(at->item->step, item->step, queue->arena);
-            steps_guard_defaults(at->item->step, item->step);
-        }
-        steps_release(at->item);
-    }
-    env_soon(queue->env, &queue->turn);
-}
-
-/* A pipeline must not copy records that a failed step was meant to mask or
- * check. All earlier steps are over. */
-static void steps_guard_pipeline(const struct steps_queue *queue,
-                                 struct step *step)
-{
-    const struct topics *topics =
-        &controller_state(queue->options.controller)->topics;
-
-    for (const struct step *at = queue->steps; at < step && !step->err; at++) {
-        if (at->err != ERR_NONE &&
-            pipeline_depends_on(step->pipeline, topics, at->topic)) {
-            step->err = ERR_INVALID;
-            step->error = arena_printf(
-                queue->arena, "left out, because a step of %s %.*s failed",
-                step_noun(at), STR_ARG(at->topic));
-        }
-    }
-}
-
-static void steps_begin(struct steps_item *item)
-{
-    struct step *step = item->step;
-
-    item->queue->running++;
-    if (step->pipeline != NULL) {
-        steps_guard_pipeline(item->queue, step);
-    }
-    if (step->is_left_out) {
-        steps_changed(
-            item, ERR_INVALID,
-            STR_LIT("left out, because an earlier step of this topic failed"));
-    } else if (step->err != ERR_NONE) {
-        steps_changed(item, step->err, step->error);
-    } else {
-        steps_change(&item->queue->options, step, steps_changed, item);
-    }
-}
-
-static void steps_turn(struct env_task *task)
-{
-    struct steps_queue *queue = container_of(task, struct steps_queue, turn);
-    bool goes_on = queue->progress == NULL || queue->progress(queue);
-    struct list *node;
-
-    if (queue->running == 0 && (!goes_on || list_is_empty(&queue->ready))) {
-        queue->done(queue);
-        return;
-    }
-    for (int i = 0; goes_on && i < STEPS_RUNNING_MAX &&
-                    queue->running < STEPS_RUNNING_MAX &&
-                    (node = list_pop(&queue->ready)) != NULL;
-         i++) {
-        steps_begin(container_of(node, struct steps_item, node));
+        list_push(&item->order->ready, &item->node);
     }
 }
 
@@ -171,7 +52,7 @@ static struct steps_item *steps_find_first(struct steps_item *item,
 static void steps_follow(struct steps_item *item, struct steps_item *first)
 {
     struct steps_follower *follower =
-        ARENA_NEW(item->queue->arena, struct steps_follower);
+        ARENA_NEW(item->order->arena, struct steps_follower);
 
     *follower = (struct steps_follower){item, first->followers};
     first->followers = follower;
@@ -224,18 +105,18 @@ static void steps_order_dead_letters(struct steps_item *items, size_t count)
  * serializers. Only a later step waits for an earlier one, so they cannot wait
  * in a circle. */
 static void steps_order_view(struct steps_item *item, const struct map *topics,
-                             const struct map *lineups)
+                             const struct map *lineups,
+                             const struct topics *all)
 {
-    struct steps_queue *queue = item->queue;
     struct step *step = item->step;
-    const struct topic *stored = topics_find(
-        &controller_state(queue->options.controller)->topics, step->topic);
+    const struct topic *stored = topics_find(all, step->topic);
     struct steps_item *source;
 
     if (step->kind == STEP_DELETE && stored != NULL && topic_is_view(stored)) {
-        step->view_of = arena_str(queue->arena, stored->view_of);
+        step->resource = RESOURCE_VIEW;
+        step->view_of = arena_str(item->order->arena, stored->view_of);
     }
-    if (str_is_null(step->view_of)) {
+    if (step->resource != RESOURCE_VIEW) {
         return;
     }
     source = map_find(lineups, step->view_of);
@@ -284,7 +165,7 @@ static void steps_order_defaults(struct steps_item *items, size_t count,
     for (size_t i = 0; i < count; i++) {
         const struct step *step = items[i].step;
         bool is_configs =
-            step->kind == STEP_CONFIGS && !step_sets_defaults(step);
+            step->kind == STEP_CONFIGS && step->resource != RESOURCE_DEFAULTS;
 
         if (step->kind == STEP_CREATE ||
             (is_configs &&
@@ -303,52 +184,141 @@ static void steps_order_pipelines(struct steps_item *items, size_t count)
     size_t last = 0;
 
     for (size_t i = 1; i < count; i++) {
-        if (step_sets_pipeline(items[i].step)) {
+        if (items[i].step->resource == RESOURCE_PIPELINE) {
             for (; last < i; last++) {
                 steps_follow(&items[i], &items[last]);
             }
-        } else if (step_sets_pipeline(items[last].step)) {
+        } else if (items[last].step->resource == RESOURCE_PIPELINE) {
             steps_follow(&items[i], &items[last]);
         }
     }
 }
 
-void steps_queue_start(struct steps_queue *queue)
+void steps_order_init(struct steps_order *order, struct step *steps,
+                      size_t count, const struct topics *stored,
+                      struct arena *arena)
 {
-    struct steps_item *items =
-        arena_array(queue->arena, queue->count, sizeof(*items));
+    struct steps_item *items = arena_array(arena, count, sizeof(*items));
     struct map topics = {0};
     struct map plugins = {0};
     struct map lineups = {0};
     struct steps_item *defaults = NULL;
 
-    list_init(&queue->ready);
-    for (size_t i = 0; i < queue->count; i++) {
-        items[i].queue = queue;
-        items[i].step = &queue->steps[i];
+    *order =
+        (struct steps_order){.steps = steps, .items = items, .arena = arena};
+    list_init(&order->ready);
+    for (size_t i = 0; i < count; i++) {
+        items[i].order = order;
+        items[i].step = &steps[i];
         items[i].waits = 1; /* this function's own */
         steps_order_one(&items[i], &topics, &plugins);
-        if (queue->steps[i].kind == STEP_LINEUP) {
-            (void)map_put(&lineups, queue->steps[i].topic, &items[i]);
-        } else if (step_sets_defaults(&queue->steps[i])) {
+        if (steps[i].kind == STEP_LINEUP) {
+            (void)map_put(&lineups, steps[i].topic, &items[i]);
+        } else if (steps[i].resource == RESOURCE_DEFAULTS) {
             defaults = &items[i];
         }
     }
     if (defaults != NULL) {
-        steps_order_defaults(items, queue->count, defaults);
+        steps_order_defaults(items, count, defaults);
     }
-    steps_order_dead_letters(items, queue->count);
-    steps_order_pipelines(items, queue->count);
-    for (size_t i = 0; i < queue->count; i++) {
-        steps_order_view(&items[i], &topics, &lineups);
+    steps_order_dead_letters(items, count);
+    steps_order_pipelines(items, count);
+    for (size_t i = 0; i < count; i++) {
+        steps_order_view(&items[i], &topics, &lineups, stored);
     }
-    for (size_t i = 0; i < queue->count; i++) {
+    for (size_t i = 0; i < count; i++) {
         steps_release(&items[i]);
     }
     map_fini(&topics);
     map_fini(&plugins);
     map_fini(&lineups);
-    queue->env = loop_env(controller_loop(queue->options.controller));
-    queue->turn.run = steps_turn;
-    env_soon(queue->env, &queue->turn);
+}
+
+/* --- the steps that a failure leaves out --- */
+
+static struct lineage_node steps_node(const struct step *step)
+{
+    return (struct lineage_node){.resource = step->resource,
+                                 .name = step->topic,
+                                 .source = step->view_of,
+                                 .pipeline = step->pipeline};
+}
+
+/* Leaves the step out if it could expose records without the earlier one. */
+static void steps_guard_records(const struct steps_order *order,
+                                struct step *step, const struct step *earlier,
+                                const struct topics *stored)
+{
+    struct plan_unapplied failed = {.cause = PLAN_STEP_FAILED};
+    struct plan_change change = {.node = steps_node(step),
+                                 .sets_lineup = step->kind == STEP_LINEUP,
+                                 .stored = stored};
+    struct why why;
+
+    plan_unapplied_add(&failed, steps_node(earlier));
+    if (plan_must_wait(change, &failed, &why)) {
+        step->err = ERR_INVALID;
+        step->error = arena_str(order->arena, str_of(why.text));
+    }
+    plan_unapplied_clear(&failed);
+}
+
+static void steps_guard_defaults(struct step *step, const struct step *failed)
+{
+    if (step->resource == RESOURCE_DEFAULTS ||
+        failed->resource == RESOURCE_DEFAULTS) {
+        step->err = ERR_INVALID;
+        step->error =
+            step->resource == RESOURCE_DEFAULTS
+                ? STR_LIT("left out, because the configs of a topic were not "
+                          "changed")
+                : STR_LIT("left out, because the defaults were not changed");
+    }
+}
+
+struct step *steps_order_next(struct steps_order *order,
+                              const struct topics *stored)
+{
+    struct list *node = list_pop(&order->ready);
+    struct step *step;
+
+    if (node == NULL) {
+        return NULL;
+    }
+    step = container_of(node, struct steps_item, node)->step;
+    /* All steps before a pipeline are over, also those that it did not follow
+     * directly. */
+    for (const struct step *at = order->steps;
+         step->resource == RESOURCE_PIPELINE && at < step && !step->err; at++) {
+        if (at->err != ERR_NONE) {
+            steps_guard_records(order, step, at, stored);
+        }
+    }
+    if (step->is_left_out) {
+        step->err = ERR_INVALID;
+        step->error =
+            STR_LIT("left out, because an earlier step of this topic failed");
+    }
+    return step;
+}
+
+void steps_order_finish(struct steps_order *order, const struct step *step,
+                        const struct topics *stored)
+{
+    const struct steps_item *item = &order->items[step - order->steps];
+
+    if (item->next != NULL) {
+        item->next->step->is_left_out =
+            step->err != ERR_NONE && item->next->step->err == ERR_NONE;
+        steps_release(item->next);
+    }
+    for (struct steps_follower *at = item->followers; at; at = at->next) {
+        struct step *later = at->item->step;
+
+        if (step->err != ERR_NONE && later->err == ERR_NONE) {
+            steps_guard_records(order, later, step, stored);
+            steps_guard_defaults(later, step);
+        }
+        steps_release(at->item);
+    }
 }
