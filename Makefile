@@ -93,7 +93,7 @@ tidy: ## check includes, doors, cycles, dead code and pages; print sizes
 fmt: ## clang-format on all of core/ and tests/
 	@scripts/deps lint
 	find core tests -name '*.[ch]' | xargs clang-format -i
-lint: build/gen/base/errors.h build/gen/wire.mk build/gen/metadata/db/schema.c ## linters on what is new; F=FILE: on this file
+lint: $(GEN_HEADERS) build/gen/metadata/db/schema.c ## linters on what is new; F=FILE: on this file
 	@scripts/deps lint && CFLAGS='$(filter-out -W%,$(CFLAGS)) -Itests' tests/lint/run $(F)
 deps: ## install what the build needs (with apt; root or sudo), or name it
 	@scripts/deps

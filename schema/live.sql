@@ -10,9 +10,19 @@
 -- first needs them (core/tools/sql/partition_live.c); a query that selects none of
 -- their columns asks nothing.
 --
+-- scripts/gen/livegen.lua reads these tags above each table:
+--   @verb   the verb that gives the rows, and its arguments as a JSON object
+--   @right  the operation that a remote viewer needs on the cluster, or BY_ROW
+--           if none is needed (core/tools/sql/table_rules.h)
+--   @merge  optional: the end of the INSERT, which merges the rows of several
+--           brokers. Statements after a ";" run once, after the last row.
+-- Indented lines continue a tag. ${NAME} is the text of a C macro.
+--
 -- Cast each computed column of a view. Without a type, `bytes > '3'` would
 -- compare a number with a text, and never hold.
 
+-- @verb live.members
+-- @right BY_ROW
 create temp table members (
     group_id text,
     member_id text,
@@ -26,6 +36,8 @@ create temp table members (
     target text
 );
 
+-- @verb live.connections
+-- @right ACL_DESCRIBE
 create temp table connections (
     connection_id integer,
     client_id text,
@@ -41,6 +53,8 @@ create temp table connections (
     tls integer
 );
 
+-- @verb live.connections {"broker":"all"}
+-- @right ACL_DESCRIBE
 create temp table cluster_connections (
     broker integer,
     connection_id integer,
@@ -57,6 +71,8 @@ create temp table cluster_connections (
     tls integer
 );
 
+-- @verb live.producers
+-- @right BY_ROW
 create temp table producers (
     topic text,
     partition integer,
@@ -68,6 +84,8 @@ create temp table producers (
     transaction_first_offset integer
 );
 
+-- @verb live.queues
+-- @right BY_ROW
 create temp table queues (
     group_id text,
     topic text,
@@ -86,6 +104,8 @@ create temp table queues (
 );
 
 -- From "offset" on, the columns have the order of a range of live.queues.
+-- @verb live.queues {"records":true}
+-- @right BY_ROW
 create temp table queue_records (
     group_id text,
     topic text,
@@ -99,6 +119,9 @@ create temp table queue_records (
     member_id text
 );
 
+-- live_fill_audit() takes the arguments from the query.
+-- @verb live.audit
+-- @right ACL_ALTER
 create temp table audit (
     at integer,
     broker integer,
@@ -114,6 +137,8 @@ create temp table audit (
     count integer
 );
 
+-- @verb live.settings
+-- @right ACL_ALTER
 create temp table settings (
     name text,
     value text,
@@ -122,6 +147,8 @@ create temp table settings (
     line integer
 );
 
+-- @verb live.rebalances
+-- @right BY_ROW
 create temp table rebalances (
     at integer,
     group_id text,
@@ -131,6 +158,8 @@ create temp table rebalances (
     duration_ms integer
 );
 
+-- @verb history.latest
+-- @right BY_ROW
 create temp table history_latest (
     at integer,
     metric text,
@@ -145,7 +174,24 @@ select cast(p.key as integer) as at, s.metric, s.topic, s.group_id,
 from history_latest s
 cross join json_each(live_history(s.metric, s.topic, s.group_id)) p;
 
--- The rows that several brokers have for a plugin are added up.
+-- The rows that several brokers have for a plugin are added up. Brokers of an
+-- older release lack the counters from split_batches on.
+-- @verb plugin.stats
+-- @right ACL_ALTER
+-- @merge on conflict do update set
+--     batches = batches + excluded.batches,
+--     records = records + excluded.records,
+--     moved = moved + excluded.moved,
+--     failed = failed + excluded.failed,
+--     timeouts = timeouts + excluded.timeouts,
+--     left_alone = left_alone + excluded.left_alone,
+--     split_batches = ifnull(split_batches, 0)
+--         + ifnull(excluded.split_batches, 0),
+--     split_records = ifnull(split_records, 0)
+--         + ifnull(excluded.split_records, 0),
+--     parts = ifnull(parts, 0) + ifnull(excluded.parts, 0),
+--     disagreed = ifnull(disagreed, 0) + ifnull(excluded.disagreed, 0),
+--     skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0)
 create temp table plugin_stats (
     topic text,
     plugin text,
@@ -170,7 +216,32 @@ create temp table plugin_stats (
 create unique index temp.plugin_stats_key on plugin_stats (
     ifnull(topic, ''), ifnull(groups, ''), stage, plugin, ifnull(place, 0));
 
--- The rows that the brokers have for a pipeline are merged.
+-- The rows that the brokers have for a pipeline are merged. Lags are added up.
+-- The state and the counters come from the broker that runs the worker.
+-- @verb live.pipelines
+-- @right ACL_ALTER
+-- @merge on conflict do update set
+--     lag = lag + excluded.lag,
+--     leaderless =
+--         max(leaderless - (excluded.partitions - excluded.leaderless), 0),
+--     state = iif(broker is null, excluded.state, state),
+--     state_at = iif(broker is null, excluded.state_at, state_at),
+--     error = iif(broker is null, excluded.error, error),
+--     broker = iif(broker is null, excluded.broker, broker),
+--     pid = iif(broker is null, excluded.pid, pid),
+--     records = iif(broker is null, excluded.records, records),
+--     emitted = iif(broker is null, excluded.emitted, emitted),
+--     emitted_to = iif(broker is null, excluded.emitted_to, emitted_to),
+--     commits = iif(broker is null, excluded.commits, commits),
+--     failed = iif(broker is null, excluded.failed, failed),
+--     timeouts = iif(broker is null, excluded.timeouts, timeouts),
+--     skipped = iif(broker is null, excluded.skipped, skipped),
+--     dead_letters = iif(broker is null, excluded.dead_letters, dead_letters),
+--     missed = iif(broker is null, excluded.missed, missed),
+--     restarts = iif(broker is null, excluded.restarts, restarts),
+--     state_keys = iif(broker is null, excluded.state_keys, state_keys),
+--     memory_bytes = iif(broker is null, excluded.memory_bytes, memory_bytes);
+--     update temp.pipelines set lag = null where leaderless > 0
 create temp table pipelines (
     name text unique,
     source text,
@@ -201,6 +272,21 @@ create temp table pipelines (
 );
 
 -- The rows that the brokers have for a topic are merged: a problem wins.
+-- @verb live.mirrors
+-- @right BY_ROW
+-- @merge on conflict do update set
+--     state = iif(problem is null
+--         and ifnull(excluded.problem, excluded.lag) is not null,
+--         excluded.state, state),
+--     lag = ifnull(lag, excluded.lag),
+--     problem = ifnull(problem, excluded.problem),
+--     seen_at = iif(excluded.seen_at > ifnull(seen_at, 0),
+--         excluded.seen_at, seen_at);
+--     delete from temp.mirrors where topic is null and mirror in
+--         (select mirror from temp.mirrors where topic is not null);
+--     update temp.mirrors set lag = null, problem = ifnull(problem,
+--         iif(state = 'waiting', '${MIRROR_UNREPORTED}', null))
+--         where state != 'copying'
 create temp table mirrors (
     mirror text,
     topic text,

@@ -1,6 +1,10 @@
 # Generated sources, in build/gen.  All build folders share them.
 # GEN_<folder> lists the generated sources of that folder of core/.
 
+# These must exist before a C file is compiled or linted.  wire.mk stands for the
+# headers of all messages.
+GEN_HEADERS := $(addprefix build/gen/,base/errors.h wire.mk metadata/model/row_kinds.h tools/sql/live_tables.h)
+
 GEN_base := build/gen/base/errors.c
 build/gen/base/%.h build/gen/base/%.c: schema/%.lua scripts/gen/errgen.lua
 	@mkdir -p $(@D) && $(LUA) scripts/gen/errgen.lua $< build/gen/base/$*
@@ -13,6 +17,11 @@ build/gen/wire.mk: scripts/gen/wiregen.lua scripts/gen/wireschema.lua $(WIRE)
 ifneq ($(NEEDS_LIBRARIES),)
 -include build/gen/wire.mk
 endif
+
+build/gen/metadata/model/row_kinds.h: scripts/gen/rowgen.lua schema/rows.sql
+	@mkdir -p $(@D) && $(LUA) $^ $@
+build/gen/tools/sql/live_tables.h: scripts/gen/livegen.lua schema/live.sql
+	@mkdir -p $(@D) && $(LUA) $^ $@
 
 GEN_metadata/db := build/gen/metadata/db/schema.c
 build/gen/metadata/db/schema.c: scripts/gen/embed.lua $(wildcard schema/meta/*.sql)

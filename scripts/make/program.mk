@@ -9,7 +9,7 @@ FOLDERS := $(foreach u,$(USES),$(firstword $(subst =, ,$(u))))
 below = $(subst :, ,$(patsubst $(1)=%,%,$(filter $(1)=%,$(USES))))
 object = $(patsubst %.c,$(OBJ)/%.o,$(patsubst core/%,%,$(patsubst build/%,%,$(1))))
 # The generated files that must exist before the C files of folder $(1) compile.
-generated_for = build/gen/base/errors.h $(if $(filter base io/loop,$(1)),,build/gen/wire.mk)
+generated_for = $(if $(filter base io/loop,$(1)),build/gen/base/errors.h,$(GEN_HEADERS))
 
 define FOLDER
 SRC_$(1) := $(sort $(wildcard core/$(1)/*.c)) $(GEN_$(1))
@@ -19,7 +19,7 @@ endef
 $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 
-$(call object,$(wildcard core/*.c)): | build/gen/base/errors.h build/gen/wire.mk
+$(call object,$(wildcard core/*.c)): | $(GEN_HEADERS)
 OBJECTS := $(call object,$(wildcard core/*.c) $(foreach f,$(FOLDERS),$(SRC_$(f))))
 
 # The program's link optimizes the files on the way of a Produce together.  With

@@ -3,7 +3,7 @@
 # The programs of the sources that match tests/$(1).c.
 tests = $(patsubst tests/%.c,$(OUT)/%,$(sort $(wildcard tests/$(1).c)))
 
-$(call object,$(wildcard tests/*/*.c)): | build/gen/base/errors.h build/gen/wire.mk
+$(call object,$(wildcard tests/*/*.c)): | $(GEN_HEADERS)
 $(OUT)/lib/test.a: $(call object,$(wildcard tests/lib/*.c))
 $(OBJ)/tests/%.o: tests/%.c
 	$(call compile,-Wno-unused-parameter -Itests)
@@ -54,7 +54,7 @@ SIM_SYSTEM := $(call object,$(wildcard tests/sim/system/*.c))
 SIM_CLUSTER := $(call object,$(wildcard tests/sim/cluster/*.c))
 SIM_BUGS := tests/sim/cluster/bugs.lua
 SIM_PLANTED := $(patsubst %.c,$(OBJ)/tests/planted/%.o,$(sort $(shell $(LUA) $(SIM_BUGS) 2> /dev/null)))
-$(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | build/gen/base/errors.h build/gen/wire.mk
+$(SIM_SYSTEM) $(SIM_CLUSTER) $(SIM_PLANTED): | $(GEN_HEADERS)
 $(OBJ)/tests/planted/%.c: core/%.c $(SIM_BUGS)
 	@mkdir -p $(@D) && $(LUA) $(SIM_BUGS) $*.c > $@
 $(OBJ)/tests/planted/%.o: $(OBJ)/tests/planted/%.c

@@ -329,6 +329,18 @@ void db_abandon(struct db *db)
     db_free(db);
 }
 
+const char *db_statement(enum row_kind kind)
+{
+    static const char *const statements[ROW_KIND_COUNT] = {
+#define ROW_KIND_SQL(kind, name, cells, sql) sql,
+        ROW_KINDS(ROW_KIND_SQL)
+#undef ROW_KIND_SQL
+    };
+
+    must(kind < ROW_KIND_COUNT);
+    return statements[kind];
+}
+
 enum err db_check_schema(struct db *db, struct why *why)
 {
     enum err err = ERR_NONE;

@@ -1,4 +1,4 @@
-/* db_load.c - the tables: how each is written, and read back at start.
+/* db_load.c - reads the tables back at start.
  *
  * db_tables[] is the list of them, in the order in which they are read: one
  * function for each, called for every row, all in one transaction.
@@ -598,14 +598,9 @@ static enum err db_check_digest(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
-/* A table of schema/meta/: how its rows are written and how it is read back. */
+/* How a table of schema/meta/ is read back. schema/rows.sql writes it. */
 struct db_table {
-    /* Kinds of rows, each a statement; NULL: no more. */
-    struct {
-        const char *sql;
-        enum row_kind kind;
-    } writes[7];
-    const char *read; /* NULL: read with another table, or never */
+    const char *read;
     /* Read for each row of it, by its first column; NULL: nothing. */
     const char *children;
     const char *more_children;
@@ -614,267 +609,96 @@ struct db_table {
     bool is_of_auth; /* state->auth needs no other tables */
 };
 
-/* Columns that came after a table's first schema have statements of their own:
- * commands from before that schema are written to the table as it was.
- * "select *" reads the columns that the schema at hand has.
+/* "select *" reads the columns that the schema at hand has.
  * Read in this order: topics come before offsets, which ask for them. */
 static const struct db_table db_tables[] = {
     /* applied: written by db.c with each transaction. */
     {.read = "select log_index, term from applied", .each = db_load_applied},
 
-    /* migrations: for people; pragma user_version is what counts. */
-    {.writes = {{"insert into migrations values (?, ?)", ROW_MIGRATE}}},
-
     /* cluster */
-    {.writes = {{"insert or replace into cluster values (1, ?, ?)",
-                 ROW_CLUSTER_PUT}},
-     .read = "select cluster_id, created_at from cluster",
+    {.read = "select cluster_id, created_at from cluster",
      .each = db_load_cluster},
 
     /* brokers */
-    {.writes = {{"insert or replace into brokers "
-                 "(broker_id, rack, incarnation, epoch, registered_at) "
-                 "values (?, ?, ?, ?, ?)",
-                 ROW_BROKER_PUT},
-                {"update brokers set state = ?, leaving = ?, disk_id = ?, "
-                 "default_min_insync = ?, default_async = ? "
-                 "where broker_id = ?",
-                 ROW_BROKER_STATE},
-                {"delete from brokers where broker_id = ?", ROW_BROKER_DELETE}},
-     .read = "select * from brokers",
+    {.read = "select * from brokers",
      .children = "select name, host, port from broker_listeners "
                  "where broker_id = ? order by place",
      .each = db_load_broker},
 
-    /* broker_listeners */
-    {.writes = {{"insert or replace into broker_listeners "
-                 "values (?, ?, ?, ?, ?)",
-                 ROW_LISTENER_PUT},
-                {"delete from broker_listeners where broker_id = ?",
-                 ROW_LISTENERS_DELETE}}},
-
     /* broker_configs: after brokers. */
-    {.writes = {{"insert or replace into broker_configs values (?, ?, ?)",
-                 ROW_THROTTLE_PUT},
-                {"delete from broker_configs where broker_id = ?",
-                 ROW_THROTTLES_DELETE}},
-     .read = "select broker_id, name, value from broker_configs",
+    {.read = "select broker_id, name, value from broker_configs",
      .each = db_load_throttle,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* cluster_configs: before topics. */
-    {.writes = {{"insert or replace into cluster_configs values (?, ?, ?, ?)",
-                 ROW_CLUSTER_CONFIG_PUT},
-                {"delete from cluster_configs "
-                 "where layer = ? and resource = ? and name = ?",
-                 ROW_CLUSTER_CONFIG_DELETE}},
-     .read = "select layer, resource, name, value from cluster_configs",
+    {.read = "select layer, resource, name, value from cluster_configs",
      .each = db_load_cluster_config,
      .since = STATE_SCHEMA_OF_AGREEMENTS},
 
     /* group_configs */
-    {.writes = {{"insert or replace into group_configs values (?, ?, ?)",
-                 ROW_GROUP_CONFIG_PUT},
-                {"delete from group_configs where group_id = ? and name = ?",
-                 ROW_GROUP_CONFIG_DELETE}},
-     .read = "select group_id, name, value from group_configs",
+    {.read = "select group_id, name, value from group_configs",
      .each = db_load_group_config,
      .since = STATE_SCHEMA_OF_QUEUES},
 
     /* topic_incarnations: before topics. */
-    {.writes = {{"insert or replace into topic_incarnations values (?, ?)",
-                 ROW_INCARNATION_PUT},
-                {"delete from topic_incarnations where name = ?",
-                 ROW_INCARNATION_DELETE}},
-     .read = "select name, incarnation from topic_incarnations",
+    {.read = "select name, incarnation from topic_incarnations",
      .each = db_load_incarnation,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* topics */
-    {.writes = {{"insert or replace into topics "
-                 "(name, topic_id, partitions, created_at, source) "
-                 "values (?, ?, ?, ?, ?)",
-                 ROW_TOPIC_PUT},
-                {"delete from topics where name = ?", ROW_TOPIC_DELETE},
-                {"update topics set by_principal = ?, by_client_id = ?, "
-                 "by_address = ?, "
-                 "by_file = ?, by_line = ? where name = ?",
-                 ROW_TOPIC_AUTHOR},
-                {"update topics set partitions = ? where name = ?",
-                 ROW_TOPIC_GROW},
-                {"update topics set replication_factor = ? where name = ?",
-                 ROW_TOPIC_FACTOR}},
-     .read = "select * from topics",
+    {.read = "select * from topics",
      .children = "select * from partitions where topic = ? order by partition",
      .more_children = "select name, value from topic_configs where topic = ?",
      .each = db_load_topic},
 
     /* the views among the topics */
-    {.writes = {{"update topics set view_of = ?, view_definition = ? "
-                 "where name = ?",
-                 ROW_TOPIC_VIEW}},
-     .read = "select name, topic_id, created_at, source, view_of, "
+    {.read = "select name, topic_id, created_at, source, view_of, "
              "view_definition from topics where view_of is not null",
      .each = db_load_view,
      .since = STATE_SCHEMA_OF_FEATURES},
 
-    /* partitions */
-    {.writes = {{"insert or replace into partitions (topic, partition, "
-                 "leader, leader_epoch, partition_epoch, replicas, isr) "
-                 "values (?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PARTITION_PUT},
-                {"insert or replace into partitions (topic, partition, "
-                 "leader, leader_epoch, partition_epoch, replicas, isr, "
-                 "min_insync, elr, adding, removing, move_bytes_per_second) "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PARTITION_CHANGE},
-                {"update partitions set damaged = ? "
-                 "where topic = ? and partition = ?",
-                 ROW_PARTITION_DAMAGE},
-                {"update partitions set conflicting = ?, conflict_from = ?, "
-                 "conflict_to = ?, forced_epoch = ? "
-                 "where topic = ? and partition = ?",
-                 ROW_PARTITION_CONFLICT},
-                {"update partitions set awaits = ?, awaited_broker = ?, "
-                 "awaited_disk = ? where topic = ? and partition = ?",
-                 ROW_PARTITION_AWAIT},
-                {"update partitions set agreed_start = ? "
-                 "where topic = ? and partition = ?",
-                 ROW_PARTITION_START},
-                {"delete from partitions where topic = ?",
-                 ROW_PARTITIONS_DELETE}}},
-
-    /* topic_configs */
-    {.writes = {{"insert or replace into topic_configs values (?, ?, ?)",
-                 ROW_CONFIG_PUT},
-                {"delete from topic_configs where topic = ? and name = ?",
-                 ROW_CONFIG_DELETE}}},
-
     /* producer_ids */
-    {.writes = {{"insert or replace into producer_ids values (?, ?, ?, ?)",
-                 ROW_PRODUCER_IDS_PUT}},
-     .read = "select coalesce(max(first_id + id_count), 0) from producer_ids",
+    {.read = "select coalesce(max(first_id + id_count), 0) from producer_ids",
      .each = db_load_producer_ids},
 
     /* coordinators */
-    {.writes = {{"insert or replace into coordinators values (?, ?, ?)",
-                 ROW_COORDINATOR_PUT}},
-     .read = "select slot, broker_id, epoch from coordinators",
+    {.read = "select slot, broker_id, epoch from coordinators",
      .each = db_load_coordinator},
 
     /* groups */
-    {.writes = {{"insert or replace into groups (group_id, generation, "
-                 "protocol_type, protocol, leader, saved_at) "
-                 "values (?, ?, ?, ?, ?, ?)",
-                 ROW_GROUP_PUT},
-                {"insert or replace into groups "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_GROUP_CHANGE},
-                {"delete from groups where group_id = ?", ROW_GROUP_DELETE}},
-     .read = "select * from groups",
+    {.read = "select * from groups",
      .children =
          "select * from group_members where group_id = ? order by place",
      .each = db_load_group},
 
-    /* group_members */
-    {.writes = {{"insert or replace into group_members (group_id, "
-                 "member_id, instance_id, client_id, client_host, "
-                 "session_timeout_ms, rebalance_timeout_ms, subscription, "
-                 "assignment, place) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_MEMBER_PUT},
-                {"insert or replace into group_members values "
-                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_MEMBER_CHANGE},
-                {"delete from group_members where group_id = ? and place = ?",
-                 ROW_MEMBER_REMOVE},
-                {"delete from group_members where group_id = ?",
-                 ROW_MEMBERS_DELETE}}},
-
     /* offsets */
-    {.writes = {{"insert or replace into offsets "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_OFFSET_PUT},
-                {"delete from offsets where group_id = ? and topic = ? "
-                 "and partition = ?",
-                 ROW_OFFSET_DELETE}},
-     .read = "select group_id, topic, partition, \"offset\", leader_epoch, "
+    {.read = "select group_id, topic, partition, \"offset\", leader_epoch, "
              "metadata, committed_at, expire_at from offsets",
      .each = db_load_offset},
 
     /* queue_positions and queue_ranges: after offsets. */
-    {.writes = {{"insert or replace into queue_positions "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_QUEUE_PUT},
-                {"delete from queue_positions "
-                 "where group_id = ? and topic = ? and partition = ?",
-                 ROW_QUEUE_DELETE},
-                {"insert or replace into queue_ranges "
-                 "values (?, ?, ?, ?5, ?4, ?6, nullif(?7, 0), ?8, ?9)",
-                 ROW_QUEUE_RANGE_PUT},
-                {"delete from queue_ranges where group_id = ? and topic = ? "
-                 "and partition = ? and last_offset = ?",
-                 ROW_QUEUE_RANGE_DELETE},
-                {"delete from queue_ranges "
-                 "where group_id = ? and topic = ? and partition = ?",
-                 ROW_QUEUE_RANGES_DELETE}},
-     .read = "select * from queue_positions "
+    {.read = "select * from queue_positions "
              "left join queue_ranges using (group_id, topic, partition)",
      .each = db_load_queue,
      .since = STATE_SCHEMA_OF_QUEUES},
 
     /* queue_fence */
-    {.writes = {{"insert or replace into queue_fence values (1, ?)",
-                 ROW_QUEUE_FENCE_PUT}},
-     .read = "select log_index from queue_fence",
+    {.read = "select log_index from queue_fence",
      .each = db_load_queue_fence,
      .since = STATE_SCHEMA_OF_QUEUES},
 
     /* config_history: of it only the next number is wanted back. */
-    {.writes = {{"insert or replace into config_history "
-                 "(change, at, log_index, topic, name, old_value, new_value, "
-                 "source) values (?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_HISTORY_PUT},
-                {"delete from config_history where change = ?",
-                 ROW_HISTORY_DELETE},
-                {"update config_history set by_principal = ?, by_client_id = "
-                 "?, by_address = ?, "
-                 "by_file = ?, by_line = ? where change = ?",
-                 ROW_HISTORY_AUTHOR}},
-     .read = "select coalesce(max(change), 0) + 1 from config_history",
+    {.read = "select coalesce(max(change), 0) + 1 from config_history",
      .each = db_load_history},
 
     /* offsets_history */
-    {.writes =
-         {{"insert into offsets_history (number, change, log_index, at, "
-           "kind, source, group_id, topic, topic_id, partition, "
-           "old_offset, new_offset) "
-           "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-           ROW_CORRECTION_PUT},
-          {"delete from offsets_history where number <= ?",
-           ROW_CORRECTIONS_TRIM},
-          {"update offsets_history set by_principal = ?, by_client_id = "
-           "?, by_address = ?, by_file = ?, by_line = ? where number >= ?",
-           ROW_CORRECTION_AUTHOR}},
-     .read = "select number, change, kind, at, group_id, topic_id, partition, "
+    {.read = "select number, change, kind, at, group_id, topic_id, partition, "
              "old_offset from offsets_history order by number",
      .each = db_load_correction,
      .since = STATE_SCHEMA_OF_CORRECTIONS},
 
     /* plugins */
-    {.writes = {{"insert or replace into plugins (name, generation, latest, "
-                 "kind, version, sha256, put_at, by_principal, by_client_id, "
-                 "by_address, by_file, by_line) "
-                 "values (?, ?, 1, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PLUGIN_PUT},
-                {"update plugins set latest = 0 where name = ?",
-                 ROW_PLUGIN_AGE},
-                {"delete from plugins where name = ? and generation = ?",
-                 ROW_PLUGIN_DELETE},
-                {"update plugins set running = exists (select 1 from "
-                 "plugin_attachments a where a.plugin = name and a.generation "
-                 "= plugins.generation and a.stage != 'codec') where name = ?",
-                 ROW_PLUGIN_RUNNING}},
-     .read = "select name, generation, kind, version, sha256, put_at, "
+    {.read = "select name, generation, kind, version, sha256, put_at, "
              "(select count(*) from plugin_files f where f.plugin = p.name "
              "and f.generation = p.generation) from plugins p",
      .children = "select name, text from plugin_files "
@@ -882,266 +706,96 @@ static const struct db_table db_tables[] = {
      .each = db_load_plugin,
      .since = STATE_SCHEMA_OF_PLUGINS},
 
-    /* plugin_files */
-    {.writes = {{"insert or replace into plugin_files values (?, ?, ?, ?, ?)",
-                 ROW_PLUGIN_FILE_PUT},
-                {"delete from plugin_files where plugin = ? and generation = ?",
-                 ROW_PLUGIN_FILES_DELETE}}},
-
     /* plugin_attachments: after topics and plugins. */
-    {.writes = {{"insert or replace into plugin_attachments (topic, stage, "
-                 "plugin, generation, mode, on_error, apply_to, options, keep, "
-                 "attached_at, log_index, by_principal, by_client_id, "
-                 "by_address, by_file, by_line) values "
-                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_ATTACHMENT_PUT},
-                {"delete from plugin_attachments where topic = ? and stage = "
-                 "'partitioner'",
-                 ROW_ATTACHMENTS_DELETE},
-                {"insert or replace into plugin_attachments (topic, stage, "
-                 "plugin, generation, mode, on_error, apply_to, options, keep, "
-                 "attached_at, log_index, by_principal, by_client_id, "
-                 "by_address, by_file, by_line, place, group_pattern, "
-                 "on_fetch_error, flags, first_epochs) values (?, ?, ?, "
-                 "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PLACE_PUT},
-                {"update plugin_attachments set queue = ? where topic = '' and "
-                 "stage = 'router' and place = ?",
-                 ROW_PLACE_QUEUE},
-                {"delete from plugin_attachments where topic = ? and stage = ?",
-                 ROW_PLACES_DELETE}},
-     .read = "select * from plugin_attachments where stage in "
+    {.read = "select * from plugin_attachments where stage in "
              "('partitioner', 'shadow_partitioner')",
      .each = db_load_partitioner,
      .since = STATE_SCHEMA_OF_PLUGINS},
 
-    /* plugin_history: for people, and for `plugin rollback`. */
-    {.writes =
-         {{"insert into plugin_history values (null, ?, ?, ?, ?, ?, ?, ?, ?, "
-           "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-           ROW_PLUGIN_CHANGE_PUT},
-          {"delete from plugin_history where change in (select change from "
-           "plugin_history where topic = ? and stage = ? and group_pattern is "
-           "? order by change desc limit -1 offset ?)",
-           ROW_PLUGIN_CHANGES_TRIM},
-          {"delete from plugin_history where topic = ?",
-           ROW_PLUGIN_CHANGES_DELETE}}},
-
     /* plugin_lineups */
-    {.writes = {{"insert or replace into plugin_lineups (topic, log_index, "
-                 "dead_letters, dead_letter_retention_ms) values (?, ?, ?, ?)",
-                 ROW_LINEUP_PUT},
-                {"update plugin_lineups set pipeline = ? where topic = ?",
-                 ROW_LINEUP_PIPELINE},
-                {"delete from plugin_lineups where topic = ?",
-                 ROW_LINEUP_DELETE}},
-     .read = "select (select count(*) from plugin_attachments a where a.topic "
+    {.read = "select (select count(*) from plugin_attachments a where a.topic "
              "= l.topic), * from plugin_lineups l",
      .children = "select * from plugin_attachments where topic = ? and stage "
                  "not in ('partitioner', 'shadow_partitioner') order by place",
      .each = db_load_lineup,
      .since = STATE_SCHEMA_OF_LINEUPS},
 
-    /* plugin_errors, created_topics and the deleted_ tables: for people. */
-    {.writes = {{"insert into plugin_errors (at, topic, partition, record, "
-                 "plugin, generation, client_id, principal, file, line, "
-                 "message, count) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PLUGIN_ERROR_PUT},
-                {"update plugin_errors set key = ?, offset = ? where number = "
-                 "(select max(number) from plugin_errors)",
-                 ROW_PLUGIN_ERROR_RECORD},
-                {"delete from plugin_errors where number <= "
-                 "(select max(number) from plugin_errors) - ?",
-                 ROW_PLUGIN_ERRORS_TRIM}}},
-    {.writes = {{"insert into created_topics "
-                 "values (null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_CREATED_TOPIC_PUT},
-                {"delete from created_topics where number <= "
-                 "(select max(number) from created_topics) - ?",
-                 ROW_CREATED_TOPICS_TRIM}}},
-    {.writes = {{"insert or replace into deleted_topics "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_DELETED_TOPIC_PUT},
-                {"delete from deleted_topics where log_index <= "
-                 "(select log_index from deleted_topics "
-                 "order by log_index desc limit 1 offset ?)",
-                 ROW_DELETED_TOPICS_TRIM}}},
-    {.writes = {{"insert into deleted_groups (log_index, group_id, topic, "
-                 "partition, \"offset\", deleted_at) values (?, ?, ?, ?, ?, ?)",
-                 ROW_DELETED_GROUP_PUT},
-                {"delete from deleted_groups where number <= "
-                 "(select max(number) from deleted_groups) - ?",
-                 ROW_DELETED_GROUPS_TRIM},
-                {"update deleted_groups set by_principal = ?, by_client_id = "
-                 "?, by_address = ?, by_file = ?, by_line = ? where number > "
-                 "(select max(number) from deleted_groups) - ?",
-                 ROW_DELETED_GROUPS_AUTHOR}}},
-
     /* security */
-    {.writes = {{"insert or replace into security "
-                 "values (1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_SECURITY_PUT}},
-     .read = "select * from security",
+    {.read = "select * from security",
      .each = db_load_security,
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* superusers */
-    {.writes = {{"insert into superusers values (?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_SUPERUSER_PUT},
-                {"delete from superusers where principal = ?",
-                 ROW_SUPERUSER_DELETE}},
-     .read = "select * from superusers",
+    {.read = "select * from superusers",
      .each = db_load_superuser,
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
-    /* users: a row is written after its roles and passwords. */
-    {.writes = {{"insert into users values (?1, (select json_group_array(role) "
-                 "from user_roles where name = ?1), (select "
-                 "json_group_array(mechanism) from user_passwords where name = "
-                 "?1), ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_USER_PUT},
-                {"delete from users where name = ?", ROW_USER_DELETE}},
-     .read = "select * from users",
+    /* users */
+    {.read = "select * from users",
      .children = "select * from user_roles where name = ? order by role",
      .more_children = "select * from user_passwords where name = ?",
      .each = db_load_user,
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
-    /* user_roles and user_passwords */
-    {.writes = {{"insert into user_roles values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_ROLE_PUT},
-                {"delete from user_roles where name = ?", ROW_ROLES_DELETE},
-                {"insert into user_passwords values "
-                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_PASSWORD_PUT},
-                {"delete from user_passwords where name = ?",
-                 ROW_PASSWORDS_DELETE}}},
-
     /* acls */
-    {.writes = {{"insert into acls "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_ACL_PUT},
-                {"delete from acls where resource_type = ? and pattern_type = "
-                 "? and resource = ? and principal = ? and host = ? and "
-                 "operation = ? and permission = ?",
-                 ROW_ACL_DELETE}},
-     .read = "select * from acls",
+    {.read = "select * from acls",
      .each = db_load_acl,
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* quotas */
-    {.writes = {{"insert into quotas (user, client_id, produce, consume, "
-                 "declared, changed_at, by_principal, by_client_id, "
-                 "by_address, by_file, by_line) "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_QUOTA_PUT},
-                {"update quotas set request_percentage = ? "
-                 "where user is ? and client_id is ?",
-                 ROW_QUOTA_PERCENTAGE},
-                {"delete from quotas where user is ? and client_id is ?",
-                 ROW_QUOTA_DELETE}},
-     .read = "select * from quotas",
+    {.read = "select * from quotas",
      .each = db_load_quota,
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* transactions: idle ids are forgotten in the order of their loading. */
-    {.writes = {{"insert or replace into transactions "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_TXN_PUT},
-                {"delete from transactions where transactional_id = ?",
-                 ROW_TXN_DELETE}},
-     .read = "select * from transactions order by updated_at",
+    {.read = "select * from transactions order by updated_at",
      .each = db_load_transaction,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* transaction_partitions */
-    {.writes = {{"insert into transaction_partitions values (?, ?, ?, ?)",
-                 ROW_TXN_PARTITION_PUT},
-                {"delete from transaction_partitions "
-                 "where transactional_id = ?",
-                 ROW_TXN_PARTITIONS_DELETE}},
-     .read = "select transactional_id, topic_id, partition "
+    {.read = "select transactional_id, topic_id, partition "
              "from transaction_partitions",
      .each = db_load_txn_partition,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* transaction_offsets */
-    {.writes = {{"insert or replace into transaction_offsets "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                 ROW_TXN_OFFSET_PUT},
-                {"delete from transaction_offsets where transactional_id = ?",
-                 ROW_TXN_OFFSETS_DELETE},
-                {"update transaction_offsets set superseded = 1 "
-                 "where group_id = ?",
-                 ROW_TXN_OFFSETS_SUPERSEDE}},
-     .read = "select transactional_id, topic_id, partition, group_id, "
+    {.read = "select transactional_id, topic_id, partition, group_id, "
              "\"offset\", leader_epoch, metadata, stored_at, number, "
              "superseded from transaction_offsets",
      .each = db_load_txn_offset,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* schema_registry */
-    {.writes = {{"insert or replace into schema_registry values (1, ?, ?)",
-                 ROW_REGISTRY_PUT}},
-     .read = "select revision, last_id from schema_registry",
+    {.read = "select revision, last_id from schema_registry",
      .each = db_load_registry,
      .since = REGISTRY_LEVEL},
 
     /* schema_ids and schemas */
-    {.writes = {{"insert or replace into schema_ids values (?, ?, ?, ?, ?)",
-                 ROW_SCHEMA_ID_PUT},
-                {"insert or replace into schemas values (?, ?, ?)",
-                 ROW_SCHEMA_PUT},
-                {"delete from schemas where id = ?", ROW_SCHEMA_DELETE}},
-     .read = "select id, type, fingerprint, text, refs, form from schema_ids "
+    {.read = "select id, type, fingerprint, text, refs, form from schema_ids "
              "left join schemas using (id, type)",
      .each = db_load_schema,
      .since = REGISTRY_LEVEL},
 
     /* schema_versions */
-    {.writes = {{"insert or replace into schema_versions values (?, ?, ?, ?)",
-                 ROW_VERSION_PUT},
-                {"delete from schema_versions "
-                 "where subject = ? and version = ?",
-                 ROW_VERSION_DELETE}},
-     .read = "select * from schema_versions",
+    {.read = "select * from schema_versions",
      .each = db_load_schema_version,
      .since = REGISTRY_LEVEL},
 
     /* subjects */
-    {.writes = {{"insert or replace into subjects values (?, ?, ?)",
-                 ROW_SUBJECT_PUT},
-                {"delete from subjects where subject = ?", ROW_SUBJECT_DELETE}},
-     .read = "select * from subjects",
+    {.read = "select * from subjects",
      .each = db_load_subject,
      .since = REGISTRY_LEVEL},
 
     /* digest: last, as it covers the tables above. */
-    {.writes = {{"insert or replace into digest values (1, ?, ?)",
-                 ROW_DIGEST_PUT}},
-     .read = "select log_index, digest from digest",
+    {.read = "select log_index, digest from digest",
      .each = db_check_digest,
      .since = STATE_SCHEMA_OF_REPLICATION},
 };
-
-const char *db_statement(enum row_kind kind)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(db_tables); i++) {
-        const struct db_table *table = &db_tables[i];
-
-        for (size_t j = 0; j < ARRAY_COUNT(table->writes); j++) {
-            if (table->writes[j].sql != NULL && table->writes[j].kind == kind) {
-                return table->writes[j].sql;
-            }
-        }
-    }
-    unreachable(); /* each kind is of a table */
-}
 
 static enum err db_load_table(struct db_loader *loader,
                               const struct db_table *table)
@@ -1187,8 +841,7 @@ static enum err db_load_tables(struct db *db, bool only_auth,
     for (size_t i = 0; i < ARRAY_COUNT(db_tables) && err == ERR_NONE &&
                        state->schema_version > 0;
          i++) {
-        if (db_tables[i].read != NULL &&
-            (db_tables[i].is_of_auth || !only_auth) &&
+        if ((db_tables[i].is_of_auth || !only_auth) &&
             state->schema_version >= db_tables[i].since) {
             err = db_load_table(&loader, &db_tables[i]);
         }

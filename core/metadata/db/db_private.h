@@ -70,8 +70,8 @@ struct str db_text(sqlite3_stmt *row, int column);
 /* Never null: an empty blob has no bytes in SQLite. */
 struct str db_blob(sqlite3_stmt *row, int column);
 
-/* db_load.c: how a kind of row is written. Its parameters are the row's cells,
- * in their order. */
+/* The statement of schema/rows.sql that writes this kind of row. Its parameters
+ * are the row's cells, in their order. */
 const char *db_statement(enum row_kind kind);
 
 /* The tables on their way into a state. */

@@ -19,7 +19,7 @@ static const struct row_fact {
     const char *name;
     int cells;
 } row_facts[ROW_KIND_COUNT] = {
-#define ROW_KIND_FACT(kind, name, cells) [ROW_##kind] = {name, cells},
+#define ROW_KIND_FACT(kind, name, cells, sql) [ROW_##kind] = {name, cells},
     ROW_KINDS(ROW_KIND_FACT)
 #undef ROW_KIND_FACT
 };

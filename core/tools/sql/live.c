@@ -10,68 +10,24 @@
 #include "security/audit/audit_event.h"
 #include "base/jsonwrite.h"
 #include "base/must.h"
-#include "server/workers/mirror_status.h"
+#include "server/workers/mirror_status.h" /* for the merge of mirrors */
 #include "tools/sql/audit_scope.h"
 #include "tools/sql/filter.h"
+#include "tools/sql/live_tables.h" /* generated from schema/live.sql */
 #include "tools/sql/tokens.h"
 
 #include <sqlite3.h>
 #include <stdlib.h>
 
-/* Keeps the value of the broker that runs the pipeline's worker. */
-#define OF_WORKER(column)                                                      \
-    ", " #column " = iif(broker is null, excluded." #column ", " #column ")"
+#define LIVE_TABLE(name, verb, request, right, merge)                          \
+    {name, verb, request, merge},
 
 static const struct live_table {
     const char *name;
-    const char *request;
+    const char *verb;
+    const char *request; /* JSON: the verb and its arguments */
     const char *merge; /* the end of the INSERT; a final statement may follow */
-} live_tables[] = {
-    {"members", "{\"verb\":\"live.members\"}", ""},
-    {"connections", "{\"verb\":\"live.connections\"}", ""},
-    {"cluster_connections",
-     "{\"verb\":\"live.connections\",\"broker\":\"all\"}", ""},
-    {"producers", "{\"verb\":\"live.producers\"}", ""},
-    {"queues", "{\"verb\":\"live.queues\"}", ""},
-    {"queue_records", "{\"verb\":\"live.queues\",\"records\":true}", ""},
-    {"settings", "{\"verb\":\"live.settings\"}", ""},
-    {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
-    {"history_latest", "{\"verb\":\"history.latest\"}", ""},
-    {"plugin_stats", "{\"verb\":\"plugin.stats\"}",
-     " on conflict do update set batches = batches + excluded.batches, "
-     "records = records + excluded.records, moved = moved + excluded.moved, "
-     "failed = failed + excluded.failed, timeouts = timeouts + "
-     "excluded.timeouts, left_alone = left_alone + excluded.left_alone, "
-     /* Brokers of an older release lack these. */
-     "split_batches = ifnull(split_batches, 0) + "
-     "ifnull(excluded.split_batches, 0), "
-     "split_records = ifnull(split_records, 0) + "
-     "ifnull(excluded.split_records, 0), "
-     "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0), "
-     "disagreed = ifnull(disagreed, 0) + ifnull(excluded.disagreed, 0), "
-     "skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0)"},
-    /* clang-format off */
-    {"pipelines", "{\"verb\":\"live.pipelines\"}",
-     " on conflict do update set lag = lag + excluded.lag, leaderless = "
-     "max(leaderless - (excluded.partitions - excluded.leaderless), 0)"
-     OF_WORKER(state) OF_WORKER(state_at) OF_WORKER(error)
-     OF_WORKER(broker) OF_WORKER(pid) OF_WORKER(records)
-     OF_WORKER(emitted) OF_WORKER(emitted_to) OF_WORKER(commits)
-     OF_WORKER(failed) OF_WORKER(timeouts) OF_WORKER(skipped)
-     OF_WORKER(dead_letters) OF_WORKER(missed) OF_WORKER(restarts)
-     OF_WORKER(state_keys) OF_WORKER(memory_bytes)
-     "; update temp.pipelines set lag = null where leaderless > 0"},
-    /* clang-format on */
-    {"mirrors", "{\"verb\":\"live.mirrors\"}",
-     " on conflict do update set state = iif(problem is null and "
-     "ifnull(excluded.problem, excluded.lag) is not null, excluded.state, "
-     "state), lag = ifnull(lag, excluded.lag), problem = ifnull(problem, "
-     "excluded.problem), seen_at = iif(excluded.seen_at > ifnull(seen_at, 0), "
-     "excluded.seen_at, seen_at); delete from temp.mirrors where topic is null "
-     "and mirror in (select mirror from temp.mirrors where topic is not null); "
-     "update temp.mirrors set lag = null, problem = ifnull(problem, iif(state "
-     "= 'waiting', '" MIRROR_UNREPORTED "', null)) where state != 'copying'"},
-};
+} live_tables[] = {LIVE_TABLES(LIVE_TABLE)};
 
 enum {
     LIVE_COLUMNS_MAX = 32,
@@ -344,7 +300,7 @@ static int64_t live_evaluate(sqlite3 *db, struct str constant,
 
 /* Asks only for the rows that the query can match. Each event has a request of
  * its own, because an answer has a limit. */
-static enum err live_fill_audit(sqlite3_stmt *query,
+static enum err live_fill_audit(sqlite3_stmt *query, struct live_table table,
                                 const struct sql_source *source,
                                 struct arena *arena, struct why *why)
 {
@@ -361,12 +317,12 @@ static enum err live_fill_audit(sqlite3_stmt *query,
         if (!str_is_null(scope.event) && audit_kind_of(scope.event) != kind) {
             continue;
         }
-        request = JSON_PRINT(arena, JSON_WORD("verb", "live.audit"),
+        request = JSON_PRINT(arena, JSON_WORD("verb", table.verb),
                              JSON_WORD("event", audit_kind_name(kind)),
                              JSON_NUMBER("since", since_ms),
                              JSON_TEXT("principal", scope.principal));
-        err = live_fill_table(
-            db, &(struct live_table){"audit", request.ptr, ""}, source, why);
+        table.request = request.ptr;
+        err = live_fill_table(db, &table, source, why);
     }
     return err;
 }
@@ -374,6 +330,7 @@ static enum err live_fill_audit(sqlite3_stmt *query,
 enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
                    struct filter *filter, struct why *why)
 {
+    const struct live_table *audit = NULL;
     struct live_opened *opened = NULL;
     struct arena arena = {0};
     int rc = sqlite3_stmt_isexplain(query)
@@ -391,13 +348,16 @@ enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
         err = filter_admit(filter, at->name, at->is_stored, why);
     }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
-        if (live_is_opened(opened, live_tables[i].name)) {
+        if (strcmp(live_tables[i].name, "audit") == 0) {
+            audit = &live_tables[i];
+        } else if (live_is_opened(opened, live_tables[i].name)) {
             err = live_fill_table(sqlite3_db_handle(query), &live_tables[i],
                                   source, why);
         }
     }
-    if (err == ERR_NONE && live_is_opened(opened, "audit")) {
-        err = live_fill_audit(query, source, &arena, why);
+    if (err == ERR_NONE && audit != NULL &&
+        live_is_opened(opened, audit->name)) {
+        err = live_fill_audit(query, *audit, source, &arena, why);
     }
     arena_reset(&arena);
     return err;

@@ -2,8 +2,11 @@
 #include "tools/sql/table_rules.h"
 
 #include "metadata/model/topic_config_core.h"
+#include "tools/sql/live_tables.h" /* generated from schema/live.sql */
 
 #define BY_ROW ACL_OPERATION_UNKNOWN
+
+#define LIVE_RULE(name, verb, request, right, merge) {name, right, false},
 
 static const struct table_rule table_rules[] = {
     {"config_history", BY_ROW, false},
@@ -13,19 +16,12 @@ static const struct table_rule table_rules[] = {
     {"group_configs", BY_ROW, false},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},
-    {"history_latest", BY_ROW, false}, /* and so the view `history` */
-    {"members", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
-    {"mirrors", BY_ROW, false},
     {"offsets", BY_ROW, false},
     {"offsets_history", BY_ROW, false},
     {"partitions", BY_ROW, false},
-    {"producers", BY_ROW, false},
     {"queue_positions", BY_ROW, false},
     {"queue_ranges", BY_ROW, false},
-    {"queue_records", BY_ROW, false},
-    {"queues", BY_ROW, false},
-    {"rebalances", BY_ROW, false},
     {"schema_ids", BY_ROW, false},
     {"schema_registry", BY_ROW, false},
     {"schema_versions", BY_ROW, false},
@@ -43,8 +39,6 @@ static const struct table_rule table_rules[] = {
     {"broker_listeners", ACL_DESCRIBE, false},
     {"brokers", ACL_DESCRIBE, false},
     {"cluster", ACL_DESCRIBE, false},
-    {"cluster_connections", ACL_DESCRIBE, false},
-    {"connections", ACL_DESCRIBE, false},
     {"coordinators", ACL_DESCRIBE, false},
     {"digest", ACL_DESCRIBE, false},
     {"producer_ids", ACL_DESCRIBE, false},
@@ -59,17 +53,14 @@ static const struct table_rule table_rules[] = {
     {"cluster_configs", ACL_DESCRIBE_CONFIGS, false},
     {"quotas", ACL_DESCRIBE_CONFIGS, false},
 
-    {"audit", ACL_ALTER, false},
-    {"pipelines", ACL_ALTER, false},
     {"plugin_attachments", ACL_ALTER, false},
     {"plugin_errors", ACL_ALTER, false},
     {"plugin_files", ACL_ALTER, false},
     {"plugin_history", ACL_ALTER, false},
     {"plugin_lineups", ACL_ALTER, false},
-    {"plugin_stats", ACL_ALTER, false},
     {"plugins", ACL_ALTER, false},
-    {"settings", ACL_ALTER, false},
-};
+
+    LIVE_TABLES(LIVE_RULE)};
 
 const struct table_rule *table_rule_find(const char *table)
 {

@@ -1,7 +1,7 @@
 /* table_rules.h - who may read each table, and which of its rows.
  *
- * A view needs no rule: its tables have one. A viewer cannot read a table that
- * is missing here. */
+ * A live table has its rule in schema/live.sql. A view needs no rule: its
+ * tables have one. A viewer cannot read a table without a rule. */
 #ifndef SQL_TABLE_RULES_H
 #define SQL_TABLE_RULES_H
 

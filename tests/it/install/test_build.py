@@ -28,7 +28,9 @@ int main(void)
 }
 """
 # The tiny program needs none of the generated sources.
-GENERATED = "build/gen/base/errors.h", "build/gen/wire.mk"
+GENERATED = ("build/gen/base/errors.h", "build/gen/wire.mk",
+             "build/gen/metadata/model/row_kinds.h",
+             "build/gen/tools/sql/live_tables.h")
 
 
 def write(path, text):

@@ -1344,15 +1344,27 @@ static void every_column_is_documented(void **unused)
 
 static void every_kind_of_row_has_a_statement_for_its_cells(void **state)
 {
-    for (int kind = 0; kind < ROW_KIND_COUNT; kind++) {
-        int parameters = 0;
+    struct node n;
+    sqlite3 *sql;
 
-        for (const char *at = db_statement(kind); *at != '\0'; at++) {
-            /* "?1" stands for the first cell, however often. */
-            parameters += *at == '?' && (at[1] != '1' || parameters == 0);
+    node_init(&n, 13);
+    node_open(&n);
+    node_begin(&n);
+    node_upgrade(&n);
+    node_rest(&n);
+    sql = reader_open(n.path);
+    for (int kind = 0; kind < ROW_KIND_COUNT; kind++) {
+        sqlite3_stmt *s;
+
+        if (sqlite3_prepare_v2(sql, db_statement(kind), -1, &s, NULL)) {
+            fail_msg("schema/rows.sql: %s: %s", row_kind_name(kind),
+                     sqlite3_errmsg(sql));
         }
-        assert_int_equal(parameters, row_kind_cells(kind));
+        assert_int_equal(sqlite3_bind_parameter_count(s), row_kind_cells(kind));
+        sqlite3_finalize(s);
     }
+    sqlite3_close(sql);
+    node_fini(&n);
 }
 
 static enum err install_err;
