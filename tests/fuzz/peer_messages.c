@@ -92,7 +92,7 @@ static void take_updates(struct world *w)
         step = follower_core_take(&w->follower, &reply.updates[i], &w->log);
         must(step.offset >= (step.kind == STEP_TRUNCATE ? w->log.start : 0));
         advance(w, &w->follower);
-        must(start_core_wanted(&w->follower, &w->log) <= w->log.durable);
+        must(start_offset_core_wanted(&w->follower, &w->log) <= w->log.durable);
     }
 }
 

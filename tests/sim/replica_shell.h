@@ -91,7 +91,7 @@ static void node_follow(struct node *node, bool is_tick)
     struct copy_request_report report;
     struct replica_ends ends = log_ends(node);
 
-    log_start_at(node, start_core_wanted(core, &ends));
+    log_start_at(node, start_offset_core_wanted(core, &ends));
     ends = log_ends(node);
     if (core->session.number == 0 && is_tick) {
         report = follower_core_begin(core, &ends, node->broker_epoch,

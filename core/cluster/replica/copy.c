@@ -93,7 +93,7 @@ void copy_changed(struct copy *copy, const struct replica_ends *ends)
         fetcher_queue(copy);
     }
     replica_follow_start(copy->replica, ends);
-    start_review(copy, ends);
+    start_offset_review(copy, ends);
 }
 
 static void copy_note_load(struct copy *copy)

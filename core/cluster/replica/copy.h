@@ -5,7 +5,7 @@
  *   feeder.c       the leader's end of a link: sends updates
  *   feed.c         one session there: reads the log, minds the traffic limit
  *   isr.c          asks the controller for other in-sync replicas
- *   start.c        asks it for a higher start offset
+ *   start_offset.c asks it for a higher start offset
  *   fetcher.c      the follower's end of a link: sends reports
  *   follower.c     carries out an update on the follower's log
  *
@@ -182,11 +182,11 @@ void isr_send(struct copies *copies);
 void isr_review_watch(struct copy *copy);
 void isr_review_run(struct env_timer *timer);
 
-/* start.c */
+/* start_offset.c */
 /* Queues or withdraws a leader's proposal. */
-void start_review(struct copy *copy, const struct replica_ends *ends);
+void start_offset_review(struct copy *copy, const struct replica_ends *ends);
 /* Sends the next proposals without the usual pause. */
-void start_hurry(struct copies *copies);
+void start_offset_hurry(struct copies *copies);
 
 /* fetcher.c */
 /* Begins to follow core.leader. */

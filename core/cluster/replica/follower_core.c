@@ -212,7 +212,7 @@ struct replica_step follower_core_take(struct replica_core *core,
                                    log, defended_end);
     }
     if (update->kind == UPDATE_RESTART && update->offset >= 0 &&
-        start_core_allows_restart(core, log, update->offset)) {
+        start_offset_core_allows_restart(core, log, update->offset)) {
         return follower_core_guard(
             core,
             (struct replica_step){.kind = STEP_RESTART,

@@ -144,7 +144,7 @@ static bool isr_core_includes(const struct replica_core *core,
                (!follower->awaits_repair || log->awaits_repair ||
                 !replica_core_has_enough(core)) &&
                follower->keeps_up &&
-               follower->start >= start_core_required(core, log) &&
+               follower->start >= start_offset_core_required(core, log) &&
                follower->durable >= core->high_watermark &&
                follower->durable >= core->epoch_start;
     }

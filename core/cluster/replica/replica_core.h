@@ -360,19 +360,20 @@ struct replica_step follower_core_take(struct replica_core *core,
                                        const struct copy_reply_update *update,
                                        const struct replica_ends *log);
 
-/* ---- The start offset (start_core.c) ---- */
+/* ---- The start offset (start_offset_core.c) ---- */
 
 /* False: it does not lead, or the agreed start is high enough. */
-bool start_core_propose(const struct replica_core *core,
-                        const struct replica_ends *log, int64_t *offset);
+bool start_offset_core_propose(const struct replica_core *core,
+                               const struct replica_ends *log, int64_t *offset);
 /* The offset below which this replica should delete its records now. */
-int64_t start_core_wanted(const struct replica_core *core,
-                          const struct replica_ends *log);
+int64_t start_offset_core_wanted(const struct replica_core *core,
+                                 const struct replica_ends *log);
 /* Whether a follower may give up its committed records below offset. */
-bool start_core_allows_restart(const struct replica_core *core,
-                               const struct replica_ends *log, int64_t offset);
+bool start_offset_core_allows_restart(const struct replica_core *core,
+                                      const struct replica_ends *log,
+                                      int64_t offset);
 /* A follower joins the ISR only if its log starts here or later. */
-int64_t start_core_required(const struct replica_core *core,
-                            const struct replica_ends *log);
+int64_t start_offset_core_required(const struct replica_core *core,
+                                   const struct replica_ends *log);
 
 #endif

@@ -2,7 +2,8 @@
  *
  * The start is stored on a disk thread, then raised. A leader answers when its
  * in-sync followers have done the same, so that a failover brings no deleted
- * record back. Where the start is shared, a trim is only an order for start.c.
+ * record back. Where the start is shared, a trim is only an order for
+ * start_offset.c.
  */
 #include "cluster/replica/copy.h"
 
@@ -76,7 +77,7 @@ static void replica_trim_order(struct replica_trim *trim)
         replica->core.ordered_start =
             MAX(replica->core.ordered_start, trim->offset);
         if (trim->client != 0) {
-            start_hurry(replica->copy->copies);
+            start_offset_hurry(replica->copy->copies);
         }
     }
     replica_trims_answer(replica);
@@ -186,7 +187,7 @@ void replica_follow_start(struct replica *replica,
 {
     const struct replica_core *core = &replica->core;
     struct copy *copy = replica->copy;
-    int64_t to = start_core_wanted(core, ends);
+    int64_t to = start_offset_core_wanted(core, ends);
     char name[COPY_NAME_BYTES];
 
     if (to <= ends->start || copy->trim != NULL || copy->has_failed_trim ||

@@ -45,31 +45,6 @@ enum err state_check_pipeline(const struct state *state, struct str name,
     return err;
 }
 
-struct str state_changed_topic(const struct topics *topics,
-                               const struct command *c)
-{
-    const struct topic *topic = NULL;
-
-    if (c->type == COMMAND_CREATE_TOPIC) {
-        return topics_find(topics, c->create_topic.name) == NULL
-                   ? c->create_topic.name
-                   : STR_NULL;
-    }
-    if (c->type == COMMAND_SET_LINEUP && c->set_lineup.pipeline.len == 0) {
-        return c->set_lineup.topic;
-    }
-    if (c->type == COMMAND_DELETE_TOPIC) {
-        topic = topics_find_id(topics, c->delete_topic.topic_id);
-    } else if (c->type == COMMAND_ALTER_TOPIC) {
-        topic = topics_find_id(topics, c->alter_topic.topic_id);
-    } else if (c->type == COMMAND_ADD_PARTITIONS) {
-        topic = topics_find_id(topics, c->add_partitions.topic_id);
-    } else if (c->type == COMMAND_ATTACH_PLUGIN) {
-        topic = topics_find_id(topics, c->attach_plugin.topic_id);
-    }
-    return topic == NULL ? STR_NULL : topic->name;
-}
-
 /* Changes the facts as the command would. */
 static void guard_foresee(const struct command *c, struct pipeline_topic *topic)
 {

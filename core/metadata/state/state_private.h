@@ -21,6 +21,10 @@ struct state_step {
     bool has_new_defaults; /* so a draft replaces even an unchanged topic */
 };
 
+/* The topic that the command would change, for the guards of pipelines and
+ * mirrors. Null if they need not check the command. */
+struct str state_changed_topic(const struct topics *topics,
+                               const struct command *c);
 /* Adds a topic to result->changes, with references of its own. */
 void state_note_change(struct state_result *result, struct topic *before,
                        struct topic *after);
@@ -176,9 +180,6 @@ enum err state_set_view(struct state_step *step,
 void state_grow_views(struct state_step *step, const struct topic *source);
 
 /* state_pipelines_core.c */
-/* The topic that the command changes; null if no guard can object. */
-struct str state_changed_topic(const struct topics *topics,
-                               const struct command *c);
 /* Refuses a command about a topic that would break a pipeline. */
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why);

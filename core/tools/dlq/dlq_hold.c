@@ -15,7 +15,7 @@ enum { DLQ_HOLD_WAIT_MS = 200, DLQ_HOLD_PROGRESS_LETTERS = 1000 };
 struct dlq_hold {
     struct dlq_hold_options options;
     struct metadata_response_topic *metadata;
-    struct dlq_topic topic;
+    struct dlq_hold_topic topic;
     struct compact_map places; /* of the watched keys in `keys` */
     struct dlq_key *keys;
     int64_t keys_count;
@@ -25,7 +25,7 @@ struct dlq_hold {
     struct arena arena;
 };
 
-static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
+static enum err dlq_hold_ask_configs(const struct dlq_topic *dlq,
                                      struct dlq_hold *hold, bool *is_compacted,
                                      struct why *why)
 {
@@ -33,7 +33,7 @@ static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
     struct str policy;
     struct str retention;
     enum err err =
-        configs_ask(queue->client, queue->topic, &hold->arena, &configs, why);
+        configs_ask(dlq->client, dlq->topic, &hold->arena, &configs, why);
 
     if (err) {
         return err;
@@ -43,7 +43,7 @@ static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
                        "checking whether \"%.*s\" is compacted needs "
                        "describe_configs on that topic: ask for this right, or "
                        "skip the check with --force",
-                       STR_ARG(queue->topic));
+                       STR_ARG(dlq->topic));
     }
     policy = configs_value(&configs, STR_LIT("cleanup.policy"));
     retention = configs_value(&configs, STR_LIT("delete.retention.ms"));
@@ -52,7 +52,7 @@ static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
         return why_set(why, ERR_INVALID,
                        "the broker does not say whether \"%.*s\" is compacted: "
                        "try again, or skip the check with --force",
-                       STR_ARG(queue->topic));
+                       STR_ARG(dlq->topic));
     }
     *is_compacted =
         memmem(policy.ptr, policy.len, "compact", strlen("compact")) != NULL;
@@ -62,14 +62,14 @@ static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
 enum err dlq_hold_open(const struct dlq_hold_options *options,
                        struct dlq_hold **out, struct why *why)
 {
-    const struct dlq_queue *queue = options->queue;
+    const struct dlq_topic *dlq = options->dlq;
     struct dlq_hold *hold = MEM_NEW(struct dlq_hold);
     bool is_compacted = false;
-    enum err err = client_topic(queue->client, queue->topic, false,
-                                &hold->arena, &hold->metadata, why);
+    enum err err = client_topic(dlq->client, dlq->topic, false, &hold->arena,
+                                &hold->metadata, why);
 
     *out = NULL;
-    err = err ? err : dlq_hold_ask_configs(queue, hold, &is_compacted, why);
+    err = err ? err : dlq_hold_ask_configs(dlq, hold, &is_compacted, why);
     if (err || !is_compacted) {
         dlq_hold_close(hold);
         return err;
@@ -151,7 +151,7 @@ static enum err dlq_hold_restart(struct dlq_hold *hold,
     for (int32_t i = 0; i < count; i++) {
         dlq_hold_watch(hold, items[i].fixed.record.key, items[i].partition);
     }
-    err = dlq_queue_walk_from(hold->options.queue, last->partition,
+    err = dlq_topic_walk_from(hold->options.dlq, last->partition,
                               last->offset + 1, &visitor, why);
     return err ? err : hold->err;
 }
@@ -235,8 +235,8 @@ static int64_t dlq_hold_count_unread(const struct receiver *receiver)
 
 static enum err dlq_hold_catch_up(struct dlq_hold *hold, struct why *why)
 {
-    struct receiver receiver = {.client = hold->options.queue->client,
-                                .topic = hold->options.queue->topic,
+    struct receiver receiver = {.client = hold->options.dlq->client,
+                                .topic = hold->options.dlq->topic,
                                 .take = dlq_hold_note_record,
                                 .skip = dlq_hold_note_hidden,
                                 .arg = hold};

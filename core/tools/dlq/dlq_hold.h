@@ -8,7 +8,7 @@
 #define CLI_PLUGIN_DLQ_HOLD_H
 
 #include "tools/dlq/dlq_fix.h"
-#include "tools/dlq/dlq_queue.h"
+#include "tools/dlq/dlq_topic.h"
 
 enum { DLQ_HOLD_KEYS_MAX = 190000 }; /* about 25 MiB */
 
@@ -16,7 +16,7 @@ struct dlq_hold;
 
 /* All borrowed. */
 struct dlq_hold_options {
-    struct dlq_queue *queue;
+    struct dlq_topic *dlq;
     struct dlq_fix *fix;
     int64_t producer_id; /* of this replay; -1: it has none */
     /* Called often while it reads; an error ends the reading. done and total

@@ -69,7 +69,7 @@ static bool dlq_hold_is_later(const struct dlq_latest *records,
     return records->timestamp >= MIN(letter->timestamp, letter->first_at_ms);
 }
 
-static bool dlq_hold_topic_has_later(const struct dlq_topic *topic,
+static bool dlq_hold_topic_has_later(const struct dlq_hold_topic *topic,
                                      const struct dlq_origin *letter)
 {
     for (int32_t p = 0; p < topic->partitions; p++) {
@@ -82,7 +82,7 @@ static bool dlq_hold_topic_has_later(const struct dlq_topic *topic,
 
 /* Whether a later tombstone can be gone. Compaction keeps tombstones for
  * delete.retention.ms; retention and DeleteRecords do not. */
-static bool dlq_hold_may_miss_tombstone(const struct dlq_topic *topic,
+static bool dlq_hold_may_miss_tombstone(const struct dlq_hold_topic *topic,
                                         const struct dlq_origin *letter)
 {
     bool is_old =
@@ -114,7 +114,7 @@ static bool dlq_hold_is_overtaken(const struct dlq_sent *sent,
            (!sent->is_returned || sent->timestamp > letter->timestamp);
 }
 
-struct str dlq_hold_judge(const struct dlq_topic *topic,
+struct str dlq_hold_judge(const struct dlq_hold_topic *topic,
                           const struct dlq_origin *letter, bool is_tombstone,
                           struct dlq_key *key)
 {

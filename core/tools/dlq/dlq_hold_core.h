@@ -40,7 +40,7 @@ struct dlq_log {
     struct dlq_latest expired;   /* offsets below its start */
 };
 
-struct dlq_topic {
+struct dlq_hold_topic {
     struct dlq_log *logs;
     int32_t partitions;
     int64_t delete_retention_ms;
@@ -61,7 +61,7 @@ void dlq_key_note(struct dlq_key *key, int32_t partition, int64_t offset,
 
 /* Returns why the letter is held back. Null: it may be sent, which is noted in
  * `key`. */
-struct str dlq_hold_judge(const struct dlq_topic *topic,
+struct str dlq_hold_judge(const struct dlq_hold_topic *topic,
                           const struct dlq_origin *letter, bool is_tombstone,
                           struct dlq_key *key);
 

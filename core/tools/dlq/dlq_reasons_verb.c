@@ -3,7 +3,7 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/dlq/dlq_letter_core.h"
-#include "tools/dlq/dlq_queue.h"
+#include "tools/dlq/dlq_topic.h"
 #include "tools/dlq/dlq_reason_core.h"
 #include "tools/dlq/dlq_verb.h"
 
@@ -82,21 +82,21 @@ int dlq_verb_reasons(const struct args *args)
 {
     struct reasons *reasons = ARENA_NEW(args->arena, struct reasons);
     struct dlq_visitor visitor = {.take = reasons_take, .arg = reasons};
-    struct dlq_queue queue = {0};
+    struct dlq_topic dlq = {0};
     struct cli cli = {.args = args};
 
-    if (dlq_queue_connect(&cli, &queue) &&
-        cli_check(&cli, dlq_queue_open(&queue, str_of(args->operands[0]),
-                                       &cli.why)) &&
-        cli_check(&cli, dlq_queue_walk(&queue, &visitor, &cli.why))) {
-        reasons->waiting = visitor.has_enough ? dlq_queue_count_waiting(&queue)
-                                              : reasons->read;
+    if (dlq_topic_connect(&cli, &dlq) &&
+        cli_check(&cli,
+                  dlq_topic_open(&dlq, str_of(args->operands[0]), &cli.why)) &&
+        cli_check(&cli, dlq_topic_walk(&dlq, &visitor, &cli.why))) {
+        reasons->waiting =
+            visitor.has_enough ? dlq_topic_count_waiting(&dlq) : reasons->read;
         if (args_has(args, "json")) {
             reasons_print_json(reasons);
         } else {
             reasons_print(reasons, args->arena);
         }
     }
-    dlq_queue_close(&queue);
+    dlq_topic_close(&dlq);
     return cli_end(&cli);
 }

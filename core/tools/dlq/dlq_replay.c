@@ -21,10 +21,10 @@ enum { DLQ_ROUND_RECORDS = 500, DLQ_ROUND_BYTES = 16 << 20 };
 
 struct dlq_run {
     struct dlq_replay *replay;
-    struct dlq_queue *queue;
+    struct dlq_topic *dlq;
     struct str client_id;
     struct sender *to_topic;
-    struct sender *to_queue;
+    struct sender *to_dlq;
     struct dlq_hold *hold; /* NULL: no letter is held back */
     /* The current partition. */
     int32_t partition;
@@ -89,7 +89,7 @@ static struct sender *dlq_replay_sender_of(const struct dlq_run *run,
         return NULL;
     }
     if (fate == DLQ_FAIL || fate == DLQ_HOLD) {
-        return run->to_queue;
+        return run->to_dlq;
     }
     return fate == DLQ_SEND ? run->to_topic : NULL;
 }
@@ -121,7 +121,7 @@ static enum err dlq_replay_send(struct dlq_run *run, struct sender *sender,
         if (dlq_replay_sender_of(run, item) != sender) {
             continue;
         }
-        if (sender == run->to_queue) {
+        if (sender == run->to_dlq) {
             out.record = dlq_replay_renew(run, item);
         }
         err = sender_add(sender, &out, run->why);
@@ -161,7 +161,7 @@ static enum err dlq_replay_commit(struct dlq_run *run, struct why *why)
     enum err err = ERR_NONE;
 
     if (run->is_uncommitted) {
-        err = dlq_queue_commit(run->queue, run->partition, &run->ledger, why);
+        err = dlq_topic_commit(run->dlq, run->partition, &run->ledger, why);
         run->is_uncommitted = err != ERR_NONE;
     }
     return err;
@@ -181,7 +181,7 @@ static enum err dlq_replay_heartbeat(struct dlq_run *run)
     }
     return run->replay->preview != NULL
                ? ERR_NONE
-               : member_heartbeat(run->queue->member, run->why);
+               : member_heartbeat(run->dlq->member, run->why);
 }
 
 /* dlq_hold_options.progress */
@@ -255,7 +255,7 @@ static int32_t dlq_replay_find_pause(const struct dlq_run *run, int32_t first)
         const struct dlq_item *back = &run->items[i];
         bool has_any_key;
 
-        if (dlq_replay_sender_of(run, back) != run->to_queue) {
+        if (dlq_replay_sender_of(run, back) != run->to_dlq) {
             continue;
         }
         has_any_key = dlq_replay_may_change_key(back);
@@ -278,7 +278,7 @@ static enum err dlq_replay_send_round(struct dlq_run *run)
     enum err err = ERR_NONE;
 
     /* Ctrl-C must not come between a record and its commit. */
-    client_set_stop(run->queue->client, NULL);
+    client_set_stop(run->dlq->client, NULL);
     for (int32_t first = 0, end; !err && first < run->count; first = end) {
         do {
             run->must_resend = false;
@@ -286,11 +286,11 @@ static enum err dlq_replay_send_round(struct dlq_run *run)
             end = dlq_replay_find_pause(run, first);
             err = dlq_replay_send(run, run->to_topic, first, end);
         } while (!err && run->must_resend);
-        err = err ? err : dlq_replay_send(run, run->to_queue, first, end);
+        err = err ? err : dlq_replay_send(run, run->to_dlq, first, end);
     }
     dlq_replay_book(run);
     commit_err = dlq_replay_commit(run, err ? NULL : run->why);
-    client_set_stop(run->queue->client, &client_stop);
+    client_set_stop(run->dlq->client, &client_stop);
     return err ? err : commit_err;
 }
 
@@ -323,7 +323,7 @@ static enum err dlq_replay_refuse_withheld(struct dlq_run *run)
                    "%" PRId32 ", offset %" PRId64 ": detach it for the replay, "
                    "or drop that record with --fix (also if it was too large "
                    "for its letter)",
-                   STR_ARG(run->queue->name), item->partition, item->offset);
+                   STR_ARG(run->dlq->name), item->partition, item->offset);
 }
 
 /* receiver_cb */
@@ -361,31 +361,31 @@ static enum err dlq_replay_check_room(const struct dlq_run *run)
 {
     char text[DLQ_LEDGER_TEXT_BYTES];
 
-    if (run->queue->from[run->partition] <= run->ledger.done[0].end ||
+    if (run->dlq->from[run->partition] <= run->ledger.done[0].end ||
         dlq_ledger_write(&run->ledger, text).len < sizeof(text) / 2) {
         return ERR_NONE;
     }
     return why_set(run->why, ERR_LIMIT,
                    "too many replays have left out older dead letters of "
                    "\"%.*s\": replay once without --since",
-                   STR_ARG(run->queue->topic));
+                   STR_ARG(run->dlq->topic));
 }
 
 static enum err dlq_replay_partition(struct dlq_run *run, int32_t partition)
 {
-    struct dlq_queue *queue = run->queue;
+    struct dlq_topic *dlq = run->dlq;
     struct dlq_visitor visitor = {.take = dlq_replay_gather, .arg = run};
-    struct dlq_range rest = {queue->from[partition], queue->end[partition]};
+    struct dlq_range rest = {dlq->from[partition], dlq->end[partition]};
     struct dlq_range gap;
     enum err err;
 
     run->partition = partition;
     run->err = ERR_NONE;
-    dlq_queue_ledger(queue, partition, &run->ledger);
+    dlq_topic_ledger(dlq, partition, &run->ledger);
     err = run->replay->preview != NULL ? ERR_NONE : dlq_replay_check_room(run);
     while (!err && dlq_ledger_find_gap(&run->ledger, rest, &gap)) {
         run->from = gap.from;
-        err = dlq_queue_read(queue, partition, gap, &visitor, run->why);
+        err = dlq_topic_read(dlq, partition, gap, &visitor, run->why);
         err = err ? err : run->err;
         err = err ? err : dlq_replay_finish_round(run);
         rest.from = gap.end;
@@ -400,18 +400,18 @@ static enum err dlq_replay_join(struct dlq_run *run, const int32_t **partitions,
                                 int32_t *count)
 {
     struct dlq_ledger stored;
-    enum err err = member_join(run->queue->member, partitions, count, run->why);
+    enum err err = member_join(run->dlq->member, partitions, count, run->why);
 
-    err = err ? err : dlq_queue_refresh(run->queue, run->why);
+    err = err ? err : dlq_topic_refresh(run->dlq, run->why);
     if (err || !run->is_uncommitted) {
         return err;
     }
-    dlq_queue_ledger(run->queue, run->partition, &stored);
+    dlq_topic_ledger(run->dlq, run->partition, &stored);
     for (int32_t i = 0; i < stored.count; i++) {
         dlq_ledger_add(&run->ledger, stored.done[i]);
     }
     err = dlq_replay_commit(run, run->why);
-    return err ? err : dlq_queue_refresh(run->queue, run->why);
+    return err ? err : dlq_topic_refresh(run->dlq, run->why);
 }
 
 static enum err dlq_replay_all(struct dlq_run *run)
@@ -423,7 +423,7 @@ static enum err dlq_replay_all(struct dlq_run *run)
     do {
         err = dlq_replay_join(run, &partitions, &count);
         for (int32_t i = 0; !err && i < count; i++) {
-            if (partitions[i] >= 0 && partitions[i] < run->queue->partitions) {
+            if (partitions[i] >= 0 && partitions[i] < run->dlq->partitions) {
                 err = dlq_replay_partition(run, partitions[i]);
             }
         }
@@ -453,26 +453,26 @@ static bool dlq_replay_note_return(void *arg, const struct receiver_record *in)
  * a transaction, but may lie behind an open one. */
 static enum err dlq_replay_count_returns(struct dlq_run *run, struct why *why)
 {
-    struct dlq_queue *queue = run->queue;
+    struct dlq_topic *dlq = run->dlq;
     struct dlq_visitor visitor = {
         .take = dlq_replay_note_return, .arg = run, .reads_uncommitted = true};
     int64_t *end =
-        arena_array(&queue->arena, (size_t)queue->partitions, sizeof(*end));
-    enum err err = place_find(queue->client, queue->metadata, PLACE_END, end,
-                              &queue->arena, why);
+        arena_array(&dlq->arena, (size_t)dlq->partitions, sizeof(*end));
+    enum err err = place_find(dlq->client, dlq->metadata, PLACE_END, end,
+                              &dlq->arena, why);
 
-    for (int32_t p = 0; !err && p < queue->partitions; p++) {
-        err = dlq_queue_read(
-            queue, p, (struct dlq_range){queue->end[p], end[p]}, &visitor, why);
+    for (int32_t p = 0; !err && p < dlq->partitions; p++) {
+        err = dlq_topic_read(dlq, p, (struct dlq_range){dlq->end[p], end[p]},
+                             &visitor, why);
     }
     return err;
 }
 
 static enum err dlq_replay_open_senders(struct dlq_run *run)
 {
-    struct dlq_queue *queue = run->queue;
+    struct dlq_topic *dlq = run->dlq;
     struct metadata_response_topic *topic;
-    struct sender_options options = {.topic = queue->topic,
+    struct sender_options options = {.topic = dlq->topic,
                                      .codec = run->replay->codec,
                                      .acks = -1,
                                      .partition = -1,
@@ -480,22 +480,22 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
                                      .refused = dlq_replay_note_refusal,
                                      .arg = run};
     /* A sender would create a missing topic. */
-    enum err err = client_topic(queue->client, queue->topic, false,
-                                &queue->arena, &topic, run->why);
+    enum err err = client_topic(dlq->client, dlq->topic, false, &dlq->arena,
+                                &topic, run->why);
 
     err = err ? err
-              : sender_open(queue->client, &options, &run->to_topic, run->why);
-    options.topic = queue->name;
+              : sender_open(dlq->client, &options, &run->to_topic, run->why);
+    options.topic = dlq->name;
     options.codec = CODEC_GZIP; /* a record may fit only when compressed */
     options.refused = NULL;
     return err ? err
-               : sender_open(queue->client, &options, &run->to_queue, run->why);
+               : sender_open(dlq->client, &options, &run->to_dlq, run->why);
 }
 
 static enum err dlq_replay_open_hold(struct dlq_run *run)
 {
     const struct dlq_hold_options options = {
-        .queue = run->queue,
+        .dlq = run->dlq,
         .fix = &run->replay->fix,
         .producer_id =
             run->to_topic == NULL ? -1 : sender_producer_id(run->to_topic),
@@ -515,7 +515,7 @@ static enum err dlq_replay_preview(struct dlq_run *run)
     if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
         err = ERR_NONE;
     }
-    for (int32_t p = 0; !err && p < run->queue->partitions; p++) {
+    for (int32_t p = 0; !err && p < run->dlq->partitions; p++) {
         err = dlq_replay_partition(run, p);
     }
     return err;
@@ -523,18 +523,18 @@ static enum err dlq_replay_preview(struct dlq_run *run)
 
 static enum err dlq_replay_deliver(struct dlq_run *run)
 {
-    struct dlq_queue *queue = run->queue;
+    struct dlq_topic *dlq = run->dlq;
     enum err count_err = ERR_NONE;
     enum err err;
 
     run->client_id =
-        arena_printf(&queue->arena, DLQ_REPLAY_CLIENT "%" PRIx64 "-%d",
+        arena_printf(&dlq->arena, DLQ_REPLAY_CLIENT "%" PRIx64 "-%d",
                      (uint64_t)dlq_replay_now_ms(), (int)getpid());
-    client_set_id(queue->client, run->client_id);
+    client_set_id(dlq->client, run->client_id);
     err = dlq_replay_open_senders(run);
     err = err ? err : dlq_replay_open_hold(run);
     err = err ? err : dlq_replay_all(run);
-    client_set_stop(queue->client, NULL); /* count, and leave the group */
+    client_set_stop(dlq->client, NULL); /* count, and leave the group */
     if (run->replay->counts[DLQ_SEND] > 0) {
         count_err = dlq_replay_count_returns(run, err ? NULL : run->why);
     }
@@ -547,13 +547,13 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     enum err err;
 
     run->replay = replay;
-    run->queue = &replay->queue;
+    run->dlq = &replay->dlq;
     run->why = why;
     err = replay->preview != NULL ? dlq_replay_preview(run)
                                   : dlq_replay_deliver(run);
     dlq_hold_close(run->hold);
     sender_close(run->to_topic);
-    sender_close(run->to_queue);
+    sender_close(run->to_dlq);
     mem_free(run);
     return err;
 }

@@ -1,17 +1,17 @@
 /* dlq_replay.h - sends the waiting dead letters to their topic again.
  *
  * A dead letter is finished once the topic has acknowledged it, the fix has
- * dropped it, or it is stored again at the end of the queue. Only then does the
+ * dropped it, or it is stored again at the end of TOPIC.dlq. Only then does the
  * ledger say so: a killed replay loses nothing and repeats at most one round.
  * Replays that run at the same time share the partitions as a group. */
 #ifndef CLI_PLUGIN_DLQ_REPLAY_H
 #define CLI_PLUGIN_DLQ_REPLAY_H
 
 #include "tools/dlq/dlq_fix.h"
-#include "tools/dlq/dlq_queue.h"
+#include "tools/dlq/dlq_topic.h"
 
 struct dlq_replay {
-    struct dlq_queue queue; /* open */
+    struct dlq_topic dlq; /* open */
     struct dlq_fix fix;
     int codec; /* enum codec */
     /* Of letters that could overwrite a later record of a compacted topic:

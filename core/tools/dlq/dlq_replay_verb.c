@@ -103,7 +103,7 @@ static void dlq_job_print_json(const struct dlq_job *job)
 {
     const struct dlq_replay *replay = &job->replay;
 
-    JSON_ROW(stdout, JSON_TEXT("topic", replay->queue.topic),
+    JSON_ROW(stdout, JSON_TEXT("topic", replay->dlq.topic),
              JSON_BOOL("dry_run", job->is_dry),
              JSON_NUMBER("waiting", job->total),
              JSON_NUMBER("delivered", replay->counts[DLQ_SEND]),
@@ -134,7 +134,7 @@ static void dlq_job_print_held(const struct dlq_job *job)
     if (replay->superseded == DLQ_HOLD) {
         printf("Held letters keep waiting in \"%.*s\". Send them with --force, "
                "or discard them with --drop-held.\n",
-               STR_ARG(replay->queue.name));
+               STR_ARG(replay->dlq.name));
     }
 }
 
@@ -151,7 +151,7 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
     printf("%s %s of %s to \"%.*s\".\n",
            job->is_dry ? "Would send" : "Delivered",
            print_number(arena, replay->counts[DLQ_SEND]).ptr,
-           print_number(arena, job->total).ptr, STR_ARG(replay->queue.topic));
+           print_number(arena, job->total).ptr, STR_ARG(replay->dlq.topic));
     if (replay->counts[DLQ_DROP] > 0) {
         printf("The fix %s %s.\n", job->is_dry ? "would drop" : "dropped",
                print_number(arena, replay->counts[DLQ_DROP]).ptr);
@@ -179,7 +179,7 @@ static void dlq_job_run(struct dlq_job *job)
     struct dlq_replay *replay = &job->replay;
     enum err err = ERR_NONE;
 
-    job->total = dlq_queue_count_waiting(&replay->queue);
+    job->total = dlq_topic_count_waiting(&replay->dlq);
     job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
     job->told_ms = client_now_ms();
     if (job->is_dry) {
@@ -213,8 +213,7 @@ static bool dlq_job_note_pipeline(void *arg, const struct receiver_record *in)
 }
 
 /* The letters of a pipeline have no topic to go back to. */
-static enum err dlq_job_refuse_pipeline(struct dlq_queue *queue,
-                                        struct why *why)
+static enum err dlq_job_refuse_pipeline(struct dlq_topic *dlq, struct why *why)
 {
     bool is_pipeline = false;
     struct dlq_visitor visitor = {.take = dlq_job_note_pipeline,
@@ -222,14 +221,14 @@ static enum err dlq_job_refuse_pipeline(struct dlq_queue *queue,
     struct metadata_response_topic *topic;
     enum err err = ERR_NONE;
 
-    if (client_topic_for(queue->client, queue->topic, false, CLIENT_NO_LEADERS,
-                         &queue->arena, &topic,
+    if (client_topic_for(dlq->client, dlq->topic, false, CLIENT_NO_LEADERS,
+                         &dlq->arena, &topic,
                          NULL) != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
         return ERR_NONE;
     }
-    for (int32_t p = 0; !err && !is_pipeline && p < queue->partitions; p++) {
-        err = dlq_queue_read(queue, p,
-                             (struct dlq_range){queue->first[p], queue->end[p]},
+    for (int32_t p = 0; !err && !is_pipeline && p < dlq->partitions; p++) {
+        err = dlq_topic_read(dlq, p,
+                             (struct dlq_range){dlq->first[p], dlq->end[p]},
                              &visitor, why);
     }
     return is_pipeline
@@ -238,7 +237,7 @@ static enum err dlq_job_refuse_pipeline(struct dlq_queue *queue,
                      "the dead letters of a pipeline cannot be replayed: to "
                      "process them, declare a pipeline with from = \"%.*s\" "
                      "and the same targets",
-                     STR_ARG(queue->name))
+                     STR_ARG(dlq->name))
                : err;
 }
 
@@ -251,7 +250,7 @@ int dlq_verb_replay_sent(const struct args *args,
                           .is_json = args_has(args, "json"),
                           .is_dry = args_has(args, "dry-run")};
     const char *codec = args_value(args, "compression");
-    struct dlq_queue *queue = &job.replay.queue;
+    struct dlq_topic *dlq = &job.replay.dlq;
     struct dlq_fix *fix = &job.replay.fix;
     struct cli *cli = &job.cli;
 
@@ -268,20 +267,19 @@ int dlq_verb_replay_sent(const struct args *args,
                    "or zstd, got \"%s\"",
                    codec);
     }
-    if (dlq_queue_connect(cli, queue) &&
-        cli_check(
-            cli, dlq_queue_open(queue, str_of(args->operands[0]), &cli->why)) &&
-        cli_check(cli, dlq_job_refuse_pipeline(queue, &cli->why)) &&
+    if (dlq_topic_connect(cli, dlq) &&
+        cli_check(cli,
+                  dlq_topic_open(dlq, str_of(args->operands[0]), &cli->why)) &&
+        cli_check(cli, dlq_job_refuse_pipeline(dlq, &cli->why)) &&
         (request != NULL
-             ? dlq_fix_open_sent(fix, cli, request, queue->topic,
-                                 queue->partitions)
-             : dlq_fix_open(fix, cli, queue->topic, queue->partitions))) {
-        fix->schemas = cli_schemas_begin(cli, queue->topic);
+             ? dlq_fix_open_sent(fix, cli, request, dlq->topic, dlq->partitions)
+             : dlq_fix_open(fix, cli, dlq->topic, dlq->partitions))) {
+        fix->schemas = cli_schemas_begin(cli, dlq->topic);
         dlq_job_run(&job);
         cli_schemas_end(cli, &fix->schemas);
     }
     dlq_fix_close(fix);
-    dlq_queue_close(queue);
+    dlq_topic_close(dlq);
     return cli_end(cli);
 }
 

@@ -4,7 +4,7 @@
 #include "tools/cli/print.h"
 #include "tools/dlq/dlq_fix.h"
 #include "tools/dlq/dlq_letter_core.h"
-#include "tools/dlq/dlq_queue.h"
+#include "tools/dlq/dlq_topic.h"
 #include "tools/dlq/dlq_reason_core.h"
 #include "tools/dlq/dlq_verb.h"
 #include "tools/plugin/shown.h"
@@ -119,19 +119,18 @@ static bool dlq_show_take(void *arg, const struct receiver_record *in)
     return ++show->shown < show->limit && !ferror(stdout);
 }
 
-static void dlq_show_walk(struct dlq_show *show, struct dlq_queue *queue)
+static void dlq_show_walk(struct dlq_show *show, struct dlq_topic *dlq)
 {
     struct dlq_visitor visitor = {.take = dlq_show_take, .arg = show};
     bool is_filtered = !str_is_null(show->pattern);
     int64_t more;
 
-    if (!cli_check(&show->cli,
-                   dlq_queue_walk(queue, &visitor, &show->cli.why)) ||
+    if (!cli_check(&show->cli, dlq_topic_walk(dlq, &visitor, &show->cli.why)) ||
         show->is_json) {
         return;
     }
     more = visitor.has_enough && !is_filtered
-               ? dlq_queue_count_waiting(queue) - show->shown
+               ? dlq_topic_count_waiting(dlq) - show->shown
                : 0;
     if (show->shown == 0) {
         puts(is_filtered ? "No waiting dead letter has this reason."
@@ -142,13 +141,13 @@ static void dlq_show_walk(struct dlq_show *show, struct dlq_queue *queue)
     }
 }
 
-static void dlq_show_try_fix(struct dlq_show *show, struct dlq_queue *queue)
+static void dlq_show_try_fix(struct dlq_show *show, struct dlq_topic *dlq)
 {
     show->fix.kit.logs_all = true;
     tryout_begin(&show->tryout);
-    if (dlq_fix_open_sent(&show->fix, &show->cli, show->request, queue->topic,
-                          queue->partitions)) {
-        dlq_show_walk(show, queue);
+    if (dlq_fix_open_sent(&show->fix, &show->cli, show->request, dlq->topic,
+                          dlq->partitions)) {
+        dlq_show_walk(show, dlq);
     }
     dlq_fix_close(&show->fix);
     tryout_end(&show->tryout);
@@ -159,7 +158,7 @@ int dlq_verb_show_sent(const struct args *args, const struct jsontree *request)
     struct dlq_show show = {.cli.args = args,
                             .request = request,
                             .is_json = args_has(args, "json")};
-    struct dlq_queue queue = {.with_replayed = args_has(args, "all")};
+    struct dlq_topic dlq = {.with_replayed = args_has(args, "all")};
     struct cli *cli = &show.cli;
 
     if (args_has(args, "reason")) {
@@ -169,14 +168,14 @@ int dlq_verb_show_sent(const struct args *args, const struct jsontree *request)
     show.limit = cli_number(
         cli, "count", 1, request == NULL ? INT64_MAX : TRYOUT_RECORDS_MAX,
         show.is_json && request == NULL ? INT64_MAX : DLQ_SHOWN);
-    if (dlq_queue_connect(cli, &queue) &&
-        cli_check(cli, dlq_queue_open(&queue, str_of(args->operands[0]),
-                                      &cli->why))) {
-        show.fix.schemas = cli_schemas_begin(cli, queue.topic);
-        (request == NULL ? dlq_show_walk : dlq_show_try_fix)(&show, &queue);
+    if (dlq_topic_connect(cli, &dlq) &&
+        cli_check(cli,
+                  dlq_topic_open(&dlq, str_of(args->operands[0]), &cli->why))) {
+        show.fix.schemas = cli_schemas_begin(cli, dlq.topic);
+        (request == NULL ? dlq_show_walk : dlq_show_try_fix)(&show, &dlq);
         cli_schemas_end(cli, &show.fix.schemas);
     }
-    dlq_queue_close(&queue);
+    dlq_topic_close(&dlq);
     return cli_end(cli);
 }
 

@@ -3,7 +3,7 @@
 
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
-#include "tools/dlq/dlq_queue.h"
+#include "tools/dlq/dlq_topic.h"
 #include "tools/plugin/shown.h"
 #include "metadata/model/topic_config_core.h"
 #include <stdlib.h>
@@ -44,19 +44,19 @@ static enum err dlq_verb_find_names(const struct args *args,
     return ERR_NONE;
 }
 
-static void dlq_verb_add_row(const struct args *args, struct dlq_queue *queue,
+static void dlq_verb_add_row(const struct args *args, struct dlq_topic *dlq,
                              struct print_table *table)
 {
-    int64_t waiting = dlq_queue_count_waiting(queue);
-    int64_t replayed = dlq_queue_count_replayed(queue);
+    int64_t waiting = dlq_topic_count_waiting(dlq);
+    int64_t replayed = dlq_topic_count_replayed(dlq);
 
     if (args_has(args, "json")) {
-        JSON_ROW(stdout, JSON_TEXT("topic", queue->topic),
+        JSON_ROW(stdout, JSON_TEXT("topic", dlq->topic),
                  JSON_NUMBER("waiting", waiting),
                  JSON_NUMBER("replayed", replayed));
         return;
     }
-    print_table_add(table, (struct str[]){queue->topic,
+    print_table_add(table, (struct str[]){dlq->topic,
                                           print_number(args->arena, waiting),
                                           print_number(args->arena, replayed)});
 }
@@ -66,22 +66,22 @@ int dlq_verb_list(const struct args *args)
     struct print_table table = {.arena = args->arena,
                                 .titles = {"TOPIC", "WAITING", "REPLAYED"},
                                 .columns = 3};
-    struct dlq_queue unopened = {0};
+    struct dlq_topic unopened = {0};
     struct cli cli = {.args = args};
     struct str *names = NULL;
     size_t count = 0;
 
-    if (dlq_queue_connect(&cli, &unopened)) {
+    if (dlq_topic_connect(&cli, &unopened)) {
         cli_check(&cli, dlq_verb_find_names(args, cli.client, &names, &count,
                                             &cli.why));
     }
     for (size_t i = 0; i < count; i++) {
-        struct dlq_queue queue = unopened;
+        struct dlq_topic dlq = unopened;
 
-        if (cli_check(&cli, dlq_queue_open(&queue, names[i], &cli.why))) {
-            dlq_verb_add_row(args, &queue, &table);
+        if (cli_check(&cli, dlq_topic_open(&dlq, names[i], &cli.why))) {
+            dlq_verb_add_row(args, &dlq, &table);
         }
-        dlq_queue_close(&queue);
+        dlq_topic_close(&dlq);
     }
     if (table.first != NULL) {
         print_table_out(&table, stdout);

@@ -7,7 +7,7 @@ enum { AT_MS = 1000, DELETE_RETENTION_MS = 500 };
 /* For a letter at offset 5 whose key has no record. */
 static bool is_held(struct dlq_log *log, int64_t now_ms, bool is_tombstone)
 {
-    const struct dlq_topic topic = {log, 1, DELETE_RETENTION_MS, now_ms};
+    const struct dlq_hold_topic topic = {log, 1, DELETE_RETENTION_MS, now_ms};
     const struct dlq_origin letter = {
         .offset = 5, .timestamp = AT_MS, .first_at_ms = AT_MS};
     struct dlq_key key = {0};

@@ -1,11 +1,11 @@
-/* dlq_queue.h - the dead letters of one topic, and which of them still wait.
+/* dlq_topic.h - the dead letters of one topic, and which of them still wait.
  *
  * Replays delete nothing. The group "tidemark.dlq.TOPIC" has a ledger for each
- * partition (dlq_ledger_core.h). A queue ends where its partitions ended when
- * it was opened, or at the oldest open transaction. It has no aborted letters.
- */
-#ifndef CLI_PLUGIN_DLQ_QUEUE_H
-#define CLI_PLUGIN_DLQ_QUEUE_H
+ * partition (dlq_ledger_core.h). Reading stops where the partitions ended at
+ * dlq_topic_open(), or at the oldest open transaction. Aborted letters are left
+ * out. */
+#ifndef CLI_PLUGIN_DLQ_TOPIC_H
+#define CLI_PLUGIN_DLQ_TOPIC_H
 
 #include "base/args.h"
 #include "tools/cli/cli.h"
@@ -14,7 +14,7 @@
 #include "tools/client/receiver.h"
 
 /* Set the first three fields and zero the rest. Arrays are by partition. */
-struct dlq_queue {
+struct dlq_topic {
     struct client *client;
     int64_t since_ms;   /* older dead letters are left out; 0: none is */
     bool with_replayed; /* replayed dead letters count as waiting */
@@ -32,30 +32,30 @@ struct dlq_queue {
     struct arena arena;
 };
 
-/* Reads --since, and lends the client of the command to the queue. Returns
+/* Reads --since, and lends the client of the command to `dlq`. Returns
  * cli_is_ok(). */
-MUST_USE bool dlq_queue_connect(struct cli *cli, struct dlq_queue *queue);
+MUST_USE bool dlq_topic_connect(struct cli *cli, struct dlq_topic *dlq);
 
-/* name: of the topic or of its dead letters; borrowed. Close the queue after an
+/* name: of the topic or of its dead letters; borrowed. Close `dlq` after an
  * error too. */
-MUST_USE enum err dlq_queue_open(struct dlq_queue *queue, struct str name,
+MUST_USE enum err dlq_topic_open(struct dlq_topic *dlq, struct str name,
                                  struct why *why);
-void dlq_queue_close(struct dlq_queue *queue);
+void dlq_topic_close(struct dlq_topic *dlq);
 /* Fetches the ledgers again. */
-MUST_USE enum err dlq_queue_refresh(struct dlq_queue *queue, struct why *why);
+MUST_USE enum err dlq_topic_refresh(struct dlq_topic *dlq, struct why *why);
 /* The ledger as it was last fetched. */
-void dlq_queue_ledger(const struct dlq_queue *queue, int32_t partition,
+void dlq_topic_ledger(const struct dlq_topic *dlq, int32_t partition,
                       struct dlq_ledger *out);
 /* Stores a ledger. The member must have joined its group. */
-MUST_USE enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
+MUST_USE enum err dlq_topic_commit(struct dlq_topic *dlq, int32_t partition,
                                    const struct dlq_ledger *ledger,
                                    struct why *why);
 
 /* Counts the waiting dead letters, or the replayed ones. It reads those up to
  * the last marker, because markers and aborted letters have offsets too. If
  * that fails, it counts offsets. */
-int64_t dlq_queue_count_waiting(struct dlq_queue *queue);
-int64_t dlq_queue_count_replayed(struct dlq_queue *queue);
+int64_t dlq_topic_count_waiting(struct dlq_topic *dlq);
+int64_t dlq_topic_count_replayed(struct dlq_topic *dlq);
 
 struct dlq_visitor {
     receiver_cb take;
@@ -66,15 +66,15 @@ struct dlq_visitor {
 
 /* Hands on all dead letters of a range, with the timestamps of their clients.
  */
-MUST_USE enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
+MUST_USE enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
                                  struct dlq_range range,
                                  struct dlq_visitor *visitor, struct why *why);
 /* Hands on the waiting dead letters, one partition after the other. */
-MUST_USE enum err dlq_queue_walk(struct dlq_queue *queue,
+MUST_USE enum err dlq_topic_walk(struct dlq_topic *dlq,
                                  struct dlq_visitor *visitor, struct why *why);
 /* The same, from this offset of this partition on. */
-MUST_USE enum err dlq_queue_walk_from(struct dlq_queue *queue,
-                                      int32_t partition, int64_t offset,
+MUST_USE enum err dlq_topic_walk_from(struct dlq_topic *dlq, int32_t partition,
+                                      int64_t offset,
                                       struct dlq_visitor *visitor,
                                       struct why *why);
 

@@ -1,4 +1,4 @@
-/* start.c - proposes new start offsets to the controller.
+/* start_offset.c - proposes new start offsets to the controller.
  *
  * A loop has one command in flight, for all partitions that it leads. The
  * answer does not matter: a leader proposes again until the metadata has its
@@ -7,36 +7,36 @@
 
 /* Applying a command copies its topics on every node. So proposals are gathered
  * for this time, unless a client waits for one. */
-enum { START_GATHER_MS = 1000 };
+enum { START_OFFSET_GATHER_MS = 1000 };
 
-static void start_send(struct env_timer *timer);
+static void start_offset_send(struct env_timer *timer);
 
-static void start_schedule(struct copies *copies)
+static void start_offset_schedule(struct copies *copies)
 {
-    copies->raise_pause.fire = start_send;
+    copies->raise_pause.fire = start_offset_send;
     env_timer_set(
         copies->env, &copies->raise_pause,
         MAX(copies->raise_at_ms - env_now_ms(copies->env), (int64_t)0));
 }
 
-void start_review(struct copy *copy, const struct replica_ends *ends)
+void start_offset_review(struct copy *copy, const struct replica_ends *ends)
 {
-    if (!start_core_propose(&copy->replica->core, ends,
-                            &copy->proposed_start)) {
+    if (!start_offset_core_propose(&copy->replica->core, ends,
+                                   &copy->proposed_start)) {
         list_remove(&copy->raising);
     } else if (list_is_empty(&copy->raising)) {
         list_push(&copy->copies->raising, &copy->raising);
-        start_schedule(copy->copies);
+        start_offset_schedule(copy->copies);
     }
 }
 
-void start_hurry(struct copies *copies)
+void start_offset_hurry(struct copies *copies)
 {
     copies->raise_at_ms = 0;
-    start_schedule(copies);
+    start_offset_schedule(copies);
 }
 
-static void start_proposed(struct controller_change *change)
+static void start_offset_proposed(struct controller_change *change)
 {
     struct copies *copies = container_of(change, struct copies, raise);
 
@@ -49,13 +49,13 @@ static void start_proposed(struct controller_change *change)
     if (copies->is_stopping) {
         replication_end_stop_maybe(copies);
     } else {
-        start_schedule(copies);
+        start_offset_schedule(copies);
     }
 }
 
 /* A partition stays in the list until it has nothing left to propose. */
-static void start_gather(struct copies *copies,
-                         struct command_raise_start *command)
+static void start_offset_gather(struct copies *copies,
+                                struct command_raise_start *command)
 {
     struct list proposed;
     struct list *node;
@@ -76,7 +76,7 @@ static void start_gather(struct copies *copies,
     list_move(&proposed, &copies->raising);
 }
 
-static void start_send(struct env_timer *timer)
+static void start_offset_send(struct env_timer *timer)
 {
     struct copies *copies = container_of(timer, struct copies, raise_pause);
     struct controller_change *change = &copies->raise;
@@ -86,13 +86,13 @@ static void start_send(struct env_timer *timer)
         return;
     }
     *change = (struct controller_change){.controller = copies->controller,
-                                         .done = start_proposed,
+                                         .done = start_offset_proposed,
                                          .command.type = COMMAND_RAISE_START};
     *command = (struct command_raise_start){
         .partitions = arena_array(&change->arena, COPY_ITEMS_MAX,
                                   sizeof(*command->partitions))};
-    start_gather(copies, command);
+    start_offset_gather(copies, command);
     copies->is_raising = true;
-    copies->raise_at_ms = env_now_ms(copies->env) + START_GATHER_MS;
+    copies->raise_at_ms = env_now_ms(copies->env) + START_OFFSET_GATHER_MS;
     controller_change(change);
 }

@@ -1,4 +1,5 @@
-/* start_core_test.c - node 1 leads 100 committed offsets, from an agreed 10. */
+/* start_offset_core_test.c - node 1 leads 100 committed offsets, from an
+ * agreed 10. */
 #include "cluster/replica/replica_core.h"
 
 #include <setjmp.h>
@@ -35,7 +36,7 @@ static int64_t proposal(int64_t own, int64_t second, int64_t third)
     ends.expired_end = own;
     followers[0].expired_end = second;
     followers[1].expired_end = third;
-    return start_core_propose(&core, &ends, &offset) ? offset : NOTHING;
+    return start_offset_core_propose(&core, &ends, &offset) ? offset : NOTHING;
 }
 
 static void the_second_highest_vote_counts(void **unused)
@@ -62,9 +63,9 @@ static void an_order_needs_no_vote_but_the_metadata(void **unused)
 {
     core.ordered_start = 42;
     assert_int_equal(proposal(0, 0, 0), 42);
-    assert_int_equal(start_core_wanted(&core, &ends), 10);
+    assert_int_equal(start_offset_core_wanted(&core, &ends), 10);
     core.start.offset = 42;
-    assert_int_equal(start_core_wanted(&core, &ends), 42);
+    assert_int_equal(start_offset_core_wanted(&core, &ends), 42);
 }
 
 static void the_first_start_is_the_lowest_in_sync(void **unused)
@@ -80,10 +81,10 @@ static void a_follower_does_not_obey_a_higher_start(void **unused)
 {
     core.role = REPLICA_FOLLOWER;
     core.session.leader_start = 90;
-    assert_int_equal(start_core_wanted(&core, &ends), 10);
-    assert_false(start_core_allows_restart(&core, &ends, 200));
+    assert_int_equal(start_offset_core_wanted(&core, &ends), 10);
+    assert_false(start_offset_core_allows_restart(&core, &ends, 200));
     core.start.offset = 200;
-    assert_true(start_core_allows_restart(&core, &ends, 200));
+    assert_true(start_offset_core_allows_restart(&core, &ends, 200));
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)

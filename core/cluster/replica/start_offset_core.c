@@ -1,9 +1,11 @@
-/* start_core.c - how the replicas agree on their start offset (replica_core.h).
+/* start_offset_core.c - how the replicas agree on their start offset
+ * (replica_core.h).
  */
 #include "cluster/replica/replica_core.h"
 
 /* A replica that lacks the records already votes for their deletion. */
-static int64_t start_core_vote_of(const struct replica_follower *follower)
+static int64_t
+start_offset_core_vote_of(const struct replica_follower *follower)
 {
     return follower->has_session ? MAX(follower->expired_end, follower->start)
                                  : 0;
@@ -11,15 +13,15 @@ static int64_t start_core_vote_of(const struct replica_follower *follower)
 
 /* The highest offset with two votes. A leader that may commit records alone may
  * also delete them alone, or its disk would fill. */
-static int64_t start_core_count_votes(const struct replica_core *core,
-                                      const struct replica_ends *log)
+static int64_t start_offset_core_count_votes(const struct replica_core *core,
+                                             const struct replica_ends *log)
 {
     int64_t highest = MAX(log->expired_end, log->start);
     int64_t second =
         core->isr_count == 1 && replica_core_has_enough(core) ? highest : 0;
 
     for (int32_t i = 0; i < core->followers_count; i++) {
-        int64_t vote = start_core_vote_of(&core->followers[i]);
+        int64_t vote = start_offset_core_vote_of(&core->followers[i]);
 
         second = MAX(second, MIN(vote, highest));
         highest = MAX(highest, vote);
@@ -28,8 +30,8 @@ static int64_t start_core_count_votes(const struct replica_core *core,
 }
 
 /* TOPIC_START_PENDING until all in-sync replicas have reported. */
-static int64_t start_core_lowest_in_sync(const struct replica_core *core,
-                                         const struct replica_ends *log)
+static int64_t start_offset_core_lowest_in_sync(const struct replica_core *core,
+                                                const struct replica_ends *log)
 {
     int64_t lowest = log->start;
 
@@ -45,23 +47,24 @@ static int64_t start_core_lowest_in_sync(const struct replica_core *core,
     return lowest;
 }
 
-bool start_core_propose(const struct replica_core *core,
-                        const struct replica_ends *log, int64_t *offset)
+bool start_offset_core_propose(const struct replica_core *core,
+                               const struct replica_ends *log, int64_t *offset)
 {
     if (core->role != REPLICA_LEADER || !core->start.is_shared ||
         conflict_core_is_stale(core)) {
         return false;
     }
-    *offset = topic_start_is_agreed(core->start)
-                  ? MAX(start_core_count_votes(core, log), core->ordered_start)
-                  : start_core_lowest_in_sync(core, log);
+    *offset =
+        topic_start_is_agreed(core->start)
+            ? MAX(start_offset_core_count_votes(core, log), core->ordered_start)
+            : start_offset_core_lowest_in_sync(core, log);
     return *offset > core->start.offset;
 }
 
 /* A follower without a session may be in conflict with its leader. So it
  * deletes only the records that it has voted for. */
-int64_t start_core_wanted(const struct replica_core *core,
-                          const struct replica_ends *log)
+int64_t start_offset_core_wanted(const struct replica_core *core,
+                                 const struct replica_ends *log)
 {
     int64_t wanted = MAX(core->session.leader_start, log->expired_end);
 
@@ -74,8 +77,9 @@ int64_t start_core_wanted(const struct replica_core *core,
     return MIN(wanted, core->high_watermark);
 }
 
-bool start_core_allows_restart(const struct replica_core *core,
-                               const struct replica_ends *log, int64_t offset)
+bool start_offset_core_allows_restart(const struct replica_core *core,
+                                      const struct replica_ends *log,
+                                      int64_t offset)
 {
     int64_t vote = MAX(log->expired_end, log->start);
 
@@ -83,8 +87,8 @@ bool start_core_allows_restart(const struct replica_core *core,
            MIN(offset, core->high_watermark) <= MAX(core->start.offset, vote);
 }
 
-int64_t start_core_required(const struct replica_core *core,
-                            const struct replica_ends *log)
+int64_t start_offset_core_required(const struct replica_core *core,
+                                   const struct replica_ends *log)
 {
     return topic_start_is_agreed(core->start) ? core->start.offset : log->start;
 }
