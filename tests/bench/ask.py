@@ -1,8 +1,12 @@
 """The few requests that the runner itself makes, as bytes."""
-import contextlib
+import pathlib
 import socket
 import struct
+import sys
 import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from waiting import until  # noqa: E402
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
@@ -49,13 +53,8 @@ def first_answer(port, started, limit_s=60):
 
 def wait_for(what, ready, limit_s=400, pause_s=0.01):
     """Returns the first true result. A request that fails counts as false."""
-    deadline = time.monotonic() + limit_s
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError, RuntimeError):
-            if result := ready():
-                return result
-        time.sleep(pause_s)
-    raise TimeoutError(f"not within {limit_s} s: {what}")
+    return until(ready, limit_s, pause=pause_s, what=what,
+                 ignore=(OSError, RuntimeError), error=TimeoutError)
 
 
 def wait_for_leader(port, topic, partitions=1):

@@ -20,7 +20,7 @@ from cases import Case, Goal
 from options import ROOT
 from results import Row, expect
 
-sys.path.append(str(ROOT / "tests/it/lib"))
+sys.path.extend([str(ROOT / "tests/it/lib"), str(ROOT / "tests/lib")])
 from clients import FRANZ, Client
 from share_workers import CLIENTS, Worker, start_driver
 

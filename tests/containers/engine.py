@@ -4,9 +4,10 @@ import pathlib
 import re
 import subprocess
 import threading
-import time
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+
+from waiting import until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 IMAGE = "localhost/tidemark"
@@ -31,15 +32,9 @@ def succeeds(*arguments):
                           capture_output=True).returncode == 0
 
 
-def wait(condition):
-    deadline = time.monotonic() + 90
-    while not condition():
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.1)
-
-
 def wait_healthy(*names):
-    wait(lambda: all(succeeds("healthcheck", "run", name) for name in names))
+    until(lambda: all(succeeds("healthcheck", "run", name) for name in names),
+          90)
 
 
 def inspect(name):
@@ -133,7 +128,7 @@ class Load(threading.Thread):
     def wait_for_writes(self):
         """Until each partition has taken records that were sent from now on."""
         goal = self.rounds + 20
-        wait(lambda: min(self.acknowledged) > goal)
+        until(lambda: min(self.acknowledged) > goal, 90)
 
     def __enter__(self):
         self.start()

@@ -11,8 +11,8 @@ import pytest
 import yaml
 
 from engine import (ORDERS, PARTITIONER, ROOT, Load, call, commands, consume,
-                    inspect, login, podman, produce, sql, succeeds, tidemark,
-                    wait)
+                    inspect, login, podman, produce, sql, succeeds, tidemark)
+from waiting import until
 
 OBJECTS = [one for path in ROOT.glob("scripts/package/kubernetes/*.yaml")
            for one in yaml.safe_load_all(path.read_text())]
@@ -91,8 +91,8 @@ class Pods:
         return False
 
     def wait_ready(self, *numbers):
-        wait(lambda: all(self.passes(n, kind) for n in numbers
-                         for kind in ("startup", "liveness", "readiness")))
+        until(lambda: all(self.passes(n, kind) for n in numbers
+                          for kind in ("startup", "liveness", "readiness")), 90)
 
     def client(self):
         """Follows "Connect a client" of the guide."""
@@ -141,7 +141,7 @@ def test_without_a_majority_a_pod_lives_and_two_may_swap_addresses():
     pods = Pods(3)
     with Load(pods.client()) as load:
         podman("rm", "-f", "-t", "0", "tidemark-1", "tidemark-2")
-        wait(lambda: not pods.passes(0, "readiness"))
+        until(lambda: not pods.passes(0, "readiness"), 90)
         assert pods.passes(0, "liveness")
         old = dict(pods.addresses)
         pods.start(1, old[2])

@@ -11,6 +11,7 @@ from ask import new_producer, read_all, receive, send
 from load import RETRIABLE, together
 from node import PROGRAM
 from records import batch
+from waiting import until
 
 TOPIC = "orders"
 PARTITIONS = 4  # and two more, which no test reads
@@ -59,10 +60,9 @@ def reload(node, *how):
     before = told()
     configure(node, *how)
     node.process.send_signal(signal.SIGHUP)
-    deadline = time.monotonic() + 30
-    while told() == before:
-        assert time.monotonic() < deadline and node.alive(), node.told()
-        time.sleep(0.01)
+    until(lambda: told() != before or not node.alive(), pause=0.01,
+          show=node.told)
+    assert told() != before, node.told()
 
 
 def batches_asked(node):

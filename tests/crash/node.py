@@ -14,7 +14,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -22,6 +21,7 @@ sys.path.insert(0, str(ROOT / "tests" / "it" / "lib"))
 
 import power  # noqa: E402
 from suite import check_port  # noqa: E402
+from waiting import until  # noqa: E402
 from wire import Closed, Connection  # noqa: E402
 
 PROGRAM = os.environ.get("TIDEMARK", str(ROOT / "build" / "tidemark"))
@@ -139,15 +139,16 @@ class Node:
 
     def serves(self, seconds=30):
         """Waits until it answers; False when it ended."""
-        deadline = time.monotonic() + seconds
-        while self.process.poll() is None:
-            assert time.monotonic() < deadline, self.told()
-            try:
-                with self.connect() as connection:
-                    connection.call("ApiVersions", 0)
-                    return True
-            except (OSError, Closed):
-                time.sleep(0.002)
+        def state():
+            if self.process.poll() is not None:
+                return "ended"
+            with self.connect() as connection:
+                connection.call("ApiVersions", 0)
+            return "serves"
+
+        if until(state, seconds, pause=0.002, show=self.told,
+                 ignore=(OSError, Closed)) == "serves":
+            return True
         if self.starts == 1:
             check_port(self.told())
         return False

@@ -10,8 +10,8 @@ import tempfile
 import pytest
 from ask import offsets
 from backups import run as tidemark
-from test_full import soon
 from test_stop import stored_point
+from waiting import until
 from wide import Wide, wal_files, wal_logs
 
 COUNT = 300
@@ -93,7 +93,7 @@ def test_a_checkpoint_costs_few_syncs(node, loops):
     wide = create(node.start(FAULT_LOG=calls, **SLOW))
     wide.write_until(node, lambda: wide.logs() <= wal_logs(node))
     os.truncate(calls, 0)
-    soon(lambda: not wal_files(node), 60)
+    until(lambda: not wal_files(node), 60, pause=0.1)
     assert_shared(calls)
     assert wide.acked == [stored_point(node.data / f"log/wide-{p}")
                           for p in ALL]
@@ -169,8 +169,8 @@ def test_during_a_slow_barrier_partitions_sync_their_own_files(node):
 def test_a_state_that_was_left_out_is_not_reported_as_missing(node):
     wide = create(node.start(**SLOW))
     write(node, wide, 0)
-    soon(lambda: all(stored_point(node.data / f"log/wide-{p}") == 1
-                     for p in ALL), 60)
+    until(lambda: all(stored_point(node.data / f"log/wide-{p}") == 1
+                      for p in ALL), 60, pause=0.1)
     for _ in range(2):
         tidemark("cluster", "verify", "--data", node.data)
         node.stop()

@@ -17,6 +17,7 @@ import txn
 from ask import new_producer
 from backups import run as tidemark
 from node import Node, free_port, own_host
+from waiting import until
 
 CONFIG = """
 topics = { viewed = {}, masked = { serializers = { "same" } } }
@@ -117,7 +118,7 @@ def test_a_queue_and_its_dead_letters(shared, group):
         assert sorted(job.value for job in jobs) == sorted(values)
         with cold.off_loops(shared):
             member.acknowledge(jobs[70:71], share.REJECT)
-            txn.until(lambda: calls.fetch(raw, f"{group}.dlq")["Records"])
+            until(lambda: calls.fetch(raw, f"{group}.dlq")["Records"])
         assert cold.read(raw, f"{group}.dlq", 1) == [jobs[70].value]
 
 
@@ -183,7 +184,7 @@ def test_the_lag_behind_markers(shared):
         producer.send("marked", b"second").commit().await_markers()
         with cold.off_loops(shared):
             assert calls.commit(raw, "g", "marked", 3) == 0
-            txn.until(lambda: lag() == "0")
+            until(lambda: lag() == "0")
 
 
 def test_a_retry_in_a_transaction(shared):
@@ -223,7 +224,7 @@ def test_the_age_of_unread_records(node):
     with node.connect() as raw, cold.off_loops(node):
         calls.ask(node.data / "admin.sock", {"verb": "console.link"})
         assert calls.commit(raw, "g", "t", 50) == 0
-        txn.until(
+        until(
             lambda: "known"
             in tidemark(
                 "sql",
@@ -300,7 +301,7 @@ def test_an_end_during_a_cold_read(node, event, stage):
         before = node.slow.cold_bytes()
         if stage == "read":
             reader.send("Fetch", 11, **calls.to_fetch("t", part_high=1))
-            txn.until(lambda: node.slow.cold_bytes() > before)
+            until(lambda: node.slow.cold_bytes() > before)
         while node.slow.cold_bytes() == before:
             reader.read(1 << 16)
         if event == "delete":
@@ -322,7 +323,7 @@ def test_an_end_during_a_cold_read(node, event, stage):
         if event == "close":
             with node.connect() as raw:
                 calls.delete(raw, "t")
-        txn.until(
+        until(
             lambda: not any(
                 "/log/t-0" in target(file) for file in files.iterdir()
             )

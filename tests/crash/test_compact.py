@@ -6,7 +6,6 @@ import itertools
 import random
 import shutil
 import subprocess
-import time
 
 import pytest
 
@@ -15,6 +14,7 @@ from calls import append, create
 from node import PROGRAM, Node
 from records import batch
 from short_run import EVERY
+from waiting import until
 
 TOPIC = "compacted"
 VALUE = 50_000  # bytes: some twenty records are a segment
@@ -56,12 +56,9 @@ def run_until_compacted(node, how, calls, at):
     node.settings["storage.retention_check"] = "10ms"
     node.spawn(journal=True, FAULT_PATHS=f"/{TOPIC}-0", FAULT_HOW=how,
                FAULT_CALLS=calls, FAULT_AT=at, FAULT_LOG=log)
-    deadline = time.monotonic() + 30
-    while node.alive() and not (folder / "compacted").exists():
-        assert time.monotonic() < deadline, node.told()
-        if "is not compacted until" in node.told():
-            break
-        time.sleep(0.005)
+    until(lambda: not node.alive() or (folder / "compacted").exists()
+          or "is not compacted until" in node.told(),
+          pause=0.005, show=node.told)
     return any(line.split(" ")[2] == str(at)
                for line in log.read_text().splitlines())
 

@@ -8,8 +8,9 @@ import calls
 from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
 from node import Node
 from suite import FAST
-from test_full import fill, soon
+from test_full import fill
 from test_full_transactions import start_on_a_volume
+from waiting import until
 from wire import Closed
 
 STEP = 5 if FAST else 1
@@ -66,8 +67,9 @@ def test_groups_work_at_the_reserve_and_wait_without_any_space(node):
         calls.create(raw, "t", 4)
         one, = settle([Member(raw, "g", ["t"])], 4)
         fill(volume, but=512 << 10)
-        soon(lambda: raw.call("InitProducerId", 4, TransactionalId="late",
-                              TransactionTimeoutMs=1000)["ErrorCode"] != 0)
+        until(lambda: raw.call("InitProducerId", 4, TransactionalId="late",
+                               TransactionTimeoutMs=1000)["ErrorCode"] != 0,
+              pause=0.1)
         _, two = settle([one, Member(raw, "g", ["t"])], 2, 2)
         assert two.commit("t", two.indexes[0]) == 0
 
@@ -78,10 +80,11 @@ def test_groups_work_at_the_reserve_and_wait_without_any_space(node):
         def is_refused():
             fill(volume)
             return late.error(RackId=next(racks)) == NOT_AVAILABLE
-        soon(is_refused)
+        until(is_refused, pause=0.1)
         assert one.error() in (0, NOT_AVAILABLE)
 
         (volume.seen / "filler").unlink()
-        soon(lambda: late.error() == one.error() == two.error() == 0)
+        until(lambda: late.error() == one.error() == two.error() == 0,
+              pause=0.1)
         settle([one, two, late], 2, 1, 1)
     node.kill()

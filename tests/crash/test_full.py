@@ -23,6 +23,7 @@ import clients
 import load
 from node import Closed, die_with_parent
 from records import batch
+from waiting import until
 
 BYTES = 64 << 20
 NOT_FOUND, NOT_LEADER = 3, 6  # all producers retry NOT_LEADER
@@ -148,13 +149,6 @@ def health(node):
     return told
 
 
-def soon(what, seconds=60):
-    deadline = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
-
-
 def test_a_kill_on_a_full_volume(node, volume):
     reserve = volume.seen / "data/.reserve"
     node.start(**volume.start)
@@ -164,7 +158,7 @@ def test_a_kill_on_a_full_volume(node, volume):
         taken = produce_until_refused(connection, "big")
         assert taken > 100
         fill(volume, but=1 << 19)  # commits leave more than that
-        soon(lambda: commit(connection, "big") in load.RETRIABLE)
+        until(lambda: commit(connection, "big") in load.RETRIABLE, pause=0.1)
         assert create(connection, "more") != 0
     fill(volume)
     node.kill()
@@ -176,9 +170,9 @@ def test_a_kill_on_a_full_volume(node, volume):
         assert produce(connection, "small", b"x") == NOT_LEADER
         assert create(connection, "more") != 0
         assert delete(connection, "big") == 0
-        soon(lambda: produce(connection, "small", b"x") == 0)
-        soon(reserve.exists, 60)  # looks more and more seldom
-        soon(lambda: create(connection, "more") == 0)
+        until(lambda: produce(connection, "small", b"x") == 0, pause=0.1)
+        until(reserve.exists, 60, pause=0.1)  # looks more and more seldom
+        until(lambda: create(connection, "more") == 0, pause=0.1)
         assert "space again" in node.told()
     node.stop()
 
@@ -199,9 +193,9 @@ def test_a_full_volume_under_a_broker_that_runs(node, volume):
         assert len(ask.read_all(connection, "big")) == taken
         assert delete(connection, "big") == 0, node.told()
         assert delete(connection, "big") == NOT_FOUND
-        soon(lambda: produce(connection, "small", b"x") == 0)
+        until(lambda: produce(connection, "small", b"x") == 0, pause=0.1)
         assert health(node) == {"status": "ok"}
-        soon(reserve.exists, 60)  # looks more and more seldom
+        until(reserve.exists, 60, pause=0.1)  # looks more and more seldom
         assert node.alive()
     node.stop()
 
@@ -233,7 +227,8 @@ def test_a_producer_waits_for_space(client, node, volume):
     with futures.ThreadPoolExecutor(1) as pool:
         done = pool.submit(client.produce, node.bootstrap, "small", sent,
                            **options)
-        soon(lambda: "appends are refused" in node.told() or done.done(), 30)
+        until(lambda: "appends are refused" in node.told() or done.done(), 30,
+              pause=0.1)
         assert not done.done(), done.result()
         time.sleep(0.5)  # for a few more tries
         (volume.seen / "filler").unlink()
@@ -267,7 +262,7 @@ def test_a_stop_and_a_start_on_a_full_volume(node, volume):
     (volume.seen / "filler").unlink()
     node.start(**volume.start)
     with node.connect() as connection:
-        soon(lambda: produce(connection, "big", b"x") == 0)
+        until(lambda: produce(connection, "big", b"x") == 0, pause=0.1)
 
 
 def test_a_volume_that_fills_between_two_commits(node, volume):
@@ -286,12 +281,13 @@ def test_a_volume_that_fills_between_two_commits(node, volume):
     thread = threading.Thread(target=run)
     thread.start()
     try:
-        soon(lambda: len(codes) > 100)
+        until(lambda: len(codes) > 100, pause=0.1)
         fill(volume)
-        soon(lambda: codes[-1] != 0 or "has no space" in node.told())
+        until(lambda: codes[-1] != 0 or "has no space" in node.told(),
+              pause=0.1)
         assert node.alive(), node.told()
         (volume.seen / "filler").unlink()
-        soon(lambda: codes[-1] == 0)
+        until(lambda: codes[-1] == 0, pause=0.1)
     finally:
         stop.set()
         thread.join()
@@ -314,8 +310,8 @@ def test_a_start_without_any_space_says_so_and_waits(node, volume):
         node.kill()
         fill(volume)  # beside a writer it could overfill a made-up volume
         node.spawn(**volume.start)
-        soon(lambda: "has no space" in node.told() or answers(node)
-             or not node.alive())
+        until(lambda: "has no space" in node.told() or answers(node)
+              or not node.alive(), pause=0.1)
         if not node.alive():
             # SQLite frees its shared-memory file at each start, and needs the
             # space again to read. The earlier run may have left none.
@@ -332,7 +328,7 @@ def test_a_start_without_any_space_says_so_and_waits(node, volume):
     assert line.endswith("free some space"), line
     assert node.alive()
     (volume.seen / "filler").unlink()
-    soon(lambda: answers(node))
+    until(lambda: answers(node), pause=0.1)
     assert "entries are stored again" in node.told()
     node.stop()
 
@@ -344,10 +340,11 @@ def test_a_start_with_several_entries_to_write_needs_no_reserve(node, volume):
     shutil.rmtree(volume.seen / "data")
     fill(volume, but=240 << 10)
     node.spawn(**volume.start)
-    soon(lambda: "no space" in node.told() or answers(node) or not node.alive())
+    until(lambda: "no space" in node.told() or answers(node)
+          or not node.alive(), pause=0.1)
     assert node.alive(), node.told()
     (volume.seen / "filler").unlink()
-    soon(lambda: answers(node))
+    until(lambda: answers(node), pause=0.1)
     node.stop()
 
 
@@ -362,8 +359,8 @@ def test_the_tables_catch_up_when_there_is_space(node, how):
     with node.connect() as connection:
         armed.touch()
         assert create(connection, "t") == 0
-        soon(lambda: "trying again, nothing is lost" in node.told())
-        soon(lambda: "takes changes again" in node.told())
+        until(lambda: "trying again, nothing is lost" in node.told(), pause=0.1)
+        until(lambda: "takes changes again" in node.told(), pause=0.1)
         assert produce(connection, "t", b"x") == 0
     with sqlite3.connect(node.data / "meta.db") as tables:
         assert tables.execute("select name from topics").fetchall() == [("t",)]
@@ -389,7 +386,7 @@ def test_a_partition_without_space_to_open_is_tried_again(node):
         assert produce(connection, "open", b"y") == 0
         assert produce(connection, "closed", b"y") == NOT_LEADER
         assert "it is not served, and is tried again" in node.told()
-        soon(lambda: produce(connection, "closed", b"y") == 0)
+        until(lambda: produce(connection, "closed", b"y") == 0, pause=0.1)
         assert len(ask.read_all(connection, "closed")) == 2
     node.stop()
 

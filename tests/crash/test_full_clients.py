@@ -10,7 +10,8 @@ import clients
 import test_full
 from clients import Member, Record
 from records import batch
-from test_full import NOT_LEADER, MadeUp, soon
+from test_full import NOT_LEADER, MadeUp
+from waiting import until
 
 LOAD_IN_PROGRESS = 14
 RESERVE = test_full.BYTES // 20  # what the broker keeps free
@@ -32,10 +33,10 @@ def fill_to_the_reserve(node, volume, connection, topic):
     """Somebody else takes the space, and the broker has noticed."""
     with open(volume.seen / "filler", "ab") as file:
         os.posix_fallocate(file.fileno(), 0, volume.left() - RESERVE + 4096)
-    soon(lambda: calls.produce(connection, topic, batch([b"x"]))["ErrorCode"]
-         == NOT_LEADER)
-    soon(lambda: calls.commit(connection, "other", topic, 0) == 0
-         and "KiB that are kept free" in node.told())
+    until(lambda: calls.produce(connection, topic, batch([b"x"]))["ErrorCode"]
+          == NOT_LEADER, pause=0.1)
+    until(lambda: calls.commit(connection, "other", topic, 0) == 0
+          and "KiB that are kept free" in node.told(), pause=0.1)
 
 
 def test_a_producer_gets_its_id_when_there_is_space_again(node, volume):
@@ -98,5 +99,5 @@ def test_new_offsets_leave_the_space_that_a_deletion_needs(node, volume):
         assert volume.left() > RESERVE / 16
         calls.delete(connection, "old")
         (volume.seen / "filler").unlink()
-        soon(lambda: commit(connection, "g", "t", 10) == 0)
+        until(lambda: commit(connection, "g", "t", 10) == 0, pause=0.1)
     node.stop()

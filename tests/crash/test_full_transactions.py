@@ -6,7 +6,8 @@ import pytest
 import calls
 import test_full
 import txn
-from test_full import MadeUp, fill, soon
+from test_full import MadeUp, fill
+from waiting import until
 
 volume = test_full.volume
 
@@ -30,7 +31,8 @@ def test_transactions_end_on_a_full_volume(node):
         two.init().send("t", b"hidden")
         one.init().send("t", b"shown").send_offsets("g", {("t", 0): 7})
         fill(volume, but=512 << 10)
-        soon(lambda: late.init_producer_id() == txn.COORDINATOR_NOT_AVAILABLE)
+        until(lambda: late.init_producer_id() == txn.COORDINATOR_NOT_AVAILABLE,
+              pause=0.1)
 
         one.commit().await_markers()
         two.abort().await_markers()

@@ -15,6 +15,7 @@ from ask import new_producer, read_all
 from calls import committed, create
 from load import Committer, Idempotent, Plain, together
 from suite import FAST
+from waiting import until
 
 ROUNDS = int(os.environ.get("ROUNDS", 5 if FAST else 50))
 ID_KILLS = 10 if FAST else 100
@@ -154,11 +155,10 @@ def test_rounds_of_kill_9_under_load(node, record_property):
             ids.append(new_producer(connection))
     assert len({i for i, _ in ids}) == len(ids)
     producer.finish()
-    deadline = time.monotonic() + 60
-    while len(consumer.read) < producer.sent:
-        assert time.monotonic() < deadline and consumer.is_alive(), (
-            len(consumer.read), producer.sent, consumer.failed)
-        time.sleep(0.05)
+    until(lambda: len(consumer.read) >= producer.sent
+          or not consumer.is_alive(),
+          show=lambda: (len(consumer.read), producer.sent))
+    assert len(consumer.read) >= producer.sent, consumer.failed
     consumer.finish()
     with node.connect() as connection:
         producer.check(read_all(connection, "client"))

@@ -20,6 +20,7 @@ from records import batch
 from short_run import ShortRun
 from test_faults import serves_or_ended
 from test_order import Watched, synced
+from waiting import until
 
 JOURNAL = "/log/__lanes.orders-0/"
 RECORDS = 10_000  # of a batch whose receipt is long
@@ -145,14 +146,9 @@ def test_an_answer_follows_the_receipt_and_all_parts(node):
 
 def await_stored(node, producer):
     """All that was sent is at its home."""
-    deadline = time.monotonic() + 30
     with node.connect() as connection:
-        while True:
-            homes = read_homes(connection)
-            if sum(map(len, homes)) == producer.sent * lanes.EACH:
-                return
-            assert time.monotonic() < deadline, homes
-            time.sleep(0.01)
+        until(lambda: sum(map(len, read_homes(connection)))
+              == producer.sent * lanes.EACH, 30, pause=0.01)
 
 
 @pytest.mark.parametrize("killed", (False, True))

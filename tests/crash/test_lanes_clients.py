@@ -18,8 +18,8 @@ from calls import delete, fetch
 from clients import Record
 from lanes import TOPIC, home, numbers, read_homes, reload
 from records import batches
-from test_full import soon
 from test_full_clients import fill_to_the_reserve, volume  # noqa: F401
+from waiting import until
 
 ROUNDS = int(os.environ.get("ROUNDS", 5))
 CLIENTS = (clients.KAFKA_PYTHON_3, clients.CONFLUENT, clients.JAVA)
@@ -78,9 +78,9 @@ class Producers:
 
     def await_moved(self):
         """Each client has records in a partition that it did not address."""
-        deadline = time.monotonic() + 60
         homes = [[], []]
-        while True:
+
+        def has_all():
             # One fetch each: reading to the end would race with the producers.
             with self.node.connect() as connection:
                 for partition, values in enumerate(homes):
@@ -88,11 +88,10 @@ class Producers:
                                  partition=partition)
                     values += [value for one in batches(part["Records"] or b"")
                                for _, _, value in one.records()]
-            if all(numbers(homes[one.lane - 1 if one.lane else 1], one.name)
-                   for one in self.all):
-                return
-            assert time.monotonic() < deadline, list(map(len, homes))
-            time.sleep(0.05)
+            return all(numbers(homes[one.lane - 1 if one.lane else 1], one.name)
+                       for one in self.all)
+
+        until(has_all, pause=0.05, show=lambda: list(map(len, homes)))
 
     def finish(self, **how):
         """Gives the number of all records."""
@@ -164,9 +163,10 @@ def test_a_topic_is_deleted_and_comes_back(node, produce):
     producers = produce()
     with node.connect() as connection:
         delete(connection, TOPIC)
-        soon(lambda: TOPIC in topic_ids(connection))
-        soon(lambda: all(fetch(connection, TOPIC, partition=i)["ErrorCode"] == 0
-                         for i in range(lanes.PARTITIONS)))
+        until(lambda: TOPIC in topic_ids(connection), pause=0.1)
+        until(lambda: all(
+            fetch(connection, TOPIC, partition=i)["ErrorCode"] == 0
+            for i in range(lanes.PARTITIONS)), pause=0.1)
     producers.await_moved()
     for one in producers.all:
         one.placed_from = one.count

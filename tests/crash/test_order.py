@@ -3,13 +3,13 @@
 The shim writes down each write, sync and send of the release binary with the
 times when it began and ended."""
 import collections
-import time
 
 import pytest
 
 from ask import new_producer, offsets, receive, send
 from calls import commit, create, delete, produce
 from records import batch
+from waiting import until
 
 Event = collections.namedtuple("Event", "began ended name bytes result where")
 
@@ -27,19 +27,20 @@ class Watched:
     def events(self):
         """All, up to the send of what has arrived last: its line is written
         after it, so it may be late."""
-        deadline = time.monotonic() + 30
-        while True:
-            found = []
+        found = []
+
+        def has_all_sends():
+            found.clear()
             for line in self.path.read_text().splitlines():
                 began, ended, _, name, _, size, result, where = line.split(
                     " ", 7)
                 found.append(Event(int(began), int(ended), name, int(size),
                                    int(result), where))
             sent = sum(e.result for e in self.sends(found))
-            if sent >= self.connection.received:
-                return found
-            assert time.monotonic() < deadline, sent
-            time.sleep(0.01)
+            return sent >= self.connection.received
+
+        until(has_all_sends, 30, pause=0.01)
+        return found
 
     def sends(self, events):
         return [e for e in events if e.where == f"socket:{self.port}"

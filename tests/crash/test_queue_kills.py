@@ -11,8 +11,9 @@ import records
 import share
 from node import Node
 from suite import FAST
-from test_full import fill, soon
+from test_full import fill
 from test_full_transactions import start_on_a_volume
+from waiting import until
 from wire import Closed
 
 pytestmark = pytest.mark.slow
@@ -86,7 +87,7 @@ def test_groups_that_commit_without_a_pause_only_delay_a_queue(node):
         try:
             for group in "abcd":
                 pool.submit(commit_until_the_stop, node, group)
-            soon(lambda: calls.committed(raw, "d"))
+            until(lambda: calls.committed(raw, "d"), pause=0.1)
             for job in jobs:
                 member.acknowledge([job])
         finally:
@@ -101,13 +102,13 @@ def test_queues_work_at_the_reserve_and_wait_without_any_space(node):
         jobs = member.take(COUNT)
         calls.create(raw, "filler")
         fill(volume, but=(node.data / ".reserve").stat().st_size * 3 // 4)
-        soon(lambda: calls.produce(raw, "filler", records.batch([b"x"]))[
-            "ErrorCode"] != 0)
+        until(lambda: calls.produce(raw, "filler", records.batch([b"x"]))[
+            "ErrorCode"] != 0, pause=0.1)
         member.acknowledge(jobs[:4])
 
         (node.data / ".reserve").unlink(missing_ok=True)
         fill(volume)
-        soon(lambda: calls.commit(raw, "other", "t", 0) != 0)
+        until(lambda: calls.commit(raw, "other", "t", 0) != 0, pause=0.1)
         assert all(member.try_acknowledge(jobs[4:8]).values())
 
         (volume.seen / "filler").unlink()

@@ -8,8 +8,9 @@ import pytest
 
 import secure
 from node import Connection, Node, free_port, own_host
-from secure import PASSWORD, LoginFailed, wait_for
+from secure import PASSWORD, LoginFailed
 from test_full import MadeUp, fill
+from waiting import until
 
 
 def with_login(node, tls=False):
@@ -119,9 +120,9 @@ def test_after_a_final_loss_the_cluster_starts_over(node):
     old = ca.read_text()
     (node.data / "seal.key").unlink()
     node.start()
-    wait_for(lambda: "refuse all clients" in node.told())
+    until(lambda: "refuse all clients" in node.told())
     run(node, "user", "forget-passwords")
-    wait_for(lambda: ca.read_text() != old)
+    until(lambda: ca.read_text() != old)
     with pytest.raises(LoginFailed):
         log_in(node, ca)
     set_password(node, "passwd")
@@ -142,5 +143,5 @@ def test_rights_can_be_revoked_on_a_full_disk(node):
     with pytest.raises(LoginFailed):
         log_in(node)
     (node.disk / "filler").unlink()
-    wait_for(lambda: "remove user" in run(
+    until(lambda: "remove user" in run(
         node, "sql", "select reason from audit"))

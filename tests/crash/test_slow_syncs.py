@@ -12,6 +12,7 @@ from ask import read_all
 from calls import create
 from confluent_kafka import Producer
 from records import on_disk
+from waiting import until
 from wide import Wide, serve_metrics, wal_count
 
 PARTITIONS = 40
@@ -63,17 +64,15 @@ class Rush:
             producer.poll(0)
         self.producers.clear()
 
-    def wait_for(self, records):
-        wanted, deadline = len(self.acked) + records, time.monotonic() + 120
-        while len(self.acked) < wanted:
-            assert time.monotonic() < deadline
-            time.sleep(0.01)
+    def wait_acked(self, records):
+        wanted = len(self.acked) + records
+        until(lambda: len(self.acked) >= wanted, 120, pause=0.01)
 
     def wait_until_shared(self, disk):
         """Until a window of records passes without the sync of a segment."""
         for _ in range(10):
             since = slow.now()
-            self.wait_for(WINDOW)
+            self.wait_acked(WINDOW)
             direct = [
                 call for call in disk.syncs(since) if call.path.endswith(".log")
             ]

@@ -8,7 +8,7 @@ import pytest
 from ask import append_to_all, offsets, read_all
 from calls import create
 from records import batch
-from test_full import soon
+from waiting import until
 
 PARTITIONS = 100  # too few to share syncs of the volume
 ALL = range(PARTITIONS)
@@ -63,8 +63,8 @@ def test_partitions_that_nobody_writes_to_cost_no_write(node, end):
         create(connection, "empty", partitions=20)
         create(connection, "full", partitions=20)
         append_to_all(connection, "full", batch([b"x" * 9000]), range(20))
-        soon(lambda: all(stored_point(node.data / f"log/full-{i}") == 1
-                         for i in range(20)), 60)
+        until(lambda: all(stored_point(node.data / f"log/full-{i}") == 1
+                          for i in range(20)), 60, pause=0.1)
     getattr(node, end)()
     for _ in range(2):
         trace(node, "fsync,fdatasync,rename,unlink,ftruncate,pwrite64,pwritev")

@@ -15,6 +15,7 @@ from calls import create
 from node import Closed
 from short_run import EVERY, ShortRun
 from suite import FAST
+from waiting import until
 
 TOPIC = "paid"
 PARTITIONS = (0, 1)
@@ -91,7 +92,7 @@ class Transactions:
             part = txn.fetch(connection, TOPIC, 0, partition)
             return part["LastStableOffset"] == part["HighWatermark"] >= 0
 
-        txn.until(is_stable)
+        until(is_stable)
         return [tuple(map(int, value.split()))
                 for value in txn.read(connection, TOPIC, partition)]
 
@@ -128,7 +129,7 @@ def test_power_cuts_under_load(node):
         goal = len(load.outcomes) + chance.randrange(3, 12)
         worker = threading.Thread(target=load.run, args=(node, 20))
         worker.start()
-        txn.until(lambda: len(load.outcomes) >= goal)  # noqa: B023
+        until(lambda: len(load.outcomes) >= goal)  # noqa: B023
         cut = node.power_cut()
         worker.join()
         node.restore(cut.left(chance.choice(("nothing", "some")), chance))
@@ -176,4 +177,4 @@ def test_a_committed_reader_gets_its_records_by_sendfile(node):
             return sum(max(int(line[6]), 0) for line in lines
                        if len(line) > 7 and line[3] == "sendfile")
 
-        txn.until(lambda: sent() == len(part["Records"]))
+        until(lambda: sent() == len(part["Records"]))

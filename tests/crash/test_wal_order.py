@@ -8,6 +8,7 @@ import pytest
 from calls import append, fetch, offsets, producer_id
 from records import batch
 from test_order import Event
+from waiting import until
 from wide import (
     PARTITIONS,
     WINDOW,
@@ -180,10 +181,7 @@ def test_large_appends_are_written_once(node):
 def test_an_idle_broker_removes_the_files_and_has_synced_all(node):
     wide = start(node, journal=True)
     wide.fill_wal(node)
-    deadline = time.monotonic() + 120
-    while wal_files(node):
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    until(lambda: not wal_files(node), 120, pause=0.1)
     node.restore(node.power_cut().left("nothing"))
     # The removal may not be on disk yet.
     for path in (*wal_files(node), *node.data.glob("log/*.expected")):

@@ -8,8 +8,8 @@ import re
 import pytest
 import slow
 from test_barrier import VOLUME, cuts_in
-from test_full import soon
 from test_stop import stored_point
+from waiting import until
 from wide import Wide, wal_files, wal_records
 
 SERIES_MAX = 50
@@ -85,9 +85,9 @@ def test_a_stop_does_not_sync_much_data_of_other_programs(node, dirty_mib):
     with node.connect(timeout=120) as connection:
         wide = Wide.create(connection, partitions=300)
     wide.run(node, 1)
-    soon(lambda: not wal_files(node) and wide.acked == [
+    until(lambda: not wal_files(node) and wide.acked == [
         stored_point(node.data / f"log/wide-{p}") for p in wide.partitions]
-         and not disk.syncs(slow.now() - 2_000_000), 120)
+         and not disk.syncs(slow.now() - 2_000_000), 120, pause=0.1)
     began = slow.now()
     node.stop()
     assert any(s.name == "syncfs" for s in disk.syncs(began)) != bool(dirty_mib)
@@ -163,8 +163,9 @@ def test_a_hurried_stop_skips_the_queued_syncs_of_open_logs(node):
     wide.fill_wal(node)
     disk.set(sync_ms=BUSY_MS)
     began = slow.now()
-    soon(lambda: len([sync for sync in disk.syncs(began)
-                      if re.search(PARTITION, sync.path)]) >= 20, 120)
+    until(lambda: len([sync for sync in disk.syncs(began)
+                       if re.search(PARTITION, sync.path)]) >= 20, 120,
+          pause=0.1)
     node.stop()
     assert "not sealed" in node.told()
     assert (node.data / ".clean").exists()

@@ -9,8 +9,8 @@ import time
 from ask import append_to_all, offsets
 from calls import create, produce
 from records import batch
-from test_full import soon
 from test_stop import stored_point
+from waiting import until
 
 COUNT = 40
 ALL = range(COUNT)
@@ -20,8 +20,8 @@ def fill(node):
     with node.connect(timeout=60) as connection:
         create(connection, "t", partitions=COUNT)
         append_to_all(connection, "t", batch([b"x"]), ALL)
-    soon(lambda: all(stored_point(node.data / f"log/t-{i}") == 1
-                     for i in ALL), 60)
+    until(lambda: all(stored_point(node.data / f"log/t-{i}") == 1
+                      for i in ALL), 60, pause=0.1)
 
 
 def syncs(calls):

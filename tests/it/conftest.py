@@ -21,6 +21,7 @@ import pytest
 import clients
 from clients import OURS
 from suite import check_port
+from waiting import until
 from wire import Connection
 
 
@@ -139,15 +140,14 @@ class Broker:
     def await_running(self, pattern, count):
         """Returns when, asked by SIGUSR1 what runs, so many of its lines
         match: those requests have arrived, and wait."""
-        deadline = time.monotonic() + 30
-        while True:
+        def have_arrived():
             before = len(self.log())
             os.kill(int(self.pid()), signal.SIGUSR1)
             time.sleep(0.1)
             told = self.log()[before:]
-            if len(re.findall(pattern, told)) == count:
-                return
-            assert time.monotonic() < deadline, told
+            return len(re.findall(pattern, told)) == count
+
+        until(have_arrived, 30, pause=0)
 
     def assert_clean(self):
         """It was stopped, and all was closed: a stop that gives up at its

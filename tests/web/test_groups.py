@@ -14,7 +14,7 @@ import heartbeats
 from brokers import BIG, HTML, QUOTES, unique
 from browser import NARROW, card, go, overflow, route, row, tile
 from records import batch
-from secure import wait_for
+from waiting import until
 
 NOON_MS = int(datetime.datetime.fromisoformat(
     f"{datetime.date.today()}T12:00:00Z").timestamp() * 1000) - 86_400_000
@@ -189,7 +189,7 @@ def test_members_of_both_protocols_and_a_partition_that_moves(
         first = heartbeats.Member(one, group, [topic])
         heartbeats.settle([first], 2)
         second = heartbeats.Member(two, group, [topic]).beat()
-        wait_for(lambda: second.beat() and first.ask() and broker.rows(
+        until(lambda: second.beat() and first.ask() and broker.rows(
             f"select 1 from members where group_id = '{group}' and "
             "client_id = 'second' and target != assignment"))
         expect(row(page, "first")).to_contain_text("gives up 1 partition")
@@ -284,7 +284,7 @@ def test_a_reset_on_three_brokers_while_one_is_dead(start_brokers, console):
     page = console(cluster, "groups/g", node=node)
     expect(tile(page, "Lag")).to_have_text("3")
     cluster.kill(controller)
-    wait_for(lambda: len(cluster.rows(
+    until(lambda: len(cluster.rows(
         "select 1 from main.partitions where topic = 't' and "
         f"leader not in (-1, {controller})", node)) == 3, 90)
     press(page, "Reset offsets")

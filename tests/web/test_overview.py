@@ -9,7 +9,7 @@ import calls
 import records
 from brokers import HOSTILE, HTML, unique
 from browser import NARROW, card, overflow, row, tile
-from secure import wait_for
+from waiting import until
 
 SOME = re.compile(r"^[1-9]")
 
@@ -18,7 +18,7 @@ def test_three_brokers_whose_controller_is_killed(start_brokers, console):
     """The console opens after the data is there, so its first sample has it.
     tests/cluster/cli/test_rate_history.py waits for samples after a kill."""
     cluster = start_brokers(3)
-    wait_for(lambda: cluster.rows(
+    until(lambda: cluster.rows(
         "select count(*) as n from brokers where state = 'live'") == [{"n": 3}])
     cluster.run("topic", "create", "orders", "--partitions", 3)
     for partition in range(3):
@@ -37,7 +37,7 @@ def test_three_brokers_whose_controller_is_killed(start_brokers, console):
     expect(tile(page, "Brokers")).to_have_text("3")
     expect(tile(page, "Topics")).to_have_text("1")
     expect(tile(page, "Groups")).to_have_text("3")
-    wait_for(lambda: any(
+    until(lambda: any(
         found["metric"] == "lag" and 1800 in found["values"] for found in
         cluster.ask("history.chart", node, span_ms=3_600_000)), 120)
     for chart in range(3):
@@ -54,7 +54,7 @@ def test_three_brokers_whose_controller_is_killed(start_brokers, console):
         "down")
     expect(row(groups, HTML)).to_contain_text("300")
     page.set_viewport_size(NARROW)
-    wait_for(lambda: overflow(page) == 0)
+    until(lambda: overflow(page) == 0)
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from brokers import BIG, BINARY, HTML, QUOTES, unique
 from browser import NARROW, go, route, row
 from records import batch
 from registries import body, framed, record
-from secure import wait_for
+from waiting import until
 
 SET_HIDDEN = """hidden => {
   Object.defineProperty(document, "hidden",
@@ -186,7 +186,7 @@ def test_a_filter_and_its_command_find_the_same_records(broker, raw, console):
 def test_a_partition_is_listed_when_its_leader_returns(start_brokers, console):
     cluster = start_brokers(3)
     live = "select broker_id from brokers where state = 'live'"
-    wait_for(lambda: len(cluster.rows(live)) == 3)
+    until(lambda: len(cluster.rows(live)) == 3)
     cluster.run("topic", "create", "t", "--partitions", 3,
                 "--replication-factor", 1)
     for partition in range(3):
@@ -194,7 +194,7 @@ def test_a_partition_is_listed_when_its_leader_returns(start_brokers, console):
     (lost,) = cluster.rows(
         "select partition from partitions where topic = 't' and leader = 3")
     cluster.kill(3)
-    wait_for(lambda: len(cluster.rows(live)) == 2)
+    until(lambda: len(cluster.rows(live)) == 2)
     latest = console(cluster, "topics/t/records")
     forward = console(cluster, "topics/t/records?from=1")
     expect(latest.locator("tr.record")).to_have_count(4)

@@ -7,10 +7,10 @@ import signal
 import sqlite3
 import subprocess
 import tempfile
-import time
 
 import calls
 import records
+import waiting
 from network import Loopback
 from node import Closed, Node
 
@@ -20,16 +20,9 @@ RETRIABLE = {3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 41, 56, 74, 75, 78}
 
 
 def until(what, ready, seconds=60, pause=0.05):
-    """The first true result of ready(). A broker that is away counts as
-    false."""
-    deadline = time.monotonic() + seconds
-    while True:
-        with contextlib.suppress(OSError, Closed):
-            if result := ready():
-                return result
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(pause)
+    """waiting.until() for clusters: a broker that is away counts as false."""
+    return waiting.until(ready, seconds, pause=pause, what=what,
+                         ignore=(OSError, Closed), error=TimeoutError)
 
 
 class Broker(Node):

@@ -11,7 +11,7 @@ import pytest
 import calls
 import clients
 import records
-from sifting import until
+from waiting import until
 
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
 from backups import (  # noqa: E402

@@ -13,6 +13,7 @@ import txn
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
 from backups import backup, read, restored, run
 from node import Node
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -83,8 +84,8 @@ class History:
     def write(self):
         topic, values, keys = self.some_records()
         data = records.batch(values, key=keys)
-        txn.until(lambda: calls.produce(self.connection, topic,
-                                        data)["ErrorCode"] == 0)
+        until(lambda: calls.produce(self.connection, topic,
+                                    data)["ErrorCode"] == 0)
 
     def write_in_transaction(self):
         topic, values, keys = self.some_records()

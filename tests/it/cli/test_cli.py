@@ -12,7 +12,7 @@ import time
 import pytest
 
 import clients
-from test_tutorial import wait
+from waiting import until
 
 TIDEMARK = str(clients.PROGRAM)
 
@@ -385,11 +385,8 @@ def test_an_offset_before_the_log_is_refused_but_a_group_continues(
     assert cli.lines("consume", "t", "--group", "g", "--count", "1") == ["one"]
     cli.run("produce", "t", given="".join(
         f"{i} {'x' * 1000}\n" for i in range(4000)))
-    deadline = time.monotonic() + 60
-    first = 0
-    while first == 0 and time.monotonic() < deadline:
-        first = json.loads(cli.run("topic", "describe", "t", "--json"))[
-            "partitions"][0]["first_offset"]
+    first = until(lambda: json.loads(cli.run(
+        "topic", "describe", "t", "--json"))["partitions"][0]["first_offset"])
     for offset in "0", "1":
         said = cli.run("consume", "t", "--from", offset, code=1)
         assert f'"t-0" has no offset {offset}: it is before the first' in said
@@ -438,7 +435,7 @@ def test_two_members_share_and_one_takes_over(cli, raw, topic):
     for _ in range(2):
         members.append(
             cli.start("consume", topic, "--group", topic, "--offsets"))
-        wait(is_stable, 60)
+        until(is_stable, 60)
     for tag, end in ("both", signal.SIGTERM), ("one", signal.SIGINT):
         for partition in range(4):
             cli.run("produce", topic, f"{tag}-{partition}", "--partition",

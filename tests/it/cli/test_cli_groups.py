@@ -1,13 +1,13 @@
 """Groups on the command line: what it shows of them, for people and programs.
 """
 import json
-import time
 
 import pytest
 
 import calls
 from clients import OURS
 from test_cli import Cli
+from waiting import until
 
 
 @pytest.fixture
@@ -25,9 +25,12 @@ def test_a_group_with_its_members_and_its_lag(cli, topic, raw):
     assert calls.commit(raw, topic, topic, 1) == 0
     with cli.start("consume", topic, "--group", topic) as reader:
         assert [reader.stdout.readline() for _ in "bc"] == ["b\n", "c\n"]
-        deadline = time.monotonic() + 30
-        while (told := described(cli, topic))["partitions"][0]["lag"] != 0:
-            assert time.monotonic() < deadline, told
+
+        def without_lag():
+            told = described(cli, topic)
+            return told["partitions"][0]["lag"] == 0 and told
+
+        told = until(without_lag, 30)
         member, = told.pop("members")
         assert member == {"member": member["member"], "instance": None,
                           "client_id": "tidemark-cli", "host": "127.0.0.1"}
@@ -61,11 +64,11 @@ def test_members_without_a_partition_are_shown(cli, topic):
     cli.run("topic", "create", topic, "--partitions", "1")
     readers = [cli.start("consume", topic, "--group", topic) for _ in "ab"]
     try:
-        deadline = time.monotonic() + 60
-        told = ""
-        while "Stable, 2 members" not in told:
-            assert time.monotonic() < deadline, told
+        def stable():
             told = "".join(cli.start("group", "describe", topic).communicate())
+            return "Stable, 2 members" in told and told
+
+        told = until(stable)
         busy, idle = (line.split() for line in told.splitlines()[-2:])
         assert busy[:2] == [topic, "0"]
         assert idle[:5] == ["-"] * 5 and idle[5] != busy[5]

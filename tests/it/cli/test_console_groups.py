@@ -10,6 +10,7 @@ from clients import CONFLUENT, OURS, Member
 from records import batch
 from test_console import tool
 from test_group_reset import Groups
+from waiting import until
 
 GROUPS = "consumer.group.ConsumerGroupCommand"
 MINUTE = 60_000
@@ -38,13 +39,13 @@ def test_a_running_group_is_described(bootstrap, topic, fill):
     fill(topic, 2)
     with Member(CONFLUENT, bootstrap, topic, topic) as member:
         member.wait_records(10)
-        deadline = time.monotonic() + 60
-        while True:
+
+        def without_lag():
             titles, *rows = groups(bootstrap, "--describe", "--group", topic)
             told = {row[2]: row for row in rows}
-            if told["0"][3:6] == ["10", "10", "0"]:
-                break
-            assert time.monotonic() < deadline, rows
+            return told["0"][3:6] == ["10", "10", "0"] and (titles, told)
+
+        titles, told = until(without_lag)
         assert titles == ["GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET",
                           "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST",
                           "CLIENT-ID"]

@@ -9,8 +9,9 @@ import pytest
 
 import clients
 from calls import ask, create, verb, verb_piece, verb_rows
-from secure import BOSS, ask_verb, running, wait_for
+from secure import BOSS, ask_verb, running
 from test_remote_sql import jobs
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -74,7 +75,7 @@ def job_of(secure, user, name, **members):
         next(verb_rows(raw, name, **members))
         job, = set(jobs(broker)) - before
         yield job
-    wait_for(lambda: job not in jobs(broker))
+    until(lambda: job not in jobs(broker))
 
 
 def look_at(job):
@@ -105,7 +106,7 @@ def test_the_playground_has_the_priority_of_the_broker(shop):
                     assert is_favoured(job)
             answer += verb_piece(raw)
     assert b"500 ms" in answer
-    wait_for(lambda: not jobs(broker))
+    until(lambda: not jobs(broker))
 
 
 def test_only_one_job_of_plain_users_has_the_priority_of_the_broker(shop):
@@ -124,6 +125,6 @@ def test_a_long_query_gives_way(shop):
     """On a busy machine, its time limit may end it before it has to."""
     with job_of(shop, BOSS, "sql", query=ENDLESS) as job, contextlib.suppress(
             FileNotFoundError, ProcessLookupError):
-        wait_for(lambda: (seen := look_at(job))[0] == LOW
-                 or seen[1] > 2 * FAVOURED_CPU_S)
+        until(lambda: (seen := look_at(job))[0] == LOW
+              or seen[1] > 2 * FAVOURED_CPU_S)
         assert look_at(job)[0] == LOW

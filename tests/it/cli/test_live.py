@@ -14,6 +14,7 @@ from calls import append, ask, create, delete, fetch, producer_id
 from clients import Member
 from records import batch
 from test_members import enter
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -31,15 +32,6 @@ def live(data_dir):
         assert end == {"done": True}
         return rows
     return live
-
-
-def wait(what, seconds=60):
-    """The first answer of what() that is true."""
-    deadline = time.monotonic() + seconds
-    while not (got := what()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return got
 
 
 def test_partitions(live, raw, topic, log_dir):
@@ -100,10 +92,10 @@ def test_members_and_rebalances(client, live, bootstrap, raw, topic):
         with Member(client, bootstrap, topic, topic) as two:
             one.wait_partitions(2, 45)
             two.wait_partitions(2, 45)
-            rows = wait(lambda: stable(2))
+            rows = until(lambda: stable(2))
             two.leave()
         one.wait_partitions(4, 45)
-        left, = wait(lambda: stable(1))
+        left, = until(lambda: stable(1))
         one.leave()
     assert sorted(p for r in rows for p in r["assignment"][topic]) == [
         0, 1, 2, 3]
@@ -113,7 +105,7 @@ def test_members_and_rebalances(client, live, bootstrap, raw, topic):
         assert row["instance_id"] is None
     assert left["assignment"] == {topic: [0, 1, 2, 3]}
     assert left in [{**r, "assignment": left["assignment"]} for r in rows]
-    told = wait(lambda: not members() and rebalances())
+    told = until(lambda: not members() and rebalances())
     assert told[0]["reason"] == "a member joined"
     assert "a member left" in {r["reason"] for r in told}
     assert [r["generation"] for r in told] == sorted(
@@ -156,7 +148,7 @@ def test_connections(live, bootstrap):
         def told():
             return [r for r in live("live.connections")
                     if r["address"] == address]
-        row, = wait(told)
+        row, = until(told)
         assert row == {**row, "client_id": None, "software": None,
                        "software_version": None, "requests": 0,
                        "last_request_at": None, "listener": "PLAINTEXT"}
@@ -171,7 +163,7 @@ def test_connections(live, bootstrap):
             "client_id": "x" * 255, "requests": 2,
             "principal": "User:ANONYMOUS", "mechanism": None, "tls": 0,
             "last_request_at": after["last_request_at"]}
-    wait(lambda: told() == [])
+    until(lambda: told() == [])
 
 
 def test_producers(live, raw, topic):
@@ -238,7 +230,7 @@ def test_sync_waits_for_the_tables(start_broker):
         error, = ask(path, {"verb": "sync"})
         assert "meta.db" in error["error"] and "locked" in error["error"]
         db.execute("commit")
-        wait(lambda: ask(path, {"verb": "sync"}) == [{"done": True}])
+        until(lambda: ask(path, {"verb": "sync"}) == [{"done": True}])
         assert db.execute("select count(*) from topics").fetchone() == (31,)
 
 

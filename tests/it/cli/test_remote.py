@@ -13,8 +13,9 @@ import calls
 import clients
 from calls import verb, verb_piece
 from records import batch
-from secure import BOSS, PASSWORD, Secure, running, wait_for
+from secure import BOSS, PASSWORD, Secure, running
 from test_tls import issue
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -292,7 +293,7 @@ def test_dlq_replay_names_its_missing_right(secure, tmp_path):
     secure.run("produce", "d", data="x\n")
     secure.add_user("support", "--write", "d", "--read", "d.dlq",
                     "--group", "tidemark.dlq.d")
-    wait_for(lambda: "reason" in remote(secure, "support", "dlq", "show", "d"))
+    until(lambda: "reason" in remote(secure, "support", "dlq", "show", "d"))
     assert "needs describe_configs" in remote(
         secure, "support", "dlq", "replay", "d", code=1)
     secure.run("acl", "allow", "User:support", "describe_configs",
@@ -317,13 +318,13 @@ def test_remote_callers_have_places_of_their_own(secure):
     with contextlib.ExitStack() as stack:
         for user in ("one", "two"):
             for _ in range(16):
-                wait_for(lambda user=user: "done" in take(stack, user))
+                until(lambda user=user: "done" in take(stack, user))
         assert "already runs 16" in take(stack, "one")["error"]
         assert "too many commands" in take(stack, "three")["error"]
         assert take(stack, "admin") == {"done": True}
         assert declared(secure)
     with secure.connect("three") as three:
-        wait_for(lambda: "done" in verb(three, "sync")[0])
+        until(lambda: "done" in verb(three, "sync")[0])
         assert "more than 2 MiB" in verb(
             three, "sync", filler="x" * (3 << 20))[0]["error"]
 

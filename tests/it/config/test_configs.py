@@ -1,12 +1,12 @@
 """Configs of topics and settings of brokers: shown, changed, refused."""
 import pathlib
-import time
 
 import pytest
 
 import calls
 import records
 from clients import OURS
+from waiting import until
 from wire import Connection
 
 UNKNOWN, TOO_LARGE, BAD_NAME = 3, 10, 17
@@ -60,14 +60,6 @@ def partitions(raw, topic):
     answer = raw.call("Metadata", 9, Topics=[{"Name": topic}],
                       AllowAutoTopicCreation=False)
     return len(answer["Topics"][0]["Partitions"])
-
-
-def soon(is_so, seconds=30):
-    """Waits until it is so: Apache Kafka answers before its brokers know."""
-    deadline = time.monotonic() + seconds
-    while not is_so():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
 
 
 # ---- shown ----
@@ -255,11 +247,11 @@ def test_single_configs_are_set_and_put_back(raw, topic, create):
     create(topic, **{"retention.ms": "5000", "flush.ms": "7"})
     assert alter(raw, (topic, [("retention.ms", SET, "6000"),
                                ("segment.ms", SET, "8000")])) == [(0, None)]
-    soon(lambda: value(raw, topic, "segment.ms") == ("8000", 1))
+    until(lambda: value(raw, topic, "segment.ms") == ("8000", 1))
     assert value(raw, topic, "retention.ms") == ("6000", 1)
     assert value(raw, topic, "flush.ms") == ("7", 1)
     assert alter(raw, (topic, [("retention.ms", DELETE, None)])) == [(0, None)]
-    soon(lambda: value(raw, topic, "retention.ms") == ("604800000", 5))
+    until(lambda: value(raw, topic, "retention.ms") == ("604800000", 5))
     assert value(raw, topic, "segment.ms") == ("8000", 1)
 
 
@@ -275,7 +267,7 @@ def test_lists_get_and_lose_items(raw, topic, create):
             (SUBTRACT, "delete", {"compact"})):
         assert alter(raw, (topic, [("cleanup.policy", operation, item)])) == [
             (0, None)]
-        soon(lambda e=expected: policies() == (e, 1))
+        until(lambda e=expected: policies() == (e, 1))
 
 
 def test_values_are_read_and_written_as_java_does(raw, topic, create):
@@ -288,7 +280,7 @@ def test_values_are_read_and_written_as_java_does(raw, topic, create):
             ("max.decompressed.message.bytes", "2147483639", "2147483639"),
             ("cleanup.policy", "", "")):
         assert alter(raw, (topic, [(name, SET, given)])) == [(0, None)]
-        soon(lambda n=name, s=shown: value(raw, topic, n) == (s, 1))
+        until(lambda n=name, s=shown: value(raw, topic, n) == (s, 1))
     assert replace(raw, topic, **{ratio: "1e1"}) == INVALID_CONFIG
     assert replace(raw, topic,
                    **{"compression.gzip.level": "0"}) == INVALID_CONFIG
@@ -297,13 +289,13 @@ def test_values_are_read_and_written_as_java_does(raw, topic, create):
 def test_the_older_request_replaces_all_configs(raw, topic, create):
     create(topic, **{"retention.ms": "5000", "flush.ms": "7"})
     assert replace(raw, topic, **{"flush.ms": "9"}) == 0
-    soon(lambda: value(raw, topic, "flush.ms") == ("9", 1))
+    until(lambda: value(raw, topic, "flush.ms") == ("9", 1))
     assert value(raw, topic, "retention.ms")[1] == 5
     assert replace(raw, topic, validate=True) == 0
     assert replace(raw, topic, **{"flush.ms": "never"}) == INVALID_CONFIG
     assert value(raw, topic, "flush.ms") == ("9", 1)
     assert replace(raw, topic) == 0
-    soon(lambda: value(raw, topic, "flush.ms")[1] == 5)
+    until(lambda: value(raw, topic, "flush.ms")[1] == 5)
 
 
 def test_a_change_that_is_only_validated_changes_nothing(raw, topic, create):
@@ -369,8 +361,8 @@ def test_a_topic_gets_more_partitions(raw, topic, create):
     assert partitions(raw, topic) == 1
     assert grow(raw, (topic, 3, None)) == [0]
     if not OURS:
-        soon(lambda: calls.produce(raw, topic, records.batch([b"new"]),
-                                   partition=2)["ErrorCode"] == 0)
+        until(lambda: calls.produce(raw, topic, records.batch([b"new"]),
+                                    partition=2)["ErrorCode"] == 0)
     else:
         calls.append(raw, topic, records.batch([b"new"]), partition=2)
     assert partitions(raw, topic) == 3
@@ -383,7 +375,7 @@ def test_new_partitions_go_to_the_brokers_that_the_client_names(
     create(topic)
     node = raw.call("Metadata", 9, Topics=[])["Brokers"][0]["NodeId"]
     assert grow(raw, (topic, 3, [[node], [node]])) == [0]
-    soon(lambda: partitions(raw, topic) == 3)
+    until(lambda: partitions(raw, topic) == 3)
 
 
 def test_partitions_that_cannot_be_added(raw, topic, create):
@@ -407,9 +399,9 @@ def test_the_largest_batch_changes_at_once(raw, topic, create):
     large = records.batch([bytes(5000)])
     calls.append(raw, topic, large)
     alter(raw, (topic, [("max.message.bytes", SET, "1000")]))
-    soon(lambda: calls.produce(raw, topic, large)["ErrorCode"] == TOO_LARGE)
+    until(lambda: calls.produce(raw, topic, large)["ErrorCode"] == TOO_LARGE)
     alter(raw, (topic, [("max.message.bytes", DELETE, None)]))
-    soon(lambda: calls.produce(raw, topic, large)["ErrorCode"] == 0)
+    until(lambda: calls.produce(raw, topic, large)["ErrorCode"] == 0)
 
 
 def test_records_are_compressed_from_now_on(raw, topic, create):
@@ -423,7 +415,7 @@ def test_records_are_compressed_from_now_on(raw, topic, create):
         calls.append(raw, topic, plain)
         return len(calls.fetch(raw, topic, end)["Records"]) < 1000
 
-    soon(shrinks)
+    until(shrinks)
 
 
 @pytest.mark.ours
@@ -442,7 +434,7 @@ def test_open_logs_follow_their_topic(start_broker):
         assert len(list(logs.glob("*.log"))) > 2
         assert calls.look_up(raw, "t", -2)[0] == 0
         alter(raw, ("t", [("retention.bytes", SET, str(1 << 20))]))
-        soon(lambda: calls.look_up(raw, "t", -2)[0] > 0)
+        until(lambda: calls.look_up(raw, "t", -2)[0] > 0)
         grow(raw, ("t", 2, None))
     broker.restart()
     with Connection(broker.bootstrap) as raw:

@@ -3,7 +3,6 @@ broker: errors, starts, SIGHUP, plan and apply."""
 import json
 import re
 import shutil
-import time
 
 import pytest
 
@@ -16,6 +15,7 @@ from test_config import refused, run
 from test_http import LISTENER, Pages, value
 from test_plugins import Folder
 from test_sqlite import wait_rows
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -44,14 +44,12 @@ def site(tmp_path, start_broker):
 
 def send(broker, data, topic="t", partition=0):
     """The first answer that a client would not retry."""
-    deadline = time.monotonic() + 60
+    def answer():
+        part = calls.produce(raw, topic, batch([data]), partition=partition)
+        return part["ErrorCode"] not in RETRIABLE and part
+
     with Connection(broker.bootstrap) as raw:
-        while (part := calls.produce(raw, topic, batch([data]),
-                                     partition=partition)
-               )["ErrorCode"] in RETRIABLE:
-            assert time.monotonic() < deadline, part
-            time.sleep(0.01)
-    return part
+        return until(answer, pause=0.01)
 
 
 def plugin(folder, verb, *args):

@@ -3,10 +3,11 @@ import json
 
 import pytest
 
-from secure import running, wait_for
+from secure import running
 from test_config import refused, run
 from test_view_plan import MASK, hang_up
 from views import Site
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -98,7 +99,7 @@ def test_the_life_of_a_pipeline(site, start_broker):
         f"inline [[{SCRIPT}]], on_error = 'skip', key = secret 'env:PATH' }}")
     assert "paused false -> true, memory 256MiB -> 1GiB" in site.apply(second)
     site.run("topic", "delete", "p.state", "--yes")
-    wait_for(lambda: "p.state" in site.run("topic", "list"))
+    until(lambda: "p.state" in site.run("topic", "list"))
     exported = site.run("export")
     assert '"1GiB"' in exported and '["p.' not in exported
     assert site.plan("strict = true\n" + exported, code=0) == ["Nothing to do."]
@@ -245,5 +246,5 @@ def test_rights_from_another_machine():
         ci.run("apply", "saved", code=0)
         ci.run("plan", code=0)
         assert 'processor = "count"' in ci.run("export", code=0)[1]
-        wait_for(lambda: "set the pipeline" in ci.run(
+        until(lambda: "set the pipeline" in ci.run(
             "sql", "--json", "select * from audit", code=0)[1])

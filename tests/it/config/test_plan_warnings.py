@@ -12,6 +12,7 @@ import clients
 from calls import append, commit
 from records import batch
 from test_apply import Site
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -57,14 +58,9 @@ def losses(site):
 
 
 def wait_for_records(site, topic, count):
-    deadline = time.monotonic() + 60
-    while True:
-        out = site.run("sql", "--csv", "select count(*) from records where "
-                       f"topic = '{topic}'")[0]
-        if int(out.split()[-1]) == count:
-            return
-        assert time.monotonic() < deadline, out
-        time.sleep(0.05)
+    query = f"select count(*) from records where topic = '{topic}'"
+    until(lambda: int(site.run("sql", "--csv", query)[0].split()[-1]) == count,
+          pause=0.05)
 
 
 def test_the_plan_counts_the_records_that_retention_then_deletes(site):

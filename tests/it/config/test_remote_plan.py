@@ -9,7 +9,8 @@ import pytest
 
 from calls import append, ask
 from records import batch
-from secure import BOSS, ask_verb, running, wait_for
+from secure import BOSS, ask_verb, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -201,7 +202,7 @@ def test_a_plugin_gets_only_the_secrets_of_the_brokers_config(site):
         BROKERS + 'topics.e = { serializers = { { "pseudonym", '
         'key = secret "file:other.key" } } }')
     os.kill(int(site.secure.broker.pid()), signal.SIGHUP)
-    wait_for(lambda: "config.lua again" in site.secure.broker.log())
+    until(lambda: "config.lua again" in site.secure.broker.log())
     site.ci.run("apply", "d.plan", code=0)
 
 

@@ -3,7 +3,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 
 import pytest
 
@@ -12,6 +11,7 @@ import clients
 from test_apply import Site
 from test_config import refused, run
 from test_plan import alter
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -99,10 +99,8 @@ def test_a_start_and_sighup_refuse_the_file_of_another_cluster(
     broker = start_broker(CONFIG=str(config))
     config.write_text(f"cluster = {{ id = '{OTHER}' }} topics = {{ a = {{}} }}")
     os.kill(int(broker.pid()), signal.SIGHUP)
-    deadline = time.monotonic() + 60
-    while "change cluster.id; nothing was changed" not in broker.log():
-        assert time.monotonic() < deadline, broker.log()
-        time.sleep(0.02)
+    until(lambda: "change cluster.id; nothing was changed" in broker.log(),
+          show=broker.log)
     assert run(tmp_path, "topic", "list", "--json", "--server",
                broker.bootstrap).stdout == ""
     done = run(tmp_path, "serve", "--set", "listeners.1.bind=127.0.0.1:0",

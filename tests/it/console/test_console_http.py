@@ -16,8 +16,9 @@ import pytest
 import calls
 import clients
 from records import batch
-from secure import BOSS, PASSWORD, b64, running, wait_for
+from secure import BOSS, PASSWORD, b64, running
 from test_remote_sql import jobs
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -174,7 +175,7 @@ def test_a_link_opens_a_console_on_loopback_and_works_once(
             "XDG_RUNTIME_DIR": str(tmp_path)})
         printed = screen.readline().decode().strip()
     page = tmp_path / "opened"
-    wait_for(page.exists)
+    until(page.exists)
     assert page.stat().st_mode & 0o777 == 0o600
     for link in printed, re.search(r'url=([^"]+)', page.read_text())[1]:
         site.log_in(token=token_of(link))
@@ -269,7 +270,7 @@ def test_hanging_up_avoids_no_delay_and_delays_no_stop(start_broker):
                     "Content-Length": str(len(guess))})
         return site.post("login", guess.encode()).status == 429
 
-    wait_for(is_refused, 60)
+    until(is_refused, 60)
     broker.stop()
     broker.assert_clean()
 
@@ -371,8 +372,8 @@ def test_large_calls_and_answers_share_a_connection(shop):
 def test_a_browser_that_leaves_ends_its_job(shop):
     pid = shop.broker.pid()
     with shop.boss.tail("orders"):
-        wait_for(lambda: jobs(pid))
-    wait_for(lambda: not jobs(pid))
+        until(lambda: jobs(pid))
+    until(lambda: not jobs(pid))
 
 
 @pytest.mark.parametrize("end", ["logout", "passwd", "delete"])

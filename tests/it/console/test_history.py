@@ -9,7 +9,8 @@ import pytest
 
 from calls import append, ask, commit, create, fetch, verb
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -59,7 +60,7 @@ def shop():
                        for topic in ("orders", "wages")
                        for way in ("in", "out"))
 
-        wait_for(has_traffic, 120)
+        until(has_traffic, 120)
         yield secure
 
 
@@ -173,7 +174,7 @@ def test_an_idle_broker_sleeps_and_its_history_goes_on(secure):
         append(raw, "t", batch([b"x"] * 5, timestamp=int(time.time() * 1000)))
         assert commit(raw, "g", "t", 1) == 0
         local(secure, "console.link")
-        wait_for(is_asleep, 200)
+        until(is_asleep, 200)
         (before_at, before), (at, behind) = points("behind_ms")[-2:]
         assert (at - before_at, behind - before) == (10000, 10000)
         assert {value for _, value in points("lag")} == {4}
@@ -181,15 +182,15 @@ def test_an_idle_broker_sleeps_and_its_history_goes_on(secure):
         # The group keeps its rate, and the broker stays awake, for twice the
         # time between the two commits. So this step comes first.
         assert commit(raw, "g", "t", 4) == 0
-        wait_for(lambda: points("lag")[-1][1] == 1, 60)
-        wait_for(is_asleep, 450)
+        until(lambda: points("lag")[-1][1] == 1, 60)
+        until(is_asleep, 450)
         fetch(raw, "t")
-        wait_for(lambda: (0.5,) in rows(
+        until(lambda: (0.5,) in rows(
             secure, "select value from history "
             "where metric = 'records_out_per_second'"), 60)
-        wait_for(is_asleep, 200)
+        until(is_asleep, 200)
         append(raw, "t", batch([b"x"] * 20))
-        wait_for(lambda: points("lag")[-1][1] == 21, 60)
+        until(lambda: points("lag")[-1][1] == 21, 60)
     assert max(value for _, value in points("records_in_per_second")) == 2
     times = [at for at, _ in points("lag")]
     assert times == list(range(times[0], times[-1] + 1, 10000))

@@ -13,6 +13,7 @@ import clients
 import records
 from test_cli import Cli
 from test_plugins import Folder
+from waiting import until
 from wire import Closed, Connection
 
 sys.path += map(str, clients.BUILD.glob("monitor/lib/*/site-packages"))
@@ -108,10 +109,7 @@ def test_who_takes_one_port_for_the_other_is_named_in_the_log(broker, pages):
     connection.close()
     for line in ("listener ADMIN serves HTTP, and this client speaks Kafka",
                  "it speaks HTTP: pages need a listener with http = true"):
-        deadline = time.monotonic() + 30
-        while line not in broker.log():
-            assert time.monotonic() < deadline, broker.log()
-            time.sleep(0.02)
+        until(lambda text=line: text in broker.log(), 30, show=broker.log)
 
 
 @pytest.mark.parametrize("status, said, ask", (

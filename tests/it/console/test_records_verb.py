@@ -10,7 +10,8 @@ import pytest
 import calls
 import txn
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -239,7 +240,7 @@ def test_a_tail_follows_leaves_out_and_resumes(shop, topic):
         records, newer = a_round(rows)
         assert (numbers(records), newer) == ([3], [3, 1])
 
-    wait_for(lambda: not jobs(shop))
+    until(lambda: not jobs(shop))
     for n in range(0, 20000, 1000):  # 20 MB
         write(shop, topic, range(n, n + 1000), pad="x" * 990)
     with tail(shop, "ann", topic=topic, **{"from": newer}) as rows:
@@ -250,7 +251,7 @@ def test_a_tail_follows_leaves_out_and_resumes(shop, topic):
         [job] = jobs(shop)
         read_bytes = pathlib.Path(f"/proc/{job}/io").read_text().split()[1]
         assert 1 << 19 < int(read_bytes) < 4 << 20
-    wait_for(lambda: not jobs(shop))
+    until(lambda: not jobs(shop))
 
 
 def test_a_revoked_right_or_a_deleted_topic_ends_a_tail(shop):
@@ -268,7 +269,7 @@ def test_a_revoked_right_or_a_deleted_topic_ends_a_tail(shop):
 
 
 def test_tails_have_their_own_places_and_no_time_limit(shop):
-    wait_for(lambda: not jobs(shop))
+    until(lambda: not jobs(shop))
     with contextlib.ExitStack() as stack:
         for _ in range(3):
             stack.enter_context(tail(shop, "ann", topic="mails"))
@@ -288,14 +289,14 @@ def test_tails_have_their_own_places_and_no_time_limit(shop):
                 if b"is busy" in piece:  # a slow machine took over 5 s
                     piece = calls.verb_piece(fifth, line)
                 return b'"older"' in piece
-            wait_for(has_begun)
+            until(has_begun)
 
 
 @pytest.mark.slow
 def test_the_17th_tail_is_refused_and_the_others_outlast_a_query(shop, topic):
     calls.create(shop.boss, topic)
     shop.add_user("boss2", "--superuser")
-    wait_for(lambda: not jobs(shop))
+    until(lambda: not jobs(shop))
     with contextlib.ExitStack() as stack:
         tails = [stack.enter_context(tail(shop, user, topic=topic))
                  for user in (BOSS, "boss2") * 8]

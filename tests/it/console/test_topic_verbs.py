@@ -7,7 +7,8 @@ import pytest
 import calls
 from calls import verb
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -159,7 +160,7 @@ def test_declared_topics_follow_the_config_file(shop):
     assert declared("gone") == declared("late") == []
     shop.config.write_text(CONFIG + "topics.late = {}\n")
     os.kill(int(shop.broker.pid()), signal.SIGHUP)
-    wait_for(lambda: declared("late"))
+    until(lambda: declared("late"))
 
 
 def test_a_query_can_be_narrowed_and_then_shows_nothing_hidden(shop):

@@ -14,7 +14,8 @@ import txn
 from consumers import Consumer, assignment, complete, rebalance
 from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
 from secure import BOSS, secure  # noqa: F401
-from txn import producer, until  # noqa: F401
+from txn import producer  # noqa: F401
+from waiting import until
 from wire import Closed, Connection
 
 # ruff: noqa: F811

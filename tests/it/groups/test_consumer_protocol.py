@@ -21,6 +21,7 @@ from proxy import Proxy
 from secure import BOSS, secure  # noqa: F401
 from serving import serving
 from transactor import Transactor
+from waiting import until
 from wire import Connection
 
 each_client = pytest.mark.parametrize("client", CLIENTS, ids=lambda c: c.name)
@@ -319,7 +320,7 @@ def test_a_member_sends_its_offsets_in_a_transaction(
             assert driver.do("take", "p", proxy.bootstrap, topic, topic,
                              "consumer") == [value]
             driver.do(end, "p")
-            txn.until(lambda: txn.stable_offset(raw, topic, topic)[0] == 0)
+            until(lambda: txn.stable_offset(raw, topic, topic)[0] == 0)
     assert txn.stable_offset(raw, topic, topic) == (0, 2)
     members = {commit["MemberId"] for commit in commits}
     assert len(members) >= 2  # franz-go sends no offsets before an abort

@@ -24,7 +24,7 @@ from test_group_admin import (NON_EMPTY, NOT_FOUND, SUBSCRIBED, delete_groups,
 from test_http import LISTENER, Pages, value
 from test_plan_warnings import configs, losses, send
 from test_sql import rows
-from txn import until
+from waiting import until
 from wire import Connection
 
 # ruff: noqa: F811
@@ -45,15 +45,8 @@ def shares(member):
 
 def select(folder, query, *expected):
     """Waits until the query gives these rows."""
-    found = []
-
-    def is_equal():
-        found[:] = [tuple(row.values()) for row in rows(folder, query)]
-        return found == list(expected)
-    try:
-        until(is_equal, 30)
-    except AssertionError:
-        assert found == list(expected)
+    until(lambda: [tuple(row.values()) for row in rows(folder, query)]
+          == list(expected), 30)
 
 
 def only_member(connection, group, topic, partitions, **joins):

@@ -9,6 +9,7 @@ import clients
 import records
 from calls import append, ask
 from clients import Member
+from waiting import until
 
 SESSION_MS, HEARTBEAT_MS = 6000, 1000
 FAST = {"session_ms": SESSION_MS, "heartbeat_ms": HEARTBEAT_MS}
@@ -42,10 +43,7 @@ def test_two_own_half_each_and_one_that_dies_is_replaced_in_time(
         for member in one, two:
             member.wait_partitions(2, 45)
         assert one.partitions | two.partitions == {0, 1, 2, 3}
-        deadline = time.monotonic() + 20
-        while set(values(one, two)) != first:
-            assert time.monotonic() < deadline, len(values(one, two))
-            time.sleep(0.05)
+        until(lambda: set(values(one, two)) == first, 20)
 
         # Long enough for its last heartbeat to be answered.
         time.sleep(HEARTBEAT_MS / 1000 + 0.2)
@@ -120,10 +118,7 @@ def test_clients_of_different_make_share_a_group(bootstrap, topic, create,
         assert frozenset().union(*(m.partitions for m in members)) == set(
             range(9))
         sent = fill(topic, 9, numbers(0, 10))
-        deadline = time.monotonic() + 20
-        while set(values(*members)) != sent:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        until(lambda: set(values(*members)) == sent, 20)
     finally:
         for member in members:
             member.kill()

@@ -22,6 +22,7 @@ from calls import (append, commit, committed, create, delete, fetch, look_up,
 from clients import plain_records
 from records import batch
 from test_members import beat, enter, sync
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -319,10 +320,8 @@ def test_a_stop_beside_a_reader_of_sqlite_is_nothing_to_warn_of(tmp_path):
         shell = sqlite3.connect(tmp_path / "data" / "meta.db",
                                 isolation_level=None)
         # The first tables follow the first line by some milliseconds.
-        deadline = time.monotonic() + 30
-        while not shell.execute("select * from sqlite_schema where name ="
-                                " 'topics'").fetchall():
-            assert time.monotonic() < deadline
+        until(lambda: shell.execute("select * from sqlite_schema where name ="
+                                    " 'topics'").fetchall(), 30, pause=0)
         shell.execute("begin")
         shell.execute("select * from topics").fetchall()
         with Connection(address) as raw:
@@ -385,14 +384,7 @@ def test_what_is_printed_goes_into_no_file_of_the_data(tmp_path):
          "--set", f"node.data_dir={tmp_path}", "--set",
          f"listeners.1.bind=127.0.0.1:{port}"], cwd="/")
     try:
-        deadline = time.monotonic() + 60
-        while True:
-            try:
-                Connection(f"127.0.0.1:{port}").close()
-                break
-            except OSError:
-                assert time.monotonic() < deadline
-                time.sleep(0.05)
+        until(lambda: Connection(f"127.0.0.1:{port}"), ignore=OSError).close()
         process.send_signal(signal.SIGUSR1)  # prints a line
         process.terminate()
         assert process.wait(60) == 0
@@ -432,10 +424,8 @@ def test_a_terminal_that_closes_ends_it_in_order_but_with_nohup(
             start_new_session=True)
     try:
         os.close(theirs)
-        deadline = time.monotonic() + 60
-        while not (ready := re.search(r"serves at (\S+),", log.read_text())):
-            assert time.monotonic() < deadline, log.read_text()
-            time.sleep(0.02)
+        ready = until(lambda: re.search(r"serves at (\S+),", log.read_text()),
+                      show=log.read_text)
         os.close(ours)
         if nohup:
             time.sleep(0.3)
@@ -462,10 +452,7 @@ def test_a_file_that_may_not_grow_refuses_and_does_not_end_it(tmp_path):
             assert errors == [0, 0, 6]  # producers retry it
             assert offsets(fetch(raw, "t")) == [0, 1]
             resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (size, size))
-            deadline = time.monotonic() + 60
-            while produce(raw, "t", sent)["ErrorCode"] != 0:
-                assert time.monotonic() < deadline
-                time.sleep(0.1)
+            until(lambda: produce(raw, "t", sent)["ErrorCode"] == 0, pause=0.1)
             assert offsets(fetch(raw, "t")) == [0, 1, 2]
         process.terminate()
         assert process.wait(60) == 0
@@ -502,9 +489,8 @@ def test_sigterm_ends_it_though_clients_wait(start_broker):
                 fetcher.receive("Fetch", 11)
         assert idle.ended()
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            while os.listdir(f"/proc/{pid}/fd"):
-                assert time.monotonic() - began < 20
-                time.sleep(0.02)
+            until(lambda: not os.listdir(f"/proc/{pid}/fd"),
+                  began + 20 - time.monotonic())
     broker.assert_clean()
 
 
@@ -520,11 +506,9 @@ def test_old_segments_go_and_the_log_starts_later(start_broker):
         for _ in range(20):
             append(raw, "t", batch([os.urandom(500_000)]))
         folder = pathlib.Path(broker.dir()) / "log" / "t-0"
-        deadline = time.monotonic() + 10
         # A segment has two batches, and retention leaves four segments.
-        while ends(raw)[0] < 12 or len(list(folder.glob("*.log"))) > 4:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        until(lambda: ends(raw)[0] >= 12
+              and len(list(folder.glob("*.log"))) <= 4, 10)
         first, end = ends(raw)
         assert 5 <= first < end == 20
     broker.kill()
@@ -616,20 +600,15 @@ def test_deleted_topics_leave_no_files(start_broker):
         append(raw, "t", batch([b"x"]))
         delete(raw, "t")
     log = pathlib.Path(broker.dir()) / "log"
-    deadline = time.monotonic() + 30
-    while list(log.glob("t-*")):
-        assert time.monotonic() < deadline, list(log.iterdir())
-        time.sleep(0.05)
+    until(lambda: not list(log.glob("t-*")), 30,
+          show=lambda: list(log.iterdir()))
 
 
 def printed(broker, pattern, deadline_s=10):
     """What the broker prints and matches, within so long."""
     log = pathlib.Path(broker.dir()).parent / "log"
-    deadline = time.monotonic() + deadline_s
-    while not (found := re.search(pattern, log.read_text())):
-        assert time.monotonic() < deadline, log.read_text()
-        time.sleep(0.02)
-    return found
+    return until(lambda: re.search(pattern, log.read_text()), deadline_s,
+                 show=log.read_text)
 
 
 def park(connection, wait_ms):

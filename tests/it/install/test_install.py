@@ -10,7 +10,8 @@ import pytest
 import clients
 from clients import ROOT
 from test_broker import topics
-from test_tutorial import Program, register, wait
+from test_tutorial import Program, register
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -66,7 +67,7 @@ def test_the_tutorial_works_with_an_installed_broker(staged, start_broker):
                           **{"coordinator.initial_rebalance_delay": "0"})
     users = register(broker.bootstrap, 100)
     with Program(broker.bootstrap, "consumer.py", "crew") as consumer:
-        wait(lambda: len(consumer.lines) >= 100)
+        until(lambda: len(consumer.lines) >= 100, 120)
         consumer.ctrl_c()
     assert sorted(consumer.names()) == sorted(users)
     assert len(consumer.partitions()) == 4

@@ -3,13 +3,13 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
 
 import pytest
 
 import clients
 from calls import append, create, look_up
 from records import batch
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -230,11 +230,8 @@ def test_misuse_has_another_status_than_failure(launcher):
 
 def test_it_ends_by_itself_when_its_life_is_over(launcher):
     _, handle = launcher.start(LIFE="3")
-    began = time.monotonic()
     pid = int(launcher.run("pid", handle, "1"))
-    while not gone(pid):
-        assert time.monotonic() - began < 15
-        time.sleep(0.05)
+    until(lambda: gone(pid), 15)
     log = (pathlib.Path(handle) / "1" / "log").read_text()
     assert "stopped; the data is in" in log
     assert "LIFE is over" in launcher.run("restart", handle, "1", code=1)

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from clients import PROGRAM
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -33,7 +33,7 @@ if HAS_STUBS:
 
     def test_a_broker_loads_all_soon_after_its_start(start_broker):
         maps = pathlib.Path(f"/proc/{start_broker().pid()}/maps")
-        wait(lambda: all(name in maps.read_text() for name in LAZY))
+        until(lambda: all(name in maps.read_text() for name in LAZY), 120)
 
     def test_a_disk_thread_loads_them(tmp_path):
         """On a loop, loading would make clients wait."""
@@ -44,7 +44,8 @@ if HAS_STUBS:
                  "serve", "--set", "listeners.1.bind=127.0.0.1:0"],
                 cwd=tmp_path) as broker:
             try:
-                wait(lambda: all(name in calls.read_text() for name in LAZY))
+                until(lambda: all(name in calls.read_text() for name in LAZY),
+                      120)
             finally:
                 broker.kill()
         assert not [line for line in calls.read_text().splitlines()

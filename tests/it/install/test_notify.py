@@ -12,6 +12,7 @@ import pytest
 
 import clients
 from peers import Peers
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -118,12 +119,12 @@ def test_the_journal_gets_priorities_and_no_times(tmp_path):
                     stdout=log, stderr=log,
                     env={**os.environ, "JOURNAL_STREAM": journal,
                          "NOTIFY_SOCKET": "relative"}) as broker:
-                deadline = time.monotonic() + 60
-                text = ""
-                while "serves at" not in text and time.monotonic() < deadline:
-                    time.sleep(0.02)
-                    text = (tmp_path / "log").read_text()
-                broker.terminate()
+                path = tmp_path / "log"
+                try:
+                    until(lambda p=path: "serves at" in p.read_text())
+                    text = path.read_text()
+                finally:
+                    broker.terminate()
             assert "serves at" in text
             assert text.startswith(begin), text
             assert (" at 20" in text) == (journal != stream), text

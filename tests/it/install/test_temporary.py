@@ -8,7 +8,7 @@ import pytest
 
 from clients import PROGRAM
 from pages import blocks, page
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -134,4 +134,4 @@ def test_the_java_of_the_guide(base):
     assert subprocess.check_output(["java", source], text=True, env={
         "PATH": f"{os.path.dirname(PROGRAM)}:{os.environ['PATH']}",
         "TMPDIR": str(base)}).startswith("127.0.0.1:")
-    wait(lambda: not any(base.iterdir()))
+    until(lambda: not any(base.iterdir()), 120)

@@ -13,6 +13,7 @@ import clients
 from calls import create as create_topic
 from clients import BUILD, ROOT
 from pages import Reader, blocks, page, section
+from waiting import until
 from wire import Connection
 
 
@@ -54,13 +55,6 @@ class Program:
         return {line.split(" ")[0] for line in self.lines}
 
 
-def wait(what, seconds=120):
-    deadline = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-
-
 def register(bootstrap, count):
     with Program(bootstrap, "producer.py", str(count)) as producer:
         producer.finish()
@@ -73,9 +67,9 @@ def test_a_producer_and_a_consumer_on_a_new_broker(start_broker):
     broker = start_broker()
     old = register(broker.bootstrap, 100)
     with Program(broker.bootstrap, "consumer.py") as consumer:
-        wait(lambda: len(consumer.lines) >= 100)
+        until(lambda: len(consumer.lines) >= 100, 120)
         new = register(broker.bootstrap, 20)
-        wait(lambda: len(consumer.lines) >= 120)
+        until(lambda: len(consumer.lines) >= 120, 120)
         consumer.ctrl_c()
         assert consumer.names() == old + new
 
@@ -85,7 +79,7 @@ def test_two_consumers_of_one_group_share_the_users(start_broker):
     bootstrap = start_broker(**{"defaults.partitions": "4"}).bootstrap
     old = register(bootstrap, 100)
     with Program(bootstrap, "consumer.py", "readers") as one:
-        wait(lambda: len(one.lines) >= 100)
+        until(lambda: len(one.lines) >= 100, 120)
         with Program(bootstrap, "consumer.py", "readers") as two:
             # The second joins, then both have two partitions' part of what is
             # new.
@@ -94,8 +88,8 @@ def test_two_consumers_of_one_group_share_the_users(start_broker):
             while len(two.partitions()) < 2:
                 assert time.monotonic() < deadline
                 new += register(bootstrap, 40)
-                wait(lambda: len(set(one.names() + two.names()))
-                     == len(set(old + new)))
+                until(lambda: len(set(one.names() + two.names()))
+                      == len(set(old + new)), 120)
             two.ctrl_c()
             assert len(two.partitions()) == 2, "two of four"
         one.ctrl_c()
@@ -107,7 +101,7 @@ def test_sqlite3_shows_what_the_group_committed(start_broker):
     broker = start_broker()
     register(broker.bootstrap, 30)
     with Program(broker.bootstrap, "consumer.py", "readers") as consumer:
-        wait(lambda: len(consumer.lines) >= 30)
+        until(lambda: len(consumer.lines) >= 30, 120)
         consumer.ctrl_c()
     rows = subprocess.run(
         ["sqlite3", "-header", "-separator", " ", f"{broker.dir()}/meta.db",
@@ -122,7 +116,7 @@ def test_a_group_falls_behind_and_is_reset(tmp_path, start_broker):
     reader = Reader(tmp_path).serve(start_broker)
     reader.follow(section("Produce") + section("Consume"))
     with Program(reader.broker.bootstrap, "consumer.py", "crew") as consumer:
-        wait(lambda: len(consumer.lines) >= 100)
+        until(lambda: len(consumer.lines) >= 100, 120)
         consumer.ctrl_c()
     reader.follow(section("Query with SQL"))
     for command, lag in zip(blocks(section("Read again"), "sh"), (200, 100),
@@ -167,13 +161,13 @@ def test_a_broker_that_is_killed_in_the_middle_loses_and_doubles_nobody(
     with Program(broker.bootstrap, "consumer.py", "crew") as one, \
             Program(broker.bootstrap, "consumer.py", "crew") as two, \
             Program(broker.bootstrap, "producer.py", "3000") as producer:
-        wait(lambda: len(producer.lines) > 300)
+        until(lambda: len(producer.lines) > 300, 120)
         broker.kill()
         broker.restart()
         producer.finish()
         sent = producer.names()
         assert len(sent) == 3000
-        wait(lambda: set(one.names() + two.names()) == set(sent))
+        until(lambda: set(one.names() + two.names()) == set(sent), 120)
         for consumer in one, two:
             consumer.ctrl_c()
     done = subprocess.run(

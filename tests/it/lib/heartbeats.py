@@ -1,7 +1,7 @@
 """ConsumerGroupHeartbeat by hand: members whose every step a test chooses."""
 import uuid
 
-from txn import until
+from waiting import until
 
 NOT_AVAILABLE, NOT_COORDINATOR, UNKNOWN_MEMBER = 15, 16, 25
 

@@ -13,12 +13,12 @@ import collections
 import contextlib
 import itertools
 import threading
-import time
 
 import calls
 import clients
 import records
 from clients import Member
+from waiting import until
 from wire import Closed, Connection
 
 CLIENTS = (clients.JAVA, clients.CONFLUENT, clients.FRANZ, clients.PLATFORMATIC)
@@ -92,16 +92,19 @@ class LiveGroup:
 
     def wait(self, what, ready):
         """The first true result of ready(). No member may end meanwhile."""
-        deadline = time.monotonic() + PATIENCE
-        while not (result := ready()):
-            assert time.monotonic() < deadline and all(
-                member.process.poll() is None for member in self.running), (
-                f"not {what}: {self.describe()}\n" + "\n".join(
-                    f"{m.client.name}, status {m.process.poll()}, assigned "
-                    f"{[sorted(a) for _, a in m.assigned]}\n{m.errors}"
-                    for m in self.all))
-            time.sleep(0.1)
-        return result
+        def report():
+            return f"not {what}: {self.describe()}\n" + "\n".join(
+                f"{m.client.name}, status {m.process.poll()}, assigned "
+                f"{[sorted(a) for _, a in m.assigned]}\n{m.errors}"
+                for m in self.all)
+
+        def attempt():
+            result = ready()
+            assert result or all(
+                m.process.poll() is None for m in self.running), report()
+            return result
+
+        return until(attempt, PATIENCE, pause=0.1, what=what, show=report)
 
     def hold(self, shares):
         """Whether the running members report these shares."""

@@ -1,7 +1,7 @@
 """Runs a mirror's round, and reads the offsets and configs that it copies."""
 import calls
 import records
-from txn import until
+from waiting import until
 
 
 def fill(site, topic):

@@ -6,7 +6,7 @@ import signal
 import calls
 import records
 from pipelines import Operator
-from txn import until
+from waiting import until
 from wire import Connection
 
 PRODUCER_BITS = 3 << 40

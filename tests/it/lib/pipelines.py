@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 
 import clients
-from txn import until
+from waiting import until
 
 # Emits the running sum of each key.
 SUM = """return { api = 1, needs = { "state" }, on_record = function(record)

@@ -15,13 +15,13 @@ import re
 import ssl
 import struct
 import subprocess
-import time
 import uuid
 
 import pytest
 
 import clients
 from calls import without_heartbeats
+from waiting import until
 from wire import Connection
 
 SCRAMS = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
@@ -33,15 +33,6 @@ PASSWORD = "open sesame 123"  # of each user, unless a test gives another
 
 class LoginFailed(Exception):
     """The broker's error code and message."""
-
-
-def wait_for(ready, seconds=30):
-    """Returns the first true result of ready()."""
-    deadline = time.monotonic() + seconds
-    while not (result := ready()):
-        assert time.monotonic() < deadline, f"not ready in {seconds} s"
-        time.sleep(0.02)
-    return result
 
 
 def b64(data):
@@ -190,7 +181,7 @@ class Secure:
         return connection
 
     def await_log(self, text):
-        wait_for(lambda: text in self.broker.log())
+        until(lambda: text in self.broker.log())
 
     def settings(self, client, user, password, mechanism):
         """The settings of a client for a login, in its own words."""
@@ -294,7 +285,7 @@ def running(ca=None, **settings):
         started = Secure(broker)
         started.ca = ca or started.ca
         started.add_user(BOSS, "--superuser")
-        wait_for(started.ca.exists)
+        until(started.ca.exists)
         yield started
         assert "Sanitizer" not in broker.log(), broker.log()
     finally:

@@ -17,6 +17,7 @@ import time
 import uuid
 
 import records
+from waiting import until
 from wire import Closed, Connection
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
@@ -159,10 +160,8 @@ class Member:
         self.assigned = set()  # (topic id, partition)
         self.leaders = {}      # of those: address
         self.sessions = {}     # by address
-        deadline = time.monotonic() + 60
-        while (error := self.heartbeat()) or not self.assigned:
-            assert time.monotonic() < deadline, f"no assignment, error {error}"
-            time.sleep(0.05)
+        until(lambda: not self.heartbeat() and self.assigned, pause=0.05,
+              what="an assignment")
 
     def __enter__(self):
         return self

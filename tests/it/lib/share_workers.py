@@ -5,6 +5,7 @@ import time
 
 import clients
 from transactor import Transactor
+from waiting import until
 
 CLIENTS = clients.JAVA, clients.CONFLUENT, clients.FRANZ
 ACCEPT = 1
@@ -42,10 +43,7 @@ class Worker:
 
     def take(self):
         """The records of the first poll that has any."""
-        deadline = time.monotonic() + 60
-        while not (jobs := self.poll()):
-            assert time.monotonic() < deadline, self.driver.told()
-        return jobs
+        return until(self.poll, pause=0, show=self.driver.told)
 
     def mark(self, jobs, kind=ACCEPT):
         self.driver.do("ack", self.name, kind,

@@ -1,6 +1,5 @@
 """A serializer that obeys its records, and readers of what it leaves."""
 import shutil
-import time
 
 import calls
 import clients
@@ -31,14 +30,6 @@ def write_plugins(folder, **sources):
     shutil.copytree(clients.ROOT / "plugins", folder, dirs_exist_ok=True)
     for name, source in sources.items():
         (folder / f"{name}.lua").write_text(source)
-
-
-def until(ready, seconds=60):
-    deadline = time.monotonic() + seconds
-    while not (result := ready()):
-        assert time.monotonic() < deadline, "the condition never came true"
-        time.sleep(0.01)
-    return result
 
 
 def stored_batches(connection, topic, partition=0):

@@ -24,6 +24,7 @@ import pytest
 
 import calls
 import records
+from waiting import until
 from wire import Connection
 
 UNKNOWN_TOPIC_OR_PARTITION = 3
@@ -59,15 +60,6 @@ RETRIABLE = (*MOVED, COORDINATOR_LOAD_IN_PROGRESS, CONCURRENT_TRANSACTIONS,
              NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER)
 CONTROL = 0x20
 GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
-
-
-def until(condition, seconds=60):
-    """Waits until the function returns something true, and returns that."""
-    deadline = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition was never met"
-        time.sleep(0.02)
-    return result
 
 
 class Producer:

@@ -5,7 +5,7 @@ import calls
 from mirror_round import ask_round, check, commit, configs, fill, stored
 from mirrors import Site, await_same, setting
 from proxy import Cut, Proxy
-from txn import until
+from waiting import until
 
 pytestmark = [pytest.mark.ours, pytest.mark.slow]
 

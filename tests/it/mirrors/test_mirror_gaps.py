@@ -9,7 +9,8 @@ import pytest
 import records
 from conftest import Broker
 from mirrors import Site, log_of, setting, starter
-from txn import Producer, until
+from txn import Producer
+from waiting import until
 
 pytestmark = [pytest.mark.ours, pytest.mark.slow]
 

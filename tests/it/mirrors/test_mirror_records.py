@@ -10,7 +10,8 @@ import records
 import txn
 from mirrors import Site, await_same, log_of, setting
 from proxy import Proxy
-from txn import Producer, until
+from txn import Producer
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

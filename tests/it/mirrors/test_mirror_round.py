@@ -11,7 +11,8 @@ from mirror_round import check, commit, fill, stored
 from mirrors import Site, await_same, setting, starter
 from pipelines import SUM
 from proxy import Proxy
-from txn import Producer, until
+from txn import Producer
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

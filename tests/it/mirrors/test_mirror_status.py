@@ -17,7 +17,8 @@ from mirrors import Site, await_same, setting
 from records import batch
 from secure import running
 from test_http import LISTENER, Pages, value
-from txn import Producer, until
+from txn import Producer
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours

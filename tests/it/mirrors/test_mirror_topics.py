@@ -5,7 +5,8 @@ import records
 from conftest import Broker
 from mirror_round import configs
 from mirrors import Site, await_same, log_of, setting, starter
-from txn import Producer, until
+from txn import Producer
+from waiting import until
 
 POLICY_VIOLATION, INVALID_CONFIG = 44, 40
 KEY = "tidemark.mirror"

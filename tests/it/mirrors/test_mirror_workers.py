@@ -8,10 +8,11 @@ import subprocess
 import pytest
 
 import keys
-from secure import BOSS, PASSWORD, running, wait_for
+from secure import BOSS, PASSWORD, running
 from test_config import refused, run
 from test_view_plan import hang_up
 from views import Site
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -36,7 +37,7 @@ def fill(source, *topics):
 
 def await_copy(site, topic, count=1):
     query = f"select high_watermark from partitions where topic = '{topic}'"
-    wait_for(lambda: site.rows(query) == [(count,)], 60)
+    until(lambda: site.rows(query) == [(count,)], 60)
 
 
 def await_problem(site, name, *words):
@@ -48,7 +49,7 @@ def await_problem(site, name, *words):
         assert "profile" not in problems
         return all(word in problems for word in words)
 
-    wait_for(is_named)
+    until(is_named)
 
 
 def workers(site):
@@ -179,7 +180,7 @@ def test_sighup_adds_changes_and_pauses_a_mirror(site, source, start_broker):
 
     assert "not in force" in str(site.plan("", code=0))
     hang_up(site, "")
-    wait_for(lambda: not workers(site))
+    until(lambda: not workers(site))
     source.run("produce", "old", data="four\n")
     assert site.rows("select state from mirrors") == [("waiting",)]
     hang_up(site, config)
@@ -255,7 +256,7 @@ def test_limits_and_a_pipeline_of_its_name_do_not_disturb_it(
     site.start(start_broker, config.replace("tight =", "same =") + rest)
     await_copy(site, "out", 2)  # with the marker
     hang_up(site, rest)
-    wait_for(lambda: not workers(site))
+    until(lambda: not workers(site))
     assert site.rows("select state from pipelines") == [("running",)]
 
 

@@ -5,7 +5,8 @@ import pytest
 
 from pages import Reader, page, section
 from test_assignors import stored_plan
-from test_tutorial import Program, register, wait
+from test_tutorial import Program, register
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -19,12 +20,13 @@ def test_three_consumers_follow_ten_lines_of_lua(tmp_path, start_broker):
     with contextlib.ExitStack() as stack, Connection(bootstrap) as raw:
         crew = [stack.enter_context(Program(bootstrap, "consumer.py", "crew"))
                 for _ in range(3)]
-        wait(lambda: len(stored_plan(raw, "crew", "users")) == 3, 90)
+        until(lambda: len(stored_plan(raw, "crew", "users")) == 3, 90)
         reader.follow(section("Attach the assignor"))
-        wait(lambda: stored_plan(raw, "crew", "users") == [[0], [1], [2, 3]])
+        until(lambda: stored_plan(raw, "crew", "users") == [[0], [1], [2, 3]],
+              120)
         reader.follow(section("See the result"))
         register(bootstrap, 100)
-        wait(lambda: sum(len(one.lines) for one in crew) >= 100)
+        until(lambda: sum(len(one.lines) for one in crew) >= 100, 120)
         assert sorted(sorted(one.partitions()) for one in crew) == [
             ["users/0"], ["users/1"], ["users/2", "users/3"]]
 

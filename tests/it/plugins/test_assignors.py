@@ -15,7 +15,7 @@ import txn
 from clients import Member
 from consumers import Consumer, assignment, complete, read_assignment, rebalance
 from test_plugins import Folder
-from test_tutorial import wait
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -105,21 +105,21 @@ def follow_through_changes(bootstrap, client, options):
                 sorted(member.partitions) for member in members)
 
         one, two = start(), start()
-        wait(lambda: has([FIRST, SECOND], one, two), 90)
+        until(lambda: has([FIRST, SECOND], one, two), 90)
         # kcat commits a record that arrives with SIGTERM, but drops it.
-        wait(lambda: {p for m in (one, two)
-                      for p, _, _ in m.records} == set(ALL), 90)
+        until(lambda: {p for m in (one, two)
+                       for p, _, _ in m.records} == set(ALL), 90)
         assert two.leave() == 0, group
-        wait(lambda: has([ALL], one), 90)
+        until(lambda: has([ALL], one), 90)
         three = start()
-        wait(lambda: has([FIRST, SECOND], one, three), 90)
+        until(lambda: has([FIRST, SECOND], one, three), 90)
         one.kill()
-        wait(lambda: has([ALL], three), 90)
+        until(lambda: has([ALL], three), 90)
         last = group.encode()
         for p in ALL:
             calls.append(raw, "t", records.batch([last]), partition=p)
-        wait(lambda: {p for p, _, value in three.records
-                      if value == last} == set(ALL), 90)
+        until(lambda: {p for p, _, value in three.records
+                       if value == last} == set(ALL), 90)
         for _, had in one.assigned + two.assigned + three.assigned:
             assert sorted(had) in ([], FIRST, SECOND, ALL), group
 
@@ -157,7 +157,7 @@ def test_a_cooperative_move_takes_two_steps_and_one_plan(groups):
     assert old.owned == {"t": ALL}
     for first, second, owned in (new, old, {}), (old, new, {"t": ALL}):
         first.send_join()
-        wait(lambda m=second: m.heartbeat() == REBALANCING)
+        until(lambda m=second: m.heartbeat() == REBALANCING, 120)
         second.send_join()
         complete([old, new])
         assert (old.owned, new.owned) == ({}, owned)
@@ -201,13 +201,14 @@ def test_the_leaders_assignment_stands_when_the_script_fails(groups):
         member = groups.consumer(name)
         assert rebalance([member], LEADERS) == [LEADERS]
         assert member.heartbeat() == 0
-        wait(lambda n=name: f'group "{n}": assignor {n} failed' in
-             groups.broker.log())
+        until(lambda n=name: f'group "{n}": assignor {n} failed' in
+              groups.broker.log(), 120)
         # On an overloaded machine, the group stops waiting first.
         said = f".*({reason}|came too late)"
         assert re.search(f"assignor: {name}; the leader's assignment stands"
                          + said, groups.describe(name))
-        wait(lambda n=name, s=said: re.search(n + s, groups.ask("errors")))
+        until(lambda n=name, s=said: re.search(n + s, groups.ask("errors")),
+              120)
     member = groups.consumer("endless-at-the-stop")
     member.send_join()
     member.receive_join()
@@ -243,7 +244,7 @@ def test_a_topic_that_appears_during_the_rebalance_is_assigned(groups):
     groups.declare(late="print('has planned') " + UNEVEN).start()
     member = groups.consumer("late", ["new"])
     member.send_join()
-    wait(lambda: "has planned" in groups.broker.log())
+    until(lambda: "has planned" in groups.broker.log(), 120)
     calls.create(groups.connect(), "new", 2)
     complete([member], assignment({"new": [0, 1]}))
     assert member.heartbeat() == REBALANCING
@@ -256,7 +257,7 @@ def test_running_groups_follow_a_change_of_their_assignor(groups):
         groups.declare(f"g = {{ assignor = {value} }},", other=UNEVEN)
 
     def follow(owned):
-        wait(lambda: member.heartbeat() == REBALANCING)
+        until(lambda: member.heartbeat() == REBALANCING, 120)
         rebalance([member], LEADERS)
         assert (member.owned, member.heartbeat()) == ({"t": owned}, 0)
         assert bystander.heartbeat() == 0

@@ -8,7 +8,7 @@ import pytest
 import calls
 from records import batch
 from serving import serving
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -120,7 +120,7 @@ def test_since_leaves_older_dead_letters_waiting(shared, topic):
     shared.declare(topic, DIVERT)
     send(shared, topic, "bad1")
     since = shared.rows("dlq", "show", topic)[0]["at"] + 1
-    wait(lambda: time.time() * 1000 > since + 20)
+    until(lambda: time.time() * 1000 > since + 20, 120)
     send(shared, topic, "bad2")
     assert waiting(shared, topic, "--since", "1h") == ["bad1", "bad2"]
     assert replay(shared, topic, "--fix", "mend", "--since", since) == (1, 0, 0)

@@ -10,7 +10,7 @@ import clients
 from records import batch, batches
 from serving import serving
 from test_dlq import DIVERT, PLUGINS, delivered, waiting
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -67,7 +67,7 @@ def test_retention_counts_from_the_moment_of_setting_aside(shared, topic):
     def await_retention():
         """An old record expires in a topic that got it after the letter."""
         send(shared, f"{topic}-clock", "k:old", timestamp=OLD)
-        wait(lambda: not shared.consume(f"{topic}-clock"))
+        until(lambda: not shared.consume(f"{topic}-clock"), 120)
 
     with shared.connect() as raw:
         calls.create(raw, f"{topic}-clock")
@@ -155,7 +155,7 @@ def test_a_key_stays_deleted_after_its_tombstone_is_compacted(shared, topic):
       ["min.cleanable.dirty.ratio"] = 0 }""")
     send(shared, topic, "gone:good1", "kept:good1", "gone:bad2", "kept:bad2")
     send(shared, topic, "gone")
-    wait(is_compacted)
+    until(is_compacted, 120)
     assert replay(shared, topic, code=1) == (1, 1)
     now = table(shared, topic)
     assert "gone" not in now and now["kept"] == "good2"

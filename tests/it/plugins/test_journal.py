@@ -4,7 +4,6 @@ import pathlib
 import shutil
 import struct
 import subprocess
-import time
 
 import crc32c
 import pytest
@@ -13,6 +12,7 @@ import clients
 import records
 from calls import append, produce, producer_id
 from test_sqlite import select
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -129,7 +129,5 @@ def test_a_journal_with_a_problem_stops_its_partition(broker, producer):
     broker.kill()
     path.write_bytes(sound)
     broker.restart()
-    deadline = time.monotonic() + 30
     with Connection(broker.bootstrap) as raw:
-        while produce(raw, "t", more)["ErrorCode"]:
-            assert time.monotonic() < deadline
+        until(lambda: produce(raw, "t", more)["ErrorCode"] == 0, 30, pause=0)

@@ -5,7 +5,6 @@ import json
 import pathlib
 import shutil
 import subprocess
-import time
 
 import pytest
 
@@ -14,6 +13,7 @@ import records
 import txn
 from calls import append, producer_id
 from clients import Record
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -142,9 +142,8 @@ def test_a_topic_that_grows_uses_its_new_partitions(folder, start_broker):
     numbers = itertools.count(1)
     assert home(0) == PARTITIONS - 1
     client.run("admin", broker.bootstrap, "grow", "orders", PARTITIONS + 2)
-    deadline = time.monotonic() + 30
-    while home(0) != PARTITIONS + 1:  # until the plugin was loaded again
-        assert time.monotonic() < deadline
+    until(lambda: home(0) == PARTITIONS + 1, 30, pause=0,
+          what="the plugin is loaded again")
     assert home(PARTITIONS) == PARTITIONS + 1
     broker.restart()
     assert home(PARTITIONS) == PARTITIONS + 1
@@ -231,10 +230,8 @@ def test_guard_names_only_clients_that_hash_differently(folder, start_broker):
     assert (stats["records"], stats["moved"]) == (100, 0)
     with Connection(broker.bootstrap, client_id="odd") as raw:
         append(raw, "orders", records.batch([b"v"] * 2, key=[b"k1", None]))
-    deadline = time.monotonic() + 30
-    while 'client "odd" sent 1 of 2 records to partition 0' not in broker.log():
-        assert time.monotonic() < deadline, broker.log()
-        time.sleep(0.02)
+    until(lambda: 'client "odd" sent 1 of 2 records to partition 0'
+          in broker.log(), 30, show=broker.log)
 
 
 def test_the_broker_decides_as_plugin_run_does(folder, start_broker):

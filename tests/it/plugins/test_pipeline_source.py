@@ -6,6 +6,7 @@ import txn
 from serving import serving
 from test_view_fetch import OBEY, SLOW, UPPER
 from viewing import put, read
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -44,8 +45,8 @@ def test_a_failed_mask_stops_it_and_deletes_no_key(site):
     declare(site, "obey")
     with site.connect() as raw:
         put(raw, "source", [b"a", b"fail", b"c"])
-        txn.until(lambda: 'offset 1 of "source-0": a plugin of the source has '
-                  "withheld" in site.broker.log())
+        until(lambda: 'offset 1 of "source-0": a plugin of the source has '
+              "withheld" in site.broker.log())
         declare(site, "upper")
         assert txn.read(raw, "target", until=3) == [b"a", b"FAIL", b"C"]
 
@@ -57,12 +58,12 @@ def test_it_waits_for_a_disabled_plugin(site):
     site.declare("source", '"obey"')
     with site.connect() as raw:
         put(raw, "source", [b"loop", b"loop"], [b"good"])
-        txn.until(lambda: calls.fetch(raw, "source") and
-                  "source: serializer obey is disabled" in site.broker.log())
+        until(lambda: calls.fetch(raw, "source") and
+              "source: serializer obey is disabled" in site.broker.log())
         assert read(raw, "source", 2) == [(2, None)]
         assert calls.commit(raw, "tidemark.pipeline.copy", "source", 2) == 0
         before = attempts()
         declare(site, "obey")
-        txn.until(lambda: attempts() > before)
+        until(lambda: attempts() > before)
         declare(site, "upper")
         assert txn.read(raw, "target", until=1) in ([b"GOOD"], [b"good"])

@@ -12,7 +12,7 @@ import txn
 from pages import Reader, page
 from pipelines import PADDED_SUM, SUM, Operator, is_alive
 from test_backup import restored
-from txn import until
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

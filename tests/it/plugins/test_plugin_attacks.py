@@ -5,7 +5,6 @@ import itertools
 import json
 import pathlib
 import subprocess
-import time
 
 import pytest
 
@@ -13,6 +12,7 @@ import records
 from calls import append, fetch, offsets, to_produce
 from clients import PROGRAM, ROOT
 from test_plugins import Folder
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -213,9 +213,6 @@ def test_an_endless_close_holds_up_no_loop(folder):
     folder.config("topics = { a = { partitioner = false } }")
     before = len(folder.broker.log())
     folder.hang_up("1 partitioner changed")
-    deadline = time.monotonic() + 30
-    while "endless: close failed" not in folder.broker.log()[before:]:
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
+    until(lambda: "endless: close failed" in folder.broker.log()[before:], 30)
     assert process.spent_ms("loop-") < TURN_MS
     assert folder.home("a") == 0

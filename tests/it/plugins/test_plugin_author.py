@@ -16,7 +16,7 @@ from consumers import Consumer, blob, complete, partitions, rebalance, text
 from serving import serving
 from test_plugin_kit import Kit
 from test_sqlite import wait_rows
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -370,7 +370,7 @@ def test_the_broker_logs_and_names_the_record(broker):
     broker.config(config + 'log_level = "debug"')
     assert "log_level" not in broker.hang_up("read .* again")
     broker.run("produce", "noisy", "--key", "b", '{"n":1}')
-    wait(lambda: 'debug plugin noisy: saw {"n":1}' in broker.broker.log())
+    until(lambda: 'debug plugin noisy: saw {"n":1}' in broker.broker.log(), 120)
     assert 'saw {"n":0}' not in broker.broker.log()
     assert "splitting a record into several" in broker.broker.log()
     assert [r["value"] for r in broker.consume("noisy")] == ['{"n":0}', None]
@@ -401,7 +401,7 @@ def test_replay_plans_for_a_running_group(broker):
         assert [(r["from"], r["to"], r["lag"]) for r in rows([out])] == [
             (owner, owner, 0), (owner, owner, 7), (owner, owner, 0)]
         seen = log[log.index("sees "):].splitlines()[0]
-        wait(lambda: seen in broker.broker.log())
+        until(lambda: seen in broker.broker.log(), 120)
         assert "3 of 3 partitions would move" in broker.run(
             *replay, "nosy", "--option", "first=1")[0]
         assert "1 of 3 partitions would move" in broker.run(*replay, "stay")[0]
@@ -413,7 +413,7 @@ def join(members, subscriptions):
     first, second = members
     rebalance([first])
     second.send_join(subscriptions[1])
-    wait(lambda: first.heartbeat() != 0)
+    until(lambda: first.heartbeat() != 0, 120)
     first.send_join(subscriptions[0])
     complete(members)
 
@@ -437,7 +437,7 @@ def test_the_claim_of_the_newer_generation_counts(broker, form):
         for step, (mine, theirs, owned) in enumerate((
                 (9, 2, {"t": [0, 1, 2]}), (3, 10, {}), (11, 11, {}))):
             wanted.send_join(claim(form, mine))
-            wait(lambda: other.heartbeat() != 0)
+            until(lambda: other.heartbeat() != 0, 120)
             other.send_join(claim(form, theirs))
             complete(members)
             assert (wanted.owned, other.owned) == (owned, {}), step

@@ -15,7 +15,8 @@ from calls import append, produce
 from clients import Record
 from records import batch
 from serving import serving
-from sifting import stored, until
+from sifting import stored
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

@@ -8,7 +8,7 @@ from calls import append
 from records import batch
 from serving import serving
 from test_plugin_kit import Kit
-from test_tutorial import wait
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -159,7 +159,7 @@ def test_each_reason_has_its_own_row(site, topic):
         append(raw, topic, batch([b"a", b"b", b"a", b"c"]))
         append(raw, topic, batch([b"d"]))
     site.consume(topic)
-    wait(lambda: len(errors(site, topic)) >= 4)
+    until(lambda: len(errors(site, topic)) >= 4, 120)
     assert errors(site, topic)[:4] == [
         ("a", 0, 2), ("b", 1, 1), ("c", 3, 1), ("d", 0, 1)]
 
@@ -167,6 +167,6 @@ def test_each_reason_has_its_own_row(site, topic):
 def test_many_reasons_do_not_fill_the_table(site):
     with site.connect() as raw:
         append(raw, "many", batch([b"r%d" % i for i in range(200)]))
-    wait(lambda: len(errors(site, "many")) >= 6)
+    until(lambda: len(errors(site, "many")) >= 6, 120)
     assert errors(site, "many")[4:] == [
         ("r4", 4, 1), ("r5 (and other reasons)", 5, 195)]

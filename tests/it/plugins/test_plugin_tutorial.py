@@ -7,7 +7,8 @@ import pytest
 import clients
 from clients import Record
 from pages import Reader, page, section
-from test_tutorial import Program, register, wait
+from test_tutorial import Program, register
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -45,13 +46,13 @@ def test_ten_lines_of_lua_decide_where_records_go(reader):
     before = produce(reader.broker)
     reader.follow(section("Partition with Lua"))
     with Program(reader.broker.bootstrap, "consumer.py") as consumer:
-        wait(lambda: len(consumer.lines) == before)
+        until(lambda: len(consumer.lines) == before, 120)
         after = produce(reader.broker)
-        wait(lambda: len(consumer.lines) == before + after)
+        until(lambda: len(consumer.lines) == before + after, 120)
         reader.broker.kill()
         reader.broker.restart()
         after += produce(reader.broker)
-        wait(lambda: len(consumer.lines) == before + after)
+        until(lambda: len(consumer.lines) == before + after, 120)
         found = homes(consumer.lines[before:])
         assert {c: found[c] for c in HOMES} == {
             c: {p} for c, p in HOMES.items()}

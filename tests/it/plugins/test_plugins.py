@@ -4,7 +4,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 
 import pytest
 
@@ -13,6 +12,7 @@ import records
 from calls import append, create, delete, fetch, offsets, produce
 from test_config import refused
 from test_sqlite import select
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -44,10 +44,8 @@ class Folder:
         """Sends SIGHUP; what is told up to a line that matches last."""
         before = len(self.broker.log())
         os.kill(int(self.broker.pid()), signal.SIGHUP)
-        deadline = time.monotonic() + 30
-        while not re.search(last, told := self.broker.log()[before:]):
-            assert time.monotonic() < deadline, told
-            time.sleep(0.02)
+        told = until(lambda: re.search(last, self.broker.log()[before:]), 30,
+                     show=self.broker.log).string
         return told
 
     def home(self, topic, partitions=3):

@@ -12,7 +12,7 @@ import calls
 import test_compact
 from records import batch, batches, on_disk
 from serving import serving
-from test_tutorial import wait
+from waiting import until
 from wire import Closed
 
 pytestmark = pytest.mark.ours
@@ -125,7 +125,7 @@ def test_a_failing_or_tripped_mask_leaks_nothing_and_stops_nobody(
         assert read() == [None] * 201 + ["for tidemark-cli", None]
     with shared.connect() as raw:
         calls.append(raw, topic, batch([b"secret loop"] * 2))
-    wait(lambda: read() == [None] * 205)
+    until(lambda: read() == [None] * 205, 120)
     shared.declare(topic, '{ "hide", on_fetch_error = "pass" }, "tagged"')
     assert shared.consume(topic)[1]["value"] == "secret error"
 
@@ -149,7 +149,7 @@ def test_limits_count_the_bytes_that_the_consumer_gets(shared, topic):
         assert counts(plain, topic, high=1500) == [1, 0]
         assert counts(plain, topic, high=2500) == [1, 1]
         assert counts(topic, plain, part_high=1500) == [1, 1]
-        wait(lambda: counts(topic, plain, part_high=3500) == [3, 1])
+        until(lambda: counts(topic, plain, part_high=3500) == [3, 1], 120)
 
 
 def test_consumers_that_want_more_than_the_memory_take_turns(shared, topic):
@@ -201,7 +201,7 @@ class Load:
 
     def wait_progress(self):
         goal = self.sent + 20
-        wait(lambda: len(self.seen) > goal, 60)
+        until(lambda: len(self.seen) > goal, 60)
 
 
 def test_codecs_change_under_load_and_across_kills(tmp_path):

@@ -7,7 +7,8 @@ import pytest
 import acls
 from calls import append, ask, create
 from records import batch
-from secure import BOSS, ask_verb, running, wait_for
+from secure import BOSS, ask_verb, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -285,7 +286,7 @@ def test_a_replay_whose_caller_leaves_repeats_nothing(shop):
             progress = next(row for row in map(json.loads, lines)
                             if row.get("progress"))
     assert progress["total"] == 10000
-    wait_for(lambda: "tidemark.dlq.many" not in json.dumps(
+    until(lambda: "tidemark.dlq.many" not in json.dumps(
         ask(path, {"verb": "live.members"})))
     assert ask(path, {**fix, "source": serializer(ADD_ID)})[-2]["delivered"] > 0
     assert values(shop, "many") == [

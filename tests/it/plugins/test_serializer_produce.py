@@ -9,7 +9,8 @@ import records
 from calls import append, create, delete, produce, producer_id
 from records import batch
 from serving import serving
-from sifting import OBEY, stored, stored_batches, until
+from sifting import OBEY, stored, stored_batches
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours

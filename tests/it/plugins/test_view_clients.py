@@ -9,11 +9,11 @@ from acls import READ, acl, create
 from proxy import Proxy
 from records import batch
 from serving import serving
-from sifting import until
 from test_compact import await_compacted, fill
 from test_view_fetch import SLOW
 from transactor import Transactor
 from viewing import GERMAN, declare, order, orders, packed, put, read
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

@@ -9,12 +9,12 @@ import calls
 import records
 import txn
 from serving import serving
-from sifting import until
 from test_http import LISTENER, Pages, value
 from test_quotas import CONSUME, limit
 from test_sqlite import select
 from viewing import (CONTROL, GERMAN, batches, declare, order, orders, packed,
                      position, put, read, shown)
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours

@@ -2,7 +2,8 @@
 import pytest
 
 from pages import Reader, page
-from test_tutorial import Program, wait
+from test_tutorial import Program
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -22,7 +23,7 @@ def test_a_view_is_declared_read_and_written_in_lua(tmp_path, start_broker,
     assert "TOPIC=users.west python core/docs/tutorial/consumer.py" in OPEN
     monkeypatch.setenv("TOPIC", "users.west")
     with Program(reader.broker.bootstrap, "consumer.py", "crew") as consumer:
-        wait(lambda: len(consumer.lines) >= 3)
+        until(lambda: len(consumer.lines) >= 3, 120)
     assert sorted(line.split()[2] for line in consumer.lines) == [
         "Ada", "Eve", "Max"]
 

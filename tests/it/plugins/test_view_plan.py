@@ -7,9 +7,10 @@ import pytest
 
 from calls import append, commit, create
 from records import batch
-from secure import running, wait_for
+from secure import running
 from test_config import refused, run
 from views import DROPPER, Site
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -32,7 +33,7 @@ def hang_up(site, config):
     before = len(site.broker.log())
     site.write(config)
     os.kill(int(site.broker.pid()), signal.SIGHUP)
-    wait_for(lambda: " again: " in site.broker.log()[before:])
+    until(lambda: " again: " in site.broker.log()[before:])
     return site.broker.log()[before:]
 
 

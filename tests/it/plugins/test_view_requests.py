@@ -14,6 +14,7 @@ from conftest import Broker
 from records import batch
 from test_cli import Cli, on_a_terminal
 from views import Site
+from waiting import until
 from wire import Connection
 
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
@@ -156,7 +157,7 @@ def test_a_transaction_commits_offsets_of_a_view_but_writes_none(site, raw):
         assert producer.add_partitions(("eu", 0)) == [POLICY_VIOLATION]
         producer.send_offsets("in-txn", {("eu", 1): 7})
         producer.commit()
-    txn.until(lambda: calls.committed(raw, "in-txn") == {("eu", 1): 7})
+    until(lambda: calls.committed(raw, "in-txn") == {("eu", 1): 7})
 
 
 def test_groups_have_their_own_offsets_and_lag_in_a_view(site, raw):
@@ -186,10 +187,10 @@ def test_a_view_grows_with_its_source(site, raw):
 
     view = {"TopicId": calls.topic_id(raw, "grown")}
     first = assigned(SubscribedTopicNames=["grown"], TopicPartitions=[],
-                     RebalanceTimeoutMs=60000) or txn.until(assigned)
+                     RebalanceTimeoutMs=60000) or until(assigned)
     assert first == [{**view, "Partitions": [0]}]
     assert grow(raw, "grows", 3)["ErrorCode"] == 0
-    txn.until(lambda: assigned(TopicPartitions=first) == [
+    until(lambda: assigned(TopicPartitions=first) == [
         {**view, "Partitions": [0, 1, 2]}])
     assert len(described(raw, "grown")["Partitions"]) == 3
     assert calls.commit(raw, "late", "grown", 0, partition=2) == 0

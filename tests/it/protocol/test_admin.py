@@ -1,11 +1,10 @@
 """Topics created, listed and deleted by each client that can."""
-import time
-
 import pytest
 
 import clients
 from calls import append, look_up, producer_id
 from records import batch
+from waiting import until
 
 
 def names(client, bootstrap):
@@ -20,9 +19,7 @@ def test_creates_lists_and_deletes(client, bootstrap, topic, raw):
                       AllowAutoTopicCreation=False)
     assert len(answer["Topics"][0]["Partitions"]) == 3
     client.run("admin", bootstrap, "delete", topic)
-    deadline = time.monotonic() + 30
-    while topic in names(client, bootstrap):
-        assert time.monotonic() < deadline, "still listed after it was deleted"
+    until(lambda: topic not in names(client, bootstrap), 30)
 
 
 @pytest.mark.clients(admin=False)
@@ -36,10 +33,8 @@ def test_changes_configs_and_adds_partitions(client, bootstrap, topic, create,
                                              raw):
     create(topic)
     client.run("admin", bootstrap, "set", topic, "retention.ms", 54321)
-    deadline = time.monotonic() + 30
-    while dict(client.run("admin", bootstrap, "configs", topic)).get(
-            "retention.ms") != "54321":
-        assert time.monotonic() < deadline
+    until(lambda: dict(client.run("admin", bootstrap, "configs", topic)).get(
+        "retention.ms") == "54321", 30)
     client.run("admin", bootstrap, "grow", topic, 3)
     answer = raw.call("Metadata", 9, Topics=[{"Name": topic}],
                       AllowAutoTopicCreation=False)

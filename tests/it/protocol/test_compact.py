@@ -9,6 +9,7 @@ from calls import append, create, fetch, look_up
 from conftest import Broker
 from records import batch, batches, on_disk
 from test_console import dump, tool
+from waiting import until
 from wire import Connection
 
 MIB = 1 << 20
@@ -61,19 +62,15 @@ def await_compacted(broker, topic, most):
     """Returns when the closed segments are no larger than that, on the disk
     and for consumers, who see new files a moment later."""
     folder = pathlib.Path(broker.dir()) / "log" / f"{topic}-0"
-    deadline = time.monotonic() + 30
-    while True:
+
+    def is_compacted():
         files = sorted(folder.glob("*.log"))
-        try:
-            sizes = [p.stat().st_size for p in files]
-        except FileNotFoundError:
-            continue
-        if sum(sizes[:-1]) <= most and not [
-                *folder.glob("*.cleaned"), *folder.glob("*.swap")]:
-            if served_bytes(broker, topic, int(files[-1].stem)) <= most:
-                return
-        assert time.monotonic() < deadline, sizes
-        time.sleep(0.05)
+        sizes = [p.stat().st_size for p in files]
+        return (sum(sizes[:-1]) <= most
+                and not [*folder.glob("*.cleaned"), *folder.glob("*.swap")]
+                and served_bytes(broker, topic, int(files[-1].stem)) <= most)
+
+    until(is_compacted, 30, pause=0.05, ignore=FileNotFoundError)
 
 
 @pytest.fixture(scope="module")
@@ -155,10 +152,8 @@ def test_compact_and_delete(start_broker):
                                timestamp=now - 7_200_000))
         fill(raw, "t", b"new")
         fill(raw, "t", b"new")
-        deadline = time.monotonic() + 30
-        while look_up(raw, "t", -2)[0] == 0 or len(read(raw, "t")) > 14:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        until(lambda: look_up(raw, "t", -2)[0] != 0
+              and len(read(raw, "t")) <= 14, 30, pause=0.05)
         assert {key for _, key, _ in read(raw, "t")} == {b"new"}
 
 

@@ -5,7 +5,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 
 import pytest
 
@@ -14,6 +13,7 @@ import txn
 from calls import fetch
 from records import batches
 from test_configs import describe
+from waiting import until
 
 SETTINGS = clients.IT / "connect/log4j2.properties"
 STORES = ("config", "offset", "status")
@@ -60,13 +60,15 @@ class Worker:
 
     def wait(self, what, ready, seconds=60):
         """Returns the first true answer of ready()."""
-        deadline = time.monotonic() + seconds
-        while not (answer := ready()):
-            told = self.log.read_text()[-4000:]
-            assert self.process.poll() is None, told
-            assert time.monotonic() < deadline, f"{what} is late\n{told}"
-            time.sleep(0.1)
-        return answer
+        def told():
+            return self.log.read_text()[-4000:]
+
+        def attempt():
+            answer = ready()
+            assert answer or self.process.poll() is None, told()
+            return answer
+
+        return until(attempt, seconds, pause=0.1, what=what, show=told)
 
     def port(self):
         """None until the routes exist: the server listens before that."""

@@ -1,11 +1,11 @@
 """What each API says to a request that it cannot do, one row a reason. The
 numbers are Apache Kafka's own answers; `run` tells how to ask it again."""
-import time
 import uuid
 
 import pytest
 
 from records import batch
+from waiting import until
 from wire import APIS
 
 NONE, UNKNOWN = 0, -1
@@ -296,11 +296,8 @@ def test_find_coordinator(ask):
 def ready(ask):
     """Apache Kafka makes its topics for groups when they are first asked
     for."""
-    until = time.monotonic() + 20
-    while ask("FindCoordinator", 3, Key="g", KeyType=0) != [0] or ask(
-            "Heartbeat", 3, GroupId="g", GenerationId=1, MemberId="m") != [25]:
-        assert time.monotonic() < until
-        time.sleep(0.1)
+    until(lambda: ask("FindCoordinator", 3, Key="g", KeyType=0) == [0] and ask(
+        "Heartbeat", 3, GroupId="g", GenerationId=1, MemberId="m") == [25], 20)
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ from clients import os
 from records import batch
 from calls import append, commit, create, fetch, to_fetch, to_produce
 from test_members import join, to_join
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -159,15 +160,15 @@ def test_connections_have_a_limit(start_broker):
         with Connection(broker.bootstrap) as beyond:
             assert beyond.ended()
         kept.pop().close()
-        deadline = time.monotonic() + 30
-        while True:
+
+        def is_served():
             with Connection(broker.bootstrap) as again:
                 try:
-                    again.call("ApiVersions", 0)
-                    break
+                    return again.call("ApiVersions", 0)
                 except (Closed, OSError):
-                    assert time.monotonic() < deadline
-                    time.sleep(0.05)
+                    return None
+
+        until(is_served, 30, pause=0.05)
         for connection in kept:
             connection.call("ApiVersions", 0)
     finally:
@@ -220,9 +221,8 @@ def test_sigterm_ends_it_though_joins_and_fetches_are_parked(start_broker):
             with pytest.raises(Closed):
                 while True:
                     connection.receive_frame()
-        while pathlib.Path(f"/proc/{pid}/exe").exists():
-            assert time.monotonic() - began < 20
-            time.sleep(0.02)
+        until(lambda: not pathlib.Path(f"/proc/{pid}/exe").exists(),
+              began + 20 - time.monotonic())
     finally:
         for connection in parked:
             connection.close()

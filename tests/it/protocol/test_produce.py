@@ -16,6 +16,7 @@ import calls
 import clients
 import records
 from records import batch
+from waiting import until
 from wire import Connection
 
 UNKNOWN, CORRUPT, UNKNOWN_TOPIC, TOO_LARGE, BAD_ACKS = -1, 2, 3, 10, 21
@@ -106,9 +107,7 @@ def test_acks_0_is_not_answered(topic, create, raw, fetch):
             topic, batch([b"%d" % i]), acks=0))
     raw.call("ApiVersions", 0)
     # What is not acknowledged may still be on its way to the disk.
-    deadline = time.monotonic() + 30
-    while len(fetch()) < 20 and time.monotonic() < deadline:
-        time.sleep(0.01)
+    until(lambda: len(fetch()) >= 20, 30)
     assert values(fetch()) == [b"%d" % i for i in range(20)]
 
 

@@ -15,11 +15,12 @@ import records
 import share
 import txn
 import viewing
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
 from serving import serving
 from share import ACCEPT, REJECT, RELEASE, RENEW
 from share_workers import CLIENTS, Worker, start_driver, work_together
 from test_console import tool
+from waiting import until
 from wire import Connection
 
 NOT_HELD = {"InvalidRecordStateException", "INVALID_RECORD_STATE"}
@@ -60,7 +61,7 @@ class Scene:
     def put(self, values, partition=0, **options):
         """Kafka refuses the first writes to a new partition."""
         batch = viewing.packed([str(v).encode() for v in values], **options)
-        wait_for(lambda: not calls.produce(
+        until(lambda: not calls.produce(
             self.raw, self.name, batch, partition=partition)["ErrorCode"])
 
     def worker(self, topic=None, **options):
@@ -76,7 +77,7 @@ class Scene:
         return group["Topics"][0]["Partitions"][0]["Lag"]
 
     def assert_finished(self):
-        wait_for(lambda: self.lag() == 0)
+        until(lambda: self.lag() == 0)
 
 
 @pytest.fixture(scope="module")
@@ -100,7 +101,7 @@ def test_the_next_poll_or_a_commit_accepts_records(scene):
         assert seen(worker.work(3)) == once(values)
     worker.commit()
     # Java may keep the acknowledgements of a poll for its next fetch.
-    wait_for(lambda: worker.poll() == [] and scene.lag() == 0)
+    until(lambda: worker.poll() == [] and scene.lag() == 0)
 
 
 @each_client(gate=(clients.CONFLUENT, clients.FRANZ))
@@ -184,7 +185,7 @@ def test_a_group_starts_at_the_end_but_reads_added_partitions_whole(scene):
     scene.create(start=None)
     scene.put(["old"])
     worker = scene.worker()
-    jobs = wait_for(lambda: scene.put(["new"]) or worker.finish(worker.poll()))
+    jobs = until(lambda: scene.put(["new"]) or worker.finish(worker.poll()))
     scene.raw.call("CreatePartitions", 3, TimeoutMs=10000, Topics=[
         {"Name": scene.name, "Count": 2, "Assignments": None}])
     scene.put(["added"], partition=1)
@@ -289,7 +290,7 @@ def test_a_worker_logs_in_and_needs_read_on_its_group(client):
             worker = Worker(driver, site.bootstrap, "mine", "jobs")
             assert seen(worker.work(2)) == once("ab")
             denied = Worker(driver, site.bootstrap, "other", "jobs")
-            wait_for(lambda: "AUTHORIZATION" in denied.try_poll().upper())
+            until(lambda: "AUTHORIZATION" in denied.try_poll().upper())
 
 
 # Settings that only Tidemark has
@@ -339,7 +340,7 @@ def test_per_member_limits_a_worker_with_default_settings(declare):
     for value in range(1, 20):
         assert seen(fast.take()) == once([value])
     slow.finish(held)
-    wait_for(lambda: fast.poll() == [] and scene.lag() == 0)
+    until(lambda: fast.poll() == [] and scene.lag() == 0)
 
 
 @pytest.mark.ours

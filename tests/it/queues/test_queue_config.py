@@ -9,13 +9,13 @@ import secure
 import share
 from pages import Reader
 from records import batch
-from secure import wait_for
 from serving import serving
 from test_apply import PLUGINS
 from test_config import refused, run
 from test_console import CONFIGS, tool
 from test_plugins import Folder
 from test_sqlite import select, wait_rows
+from waiting import until
 
 SET, DELETE, APPEND = range(3)
 FROM_FILE, FROM_DEFAULT, FROM_GROUP = 4, 5, 8
@@ -74,17 +74,17 @@ def test_values_are_checked_as_in_kafka(raw, topic):
 def test_configs_are_set_replaced_listed_and_deleted(raw, topic):
     assert alter(raw, topic, LOCK, "20000", ValidateOnly=True) == 0
     share.configure(raw, topic, start="earliest", deliveries=4)
-    wait_for(lambda: described(raw, topic, START) == ("earliest", FROM_GROUP))
+    until(lambda: described(raw, topic, START) == ("earliest", FROM_GROUP))
     assert described(raw, topic, LOCK) == ("30000", FROM_DEFAULT)
     assert described(raw, topic, "share.session.timeout.ms")[0] == "45000"
     listed = raw.call("ListConfigResources", 1, ResourceTypes=[32])
     assert listed["ConfigResources"].count(*resource(topic)) == 1
     raw.call("AlterConfigs", 2, Resources=resource(
         topic, Configs=[{"Name": LIMIT, "Value": "3"}]))
-    wait_for(lambda: described(raw, topic, LIMIT) == ("3", FROM_GROUP))
+    until(lambda: described(raw, topic, LIMIT) == ("3", FROM_GROUP))
     assert described(raw, topic, START) == ("latest", FROM_DEFAULT)
     share.configure(raw, topic, deliveries=None)
-    wait_for(lambda: described(raw, topic, LIMIT) == ("5", FROM_DEFAULT))
+    until(lambda: described(raw, topic, LIMIT) == ("5", FROM_DEFAULT))
 
 
 @pytest.mark.slow
@@ -142,7 +142,7 @@ def test_dead_letters_need_rights_for_their_topic_and_for_copies():
             assert alter(ann, "g", COPY, "true") == CLUSTER_DENIED
         assert len(broker.remote("ann").rows(
             "select * from group_configs")) == 2
-        wait_for(lambda: f"set {TARGET} to hers" in broker.run(
+        until(lambda: f"set {TARGET} to hers" in broker.run(
             "sql", "select reason from audit where resource = 'g'", "--json"))
 
 
@@ -282,4 +282,4 @@ def test_python_deletes_a_group_config(raw, bootstrap, topic):
         LIMIT, None, incremental_operation=admin.AlterConfigOpType.DELETE)
     group = admin.ConfigResource("group", topic, incremental_configs=[entry])
     client.incremental_alter_configs([group])[group].result()
-    wait_for(lambda: described(raw, topic, LIMIT) == ("5", FROM_DEFAULT))
+    until(lambda: described(raw, topic, LIMIT) == ("5", FROM_DEFAULT))

@@ -10,7 +10,7 @@ import share
 import txn
 from clients import PROGRAM
 from records import batch
-from secure import wait_for
+from waiting import until
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ def test_it_passes_markers_and_ends_at_ctrl_c(worker, bootstrap, raw,
     path = tmp_path / "out"
     with open(path, "w") as out, subprocess.Popen(worker, stdout=out) as child:
         try:
-            wait_for(lambda: len(path.read_text().split()) >= 12)
+            until(lambda: len(path.read_text().split()) >= 12)
         finally:
             child.send_signal(signal.SIGINT)
     assert child.returncode == 0

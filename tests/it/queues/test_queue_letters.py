@@ -9,12 +9,11 @@ import pytest
 import records
 import share
 from conftest import Broker
-from secure import wait_for
 from share import REJECT, RELEASE
 from test_queue_read import MASK, ROUTER, await_start, delete_records
-from txn import until
 from viewing import batches, put
 from views import Site
+from waiting import until
 
 ENABLED = {"errors.deadletterqueue.group.enable": "true"}
 CONFIG = """
@@ -224,8 +223,8 @@ class TestOurLetters:
         with share.Member(bootstrap, "waits", "waits") as member:
             member.acknowledge(member.take(2), REJECT)
             assert member.fetch(wait=300) == letters(raw, target, 0) == []
-            wait_for(lambda: "waits-0: cannot write dead letters"
-                     in site.broker.log())
+            until(lambda: "waits-0: cannot write dead letters"
+                  in site.broker.log())
             delete_records(raw, "waits", 1)
             site.run("topic", "alter", target, "--config",
                      "errors.deadletterqueue.group.enable=true")

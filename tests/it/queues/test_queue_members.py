@@ -16,7 +16,8 @@ from test_cli import Cli
 from test_console import tool
 from test_consumer_tools import select
 from test_group_admin import delete_groups, delete_offsets, listed
-from txn import producer, until  # noqa: F401
+from txn import producer  # noqa: F401
+from waiting import until
 from wire import Connection
 
 # ruff: noqa: F811

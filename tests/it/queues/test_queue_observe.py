@@ -7,8 +7,9 @@ import pytest
 import calls
 import share
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
 from test_http import LISTENER, Pages, value
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -85,14 +86,14 @@ def test_each_open_record_says_why_it_waits(site):
         metrics = pages.metrics()
         assert value(metrics, "problems", kind="queue") >= 1
         assert value(metrics, "queue_records", state="blocked") == 1
-    wait_for(lambda: not rows(site, f"select * from queues {where}"))
+    until(lambda: not rows(site, f"select * from queues {where}"))
     assert value(pages.metrics(), "queue_events_total",
                  event="accepted") == accepted + 1
 
 
 def test_a_route_without_a_member_is_a_problem(site):
     with join(site, "routed-to", [b"video"]) as member:
-        assert '"gpu-*", which' in wait_for(lambda: problem(site, member))
+        assert '"gpu-*", which' in until(lambda: problem(site, member))
 
 
 def test_a_full_window_is_a_problem_until_it_has_room(site):
@@ -106,7 +107,7 @@ def test_a_full_window_is_a_problem_until_it_has_room(site):
 def test_a_short_lock_is_a_problem_until_jobs_are_accepted(site):
     with join(site, "short", [b"a"], lock_ms=1000, deliveries=100) as member:
         member.take(1)
-        wait_for(lambda: "raise the queue's `lock`" in problem(site, member))
+        until(lambda: "raise the queue's `lock`" in problem(site, member))
         with site.connect(BOSS) as raw:
             share.configure(raw, "short", lock_ms=None)
         member.disconnect()
@@ -119,7 +120,7 @@ def test_doctor_gives_share_groups_their_own_remedies(site):
         return " ".join(site.remote().run("doctor")[1].split())
 
     with join(site, "late", [b"a", b"b"], start="latest") as member:
-        wait_for(lambda: member.fetch() or rows(
+        until(lambda: member.fetch() or rows(
             site, "select * from lag where group_id = 'late' and offset = 2"))
     assert 'older records -> set start = "earliest" in' in told()
     with site.connect(BOSS) as raw:
@@ -132,7 +133,7 @@ def test_a_missing_dead_letter_topic_is_a_problem(site):
     with join(site, "dead", [b"a"],
               **{"errors.deadletterqueue.topic.name": "nowhere"}) as member:
         member.acknowledge(member.take(1), share.REJECT)
-        assert "nowhere" in wait_for(lambda: problem(site, member))
+        assert "nowhere" in until(lambda: problem(site, member))
         site.run("topic", "delete", "dead", "--yes")
 
 
@@ -140,7 +141,7 @@ def test_a_missing_dead_letter_topic_is_a_problem(site):
 def test_a_disabled_router_is_a_problem(tmp_path):
     with routing(tmp_path) as site, join(
             site, "routed", [b"endless"] * 500) as member:
-        wait_for(lambda: "waits for a plugin" in problem(site, member), 60)
+        until(lambda: "waits for a plugin" in problem(site, member), 60)
 
 
 @pytest.mark.slow
@@ -152,7 +153,7 @@ def test_the_bound_of_memory_is_a_problem(tmp_path):
             calls.append(raw, "routed", *[jobs] * 4, partition=partition)
         with share.Member(site.bootstrap, "routed", "routed",
                           connect=lambda _: site.connect(BOSS)) as member:
-            wait_for(lambda: "256 MiB" in problem(site, member), 100)
+            until(lambda: "256 MiB" in problem(site, member), 100)
 
 
 @pytest.mark.parametrize("count", [

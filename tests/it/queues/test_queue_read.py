@@ -13,9 +13,10 @@ from conftest import Broker
 from mirrors import starter
 from share import RELEASE, offsets
 from test_mirror_gaps import KEPT, QUICK, compacted_pair
-from txn import Producer, until
+from txn import Producer
 from viewing import GERMAN, orders, packed, put
 from views import DROPPER, Site
+from waiting import until
 
 pytestmark = pytest.mark.ours
 

@@ -10,9 +10,9 @@ import records
 import share
 import txn
 import viewing
-from secure import wait_for
 from share import (ACCEPT, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH,
                    REJECT, RELEASE, RENEW, SESSION_NOT_FOUND)
+from waiting import until
 from wire import Connection
 
 UNKNOWN_PARTITION, INVALID_REQUEST, UNKNOWN_TOPIC_ID = 3, 42, 100
@@ -54,7 +54,7 @@ class Queue:
 
     def take(self, session, count=500, **fields):
         """The first answer that has records."""
-        return wait_for(lambda: got(
+        return until(lambda: got(
             session.fetch({self.where: ()}, count, 200, **fields)))
 
     def acknowledge(self, *ranges, session=None, **fields):

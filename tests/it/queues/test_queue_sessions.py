@@ -9,13 +9,14 @@ import records
 import share
 from conftest import Broker
 from mirrors import starter
-from secure import BOSS, Secure, wait_for
+from secure import BOSS, Secure
 from share import offsets
 from test_broker import switches
 from test_queue_requests import FOREVER, errors, got, new
 from test_quotas import limit
 from viewing import GERMAN, orders, put
 from views import Site
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -39,7 +40,7 @@ def site(tmp_path_factory):
         site.secure = Secure(site.broker)
         site.secure.add_user(BOSS, "--superuser")
         site.secure.add_user("ann")
-        wait_for(site.secure.ca.exists)
+        until(site.secure.ca.exists)
         yield site
 
 
@@ -80,7 +81,7 @@ def test_hidden_records_count_for_the_quota(site, boss):
         second.take(1)  # this view is the same for all users
         limit(boss, "german", consumer_byte_rate=1000)
         put(boss, "orders", orders("." * 100, pad="p" * 1000))
-        wait_for(lambda: session_of(first).fetch({})["ThrottleTimeMs"])
+        until(lambda: session_of(first).fetch({})["ThrottleTimeMs"])
         first.disconnect()
 
 
@@ -133,7 +134,7 @@ def test_a_session_sees_a_reset_and_loses_its_locks(site, boss, topic, reopens):
               Topics=[{"TopicName": topic, "Partitions": [{}]}])
     if reopens:
         first.epoch = 0
-    assert wait_for(lambda: got(first.fetch({where: ()}, 1))) == new(1)
+    assert until(lambda: got(first.fetch({where: ()}, 1))) == new(1)
     assert errors(second.acknowledge({where: [(1, 1, share.ACCEPT)]})) == {
         where: share.INVALID_RECORD_STATE}
     assert got(second.fetch({}, 1, FOREVER)) == new(1, 2)
@@ -167,7 +168,7 @@ def test_an_idle_queue_wakes_nothing(tmp_path, start_broker):
         put(raw, "orders", [b"a"])
         member.acknowledge(member.take(1))
         session_of(member).start_fetch({}, wait=FOREVER)
-        wait_for(sleeps)
+        until(sleeps)
         member.disconnect()
 
 

@@ -15,12 +15,13 @@ import acls
 import calls
 import records
 import share
-from secure import BOSS, Secure, wait_for
+from secure import BOSS, Secure
 from share import ACCEPT, REJECT, RELEASE, RENEW
 from test_queue_read import delete_records
 from test_quotas import limit
 from viewing import GERMAN, orders
 from views import Site
+from waiting import until
 from wire import Closed
 
 pytestmark = [pytest.mark.ours, pytest.mark.slow]
@@ -161,7 +162,7 @@ class World:
         self.site, self.secure = site, Secure(site.broker)
         self.secure.add_user(BOSS, "--superuser")
         self.secure.add_user("ann")
-        wait_for(self.secure.ca.exists)
+        until(self.secure.ca.exists)
         self.is_stopping = False
         self.ledgers = {group: Ledger(group) for group in (*CHECKED, *WILD)}
         self.produced = collections.defaultdict(set)
@@ -250,7 +251,7 @@ class World:
                 os.kill(int(broker.pid()), signal.SIGTERM)
         for thread in threads:
             thread.result()
-        wait_for(lambda: "tidemark stopped" in broker.log().splitlines()[-1])
+        until(lambda: "tidemark stopped" in broker.log().splitlines()[-1])
         broker.assert_clean()
         broker.restart()
         for ledger in self.ledgers.values():
@@ -261,7 +262,7 @@ class World:
         assert ledger.stored
         with self.join(group) as member:
             while self.produced[CHECKED[group]] - ledger.sent:
-                jobs = ledger.take(wait_for(member.fetch))
+                jobs = ledger.take(until(member.fetch))
                 ledger.give(jobs, ACCEPT)
                 member.acknowledge(jobs)
 

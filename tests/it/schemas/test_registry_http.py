@@ -11,8 +11,8 @@ import pytest
 
 import clients
 from registries import TYPE, body, record, serving_registry
-from secure import wait_for
 from test_console_http import Site
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -131,7 +131,7 @@ def test_large_contents_are_limited_and_small_ones_still_pass(one):
         assert [announce(stack) for _ in range(9)] == [100] * 8 + [503]
         one.registry.register("small", record())
         stack.close()
-        wait_for(lambda: announce(stack) == 100)
+        until(lambda: announce(stack) == 100)
 
 
 def test_a_thousand_connections_stay_open(one):
@@ -163,7 +163,7 @@ def test_large_answers_have_limits(one):
             start = raw.recv(12)
         assert start == b"HTTP/1.1 503"
         assert "wide0.0" in one.registry.get("/subjects")
-    wait_for(lambda: one.registry.request("GET", target)[0] == 200)
+    until(lambda: one.registry.request("GET", target)[0] == 200)
 
 
 def test_the_verb_changes_schemas_but_not_for_the_console(one):
@@ -184,7 +184,7 @@ def test_the_verb_changes_schemas_but_not_for_the_console(one):
 def test_http_at_a_kafka_port_names_the_setting(one):
     with connect(one.broker.bootstrap) as raw:
         raw.sendall(header("DELETE /subjects/a"))
-        wait_for(lambda: "registry = true" in one.broker.log())
+        until(lambda: "registry = true" in one.broker.log())
 
 
 def test_a_reload_keeps_connections_and_a_stop_ends_them(tmp_path):

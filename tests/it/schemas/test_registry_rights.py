@@ -10,7 +10,8 @@ import pytest
 
 from keys import Key, certificate, key_server, oauth_settings
 from registries import LISTENER, TYPE, Registry, body, record, serving_registry
-from secure import BOSS, PASSWORD, ask_verb, b64, running, wait_for
+from secure import BOSS, PASSWORD, ask_verb, b64, running
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -104,8 +105,8 @@ def test_a_cached_login_ends_with_its_token(shop):
         app = Client(shop, secret=KEY.token("app", exp=int(time.time()) - 27))
         return app.status() == 200 and app
 
-    app = wait_for(accepted)
-    wait_for(lambda: app.status() == 401)
+    app = until(accepted)
+    until(lambda: app.status() == 401)
 
 
 def test_any_user_reads_and_registers_an_existing_version(shop):

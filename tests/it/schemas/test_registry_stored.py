@@ -9,7 +9,8 @@ import pytest
 import calls
 import clients
 from registries import AdminRegistry, record
-from secure import running, wait_for
+from secure import running
+from waiting import until
 
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
 from backups import backup, restored, run, spawn, write  # noqa: E402
@@ -83,7 +84,7 @@ def test_a_backup_has_the_changes_during_its_run(node, tmp_path):
     write(node, "t", *[b"x" * 1024] * 80)
     with spawn("backup", folder, "--data", node.data,
                "--rate", "20KiB") as slow:
-        wait_for((folder / "log" / "t-0").exists)
+        until((folder / "log" / "t-0").exists)
         slow.send_signal(signal.SIGSTOP)
         try:
             fill(registry)

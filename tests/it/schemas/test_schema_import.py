@@ -11,7 +11,7 @@ import pytest
 
 from keys import certificate
 from registries import body, record, serving_registry
-from secure import wait_for
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -172,7 +172,7 @@ def test_a_killed_import_is_resumed(source, site, count):
     for n in range(count):
         source.register(f"s{n * 2 // 3}", record(id=("int", n)))
     with site.spawn("schema", "import", source.url) as process:
-        wait_for(lambda: site.registry.get("/subjects"), 120)
+        until(lambda: site.registry.get("/subjects"), 120)
         process.kill()
     assert site.registry.register("z", '"int"') == count + 1
     out, progress = site.run("schema", "import", source.url)

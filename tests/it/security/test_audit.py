@@ -10,8 +10,9 @@ import pytest
 
 import calls
 from records import batch
-from secure import BOSS, PASSWORD, LoginFailed, wait_for
+from secure import BOSS, PASSWORD, LoginFailed
 from secure import secure, start_secure  # noqa: F401
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -190,7 +191,7 @@ def test_a_stop_keeps_rows_and_the_retention_drops_them(start_secure):
     assert rows(broker, "select principal from audit where event = 'login'"
                 ) == [("User:boss",)]
     brief = start_secure(**{"security.audit_retention": "1s"})
-    wait_for(lambda: not rows(brief, "select * from audit"))
+    until(lambda: not rows(brief, "select * from audit"))
 
 
 def test_a_broker_without_security_keeps_no_log(start_broker):

@@ -14,7 +14,9 @@ import pytest
 import clients
 import keys
 from proxy import Proxy
-from secure import BOSS, PASSWORD, LoginFailed, secure, start_secure, wait_for  # noqa: F401
+from secure import (BOSS, PASSWORD, LoginFailed, secure,  # noqa: F401
+                    start_secure)
+from waiting import until
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
@@ -419,7 +421,7 @@ def test_a_long_consume_logs_in_again(laptop, start_plain):
                  "p"],
                 env=laptop.env, text=True, stdout=subprocess.PIPE) as consumer:
             try:
-                wait_for(lambda: len(logins) >= len(connections) + 2)
+                until(lambda: len(logins) >= len(connections) + 2)
                 laptop.run("produce", "t", "late", "--data", broker.dir())
                 assert consumer.communicate(timeout=50)[0] == "early\nlate\n"
             finally:

@@ -6,8 +6,9 @@ import pytest
 
 from clients import JAVA, OURS
 from secure import (BOSS, PASSWORD, LoginFailed, properties,  # noqa: F401
-                    secure, upsertion, wait_for)
+                    secure, upsertion)
 from test_console import CONFIGS, tool
+from waiting import until
 from wire import Connection
 
 # ruff: noqa: F811
@@ -49,12 +50,12 @@ def test_passwords_are_set_described_and_deleted(raw, name):
     assert describe(raw, name) == {name: NOT_FOUND}
     assert alter(raw, upsertion(name)) == {name: 0}
     assert alter(raw, upsertion(name, mechanism="SCRAM-SHA-256")) == {name: 0}
-    wait_for(lambda: describe(raw).get(name) == [(1, 4096), (2, 4096)])
+    until(lambda: describe(raw).get(name) == [(1, 4096), (2, 4096)])
     assert describe(raw, name, name) == {name: DUPLICATE}
     for mechanism in (1, 2):
         assert alter(raw, deletions=[(name, mechanism)]) == {name: 0}
         assert alter(raw, deletions=[(name, mechanism)]) == {name: NOT_FOUND}
-    wait_for(lambda: name not in describe(raw))
+    until(lambda: name not in describe(raw))
 
 
 def test_users_fail_one_by_one(raw, name):
@@ -67,7 +68,7 @@ def test_users_fail_one_by_one(raw, name):
             "": UNACCEPTABLE, "few": UNACCEPTABLE, "many": UNACCEPTABLE,
             "odd": UNSUPPORTED_MECHANISM, "twice": DUPLICATE, "both": DUPLICATE,
             "none": NOT_FOUND, name: 0}
-    wait_for(lambda: describe(raw, name, "twice") == {
+    until(lambda: describe(raw, name, "twice") == {
         name: [(2, 4096)], "twice": NOT_FOUND})
 
 

@@ -10,7 +10,8 @@ import pytest
 import calls
 import clients
 import secure
-from secure import LoginFailed, Secure, wait_for
+from secure import LoginFailed, Secure
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -61,7 +62,7 @@ class Site(Secure):
     def reload(self):
         before = self.broker.log().count(" again: ")
         os.kill(int(self.broker.pid()), signal.SIGHUP)
-        wait_for(lambda: self.broker.log().count(" again: ") > before)
+        until(lambda: self.broker.log().count(" again: ") > before)
 
     def acls(self):
         rows = objects(self.run("acl", "list", "--json"))

@@ -11,9 +11,10 @@ import pytest
 
 import calls
 import keys
-from secure import (BOSS, MECHANISMS, PASSWORD, SCRAMS, LoginFailed,  # noqa: F401
-                    Scram, authenticate, handshake, log_in,
-                    secure, start_secure, upsertion, wait_for)
+from secure import (BOSS, MECHANISMS, PASSWORD, SCRAMS,  # noqa: F401
+                    LoginFailed, Scram, authenticate, handshake,
+                    log_in, secure, start_secure, upsertion)
+from waiting import until
 from wire import APIS, Closed
 
 # ruff: noqa: F811
@@ -147,7 +148,7 @@ def test_an_unknown_user_has_a_salt_that_lasts(start_secure):
     with secure.connect(BOSS) as boss:
         boss.call("AlterUserScramCredentials", 0, Upsertions=[
             upsertion(BOSS, Salt=salt, mechanism=m) for m in SCRAMS])
-    wait_for(lambda: {count for _, count in challenges()} == {b"i=4096"})
+    until(lambda: {count for _, count in challenges()} == {b"i=4096"})
     for told, _ in challenges():
         assert re.fullmatch(rb"1[0-9a-z]{25}", base64.b64decode(told[2:]))
 
@@ -226,7 +227,7 @@ def test_after_reauth_only_another_login_is_served(start_secure):
 
     with (secure.connect(BOSS) as renewing, secure.connect(BOSS) as pinging,
           secure.connect(BOSS) as lazy):
-        wait_for(lambda: not is_served(lazy))
+        until(lambda: not is_served(lazy))
         secure.await_log("came after the login had expired")
         begun = time.monotonic()
         assert is_renewed(renewing)
@@ -303,7 +304,7 @@ def test_without_the_sealing_key_nobody_logs_in(start_secure, tmp_path):
     for mechanism in MECHANISMS:
         assert "wrong user name or password" in refusal(
             secure, BOSS, mechanism=mechanism)
-    wait_for(lambda: re.search(r"login of .*seal\.key", secure.broker.log()))
+    until(lambda: re.search(r"login of .*seal\.key", secure.broker.log()))
 
 
 def test_a_client_certificate_is_a_login(start_secure, tmp_path):

@@ -9,7 +9,8 @@ import calls
 import clients
 import keys
 from clients import Member, plain_records
-from secure import BOSS, MECHANISMS, running, start_secure, wait_for  # noqa: F401
+from secure import BOSS, MECHANISMS, running, start_secure  # noqa: F401
+from waiting import until
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
@@ -99,8 +100,8 @@ def test_a_member_reads_on_while_its_logins_expire(start_secure, client, topic):
     with Member(secure.client(client, "reader"), secure.bootstrap, topic,
                 topic) as member:
         member.wait_partitions(1, 60)
-        wait_for(lambda: re.search(r"(reader logged in from \S+ ).*\1",
-                                   secure.broker.log(), re.S), 60)
+        until(lambda: re.search(r"(reader logged in from \S+ ).*\1",
+                                secure.broker.log(), re.S), 60)
         secure.client(clients.FRANZ).produce(
             secure.bootstrap, topic, plain_records("late", 1))
         member.wait_records(1, 60)

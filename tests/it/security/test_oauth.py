@@ -7,8 +7,9 @@ import pytest
 import keys
 from keys import AUDIENCE, Key, key_server, oauth_settings
 from secure import (LoginFailed, authenticate, handshake, log_in,  # noqa: F401
-                    running, start_secure, wait_for)
+                    running, start_secure)
 from test_login import is_served, refusal
+from waiting import until
 from wire import Closed
 
 # ruff: noqa: F811
@@ -150,7 +151,7 @@ def test_a_login_ends_with_its_token(secure):
     """The login may come after `exp`, and then lasts until the leeway ends."""
     with secure.connect() as connection:
         log_in(connection, "", EC.token("app", exp=time.time() + 0.7), BEARER)
-        wait_for(lambda: not is_served(connection), 90)
+        until(lambda: not is_served(connection), 90)
 
 
 def test_a_key_server_with_a_foreign_name_is_not_believed(start_secure,
@@ -189,11 +190,11 @@ def test_keys_rotate_and_outlive_a_failing_server(start_secure):
         secure = start_secure(**oauth_settings(server.url))
         assert accepts(secure, EC.token("app"))
         server.keys, server.status = [new.jwk()], 503
-        wait_for(lambda: not accepts(secure, new.token("app")) and
-                 "the earlier keys stay in use" in secure.broker.log(), 90)
+        until(lambda: not accepts(secure, new.token("app")) and
+              "the earlier keys stay in use" in secure.broker.log(), 90)
         assert accepts(secure, EC.token("app"))
         assert "uses the earlier keys" in secure.run("cluster", "status")
         server.status = 200
-        wait_for(lambda: accepts(secure, new.token("app")), 90)
+        until(lambda: accepts(secure, new.token("app")), 90)
         assert "jwks" not in secure.run("cluster", "status")
         assert not accepts(secure, EC.token("app"))

@@ -1,11 +1,11 @@
 """No configuration of the machine's OpenSSL aborts the broker."""
 import hashlib
 import hmac
-import time
 
 import pytest
 
 from peers import Peers
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -45,11 +45,15 @@ def test_a_broker_without_tls_names_the_reason(openssl_conf, tmp_path):
     with Peers(tmp_path, 2) as peers:
         brokers = [peers.start(node, "cluster.always_tls=true",
                                OPENSSL_CONF=openssl_conf) for node in (1, 2)]
-        deadline = time.monotonic() + 30
-        while "check openssl.cnf" not in (log := peers.log(1) + peers.log(2)):
+
+        def has_advice():
+            log = peers.log(1) + peers.log(2)
+            if "check openssl.cnf" in log:
+                return True
             assert [b.poll() for b in brokers] == [None, None], log
-            assert time.monotonic() < deadline, log
-            time.sleep(0.02)
+            return False
+
+        until(has_advice, 30)
         for broker in brokers:
             broker.terminate()
         assert [broker.wait(30) for broker in brokers] == [0, 0]

@@ -8,9 +8,10 @@ import pytest
 
 import calls
 from records import batch
-from secure import BOSS, Secure, running, wait_for
+from secure import BOSS, Secure, running
 from test_console import CONFIGS, tool
 from test_http import LISTENER, Pages, value
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -307,4 +308,4 @@ def test_muted_connections_leave_memory_for_others(start_broker, topic):
         limit(free, "eager", **{PRODUCE: 1})
         for _ in range(12):
             is_served(connect("eager"), b"\0\0")
-        wait_for(lambda: is_served(connect("free")), 20)
+        until(lambda: is_served(connect("free")), 20)

@@ -13,10 +13,11 @@ from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
                   DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ,
                   TOPIC, WRITE, acl)
 from secure import (BOSS, PASSWORD, ask_verb, java_settings,  # noqa: F401
-                    properties, secure, start_secure, upsertion, wait_for)
+                    properties, secure, start_secure, upsertion)
 from test_console import tool
 from test_http import LISTENER, Pages, value
 from test_rights_table import errors, found, make
+from waiting import until
 
 pytestmark = pytest.mark.ours
 # ruff: noqa: F811
@@ -191,10 +192,10 @@ def test_automatic_creation_needs_create(boss, me, user):
 
     acls.create(boss, acl(me, WRITE, f"{me}*"), acl(me, CREATE, f"{me}-a"))
     assert ask(f"{me}-b") == {29}
-    wait_for(lambda: not ask(f"{me}-a"))
+    until(lambda: not ask(f"{me}-a"))
     assert f"{me}-b" not in repr(boss.call("Metadata", 12, Topics=None))
     acls.create(boss, acl(me, CREATE))
-    wait_for(lambda: not ask(f"{me}-b"))
+    until(lambda: not ask(f"{me}-b"))
     assert ask("hidden") == {29}
 
 
@@ -418,8 +419,8 @@ def test_a_repeated_denial_is_logged_once(secure, me, user, pair):
         f'access denied: User:{me} needs write on topic "{me}-open"')
     line = (rf"denied Produce of User:{me} from 127.0.0.1:\d+: "
             f'no ACL allows write on topic "{me}-open"')
-    wait_for(lambda: calls.produce(user, pair[0].topic, ONE) and
-             re.search(line, secure.broker.log()))
+    until(lambda: calls.produce(user, pair[0].topic, ONE) and
+          re.search(line, secure.broker.log()))
     calls.produce(user, pair[0].topic, ONE)
     assert len(re.findall(line, secure.broker.log())) == 1
 

@@ -9,6 +9,7 @@ import secure
 from acls import GROUP, READ, WRITE, acl
 from secure import BOSS
 from test_plugin_kit import Kit
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -54,7 +55,7 @@ def site(tmp_path_factory):
 
 
 def write(connection, topic, value):
-    secure.wait_for(lambda: calls.produce(
+    until(lambda: calls.produce(
         connection, topic, records.batch([value]))["ErrorCode"] == 0)
 
 
@@ -102,10 +103,10 @@ def test_an_assignor_does_not_reveal_a_forbidden_topic(site):
         acls.create(boss, acl("shop", READ, "crew", GROUP),
                     acl("shop", acls.ALL, "wages", permission=acls.DENY))
         member = consumers.Consumer(shop, "crew", ())
-        secure.wait_for(lambda: assigned("users") == {"users": [0]})
+        until(lambda: assigned("users") == {"users": [0]})
         assert assigned("users", "wages") == {}
         assert "may not describe" in site.run("group", "describe", "crew")
-        secure.wait_for(lambda: assigned("users") == {"users": [0]})
+        until(lambda: assigned("users") == {"users": [0]})
 
 
 def test_plugin_run_takes_a_principal_and_roles(tmp_path):

@@ -18,6 +18,7 @@ from acls import (ALL, ALTER, ALTER_CONFIGS, CLUSTER, CREATE, DELETE, DENIED,
                   DENY, DESCRIBE, DESCRIBE_CONFIGS, GROUP, IDEMPOTENT_WRITE,
                   READ, TOPIC, TRANSACTION, WRITE)
 from secure import BOSS, secure  # noqa: F401
+from waiting import until
 from wire import APIS, NO_UUID, Closed
 
 pytestmark = pytest.mark.ours
@@ -299,9 +300,9 @@ def make(boss, topic, group):
     """A topic with a record, a group and a share group with an offset in it,
     and a transactional id."""
     names = Names(topic, group, calls.create(boss, topic)["TopicId"])
-    security.wait_for(lambda: calls.produce(
+    until(lambda: calls.produce(
         boss, topic, records.batch([b"real-wages"]))["ErrorCode"] == 0)
-    security.wait_for(lambda: calls.commit(boss, group, topic, 1) == 0)
+    until(lambda: calls.commit(boss, group, topic, 1) == 0)
     assert not errors(boss.call("InitProducerId", 4, TransactionalId=group,
                                 TransactionTimeoutMs=60000))
     assert not errors(boss.call("AlterShareGroupOffsets", 0, **share_offsets(

@@ -13,7 +13,8 @@ import pytest
 import calls
 import clients
 import records
-from secure import connect_tls, wait_for
+from secure import connect_tls
+from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -59,7 +60,7 @@ def pki(tmp_path_factory):
 
 
 def await_log(broker, text):
-    wait_for(lambda: text in broker.log())
+    until(lambda: text in broker.log())
 
 
 def addresses(broker):
@@ -130,7 +131,7 @@ def test_an_automatic_certificate_has_further_names(start_broker):
     broker = start_broker(**{
         "listeners.1.tls.names": "bootstrap.test,10.0.0.5,fd00::5"})
     ca = pathlib.Path(broker.dir()) / "ca.crt"
-    wait_for(ca.exists)
+    until(ca.exists)
     for host in ("bootstrap.test", "10.0.0.5", "fd00::5", "localhost"):
         wrap(broker.bootstrap, ca, host).close()
 
@@ -206,12 +207,12 @@ def test_own_certificates_are_reloaded(start_broker, pki, tmp_path):
         assert "listener SSL: its certificate is valid until 20" in tidemark(
             *doctor, cwd=tmp_path)[1]
         install("second", "crt")
-        wait_for(lambda: presented() and "keeps its old TLS" in broker.log())
+        until(lambda: presented() and "keeps its old TLS" in broker.log())
         assert presented() == "first"
         code, said = tidemark(*doctor, cwd=tmp_path)
         assert code == 1 and "does not belong to the certificate" in said
         install("second", "key")
-        wait_for(lambda: presented() == "second")
+        until(lambda: presented() == "second")
         assert is_served(old)
 
 
@@ -260,7 +261,7 @@ def test_the_brokers_of_a_cluster_share_one_ca():
         [launcher, "start", "3", "listeners.1.tls=auto"], text=True).split()
     try:
         files = [pathlib.Path(handle, node, "data/ca.crt") for node in "123"]
-        wait_for(lambda: all(file.exists() for file in files))
+        until(lambda: all(file.exists() for file in files))
         [ca] = {file.read_text() for file in files}
         assert "BEGIN CERTIFICATE" in ca
         for server in servers.split(","):

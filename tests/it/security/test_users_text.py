@@ -17,8 +17,8 @@ import pytest
 import calls
 import clients
 from records import batch
-from test_configs import soon
 from test_group_admin import leave, reads, settle
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -83,7 +83,7 @@ def test_reports_and_the_log_escape_names(start_broker):
         text = report(*args)
         assert SHOWN in text and "\nforged" not in text, args
     assert r"\x1b[31m" in report("topic", "list", "--" + EVIL, code=2)
-    soon(lambda: SHOWN in (home / "log").read_text())
+    until(lambda: SHOWN in (home / "log").read_text())
     assert not CONTROLS.search((home / "log").read_bytes().decode())
     found = run("sql", "--json", "select value from records where topic = 't'",
                 *data)

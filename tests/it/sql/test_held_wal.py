@@ -1,6 +1,5 @@
 """A reader that keeps a transaction open on meta.db is reported."""
 import subprocess
-import time
 
 import pytest
 
@@ -9,6 +8,7 @@ from calls import ask, create
 from test_doctor import problems
 from test_http import LISTENER, Pages, value
 from test_sqlite import database, wait_rows
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -54,8 +54,5 @@ def test_a_held_wal_is_reported_until_its_reader_ends(start_broker):
         commit_all(raw, 5000)
         wait_rows(broker, "select min(offset) from offsets", [(5000,)])
         cursor.close()
-    deadline = time.monotonic() + 30
-    while is_held():  # without a further write
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    until(lambda: not is_held(), 30, pause=0.1)  # without a further write
     assert "its WAL" not in str(problems(broker.bootstrap, broker.dir()))

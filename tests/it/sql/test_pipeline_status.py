@@ -6,8 +6,9 @@ import pytest
 
 import calls
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
 from test_http import LISTENER, Pages, value
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -58,7 +59,7 @@ def shop(tmp_path_factory):
         shop.run("apply", "--yes", "--config", folder / "config.lua")
         calls.append(raw, "orders",
                      batch([b'{"n":%d}' % n for n in (1, 9, 0, 2)]))
-        wait_for(lambda: {
+        until(lambda: {
             name: (row["state"], row["records"], row["lag"])
             for name, row in table(shop).items()} == {
                 "split": ("running", 4, 0), "stuck": ("failing", 2, 2),
@@ -85,10 +86,10 @@ def test_the_table_has_the_definition_and_the_worker(shop):
 def test_the_plugin_commands_show_processors(shop):
     assert {r["topic"]: r["state"] for r in rows(shop, "plugin", "list")} == {
         "split": "works", "stuck": "failing", "idle": "paused"}
-    wait_for(lambda: "works (1 failure, the last: the amount is zero)"
-             in shop.run("plugin", "list"))
+    until(lambda: "works (1 failure, the last: the amount is zero)"
+          in shop.run("plugin", "list"))
     assert "3 emitted, 1 dead_letters" in shop.run("plugin", "stats")
-    wait_for(lambda: "pipeline split" in shop.run("plugin", "metrics"))
+    until(lambda: "pipeline split" in shop.run("plugin", "metrics"))
     assert {(r["topic"], r["offset"], r["line"])
             for r in rows(shop, "plugin", "errors")} == {
                 ("split", 2, 3), ("stuck", 2, 3)}
@@ -106,7 +107,7 @@ def test_a_failing_pipeline_is_a_problem_of_a_healthy_broker(shop):
 
 
 def test_prometheus_gets_the_counters_of_workers_and_scripts(shop):
-    wait_for(lambda: "pipeline split" in shop.run("plugin", "metrics"))
+    until(lambda: "pipeline split" in shop.run("plugin", "metrics"))
     metrics = Pages(shop.broker).metrics()
     for name, wanted in {
             "records_total": 4, "emitted_records_total": 3, "failing": 0,

@@ -4,7 +4,6 @@ import base64
 import json
 import pathlib
 import subprocess
-import time
 
 import pytest
 
@@ -14,6 +13,7 @@ from calls import create as make
 from test_cluster import trim
 from test_compact import await_compacted, fill, keep_latest, put
 from test_sql import rows
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -86,10 +86,7 @@ def test_a_query_goes_on_behind_what_is_deleted(start_broker):
         assert query.row()["offset"] == 0
         assert trim(raw, "t", 75) == (75, 0)
         folder = pathlib.Path(broker.dir()) / "log/t-0"
-        deadline = time.monotonic() + 30
-        while min(folder.glob("*.log")).name < f"{60:020}.log":
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        until(lambda: min(folder.glob("*.log")).name >= f"{60:020}.log", 30)
         offsets = [row["offset"] for row in query.rest()]
     assert offsets == sorted(set(offsets))
     # What was read ahead, and all that is left.

@@ -15,9 +15,10 @@ import clients
 import txn
 from calls import append, ask, commit, create, delete
 from records import batch
-from secure import BOSS, running, wait_for
+from secure import BOSS, running
 from test_members import enter, sync
 from test_sql import Terminal
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -256,13 +257,13 @@ def endless(secure, user, count=1, others=0):
     """Yields the callers of endless queries, and all jobs. These are stopped,
     and so take no processor time. others: how many jobs exist before."""
     broker = secure.broker.pid()
-    wait_for(lambda: len(jobs(broker)) == others)
+    until(lambda: len(jobs(broker)) == others)
     with contextlib.ExitStack() as stack:
         callers = [stack.enter_context(user.start("sql", ENDLESS))
                    for _ in range(count)]
         for caller in callers:
             stack.callback(caller.kill)
-        wait_for(lambda: sum(map(is_job, jobs(broker))) == others + count)
+        until(lambda: sum(map(is_job, jobs(broker))) == others + count)
         for job in (pids := jobs(broker)):
             stack.callback(kill_job, job)
             os.kill(job, signal.SIGSTOP)
@@ -280,7 +281,7 @@ def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
         assert not [f for f in ours if "quorum" in f or "anon_inode" in f]
         assert re.search(r"Max cpu time +10 ", (process / "limits").read_text())
         caller.kill()
-        wait_for(lambda: not process.exists())
+        until(lambda: not process.exists())
 
 
 def test_a_fifth_job_waits_for_a_place(shop):
@@ -294,21 +295,21 @@ def test_a_fifth_job_waits_for_a_place(shop):
             os.kill(pids[0], signal.SIGKILL)
             assert next(line for line in lines if "running" not in line) == (
                 '{"columns":["5"]}\n')
-        failed = wait_for(lambda: [c for c in callers if c.poll() is not None])
+        failed = until(lambda: [c for c in callers if c.poll() is not None])
         assert "failed (signal 9)" in failed[0].stderr.read()
 
 
 @pytest.mark.slow
 def test_a_job_that_ends_within_a_row_reports_its_cause(shop):
     broker = shop.broker.pid()
-    wait_for(lambda: not jobs(broker))
+    until(lambda: not jobs(broker))
     # Nobody reads the output, so the job blocks while it writes a row.
     with shop.users["ann"].start("sql", "--csv", ENDLESS.replace(
             "count(*)", "zeroblob(3000000)")) as caller:
         caller.stdout.read(100)
         [job] = jobs(broker)
         state = pathlib.Path(f"/proc/{job}/stat")
-        wait_for(lambda: ") S " in state.read_text())
+        until(lambda: ") S " in state.read_text())
         os.kill(job, signal.SIGKILL)
         assert "failed (signal 9)" in caller.communicate(timeout=60)[1]
 
@@ -323,7 +324,7 @@ def read_to_the_end(caller):
 @pytest.mark.slow
 def test_a_caller_that_does_not_read_loses_its_place_to_another(shop):
     ann, broker = shop.users["ann"], shop.broker.pid()
-    wait_for(lambda: not jobs(broker))
+    until(lambda: not jobs(broker))
     with contextlib.ExitStack() as stack:
         callers = [stack.enter_context(ann.start(
             "sql", "--csv", ENDLESS.replace("count(*)", "zeroblob(300000)")))
@@ -383,7 +384,7 @@ def test_jobs_survive_an_upgrade_and_end_with_the_broker(tmp_path):
                           env={"TIDEMARK": str(clients.PROGRAM)})
         with endless(secure, boss) as (_, [job]):
             secure.broker.kill()
-            wait_for(lambda: not is_job(job))
+            until(lambda: not is_job(job))
 
 
 def test_a_user_who_may_describe_nothing_gets_a_warning(shop):

@@ -20,6 +20,7 @@ import clients
 from calls import append, commit, create, delete
 from records import batch
 from test_cli import Cli
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -45,10 +46,7 @@ def rows(folder, query, *options):
 
 
 def wait_rows(folder, query):
-    deadline = time.monotonic() + 30
-    while not (found := rows(folder, query)):
-        assert time.monotonic() < deadline, query
-    return found
+    return until(lambda: rows(folder, query), 30, what=query)
 
 
 class Something:
@@ -260,15 +258,15 @@ class Terminal:
 
     def wait_for_query(self):
         """Waits for its process: until then Ctrl-C may just drop the line."""
-        deadline = time.monotonic() + 60
-        while True:
+        def has_child():
             for process in pathlib.Path("/proc").glob("[0-9]*"):
                 with contextlib.suppress(OSError):
                     if b"PPid:\t%d\n" % self.pid in (
                             process / "status").read_bytes():
-                        return
-            assert time.monotonic() < deadline, self.said
-            time.sleep(0.01)
+                        return True
+            return False
+
+        until(has_child, pause=0.01, show=lambda: self.said)
 
     def type(self, keys):
         os.write(self.fd, keys.encode())

@@ -17,9 +17,9 @@ from calls import append, ask, commit, create, delete, producer_id
 from consumers import Consumer, assignment, rebalance
 from mirrors import setting
 from records import batch
-from secure import wait_for
 from serving import serving
 from sql_queries import Column, Queries
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -35,11 +35,11 @@ def promote_a_copy(site):
         source.run("topic", "create", "9")
         site.config(setting(source.broker.bootstrap))
         site.hang_up('mirror "old"')
-        wait_for(lambda: site.rows("sql", "select 1 from mirrors where lag=0"))
+        until(lambda: site.rows("sql", "select 1 from mirrors where lag=0"))
         site.run("mirror", "promote", "old", "--force", "--yes")
         site.config("")
         site.hang_up("")
-        wait_for(lambda: site.rows(
+        until(lambda: site.rows(
             "sql", "select * from mirrors where seen_at is null"))
 
 
@@ -49,7 +49,7 @@ def open_a_queue(site, raw):
     with share.Member(site.broker.bootstrap, "5", "7") as member:
         where, = member.assigned
     session = share.Session(raw, "5")
-    wait_for(lambda: share.jobs_of(session.fetch({where: ()}, 2, 100)))
+    until(lambda: share.jobs_of(session.fetch({where: ()}, 2, 100)))
     session.acknowledge({where: [(0, 1, share.RELEASE)]})
 
 
@@ -84,7 +84,7 @@ def fill(site, raw):
     open_a_queue(site, raw)
     socket = os.path.join(site.broker.dir(), "admin.sock")
     ask(socket, {"verb": "console.link"})  # starts the history
-    wait_for(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
+    until(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
 
 
 def decode(row):

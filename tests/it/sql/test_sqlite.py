@@ -13,6 +13,7 @@ from calls import append, ask, commit, committed, create, delete
 from records import batch
 from test_group_admin import delete_groups, delete_offsets
 from test_members import beat, enter, sync
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -53,10 +54,7 @@ def select(broker, query, *values):
 
 
 def wait_rows(broker, query, expected):
-    deadline = time.monotonic() + 30
-    while (rows := rows_now(broker, query)) != expected:
-        assert time.monotonic() < deadline, rows
-        time.sleep(0.01)
+    until(lambda: rows_now(broker, query) == expected, 30, pause=0.01)
 
 
 def shown_after_ms(broker, query, values, expected):

@@ -7,6 +7,7 @@ from serving import serving
 from test_view_clients import check_reader
 from test_view_fetch import FOR_EVER, OBEY, UPPER, receive, spans
 from viewing import declare, position, put, read, shown
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -131,6 +132,6 @@ def test_tombstones_and_failing_plugins_act_as_in_any_topic(site, raw, topic):
     assert read(raw, topic) == [
         (0, None), (1, None), (2, None), (3, topic.encode())]
     put(raw, topic, [b"loop", b"loop"], [b"good"])
-    txn.until(lambda: calls.fetch(raw, topic, 4) and
-              f"{topic}: serializer obey is disabled" in site.broker.log())
+    until(lambda: calls.fetch(raw, topic, 4) and
+          f"{topic}: serializer obey is disabled" in site.broker.log())
     assert read(raw, topic, 6) == [(6, None)]

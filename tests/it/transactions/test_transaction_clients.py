@@ -17,6 +17,7 @@ import txn
 from conftest import Broker, led
 from proxy import Cut, Proxy
 from transactor import Transactor
+from waiting import until
 from wire import Connection
 
 MINUTE = 60000
@@ -111,7 +112,7 @@ class Scene:
     def topic(self, partitions=1):
         topic = self.name()
         calls.create(self.raw, topic, partitions)
-        txn.until(lambda: led(self.raw, topic, partitions))
+        until(lambda: led(self.raw, topic, partitions))
         return topic
 
     def producer(self, transactional_id=None, timeout_ms=MINUTE, address=None):
@@ -132,7 +133,7 @@ class Scene:
     def send(self, producer, topic, value, partition=0):
         self.do("send", producer, topic, partition, value)
         if self.client is clients.KCAT:  # it reports no acknowledgement
-            txn.until(lambda: value in self.log(topic))
+            until(lambda: value in self.log(topic))
 
     def committed(self, topic, partition=0):
         """The committed values, once no transaction is open."""
@@ -140,7 +141,7 @@ class Scene:
             part = txn.fetch(self.raw, topic, partition=partition)
             return part["LastStableOffset"] == part["HighWatermark"]
 
-        txn.until(stable)
+        until(stable)
         return [v.decode() for v in txn.read(self.raw, topic, partition)]
 
 
@@ -170,7 +171,7 @@ def commits_offsets_with_its_records(scene):
             value]
         scene.send(producer, target, value)
         scene.do(end, producer)
-        txn.until(lambda: txn.stable_offset(scene.raw, group, source)[0] == 0)
+        until(lambda: txn.stable_offset(scene.raw, group, source)[0] == 0)
         assert txn.stable_offset(scene.raw, group, source) == (0, offset)
     assert scene.committed(target) == ["a", "b"]
 
@@ -207,10 +208,10 @@ def timed_out(scene, first, timeout_ms):
             scene.attempt("send", producer, topic, 0, "slow") != "ok"):
         return None
     deadline = time.monotonic() + timeout_ms / 1000
-    if txn.until(lambda: scene.log(topic) or (
+    if until(lambda: scene.log(topic) or (
             time.monotonic() > deadline and [None]))[0] != "slow":
         return None
-    txn.until(lambda: "abort" in scene.log(topic))
+    until(lambda: "abort" in scene.log(topic))
     seen = go_on(scene, producer, topic, first)
     assert scene.committed(topic) == ["again"] * seen[2]
     assert "late" not in scene.log(topic)

@@ -12,6 +12,7 @@ from clients import BUILD
 from heartbeats import Member
 from pages import Reader, blocks, page
 from proxy import Cut, Proxy
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -70,7 +71,7 @@ def test_the_pipeline_bills_each_order_once(tmp_path, start_broker):
                 start()
                 assert faults.worker.wait(100) == -9
             start()
-            txn.until(lambda: calls.committed(raw, "billing") == {
+            until(lambda: calls.committed(raw, "billing") == {
                 ("orders", 0): ORDERS // 2, ("orders", 1): ORDERS // 2}, 100)
         finally:
             faults.worker.kill()
@@ -101,7 +102,7 @@ def test_the_pipeline_skips_no_order_with_the_consumer_protocol(
                     json.dumps(order).encode()]), partition=partition)
                 sent.append(order["id"])
             return ready()
-        txn.until(step, 100)
+        until(step, 100)
 
     with Connection(broker.bootstrap) as raw:
         calls.create(raw, "orders", 2)
@@ -114,7 +115,7 @@ def test_the_pipeline_skips_no_order_with_the_consumer_protocol(
                 send_until(lambda: other.beat().owned)
                 other.leave()
                 send_until(lambda: True)
-                txn.until(lambda: len(sent) == sum(
+                until(lambda: len(sent) == sum(
                     calls.committed(raw, "billing").values()), 100)
             finally:
                 worker.kill()

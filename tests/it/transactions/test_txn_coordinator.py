@@ -7,6 +7,7 @@ import pytest
 import calls
 import txn
 from test_doctor import doctor
+from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -107,16 +108,16 @@ def test_limits_are_named_in_the_log_and_sql_shows_what_passed(site):
          INVALID_COMMIT_OFFSET_SIZE),
     ]:
         assert request() == error
-        txn.until(lambda setting=setting: setting in broker.log())
+        until(lambda setting=setting: setting in broker.log())
 
-    txn.until(lambda: rows(broker, """
+    until(lambda: rows(broker, """
         select transactional_id, state, p.topic, p.partition, group_id, "offset"
         from transactions join transaction_partitions p using (transactional_id)
         join transaction_offsets using (transactional_id)""") == [
             ("one", "Ongoing", "t", 0, "g", 5)])
     p.commit()
     make("two").init()
-    txn.until(lambda: rows(broker, """
+    until(lambda: rows(broker, """
         select state, serial, (select count(*) from transaction_partitions),
             (select count(*) from transaction_offsets),
             (select "offset" from offsets)
@@ -155,7 +156,7 @@ def test_a_fenced_producer_stays_fenced_when_its_id_is_forgotten(site):
     make("other").init()
     broker.restart()
     with Connection(broker.bootstrap) as raw:
-        txn.until(lambda: raw.call(
+        until(lambda: raw.call(
             "InitProducerId", 4, TransactionalId="x", ProducerId=zombie.id,
             ProducerEpoch=zombie.epoch,
             TransactionTimeoutMs=60000)["ErrorCode"] == txn.PRODUCER_FENCED)
@@ -200,13 +201,13 @@ def test_a_long_list_of_ids_is_whole_or_refused_for_memory(site):
 def test_an_abandoned_transaction_times_out_and_its_id_is_forgotten(site):
     broker, make = site(**{"coordinator.transactional_id_expiration": "2s"})
     p = make("gone", timeout_ms=50)
-    txn.until(lambda: p.init().add_partitions(("t", 0)) == [0])
+    until(lambda: p.init().add_partitions(("t", 0)) == [0])
     broker.kill()
     broker.restart()
     p.close()
-    txn.until(lambda: p.describe()["ErrorCode"] ==
-              txn.TRANSACTIONAL_ID_NOT_FOUND)
-    txn.until(lambda: rows(broker, "select * from transactions") == [])
+    until(lambda: p.describe()["ErrorCode"] ==
+          txn.TRANSACTIONAL_ID_NOT_FOUND)
+    until(lambda: rows(broker, "select * from transactions") == [])
     assert p.end_txn(True) == txn.INVALID_PRODUCER_ID_MAPPING
     before = p.id
     assert p.init().id > before

@@ -6,6 +6,7 @@ import pytest
 import calls
 import records
 import txn
+from waiting import until
 from wire import Connection
 
 producer = txn.producer
@@ -100,7 +101,7 @@ def test_held_batches_keep_their_order(raw, topic, create, producer):
             assert answer["Responses"][0]["PartitionResponses"][0][
                 "ErrorCode"] == 0
         wanted += values
-        txn.until(lambda all_=wanted: stored(raw, topic) == all_)
+        until(lambda all_=wanted: stored(raw, topic) == all_)
         p.commit().await_markers()
         wanted.append("commit")
     assert stored(raw, topic) == wanted

@@ -14,6 +14,7 @@ from sifting import stored_batches
 from transactor import Transactor
 from txn import protocols
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
+from waiting import until
 
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
 from backups import restored, run  # noqa: E402
@@ -329,7 +330,7 @@ def test_a_rejection_makes_a_client_abort(shop, topic, client):
         for tag, verb in (("b", "commit"), ("c", "abort"), ("d", "commit")):
             send(tag)
             driver.do(verb, "p")
-    txn.until(lambda: shop.committed(topic) == placed(mixed("b") + mixed("d")))
+    until(lambda: shop.committed(topic) == placed(mixed("b") + mixed("d")))
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ from txn import (FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
                  TRANSACTION_ABORTABLE, UNKNOWN_MEMBER_ID,
                  UNKNOWN_TOPIC_OR_PARTITION, UNSTABLE_OFFSET_COMMIT,
                  producer, protocols)  # noqa: F401
+from waiting import until
 
 # ruff: noqa: F811
 UNSTABLE = (UNSTABLE_OFFSET_COMMIT, -1)
@@ -34,7 +35,7 @@ def pend(p, topic, offset):
 
 
 def commit_plainly(raw, topic, offset, partition=0):
-    txn.until(lambda: calls.commit(raw, topic, topic, offset, partition) == 0)
+    until(lambda: calls.commit(raw, topic, topic, offset, partition) == 0)
 
 
 @protocols
@@ -285,7 +286,7 @@ def test_a_topic_that_is_created_again_gets_no_pending_offset(
         raw, topic, create, producer, stable):
     p = pend(producer(), topic, 5)
     calls.delete(raw, topic)
-    txn.until(lambda: stable() == (0, -1))
+    until(lambda: stable() == (0, -1))
     create(topic)
     p.commit().await_markers()
     assert stable() == (0, -1) and calls.committed(raw, topic) == {}

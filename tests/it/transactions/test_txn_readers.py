@@ -9,6 +9,7 @@ import txn
 from records import batch
 from serving import serving
 from test_http import LISTENER, Pages, value
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -103,9 +104,9 @@ def test_sql_does_not_trust_the_index_of_aborts(shared, raw, topic, p, aborts):
     p.send(topic, b"yes").commit().await_markers()
     index, = pathlib.Path(shared.broker.dir()).glob(f"log/{topic}-0/*.txnindex")
     index.write_bytes(index.read_bytes()[:34])
-    assert txn.until(query) == '{"value":"yes"}\n'
+    assert until(query) == '{"value":"yes"}\n'
     index.unlink()
-    assert txn.until(query) == '{"value":"yes"}\n'
+    assert until(query) == '{"value":"yes"}\n'
 
 
 def test_a_group_consumer_waits_for_pending_offsets(shared, raw, topic, p):
@@ -179,7 +180,7 @@ def lags(shared, group):
 def test_lag_ends_at_the_last_record(shared, raw, topic, p):
     calls.create(raw, topic)
     mix(p, topic)
-    assert txn.until(lambda: calls.commit(raw, topic, topic, 4) == 0)
+    assert until(lambda: calls.commit(raw, topic, topic, 4) == 0)
     assert lags(shared, topic) == [1] * 3
     assert calls.commit(raw, topic, topic, 5) == 0
     assert lags(shared, topic) == [0] * 3

@@ -16,6 +16,7 @@ from txn import (CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH,
                  PRODUCER_FENCED, TRANSACTION_ABORTABLE,
                  TRANSACTIONAL_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION,
                  producer, protocols)  # noqa: F401
+from waiting import until
 
 # ruff: noqa: F811
 INVALID_REGULAR_EXPRESSION = 128
@@ -435,7 +436,7 @@ def test_the_list_of_transactions_has_filters(raw, topic, producer):
     assert listed(StateFilters=["ongoing"]) == {}
     assert listed(ProducerIdFilters=[idle.id, -5]) == only_idle
     assert busy.id not in listed(DurationFilter=3_600_000)
-    txn.until(lambda: busy.id in listed(DurationFilter=1))
+    until(lambda: busy.id in listed(DurationFilter=1))
     assert listed(TransactionalIdPattern="") == only_idle | only_busy
     assert listed(TransactionalIdPattern="busy") == {}
     assert listed(TransactionalIdPattern=r".*\d*-(bus[x-z]|lazy)") == only_busy

@@ -12,6 +12,7 @@ from secure import BOSS
 from txn import (INVALID_PRODUCER_ID_MAPPING, OPERATION_NOT_ATTEMPTED,
                  TOPIC_AUTHORIZATION_FAILED,
                  TRANSACTIONAL_ID_AUTHORIZATION_FAILED, protocols)
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
@@ -68,8 +69,8 @@ def test_a_producer_id_gives_no_access_to_its_transaction(
         has_plugin, new, boss, topic, producer):
     if has_plugin:
         topic = f"open-lane-{new}"
-        txn.until(lambda: boss.call("Metadata", 9, Topics=[{"Name": topic}],
-                                    AllowAutoTopicCreation=False)[
+        until(lambda: boss.call("Metadata", 9, Topics=[{"Name": topic}],
+                                AllowAutoTopicCreation=False)[
             "Topics"][0]["ErrorCode"] == 0)
     shop = producer("shop", topic, new=new).send(topic, b"a")
     rival = producer("rival", topic, new=new).send(topic, b"x")

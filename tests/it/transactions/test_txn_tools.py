@@ -11,6 +11,7 @@ import clients
 import txn
 from secure import BOSS, running
 from test_http import LISTENER, Pages, value
+from waiting import until
 from wire import Connection
 
 sys.path.append(str(clients.ROOT / "tests" / "crash"))
@@ -107,7 +108,7 @@ def test_only_the_transaction_that_holds_a_partition_is_named(start_broker):
         second.succeed(second.add_partitions, ("t", 0))
         first.send("t", b"a")
         second.send("t", b"b")
-        assert txn.until(named) == [r"two\nlines"]
+        assert until(named) == [r"two\nlines"]
         assert r"two\nlines" in run("transaction", "list", "--data",
                                     broker.dir()).stdout
         first.commit().await_markers()
@@ -142,7 +143,7 @@ def test_users_see_and_abort_only_their_own_transactions():
         assert "access denied" in ann.run(
             "transaction", "abort", "secret", "--yes", code=1)[2]
         ann.run("transaction", "abort", "ann-1", "--yes", code=0)
-        txn.until(lambda: "User:ann" in secure.run(
+        until(lambda: "User:ann" in secure.run(
             "sql", "select principal from audit where event = 'change' and "
             "request = 'transaction.abort' and resource = 'ann-1'"))
 
@@ -174,7 +175,7 @@ def test_a_backup_under_load_restores_whole_transactions(tmp_path, new):
         worker = threading.Thread(target=work)
         worker.start()
         try:
-            txn.until(lambda: len(moved) >= 3)
+            until(lambda: len(moved) >= 3)
             backup(node, folder)
             before = len(moved)
             backup(node, folder)
@@ -183,7 +184,7 @@ def test_a_backup_under_load_restores_whole_transactions(tmp_path, new):
             worker.join()
     run("log", "check", folder)
     with restored(folder) as copy, copy.connect() as raw:
-        error, count = txn.until(lambda: (
+        error, count = until(lambda: (
             found := txn.stable_offset(raw, "g", "in"))[1] >= 0 and found)
         assert error == 0 and count >= before
         assert txn.stable_offset(raw, "h", "in") == (0, -1)
