@@ -3,8 +3,8 @@
 -- It fails on what must never be: a file or an include against core/FLOORS
 -- (folders.lua), an exported function that only tests call, a warning that
 -- clients can cause without a gate, a page that names a function or a file
--- (paths.lua) which does not exist, and a cycle above its limit
--- (layout.lua).
+-- (paths.lua) which does not exist, a cycle above its limit (layout.lua), and
+-- an import from a Python test file (imports.lua).
 -- Then it prints, as a guide that fails nothing, our sizes beside those of C
 -- code that reads well, and each place that is longer, or less explained, than
 -- nine tenths of it.
@@ -14,6 +14,7 @@
 
 package.path = arg[0]:gsub("[^/]+$", "?.lua;") .. package.path
 local folders = require("folders")
+local imports = require("imports")
 local layout = require("layout")
 local paths = require("paths")
 
@@ -512,6 +513,7 @@ for _, places in ipairs({ GATED, MEMORY, RESERVED.fprintf }) do
 end
 look_for_unused()
 paths.check(all_includes, fail)
+imports.check(fail)
 local figures = layout.check(sources, listed, fail)
 for file in pairs(headers) do
     if not included[file] then note(file, 1, "no other file includes it") end

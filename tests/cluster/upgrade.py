@@ -10,33 +10,32 @@ import subprocess
 import backups
 import calls
 import clients
+import declaring
 import lanes
 import letters
+import power_cuts
+import recovery
+import securing
 import pytest
 import share
 import slow
-import test_apply_loads
-import test_recover
-import test_secret
-import test_wal
 from node import PROGRAM
 from registries import AdminRegistry, record
 from sifting import write_plugins
-from test_commands import rows, status
-from test_consumer_protocol import group_on, wait_committed, with_plugin
-from test_fresh_copies import trim
-from test_idle_links import ONE_LOOP, Counter, count_busy
-from test_lanes_clients import Producing
-from test_levels import LIMIT, level, stored_levels, wait_holds
-from test_membership import commit_until_the_log_is_cut
-from test_partitioners import producing, write_plugin
-from test_verify import brief, fill, verify
-from test_wal_power import cut_with_records_only_in_wal
 from viewing import GERMAN, orders
-from wide import Wide, wal_files
+from wide import Wide, cut_with_records_only_in_wal, wal_files
 from workload import Workload
 
 from cluster import SECRET, Cluster, until
+from coordinating import group_on, wait_committed, with_plugin
+from damage import brief, fill_segments, verify
+from lane_clients import Producing
+from metadata import (LIMIT, commit_until_the_log_is_cut, level, stored_levels,
+                      wait_holds)
+from partitioning import producing, write_plugin
+from reports import rows, status
+from retention import trim
+from traffic import ONE_LOOP, Counter, count_busy
 
 RELEASED = os.environ["RELEASED"]
 SIFTED = "sifted"
@@ -449,7 +448,7 @@ def test_a_broker_that_is_too_old_is_refused_and_harms_nobody(new_cluster):
 
 def test_verify_accepts_old_files_and_names_old_brokers(new_cluster):
     cluster = released(new_cluster(config=CONFIG)).start()
-    fill(cluster, "t")
+    fill_segments(cluster, "t")
     cluster.produce(lanes.TOPIC, [b"x-%d-" % number for number in range(16)])
     for node in cluster:
         node.stop() if node.id % 2 else node.kill()
@@ -505,12 +504,12 @@ def test_a_released_broker_works_with_two_secrets_of_others(new_cluster, tls):
     cluster.start()
     topic = cluster.create("t", 3)
     for node in (cluster[1], cluster[2]):
-        test_secret.reload(node, test_secret.NEW, SECRET)
+        securing.reload_secret(node, securing.NEW_SECRET, SECRET)
     for node in (cluster[3], cluster[1]):
         cluster.produce(topic, [b"v"])
         node.stop()
         cluster.start().wait_in_sync()
-    until("only broker 3 is left", lambda: test_secret.problems(cluster[1]) == {
+    until("only broker 3 is left", lambda: securing.problems(cluster[1]) == {
         "broker 3 does not use the new secret yet"})
     assert values(cluster, topic) == [b"v", b"v"]
 
@@ -531,15 +530,15 @@ def test_a_folder_of_the_released_program_is_recovered(new_cluster):
     cluster = new_cluster()
     one, two, _ = cluster
     released(cluster)
-    test_recover.fall_behind(cluster.start())
-    test_recover.kill_all(cluster)
+    recovery.fall_behind(cluster.start())
+    recovery.kill_all(cluster)
     for node in cluster:
         node.program = PROGRAM
-    test_recover.recover(one, "--yes")
+    recovery.recover(one, "--yes")
     assert cluster.start(one).produce("t", [b"new"]) == 3
-    test_recover.rejoin(cluster, two)
-    assert values(cluster, "t") == [*test_recover.FIRST, b"new"]
-    assert test_recover.stored_anywhere(two) >= set(test_recover.LATER)
+    recovery.rejoin(cluster, two)
+    assert values(cluster, "t") == [*recovery.FIRST, b"new"]
+    assert recovery.stored_anywhere(two) >= set(recovery.LATER)
 
 
 @only_if(not IS_BELOW_8)
@@ -575,23 +574,23 @@ def test_write_ahead_files_of_several_loops_on_a_slow_disk_are_replayed(
 
     def lacks_records(node):
         return any(len(copy) < acked for copy, acked in zip(
-            test_wal.copies(node, wide), wide.acked, strict=True))
+            power_cuts.copies(node, wide), wide.acked, strict=True))
 
     # On a stalled machine, a checkpoint may come before the power cut.
     for attempt in range(5):
-        wide = test_wal.create(start(programs[0]), [n.id for n in cluster],
-                               f"wide{attempt}", 64)
+        wide = power_cuts.create(start(programs[0]), [n.id for n in cluster],
+                                 f"wide{attempt}", 64)
         wide.run(cluster[1], 10)  # the brokers learn that their disks are slow
         wide.fill_wal(cluster[1], *cluster)
-        test_wal.cut_power(*cluster)
+        power_cuts.cut_power(*cluster)
         if all(map(lacks_records, cluster)):
             break
     assert all(map(lacks_records, cluster))
-    test_wal.check(start(programs[1]), wide)
+    power_cuts.check(start(programs[1]), wide)
 
     # The replay itself must survive a power cut, and a return.
-    test_wal.cut_power(*cluster)
-    test_wal.check(start(programs[0]), wide)
+    power_cuts.cut_power(*cluster)
+    power_cuts.check(start(programs[0]), wide)
 
 
 def test_a_released_broker_gets_all_heartbeats_and_pings(new_cluster):
@@ -631,14 +630,14 @@ def test_the_released_program_leaves_write_ahead_files_alone(
     else:
         wide = cut_with_records_only_in_wal(node)
     assert wal_files(node)
-    before = test_recover.files_of(node.data / "log")
+    before = recovery.files_of(node.data / "log")
     node.program = RELEASED
     for _ in range(2):
         node.spawn()
         assert not node.serves()
         assert node.ended() > 0
     assert "this version knows" in node.told()
-    assert test_recover.files_of(node.data / "log") == before
+    assert recovery.files_of(node.data / "log") == before
     node.program = PROGRAM
     wide.finish(node.start())
 
@@ -647,7 +646,7 @@ def test_the_released_program_leaves_write_ahead_files_alone(
 def test_a_cluster_cannot_go_back_after_a_power_cut(new_cluster):
     """The power goes right after the level has risen."""
     cluster = released(new_cluster(**{"limits.loops": 1})).start()
-    wide = test_wal.create(cluster, [1, 2, 3])
+    wide = power_cuts.create(cluster, [1, 2, 3])
     wide.finish(cluster[1])
     for node in reversed(cluster.nodes):
         node.stop()
@@ -660,18 +659,18 @@ def test_a_cluster_cannot_go_back_after_a_power_cut(new_cluster):
                         TopicPartitions=None) and
         cluster.leader("wide", p).id == 1 for p in wide.partitions))
     wide.fill_wal(cluster[1], *cluster)
-    test_wal.cut_power(*cluster)
-    before = [test_recover.files_of(node.data / "log") for node in cluster]
+    power_cuts.cut_power(*cluster)
+    before = [recovery.files_of(node.data / "log") for node in cluster]
     for node in cluster:
         node.program = RELEASED
         node.spawn()
     until("a majority has ended", lambda: len(cluster.running()) < 2)
-    test_recover.kill_all(cluster)
+    recovery.kill_all(cluster)
     assert "this version knows" in cluster.told()
-    assert [test_recover.files_of(n.data / "log") for n in cluster] == before
+    assert [recovery.files_of(n.data / "log") for n in cluster] == before
     for node in cluster:
         node.program = PROGRAM
-    test_wal.check(cluster.start(), wide)
+    power_cuts.check(cluster.start(), wide)
 
 
 @only_if(IS_BELOW_8)
@@ -679,22 +678,22 @@ def test_a_plugin_that_an_old_broker_cannot_load_is_taken_back(
         new_cluster, monkeypatch):
     cluster = new_cluster(3)
     cluster[3].program = RELEASED
-    test_apply_loads.without_key_on_3(cluster, monkeypatch)
+    declaring.without_key_on_3(cluster, monkeypatch)
     errors = cluster[1].cli("apply", "--yes", status=1).stderr
     assert "broker 3 cannot load the partitioner signed" in errors
     assert "the change was undone" in errors
-    until("the old plugin runs", lambda: test_apply_loads.states(
+    until("the old plugin runs", lambda: declaring.states(
         cluster[1]) == [("one", "works")])
 
     cluster[3].stop()
     cluster.configure()
     cluster.start()
-    test_apply_loads.declare(cluster, f"{{ 'signed', {test_apply_loads.KEY} }}")
+    declaring.declare(cluster, f"{{ 'signed', {declaring.KEY} }}")
     cluster[3].program = PROGRAM  # a new command line asks the old broker
     cluster[3].cli("apply", "--yes")
-    test_apply_loads.declare(cluster, "'one'")
+    declaring.declare(cluster, "'one'")
     assert not cluster[1].cli("apply", "--yes").stderr
-    assert test_apply_loads.states(cluster[1]) == [("one", "works")]
+    assert declaring.states(cluster[1]) == [("one", "works")]
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

@@ -4,6 +4,8 @@ import json
 import os
 import subprocess
 
+import pytest
+
 import calls
 import records
 from node import PROGRAM, Node, preloading
@@ -84,3 +86,9 @@ def files(folder):
     """{path: bytes} of the finished backup in a folder."""
     return {p: p.read_bytes() for p in (
         folder / "manifest", folder / "meta.db", *folder.glob("log/*/*"))}
+
+
+@pytest.fixture
+def node():
+    with Node(**{"storage.retention_check": "50ms"}) as one:
+        yield one.start()

@@ -3,7 +3,7 @@ import copy
 import random
 
 from load import Load
-from node import FILES, Node
+from node import FILES, Closed, Node
 from suite import FAST
 
 # FAST=1 tries one n in so many. A prime does not fall into step with the
@@ -76,3 +76,10 @@ def every_run(file, how, calls, meanwhile=lambda run: None, times=1,
             else:
                 assert status == 0, node.told()
                 misses += 1
+
+
+def serves_or_ended(run):
+    try:
+        run.load.check(run.node)
+    except (Closed, OSError):
+        run.node.ended()

@@ -10,7 +10,7 @@ import tempfile
 import pytest
 from ask import offsets
 from backups import run as tidemark
-from test_stop import stored_point
+from syncs import VOLUME, cuts_in, stored_point
 from waiting import until
 from wide import Wide, wal_files, wal_logs
 
@@ -21,7 +21,6 @@ LARGE = 9000  # two such batches are too many for a start to read
 # Slow syncs of single files let the jobs queue up on any disk.
 SLOW = {"FAULT_CALLS": "sync", "FAULT_HOW": "slow", "FAULT_MS": 100,
         "FAULT_PATHS": "/data/log/wide-", "FAULT_AT": 1, "FAULT_TIMES": 10**9}
-VOLUME = "/data/log/(volume)"
 
 
 @pytest.fixture
@@ -97,19 +96,6 @@ def test_a_checkpoint_costs_few_syncs(node, loops):
     assert_shared(calls)
     assert wide.acked == [stored_point(node.data / f"log/wide-{p}")
                           for p in ALL]
-
-
-def cuts_in(journal, begin, count):
-    """The journal as it was from `begin` on: at even steps, and just before
-    each of the first syncs of the volume ended."""
-    data = journal.read_bytes()
-    ends = {begin + (len(data) - begin) * n // count for n in range(count + 1)}
-    barriers = re.compile(rb"syncing\t(\d+)\t0\n").findall(data, begin)
-    assert barriers
-    for number in barriers[:count]:
-        done = b"synced\t%s\n" % number
-        ends.add(data.index(done, begin))
-    return [data[:end] for end in sorted(ends)]
 
 
 @pytest.mark.timeout(900)

@@ -8,8 +8,7 @@ import calls
 from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
 from node import Node
 from suite import FAST
-from test_full import fill
-from test_full_transactions import start_on_a_volume
+from volumes import fill, start_on_a_volume
 from waiting import until
 from wire import Closed
 

@@ -8,8 +8,8 @@ import sqlite3
 import pytest
 
 from node import FILES, Node
-from test_full import MadeUp, fill
 from two_configs import apply, write_plugins
+from volumes import MadeUp, fill
 
 CONFIG = "topics = { a = { partitioner = %s } }"
 

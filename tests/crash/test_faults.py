@@ -14,8 +14,8 @@ import power
 from ask import new_producer, read_all, send
 from calls import ask, create
 from load import Idempotent, Load, TOPICS
-from node import FILES, Closed, Node
-from short_run import EVERY, ShortRun
+from node import FILES, Node
+from short_run import EVERY, ShortRun, serves_or_ended
 
 # Where a failure may be passed over: the quorum's mark stays at what is true
 # too, and a topic that is on its way out has nothing to lose.
@@ -77,13 +77,6 @@ def test_a_start_writes_the_wal_of_sqlite_again(node):
     file.certain.clear()
     node.start(journal=disk).power_cut()
     assert written and file.after(len(file.changes)).startswith(written)
-
-
-def serves_or_ended(run):
-    try:
-        run.load.check(run.node)
-    except (Closed, OSError):
-        run.node.ended()
 
 
 @pytest.mark.parametrize("file", FILES)

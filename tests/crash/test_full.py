@@ -6,11 +6,9 @@ own), and made up by full_shim.c everywhere."""
 import http.client
 import json
 import os
-import pathlib
 import re
 import shutil
 import sqlite3
-import subprocess
 import threading
 import time
 from concurrent import futures
@@ -21,88 +19,10 @@ import ask
 import calls
 import clients
 import load
-from node import Closed, die_with_parent
+from node import Closed
 from records import batch
+from volumes import BYTES, NOT_FOUND, NOT_LEADER, fill
 from waiting import until
-
-BYTES = 64 << 20
-NOT_FOUND, NOT_LEADER = 3, 6  # all producers retry NOT_LEADER
-
-
-class Mounted:
-    """A tmpfs, seen from outside through the process that keeps it."""
-
-    def __init__(self, folder):
-        command = ["unshare", "-m", "sh", "-c",
-                   f"mount -t tmpfs -o size={BYTES} tidemark '{folder}' && "
-                   "echo there && exec sleep infinity"]
-        if not all(map(shutil.which, ("unshare", "nsenter"))):
-            command = ["false"]
-        self.keeper = subprocess.Popen(
-            command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-            preexec_fn=die_with_parent)
-        self.is_there = self.keeper.stdout.readline() == b"there\n"
-        self.seen = pathlib.Path(f"/proc/{self.keeper.pid}/root{folder}")
-        self.start = {"before": ["nsenter", "-t", str(self.keeper.pid), "-m"]}
-
-    def left(self):
-        volume = os.statvfs(self.seen)
-        return volume.f_bavail * volume.f_frsize
-
-    def close(self):
-        self.keeper.kill()
-        self.keeper.wait()
-        self.keeper.stdout.close()
-
-
-class MadeUp:
-    """A folder that full_shim.c holds to be a volume."""
-
-    def __init__(self, folder):
-        self.seen = folder
-        self.start = {"FULL_BYTES": BYTES, "FULL_FOLDER": folder}
-
-    def left(self):
-        used = 0
-        for folder, _, files in os.walk(self.seen):
-            for name in files:
-                try:
-                    used += os.lstat(os.path.join(folder, name)).st_blocks
-                except FileNotFoundError:
-                    pass
-        return BYTES - used * 512
-
-    def close(self):
-        pass
-
-
-@pytest.fixture(params=["mounted", "made up"])
-def volume(request, node, record_property):
-    folder = node.folder / "volume"
-    folder.mkdir()
-    volume = Mounted(folder) if request.param == "mounted" else MadeUp(folder)
-    if request.param == "mounted" and not volume.is_there:
-        volume.close()
-        record_property("told", "nobody may mount here: a made up volume alone "
-                        "is filled")
-        volume = MadeUp(folder)
-    node.data = folder / "data"
-    node.settings["node.data_dir"] = node.data
-    node.settings["defaults.partitions"] = 1
-    yield volume
-    node.kill()
-    volume.close()
-
-
-def fill(volume, but=0):
-    """Somebody else takes all that is left, but so much."""
-    with open(volume.seen / "filler", "ab", buffering=0) as file:
-        while (left := volume.left() - but & ~4095) > 0:
-            try:
-                file.write(b"x" * min(left, 1 << 20))
-            except OSError:
-                assert volume.left() < but + 4096
-                break
 
 
 def produce(connection, topic, value):

@@ -1,42 +1,17 @@
 """A volume at its reserve, as clients see it: what they produce is refused,
 and their groups work on."""
-import os
 import threading
-
-import pytest
 
 import calls
 import clients
-import test_full
 from clients import Member, Record
 from records import batch
-from test_full import NOT_LEADER, MadeUp
+from volumes import RESERVE, fill_to_the_reserve, volume  # noqa: F401
 from waiting import until
 
+# ruff: noqa: F811
+
 LOAD_IN_PROGRESS = 14
-RESERVE = test_full.BYTES // 20  # what the broker keeps free
-
-
-@pytest.fixture
-def volume(node, tmp_path, monkeypatch):
-    monkeypatch.setattr(clients, "TALLY", tmp_path)
-    folder = node.folder / "volume"
-    folder.mkdir()
-    node.data = folder / "data"
-    node.settings["node.data_dir"] = node.data
-    node.start(FULL_BYTES=test_full.BYTES, FULL_FOLDER=folder)
-    yield MadeUp(folder)
-    node.kill()
-
-
-def fill_to_the_reserve(node, volume, connection, topic):
-    """Somebody else takes the space, and the broker has noticed."""
-    with open(volume.seen / "filler", "ab") as file:
-        os.posix_fallocate(file.fileno(), 0, volume.left() - RESERVE + 4096)
-    until(lambda: calls.produce(connection, topic, batch([b"x"]))["ErrorCode"]
-          == NOT_LEADER, pause=0.1)
-    until(lambda: calls.commit(connection, "other", topic, 0) == 0
-          and "KiB that are kept free" in node.told(), pause=0.1)
 
 
 def test_a_producer_gets_its_id_when_there_is_space_again(node, volume):

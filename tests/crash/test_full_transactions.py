@@ -4,21 +4,9 @@ import time
 import pytest
 
 import calls
-import test_full
 import txn
-from test_full import MadeUp, fill
+from volumes import fill, start_on_a_volume
 from waiting import until
-
-volume = test_full.volume
-
-
-def start_on_a_volume(node):
-    folder = node.folder / "volume"
-    folder.mkdir()
-    node.data = folder / "data"
-    node.settings["node.data_dir"] = node.data
-    node.start(FULL_BYTES=test_full.BYTES, FULL_FOLDER=folder)
-    return MadeUp(folder)
 
 
 def test_transactions_end_on_a_full_volume(node):

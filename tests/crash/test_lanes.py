@@ -17,9 +17,8 @@ from calls import append, create, delete
 from lanes import (ELSEWHERE, Splitter, batches_asked, numbers, read_homes,
                    reload)
 from records import batch
-from short_run import ShortRun
-from test_faults import serves_or_ended
-from test_order import Watched, synced
+from short_run import ShortRun, serves_or_ended
+from syncs import Watched, synced
 from waiting import until
 
 JOURNAL = "/log/__lanes.orders-0/"

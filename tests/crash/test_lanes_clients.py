@@ -1,12 +1,9 @@
 """Unmodified idempotent producers whose records a plugin distributes: whatever
 happens to the broker, no error reaches the program, and each record is stored
 once and in order."""
-import itertools
 import math
 import os
 import random
-import subprocess
-import threading
 import time
 
 import pytest
@@ -15,57 +12,14 @@ import clients
 import lanes
 from ask import topic_ids
 from calls import delete, fetch
-from clients import Record
-from lanes import TOPIC, home, numbers, read_homes, reload
+from lane_clients import Producing
+from lanes import TOPIC, numbers, read_homes, reload
 from records import batches
-from test_full_clients import fill_to_the_reserve, volume  # noqa: F401
+from volumes import fill_to_the_reserve, volume  # noqa: F401
 from waiting import until
 
 ROUNDS = int(os.environ.get("ROUNDS", 5))
 CLIENTS = (clients.KAFKA_PYTHON_3, clients.CONFLUENT, clients.JAVA)
-
-
-class Producing(threading.Thread):
-    """A client that numbers its records and sends them to one partition, some
-    every few milliseconds, until finish()."""
-
-    def __init__(self, client, bootstrap, lane, topic=TOPIC):
-        super().__init__(daemon=True)
-        self.name = client.name.replace("-", "")
-        self.lane, self.count = lane, 0
-        self.placed_from = 0  # the first record whose home is certain
-        self.process = client.start(
-            "produce", bootstrap, topic, "idempotent=1", "linger_ms=5",
-            stdin=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.over = threading.Event()
-        self.start()
-
-    def run(self):
-        while not self.over.wait(0.005):
-            for _ in range(10):
-                value = b"%s-%d-" % (self.name.encode(), self.count)
-                self.process.stdin.write(clients.pack_record(
-                    Record(None, value, []), self.lane) + "\n")
-                self.count += 1
-            self.process.stdin.flush()
-
-    def finish(self):
-        """All its records are acknowledged."""
-        self.over.set()
-        self.join(30)
-        out, err = self.process.communicate(timeout=90)
-        assert self.process.returncode == 0, err[-3000:]
-        assert len(out.splitlines()) == self.count
-
-    def check(self, homes, since_deleted=False):
-        found = [numbers(values, self.name) for values in homes]
-        first = min(itertools.chain(*found)) if since_deleted else 0
-        assert sorted(itertools.chain(*found)) == list(
-            range(first, self.count))
-        for partition, mine in enumerate(found):
-            assert mine == sorted(mine), partition
-            assert {home(n, self.lane) for n in mine
-                    if n >= self.placed_from} <= {partition}
 
 
 class Producers:

@@ -8,12 +8,12 @@ import clients
 import letters
 from ask import new_producer, receive, send
 from calls import append, delete, fetch, produce
+from lane_clients import Producing
 from lanes import TOPIC, Splitter, numbers
 from letters import DLQ, read_both
 from records import batch, batches, on_disk
 from short_run import ShortRun
 from sifting import stored_batches
-from test_lanes_clients import Producing
 from waiting import until
 
 POLICY_VIOLATION, OUT_OF_ORDER = 44, 45

@@ -2,49 +2,12 @@
 
 The shim writes down each write, sync and send of the release binary with the
 times when it began and ended."""
-import collections
-
 import pytest
 
 from ask import new_producer, offsets, receive, send
 from calls import commit, create, delete, produce
 from records import batch
-from waiting import until
-
-Event = collections.namedtuple("Event", "began ended name bytes result where")
-
-
-class Watched:
-    """A node whose calls are written down, and one connection to it."""
-
-    def __init__(self, node):
-        self.node = node
-        self.path = node.folder / "calls"
-        node.start(FAULT_LOG=self.path)
-        self.connection = node.connect()
-        self.port = self.connection.socket.getsockname()[1]
-
-    def events(self):
-        """All, up to the send of what has arrived last: its line is written
-        after it, so it may be late."""
-        found = []
-
-        def has_all_sends():
-            found.clear()
-            for line in self.path.read_text().splitlines():
-                began, ended, _, name, _, size, result, where = line.split(
-                    " ", 7)
-                found.append(Event(int(began), int(ended), name, int(size),
-                                   int(result), where))
-            sent = sum(e.result for e in self.sends(found))
-            return sent >= self.connection.received
-
-        until(has_all_sends, 30, pause=0.01)
-        return found
-
-    def sends(self, events):
-        return [e for e in events if e.where == f"socket:{self.port}"
-                and e.result > 0]
+from syncs import Watched, synced
 
 
 @pytest.fixture
@@ -52,23 +15,6 @@ def watched(node):
     one = Watched(node)
     yield one
     one.connection.close()
-
-
-def synced(events, part, when):
-    """The bytes of files with `part` in their path that were on disk by
-    `when`: written before the begin of a sync that had ended by then."""
-    by_file = collections.defaultdict(list)
-    for e in events:
-        if part in e.where:
-            by_file[e.where].append(e)
-    total = 0
-    for changes in by_file.values():
-        begun = max((e.began for e in changes if e.name in (
-            "fsync", "fdatasync") and e.result == 0 and e.ended <= when),
-            default=0)
-        total += sum(e.result for e in changes if e.name == "write"
-                     and e.ended <= begun)
-    return total
 
 
 def check_each(watched, part, before, least):

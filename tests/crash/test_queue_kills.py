@@ -11,8 +11,7 @@ import records
 import share
 from node import Node
 from suite import FAST
-from test_full import fill
-from test_full_transactions import start_on_a_volume
+from volumes import fill, start_on_a_volume
 from waiting import until
 from wire import Closed
 

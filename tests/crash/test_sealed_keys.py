@@ -9,7 +9,7 @@ import pytest
 import secure
 from node import Connection, Node, free_port, own_host
 from secure import PASSWORD, LoginFailed
-from test_full import MadeUp, fill
+from volumes import MadeUp, fill
 from waiting import until
 
 

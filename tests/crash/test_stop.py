@@ -1,13 +1,13 @@
 """A stop that is in a hurry: a disk on which every sync takes long, or does
 not come back."""
 import re
-import struct
 
 import pytest
 
 from ask import append_to_all, offsets, read_all
 from calls import create
 from records import batch
+from syncs import stored_point
 from waiting import until
 
 PARTITIONS = 100  # too few to share syncs of the volume
@@ -46,13 +46,6 @@ def traced(node):
     """The folders of partitions that the calls were about."""
     calls = (node.folder / "strace").read_text()
     return set(re.findall(r"/data/log/([^/>\"]+)", calls))
-
-
-def stored_point(folder):
-    """The offset in its last flushed point that is synced."""
-    data = (folder / "flushed-point").read_bytes()
-    return max((struct.unpack_from(">q", data, at + 16)[0] for at in (0, 512)
-               if data[at:at + 4] == b"TMFP"), default=0)
 
 
 @pytest.mark.parametrize("end", ["stop", "kill"])

@@ -9,8 +9,8 @@ import pytest
 from load import together
 from node import Closed, Node
 from short_run import EVERY
-from test_wal_power import cut_with_records_only_in_wal
-from wide import Wide, serve_metrics, wal_count, wal_ends, wal_files
+from wide import (Wide, cut_with_records_only_in_wal, serve_metrics, wal_count,
+                  wal_ends, wal_files)
 
 MIB = 1 << 20
 # The first calls create, grow and write a file; the later ones repeat.

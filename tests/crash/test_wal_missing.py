@@ -3,8 +3,7 @@ import re
 import subprocess
 
 from backups import run as tidemark
-from test_wal_power import cut_with_records_only_in_wal
-from wide import wal_files
+from wide import cut_with_records_only_in_wal, wal_files
 
 
 def refuse_start(node):

@@ -5,8 +5,7 @@ import re
 from backups import run
 from power import Disk, difference
 from records import on_disk
-from test_wal_power import cut_with_records_only_in_wal
-from wide import Wide, wal_ends, wal_files
+from wide import Wide, cut_with_records_only_in_wal, wal_ends, wal_files
 
 REPLAYS = "the next start of the broker replays"
 

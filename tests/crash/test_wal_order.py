@@ -7,7 +7,7 @@ import lanes
 import pytest
 from calls import append, fetch, offsets, producer_id
 from records import batch
-from test_order import Event
+from syncs import Event
 from waiting import until
 from wide import (
     PARTITIONS,

@@ -13,17 +13,9 @@ from backups import run as tidemark
 from calls import delete
 from load import together
 from power import Disk
-from records import on_disk
 from suite import FAST
-from wide import (
-    PARTITIONS,
-    Wide,
-    serve_metrics,
-    wal_count,
-    wal_files,
-    wal_logs,
-    wal_records,
-)
+from wide import (PARTITIONS, Wide, cut_with_records_only_in_wal, serve_metrics,
+                  wal_count, wal_files, wal_logs, wal_records)
 
 ROUNDS = int(os.environ.get("ROUNDS", 2 if FAST else 10))
 FOREVER = 1 << 40
@@ -170,21 +162,6 @@ def test_rounds_of_power_cuts(node, how, loops, plugin):
     for one in (*load.wides, load.plugin):
         one.finish(node)
     check_files(node)
-
-
-def cut_with_records_only_in_wal(node):
-    """Leaves a stopped broker whose segments lack acknowledged records."""
-    with node.start().connect() as connection:
-        wide = Wide.create(connection)
-    while True:
-        node.kill()
-        wide.fill_wal(node.start(journal=True))
-        node.restore(node.power_cut().left("nothing"))
-        # On a stalled machine, a checkpoint may have come first.
-        if any(len(on_disk(node.data / "log", wide.topic, p)) < wide.acked[p]
-               for p in wide.partitions):
-            return wide
-        node.start()
 
 
 def test_records_are_lost_without_the_files(node):

@@ -7,8 +7,7 @@ import re
 
 import pytest
 import slow
-from test_barrier import VOLUME, cuts_in
-from test_stop import stored_point
+from syncs import VOLUME, cuts_in, stored_point
 from waiting import until
 from wide import Wide, wal_files, wal_records
 

@@ -9,7 +9,7 @@ import time
 from ask import append_to_all, offsets
 from calls import create, produce
 from records import batch
-from test_stop import stored_point
+from syncs import stored_point
 from waiting import until
 
 COUNT = 40

@@ -9,7 +9,7 @@ import time
 from ask import read_all
 from calls import create, producer_id
 from load import RETRIABLE
-from records import batch
+from records import batch, on_disk
 
 PARTITIONS = 24
 WINDOW = 3  # requests in flight
@@ -169,3 +169,18 @@ class Wide:
         """Repeats all unacknowledged batches, which must not be doubled."""
         self.write_until(node, lambda: self.acked == self.sent)
         self.check(node)
+
+
+def cut_with_records_only_in_wal(node):
+    """Leaves a stopped broker whose segments lack acknowledged records."""
+    with node.start().connect() as connection:
+        wide = Wide.create(connection)
+    while True:
+        node.kill()
+        wide.fill_wal(node.start(journal=True))
+        node.restore(node.power_cut().left("nothing"))
+        # On a stalled machine, a checkpoint may have come first.
+        if any(len(on_disk(node.data / "log", wide.topic, p)) < wide.acked[p]
+               for p in wide.partitions):
+            return wide
+        node.start()

@@ -10,18 +10,15 @@ import os
 import pathlib
 import re
 import shutil
-import signal
-import subprocess
-import sys
 import time
 import uuid
 
 import pytest
 
 import clients
+from calls import led
 from clients import OURS
-from suite import check_port
-from waiting import until
+from launcher import Broker
 from wire import Connection
 
 
@@ -100,65 +97,6 @@ def create(raw):
             time.sleep(0.05)
         return topic
     return create
-
-
-def led(raw, topic, partitions):
-    """Whether all partitions answer: Apache Kafka's CreateTopics does not
-    wait for their leaders."""
-    answer = raw.call("ListOffsets", 1, ReplicaId=-1, Topics=[{
-        "Name": topic, "Partitions": [
-            {"PartitionIndex": p, "Timestamp": -1}
-            for p in range(partitions)]}])
-    return all(p["ErrorCode"] == 0 for p in answer["Topics"][0]["Partitions"])
-
-
-class Broker:
-    """A broker for one test alone, by the launcher. Settings in capitals
-    are for the launcher's environment."""
-
-    def __init__(self, settings):
-        env = {k: v for k, v in settings.items() if k.isupper()}
-        line = self.run("start", "1", *(
-            f"{k}={v}" for k, v in settings.items() if k not in env),
-            env={"LIFE": "600", **env}).splitlines()[-1]
-        self.bootstrap, self.handle = line.split()
-
-    def run(self, *args, env=None):
-        done = subprocess.run(
-            [clients.ROOT / "scripts/broker", *args], text=True,
-            capture_output=True, env={**os.environ, **(env or {})})
-        sys.stderr.write(done.stderr)
-        if done.returncode != 0 and args[0] == "start":
-            check_port(done.stderr)
-        done.check_returncode()
-        return done.stdout.strip()
-
-    def log(self):
-        """What it has printed."""
-        return (pathlib.Path(self.handle) / "1" / "log").read_text()
-
-    def await_running(self, pattern, count):
-        """Returns when, asked by SIGUSR1 what runs, so many of its lines
-        match: those requests have arrived, and wait."""
-        def have_arrived():
-            before = len(self.log())
-            os.kill(int(self.pid()), signal.SIGUSR1)
-            time.sleep(0.1)
-            told = self.log()[before:]
-            return len(re.findall(pattern, told)) == count
-
-        until(have_arrived, 30, pause=0)
-
-    def assert_clean(self):
-        """It was stopped, and all was closed: a stop that gives up at its
-        deadline exits 0, too, and names the folder."""
-        last = self.log().rstrip().splitlines()[-1]
-        assert last == f"tidemark stopped; the data is in {self.dir()}", last
-        assert (pathlib.Path(self.dir()) / ".clean").exists()
-
-    def __getattr__(self, verb):
-        """kill, restart, dir, pid: of its one node."""
-        return lambda: self.run(verb, self.handle, "1")
 
 
 @pytest.fixture

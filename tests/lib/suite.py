@@ -20,6 +20,15 @@ LARGE_SOURCES = ("maven", "go", "npm")
 os.environ["XDG_CONFIG_HOME"] = "/nonexistent"
 os.environ.pop("TIDEMARK_PROFILE", None)
 
+# A failed assert in these shared modules prints its operands, as in a test
+# file. Other modules give their own messages, which pytest would shorten.
+pytest.register_assert_rewrite(
+    "acls", "applying", "compaction", "config_calls", "declaring",
+    "group_calls", "http_clients", "kafka_tools", "lane_clients", "launcher",
+    "logins", "partitioners", "partitioning", "plugin_folders", "power_cuts",
+    "producers", "queueing", "recovery", "sql_command", "syncs", "tutorial",
+    "volumes")
+
 
 class SetupFailed(Exception):
     """The machine, not the broker, kept a test from starting. This is the only

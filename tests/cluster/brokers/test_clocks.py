@@ -1,49 +1,26 @@
 """One broker's wrong clock deletes nothing, and is reported."""
 import os
-import struct
 import time
 
 import calls
 import pytest
 import records
 from folders import problem_texts, said
-from placing import create_on
-from test_gaps import elect
-from test_transactions import Producer
-from test_txn_coordinator import stable_offset
+from placing import create_on, elect
 
 from cluster import until
+from coordinating import Producer, stable_offset
+from retention import DAY, set_clock, spawn_with_clock, wait_for_retention
 
-DAY = 86400
 OFTEN = {"storage.retention_check": "50ms"}
-
-
-def set_clock(node, seconds):
-    with (node.folder / "clock").open("r+b") as file:
-        file.write(struct.pack("q", seconds))
-
-
-def spawn(node, seconds):
-    (node.folder / "clock").touch()
-    set_clock(node, seconds)
-    node.spawn(CLOCK_FILE=node.folder / "clock")
 
 
 def start(new_cluster, *shifts):
     cluster = new_cluster(**OFTEN)
     for node, seconds in zip(cluster, shifts, strict=True):
-        spawn(node, seconds)
+        spawn_with_clock(node, seconds)
     cluster.wait_brokers()
     return cluster
-
-
-def wait_for_retention(cluster):
-    """Until each running broker has deleted a record that is really old."""
-    for node in cluster.running():
-        topic = f"old-{time.time_ns()}"
-        create_on(node, topic, [node.id])
-        cluster.produce(topic, [b"old"], timestamp=1000)
-        until("retention has run", lambda n=node, t=topic: not n.on_disk(t))
 
 
 def test_a_new_machine_that_is_ahead_deletes_nothing(new_cluster):
@@ -52,7 +29,7 @@ def test_a_new_machine_that_is_ahead_deletes_nothing(new_cluster):
     create_on(one, "t", [1, 2, 3])
     cluster.produce("t", [b"a"])
     one.lose_disk()
-    spawn(one, 40 * DAY)
+    spawn_with_clock(one, 40 * DAY)
     cluster.wait_brokers()
     cluster.wait_in_sync("t")
     one.cli("cluster", "elect", "t", "--partition", 0, "--broker", 1, "--yes")
@@ -91,7 +68,7 @@ def test_of_two_clocks_the_earlier_one_counts(new_cluster):
     for node in three, two, one:
         node.stop()
     (one.data / "wall-clock").unlink(missing_ok=True)
-    spawn(one, 40 * DAY)
+    spawn_with_clock(one, 40 * DAY)
     cluster.start(two)
     wait_for_retention(cluster)
     assert one.on_disk("t") and two.on_disk("t")
@@ -106,7 +83,7 @@ def test_of_two_clocks_the_later_one_stamps_records(new_cluster):
     create_on(one, "t", [1], **{"message.timestamp.type": "LogAppendTime"})
     three.stop()
     one.stop()
-    spawn(one, -40 * DAY)
+    spawn_with_clock(one, -40 * DAY)
     cluster.wait_brokers()
     answer = cluster.at_leader("t", 0, lambda c: calls.produce(
         c, "t", records.batch([b"a"])))
@@ -120,7 +97,7 @@ def test_of_two_clocks_neither_refuses_a_true_timestamp(new_cluster, shift):
     create_on(one, "t", [1], **{"message.timestamp.before.max.ms": DAY * 1000})
     three.stop()
     one.stop()
-    spawn(one, shift)
+    spawn_with_clock(one, shift)
     cluster.wait_brokers()
     assert cluster.produce("t", [b"a"], timestamp=int(time.time() * 1000)) == 0
 
@@ -142,7 +119,7 @@ def test_of_two_clocks_neither_forgets_a_producer(new_cluster, topic, shifts):
     for shift in shifts:
         cluster[1].stop()
         (cluster[1].data / "wall-clock").unlink(missing_ok=True)
-        spawn(cluster[1], shift)
+        spawn_with_clock(cluster[1], shift)
         cluster.wait_brokers()
         wait_for_retention(cluster)
         answer = cluster.at_leader(topic, index, lambda c: calls.produce(
@@ -165,7 +142,7 @@ def test_old_file_times_double_no_retry(new_cluster):
     (one.data / "log/t-0/producer-state").unlink(missing_ok=True)
     for path in one.data.glob("log/t-0/*"):
         os.utime(path, (past, past))
-    spawn(one, -2 * DAY)
+    spawn_with_clock(one, -2 * DAY)
     cluster.wait_brokers()
     cluster.wait_in_sync("t")
     elect(cluster, 1)
@@ -191,7 +168,7 @@ def test_of_two_clocks_neither_ends_a_transaction_or_an_offset(new_cluster):
         def takes_over_with_a_fast_clock():
             for node in cluster[2], cluster[1]:
                 node.stop()
-            spawn(cluster[1], 40 * DAY)
+            spawn_with_clock(cluster[1], 40 * DAY)
             cluster.start(cluster[2])
             return cluster.controller() is cluster[1]
         until("broker 1 is the coordinator", takes_over_with_a_fast_clock)

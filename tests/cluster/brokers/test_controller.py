@@ -7,6 +7,7 @@ import calls
 import network
 from cluster import until
 from node import Closed
+from reports import wait_said
 from workload import TOPIC, Writer
 
 REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS, NOT_CONTROLLER = 7, 36, 41
@@ -36,10 +37,6 @@ def topics(node):
 def leaders(node, topic):
     return {p["LeaderId"]
             for p in node.metadata(topic)["Topics"][0]["Partitions"]}
-
-
-def wait_said(text, *nodes):
-    until(text, lambda: any(text in node.log.read_text() for node in nodes))
 
 
 def test_each_broker_sees_the_change_that_another_has_answered(shared):

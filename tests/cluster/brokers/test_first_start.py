@@ -6,15 +6,14 @@ import network
 import pytest
 import records
 from cluster import until
-from placing import create_on, reassign
-from test_recover import said
-from test_requests import elect
+from folders import said
+from placing import create_on, elect_leaders, reassign
 
 
 def lead_and_write(cluster, leader, follower, value):
     """Moves the leadership, and writes a record that is not committed."""
     reassign(cluster.controller(), "t", [leader.id, follower.id])
-    assert elect(cluster.controller(), "t")["ErrorCode"] == 0
+    assert elect_leaders(cluster.controller(), "t")["ErrorCode"] == 0
     until("the leader has changed", lambda: cluster.leader("t") is leader)
     cluster.at_leader("t", 0, lambda connection: calls.produce(
         connection, "t", records.batch([value]), acks=1))

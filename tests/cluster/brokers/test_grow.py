@@ -7,7 +7,8 @@ import subprocess
 
 from cluster import until
 from node import PROGRAM
-from test_commands import place, rows, status
+from placing import place
+from reports import rows, status
 from workload import PARTITIONS, TOPIC, Workload
 
 

@@ -8,31 +8,11 @@ import records
 import txn
 from clients import java
 from cluster import until
+from coordinating import Producer, await_committed
 from heartbeats import Member, settle
-from test_commands import status
-from test_transactions import Producer, await_committed
+from metadata import LIMIT, level, stored_levels, wait_holds
+from reports import status
 from wire import Connection
-
-LIMIT = "cluster.max_feature_level"
-
-
-def level(node):
-    """The level that the broker tells its clients."""
-    feature, = (f for f in node.call(
-        "ApiVersions", 3, ClientSoftwareName="test",
-        ClientSoftwareVersion="1")["FinalizedFeatures"]
-        if f["Name"] == "tidemark.level")
-    return feature["MaxVersionLevel"]
-
-
-def stored_levels(nodes):
-    return {node.sql("pragma user_version")[0][0] for node in nodes}
-
-
-def wait_holds(node, wanted):
-    """Until the status gives exactly these reasons, by broker."""
-    until(f"the level is held by {wanted}", lambda: wanted == {
-        row["broker"]: row["reason"] for row in status(node)["level_hold"]})
 
 
 def check_transactions_are_refused(node):

@@ -1,22 +1,12 @@
 """Writes to very many partitions make a cluster slow, and cause no election."""
-import re
-
 import pytest
 
 import records
 from cluster import until
+from reports import alarms, partition_states, terms
 
 SLOW_SYNCS = {"FAULT_CALLS": "sync", "FAULT_HOW": "slow", "FAULT_AT": 1,
               "FAULT_TIMES": 10**9, "FAULT_PATHS": "/data/log/t-"}
-ALARMS = ("out of the in-sync replicas", "fenced broker", "replica ended at",
-          "lost their data", "gives up")
-
-
-def partitions(cluster):
-    """The leader, its epoch and the ISR of each partition of "t"."""
-    return {p["PartitionIndex"]: (p["LeaderId"], p["LeaderEpoch"],
-                                  sorted(p["IsrNodes"]))
-            for p in cluster[1].metadata("t")["Topics"][0]["Partitions"]}
 
 
 def led_by(node, state):
@@ -36,7 +26,7 @@ def create(cluster, count):
     with cluster[1].connect(timeout=600) as connection:
         connection.call("CreateTopics", 7, timeoutMs=600_000, Topics=[{
             "Name": "t", "NumPartitions": count, "ReplicationFactor": 3}])
-    state = until("the topic exists", lambda: partitions(cluster))
+    state = until("the topic exists", lambda: partition_states(cluster))
     until("all partitions are open", lambda: all(
         is_open(node, led_by(node, state)[0]) for node in cluster), 300)
     return state
@@ -53,18 +43,6 @@ def send_to_all(node, state):
     return connection
 
 
-def alarms(cluster):
-    return [line for node in cluster
-            for line in node.log.read_text().splitlines()
-            if any(alarm in line for alarm in ALARMS)]
-
-
-def terms(cluster):
-    """A follower that has missed heartbeats logs the same term again."""
-    return {term for node in cluster for term in re.findall(
-        r"is the controller, in term (\d+)", node.log.read_text())}
-
-
 def write_twice_without_election(cluster, count):
     state = create(cluster, count)
     before = alarms(cluster), terms(cluster)
@@ -76,7 +54,7 @@ def write_twice_without_election(cluster, count):
             assert {(p["ErrorCode"], p["BaseOffset"])
                     for p in answer["PartitionResponses"]} == {(0, offset)}
     assert (alarms(cluster), terms(cluster)) == before
-    assert partitions(cluster) == state
+    assert partition_states(cluster) == state
 
 
 def start_slow(new_cluster, **faults):
@@ -100,7 +78,7 @@ def test_a_disk_that_hangs_behind_a_queue_loses_its_leadership(new_cluster):
     state = create(cluster, 30)
     connections = [send_to_all(node, state) for node in cluster]
     until("broker 3 is in no ISR", lambda: all(
-        isr == [1, 2] for _, _, isr in partitions(cluster).values()))
+        isr == [1, 2] for _, _, isr in partition_states(cluster).values()))
     for connection in connections:
         connection.close()
 

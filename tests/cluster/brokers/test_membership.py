@@ -2,6 +2,7 @@
 import signal
 
 from cluster import until
+from metadata import commit_until_the_log_is_cut
 
 
 def voters(node):
@@ -118,24 +119,6 @@ def test_one_broker_grows_to_three_and_shrinks_back(new_cluster):
     three.stop()
     cluster.configure(peers=[])
     assert topics(three.start()) == {"old"}
-
-
-def commit_until_the_log_is_cut(cluster, topic):
-    """The offsets also take more than one chunk of a snapshot."""
-    def has_checkpoints():
-        with cluster.controller().connect() as connection:
-            for group in range(16):
-                connection.call(
-                    "OffsetCommit", 7, GroupId=f"g{group}", Topics=[{
-                        "Name": topic, "Partitions": [
-                            {"PartitionIndex": i, "CommittedOffset": group,
-                             "CommittedMetadata": "x" * 4000}
-                            for i in range(12)]}])
-        return all((n.data / "quorum/checkpoint").exists()
-                   for n in cluster.running())
-    until("a checkpoint", has_checkpoints, 120)
-    # The cut comes a few syncs after the file, and these commits need more.
-    until("further commits", has_checkpoints)
 
 
 def test_a_broker_returns_after_a_long_absence(new_cluster):

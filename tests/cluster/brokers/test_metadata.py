@@ -7,22 +7,9 @@ import calls
 import records
 from cluster import until
 from folders import follow_remedy
+from metadata import equal_tables
 
 REMEDY = "Keep log/"
-
-
-def tables(node):
-    names = node.sql("select name from sqlite_schema where type = 'table'")
-    return {name: sorted(node.sql(f"select * from {name}"), key=repr)
-            for name, in names}
-
-
-def equal_tables(cluster):
-    """All tables, once every running broker has the same rows."""
-    def compare():
-        first, *others = map(tables, cluster.running())
-        return all(other == first for other in others) and first
-    return until("the tables are equal", compare)
 
 
 def edit(node, script):

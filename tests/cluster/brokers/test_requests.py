@@ -4,7 +4,7 @@ import pytest
 import calls
 import network
 from cluster import RETRIABLE, SECRET, until
-from placing import create_on, moves, reassign
+from placing import create_on, elect_leaders, moves, reassign
 from records import batch
 from wire import Connection
 
@@ -20,12 +20,6 @@ def address(broker):
 def folders(node, prefix=""):
     return sorted(p.name for p in (node.data / "log").glob(prefix + "*")
                   if p.is_dir())
-
-
-def elect(node, topic, kind=0):
-    answer = node.call("ElectLeaders", 2, ElectionType=kind, TopicPartitions=[
-        {"Topic": topic, "Partitions": [0]}])
-    return answer["ReplicaElectionResults"][0]["PartitionResult"][0]
 
 
 def quorum(node):
@@ -159,7 +153,7 @@ def test_bad_moves_are_refused_one_by_one(shared):
 
 def test_the_preferred_replica_is_elected(shared):
     create_on(shared[1], "elected", [1, 2, 3])
-    assert elect(shared[3], "elected")["ErrorCode"] == NOT_NEEDED
+    assert elect_leaders(shared[3], "elected")["ErrorCode"] == NOT_NEEDED
     for first, topics in ((2, [{"Topic": "elected", "Partitions": [0]}]),
                           (3, None)):
         assert reassign(shared[1], "elected", [first, 5 - first, 1]) == 0
@@ -182,8 +176,8 @@ def test_a_broker_is_down_and_comes_back(cluster):
 
     for asked in node, third:
         check_descriptions_without(asked, down)
-    assert elect(third, "kept")["ErrorCode"] == NO_PREFERRED
-    unclean = elect(third, "alone", kind=1)
+    assert elect_leaders(third, "kept")["ErrorCode"] == NO_PREFERRED
+    unclean = elect_leaders(third, "alone", kind=1)
     assert unclean["ErrorCode"] == NO_ELIGIBLE
     assert "tidemark cluster elect" in unclean["ErrorMessage"]
 

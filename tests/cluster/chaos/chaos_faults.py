@@ -21,7 +21,7 @@ import slow
 from chaos_topics import (ALL_PARTITIONS, LINEUPS, SOURCE, by_topic, config,
                           topic_of)
 from node import Closed
-from test_clocks import DAY, set_clock
+from retention import DAY, set_clock
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults

@@ -1,7 +1,5 @@
 """The command line, SQL and monitoring on every broker of a cluster."""
-import collections
 import contextlib
-import http.client
 import json
 import re
 import socket
@@ -13,42 +11,14 @@ import calls
 from cluster import Cluster, until
 from network import Relay
 from node import PROGRAM
-
-QUICK = {"coordinator.initial_rebalance_delay": "0",
-         "cluster.replica_lag": "30s"}
+from placing import place
+from reports import QUICK, get, rows, sql, status
 
 
 @pytest.fixture(scope="module")
 def shared():
     with Cluster(**QUICK) as one:
         yield one.start()
-
-
-def rows(node, *args, **more):
-    done = node.cli(*args, "--json", "--server", node.bootstrap, **more)
-    return [json.loads(line) for line in done.stdout.splitlines()]
-
-
-def sql(node, query):
-    return [tuple(row.values()) for row in rows(node, "sql", query)]
-
-
-def status(node, code=None):
-    """The rows of `cluster status`, by their kind."""
-    kinds = collections.defaultdict(list)
-    for row in rows(node, "cluster", "status", status=code):
-        kinds[row["kind"]].append(row)
-    return kinds
-
-
-def place(cluster, topic, *replicas, **configs):
-    """Creates a topic whose partitions have these replicas."""
-    made = cluster.running()[0].call("CreateTopics", 7, Topics=[{
-        "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1,
-        "Configs": [{"Name": n, "Value": v} for n, v in configs.items()],
-        "Assignments": [{"PartitionIndex": i, "BrokerIds": ids}
-                        for i, ids in enumerate(replicas)]}], timeoutMs=15000)
-    assert made["Topics"][0]["ErrorCode"] == 0, made
 
 
 @contextlib.contextmanager
@@ -251,14 +221,6 @@ def test_produce_and_consume_outlive_their_only_server(new_cluster):
     survivor = cluster.running()[0]
     survivor.cli("cluster", "leave", victim.id, "--yes", "--force")
     assert not status(survivor, 0)["problem"]
-
-
-def get(node, path):
-    with contextlib.closing(http.client.HTTPConnection(
-            node.settings["listeners.2.bind"], timeout=60)) as connection:
-        connection.request("GET", path)
-        answer = connection.getresponse()
-        return answer.status, answer.read().decode()
 
 
 def test_a_cluster_in_trouble_is_described_and_repaired(new_cluster):

@@ -9,7 +9,7 @@ import pytest
 from clients import PROGRAM, ROOT
 from cluster import SECRET, until
 from pages import blocks, page, section
-from test_tutorial import Program
+from tutorial import Program
 
 PAGE = section("Three brokers")
 

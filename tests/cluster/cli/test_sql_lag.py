@@ -7,7 +7,8 @@ import pytest
 import calls
 import clients
 from cluster import until
-from test_commands import QUICK, place, rows, sql
+from placing import place
+from reports import QUICK, rows, sql
 
 
 def test_rates_and_decoded_values_outlive_the_controller(new_cluster):

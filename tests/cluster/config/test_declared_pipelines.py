@@ -1,7 +1,5 @@
 """The pipelines of config.lua reach every broker of a cluster."""
-from cluster import until
-from test_membership import commit_until_the_log_is_cut
-from test_metadata import equal_tables
+from metadata import all_have, commit_until_the_log_is_cut, equal_tables
 from two_configs import apply
 
 CONFIG = """
@@ -9,10 +7,6 @@ topics = { a = {}, b = {} }
 pipelines = { p = { from = 'a', to = 'b', paused = true, processor = inline [[
   return { api = 1, needs = { 'state' }, on_record = function() end } ]] } }
 """
-
-
-def all_have(cluster, query, rows):
-    until(query, lambda: all(cluster[i].sql(query) == rows for i in (1, 2, 3)))
 
 
 def test_a_pipeline_waits_for_the_level_and_keeps_an_apply(new_cluster,

@@ -1,6 +1,6 @@
 """Three brokers with `schemas` in their config."""
 from cluster import until
-from test_old_config import reload
+from declaring import reload
 from two_configs import apply
 
 OWN = """schemas = { ["*"] = { compatibility = "full" } }

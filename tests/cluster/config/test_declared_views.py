@@ -2,7 +2,7 @@
 import pytest
 
 from cluster import until
-from test_old_config import reload
+from declaring import reload
 from two_configs import apply
 
 STORED = ("select name, view_definition ->> 'select' from topics "

@@ -5,12 +5,11 @@ import json
 import pytest
 from folders import problem_texts, said
 from placing import create_on
-from test_clocks import wait_for_retention
-from test_faulty_broker import OFTEN
-from test_levels import LIMIT, level
-from test_repair import restart
 
 from cluster import until
+from damage import restart
+from metadata import LIMIT, level
+from retention import OFTEN, wait_for_retention
 
 TOPIC, BROKER = 2, 4
 DYNAMIC, STATIC = 3, 4

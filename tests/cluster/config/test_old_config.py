@@ -1,12 +1,6 @@
 """A broker with an old config.lua does not undo a `tidemark apply`."""
-from cluster import until
+from declaring import reload
 from two_configs import APPLIED, OWN, PLUGINS, STORED, apply, write_plugins
-
-
-def reload(node):
-    before = node.log.read_text().count(" again: ")
-    node.reload()
-    until("the reload", lambda: node.log.read_text().count(" again: ") > before)
 
 
 def test_a_restart_and_sighup_keep_an_apply(new_cluster, tmp_path):

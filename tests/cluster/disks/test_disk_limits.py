@@ -15,10 +15,10 @@ import slow
 from folders import create_on, said
 from records import batch
 from slow import blocking
-from test_commands import get, rows, status
-from test_full import MadeUp, fill
 
 from cluster import until
+from reports import get, rows, status
+from volumes import MadeUp, fill
 
 LASTING_S = 10  # a shorter state is never reported
 

@@ -10,10 +10,10 @@ import pytest
 import slow
 from confluent_kafka import Consumer, Producer, TopicPartition
 from placing import moves, reassign
-from test_load import alarms, partitions, terms
 from writer_process import WriterProcess
 
 from cluster import until
+from reports import alarms, partition_states, terms
 
 PARTITIONS = 30
 OLD_PARTITIONS = 12
@@ -152,7 +152,7 @@ def test_producers_stay_steady_beside_cold_reads_and_after_a_failover(
     cluster.leader("old")
     cluster.wait_in_sync()
     write_backlog(cluster)
-    before = partitions(cluster), terms(cluster), alarms(cluster)
+    before = partition_states(cluster), terms(cluster), alarms(cluster)
     for disk in disks:
         disk.set(sync_ms=10, read_mb=10)
     with contextlib.closing(Orders(cluster)) as orders:
@@ -166,7 +166,8 @@ def test_producers_stay_steady_beside_cold_reads_and_after_a_failover(
         orders.wait_until_shared(disks)
         assert sum(disk.cold_bytes() for disk in disks) > OLD_RECORDS * 9000
         assert [slow.on_loops(disk.cold_reads()) for disk in disks] == [[]] * 3
-        assert (partitions(cluster), terms(cluster), alarms(cluster)) == before
+        assert (partition_states(cluster), terms(cluster),
+                alarms(cluster)) == before
         cluster.controller().kill()
         cluster.wait_brokers()
         orders.wait_until_shared(disks)

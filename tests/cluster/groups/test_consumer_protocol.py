@@ -1,32 +1,9 @@
 """Real clients with the consumer protocol of KIP-848 on three brokers."""
-import shutil
-
 import pytest
 
-from clients import CONFLUENT, ROOT
-from live_group import CLIENTS, LiveGroup
-
-
-def group_on(cluster, count):
-    cluster.create("t", count)
-    cluster.wait_in_sync("t")
-    return LiveGroup(
-        cluster.bootstrap, "t", count, "g",
-        append=lambda topic, at, values: cluster.produce(topic, values, at))
-
-
-def with_plugin(new_cluster, name, **settings):
-    cluster = new_cluster(
-        config=f'groups = {{ g = {{ assignor = "{name}" }} }}', **settings)
-    shutil.copy(ROOT / f"plugins/{name}.lua", cluster.plugins)
-    return cluster
-
-
-def wait_committed(cluster, group):
-    """A commit shows that the members have found the coordinator."""
-    stored = sum(len(cluster.read("t", index)) for index in range(group.count))
-    group.wait("all committed", lambda: cluster.controller().sql(
-        "select sum(offset) from offsets") == [(stored,)])
+from clients import CONFLUENT
+from coordinating import group_on, wait_committed, with_plugin
+from live_group import CLIENTS
 
 
 @pytest.mark.parametrize("chosen,end", [

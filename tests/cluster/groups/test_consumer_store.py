@@ -3,8 +3,8 @@ import pytest
 
 from cluster import until
 from heartbeats import Member, settle
-from test_commands import rows, sql
-from test_membership import commit_until_the_log_is_cut
+from metadata import commit_until_the_log_is_cut
+from reports import rows, sql
 
 STORED = ("select * from groups join group_members using (group_id)"
           " order by place")

@@ -1,23 +1,10 @@
 """The controller coordinates all groups, and its successor continues."""
 import calls
 import network
-from cluster import RETRIABLE, until
+from cluster import until
+from coordinating import ask, coordinator
 
 NOT_AVAILABLE, NOT_COORDINATOR, REBALANCING = 15, 16, 27
-
-
-def coordinator(cluster):
-    return cluster.agreed("a coordinator", lambda n: n.call(
-        "FindCoordinator", 3, Key="g")["NodeId"])
-
-
-def ask(cluster, name, version, **fields):
-    """The coordinator's answer, with retries as a client makes them: a busy
-    machine may cause an election at any time."""
-    def attempt():
-        answer = coordinator(cluster).call(name, version, **fields)
-        return answer["ErrorCode"] not in RETRIABLE and answer
-    return until(f"an answer to {name}", attempt)
 
 
 def check_committed(cluster, offset):

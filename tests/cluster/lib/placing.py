@@ -1,4 +1,5 @@
-"""Requests that choose the replicas of a topic's only partition."""
+"""Requests and commands that choose replicas and leaders."""
+from cluster import until
 
 
 def create_on(node, topic, replicas, **configs):
@@ -26,3 +27,26 @@ def moves(node, topics=None):
     return [(t["Name"], p["Replicas"], p["AddingReplicas"],
              p["RemovingReplicas"])
             for t in answer["Topics"] for p in t["Partitions"]]
+
+
+def place(cluster, topic, *replicas, **configs):
+    """Creates a topic whose partitions have these replicas."""
+    made = cluster.running()[0].call("CreateTopics", 7, Topics=[{
+        "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1,
+        "Configs": [{"Name": n, "Value": v} for n, v in configs.items()],
+        "Assignments": [{"PartitionIndex": i, "BrokerIds": ids}
+                        for i, ids in enumerate(replicas)]}], timeoutMs=15000)
+    assert made["Topics"][0]["ErrorCode"] == 0, made
+
+
+def elect_leaders(node, topic, kind=0):
+    answer = node.call("ElectLeaders", 2, ElectionType=kind, TopicPartitions=[
+        {"Topic": topic, "Partitions": [0]}])
+    return answer["ReplicaElectionResults"][0]["PartitionResult"][0]
+
+
+def elect(cluster, broker):
+    if cluster.leader("t").id != broker:
+        cluster[broker].cli("cluster", "elect", "t", "--partition", 0,
+                            "--broker", broker, "--yes")
+    until("it leads", lambda: cluster.leader("t").id == broker)

@@ -1,58 +1,9 @@
 """Idle brokers send few messages, and still notice failures."""
-import collections
-import struct
-
 import network
-from test_commands import status
-from test_controller import wait_said
-from test_links import Recorder
 
 from cluster import until
-
-HEADER = struct.Struct(">IB7x")  # core/io/net/link.h
-PING, MESSAGE = 2, 3
-ONE_LOOP = {"limits.loops": 1}
-
-
-def count_busy(streams):
-    """The streams with all heartbeats, or with twice as many frames of Raft."""
-    most = max(types[MESSAGE] for types in streams)
-    return sum(types[MESSAGE] > most / 3 for types in streams)
-
-
-class Counter(Recorder):
-    """Counts frames. It cannot cut links."""
-
-    def caller(self, _near):
-        return None
-
-    def totals(self):
-        for stream in map(bytes, list(self.streams)):
-            types, at = collections.Counter(), 0
-            while at + HEADER.size <= len(stream):
-                size, kind = HEADER.unpack_from(stream, at)
-                types[kind] += 1
-                at += HEADER.size + size
-            yield types
-
-    def watch(self, pings=8):
-        """Each stream's frames by type, until one stream has these pings."""
-        before = list(self.totals())
-
-        def added():
-            found = [now - then for now, then in zip(
-                self.totals(), before, strict=False)]
-            return max(types[PING] for types in found) >= pings and found
-        return until("enough pings", added, pause=0.5)
-
-    def wait_calm(self, busy):
-        """Until only `busy` streams are busy, and unused links rest."""
-        def is_calm():
-            streams = self.watch()
-            used = sum(types[MESSAGE] > 0 for types in streams)
-            return count_busy(streams) == busy and sum(
-                types[PING] > 2 for types in streams) <= 2 * used
-        until("the links are calm", is_calm)
+from reports import status, wait_said
+from traffic import ONE_LOOP, Counter
 
 
 def test_only_the_links_of_the_controller_are_busy(new_cluster):

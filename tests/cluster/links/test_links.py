@@ -1,11 +1,11 @@
 """The peer port: the secret, TLS, and connections that do not belong there."""
-import contextlib
 import socket
 
 import pytest
 
 from cluster import SECRET, until
-from network import Relay, pair
+from network import pair
+from traffic import Recorder
 from wire import Closed, Connection
 
 TLS = {"cluster.always_tls": "true"}
@@ -13,25 +13,6 @@ TLS = {"cluster.always_tls": "true"}
 
 def lines(node, words):
     return [line for line in node.log.read_text().splitlines() if words in line]
-
-
-class Recorder(Relay):
-    """A relay that keeps the bytes of each direction of each connection."""
-
-    def __init__(self):
-        super().__init__()
-        self.streams = []
-
-    def receive(self, source, chunks):
-        self.streams.append(stream := bytearray())
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 18):
-                stream += data
-                chunks.put((0, data))
-        chunks.put((0, b""))
-
-    def carried(self, text):
-        return any(text.encode() in stream for stream in self.streams)
 
 
 @pytest.mark.parametrize("settings", [{}, TLS], ids=["plain", "tls"])

@@ -10,13 +10,13 @@ import txn
 from backups import backup, run, write
 from folders import wait_equal
 from pipelines import SUM, Operator
-from test_recover import recover
-from test_verify import verify
-from test_wal import cut_power
 from wide import serve_metrics, wal_count
 from wire import Connection
 
 from cluster import until
+from damage import verify
+from power_cuts import cut_power
+from recovery import recover
 
 COPIED = 3 << 40  # in producer ids
 QUICK = {"storage.retention_check": "50ms"}

@@ -10,7 +10,7 @@ import pytest
 from cluster import until
 from mirrors import setting
 from secure import PASSWORD
-from test_sealed_keys import start_secure
+from securing import start_secure
 
 pytestmark = pytest.mark.slow
 

@@ -3,10 +3,10 @@ producer is once in the topic or once in its dead letters."""
 import clients
 import letters
 from cluster import until
+from lane_clients import Producing
 from lanes import TOPIC, numbers
 from letters import DLQ
 from sifting import write_plugins
-from test_lanes_clients import Producing
 
 
 def test_the_leaders_of_a_topic_and_its_dead_letters_are_killed(new_cluster):

@@ -6,15 +6,9 @@ import records
 from ask import receive
 from cluster import until
 from lanes import PARTITIONS, TOPIC
-from test_partitioners import (
-    CONFIG,
-    check_batches,
-    new_splitter,
-    reassign,
-    send_until_stored,
-    write_plugin,
-)
-from test_requests import elect
+from partitioning import (CONFIG, check_batches, new_splitter, reassign,
+                          send_until_stored, write_plugin)
+from placing import elect_leaders
 
 TIMED_OUT = 7
 NOT_ENOUGH_REPLICAS = 19
@@ -34,7 +28,7 @@ def start(new_cluster, lag):
 
 
 def hand_over(cluster, first, second):
-    assert elect(first, TOPIC)["ErrorCode"] == 0
+    assert elect_leaders(first, TOPIC)["ErrorCode"] == 0
     until("the leader has changed", lambda: cluster.leader(TOPIC) is second)
 
 

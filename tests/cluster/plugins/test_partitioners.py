@@ -1,77 +1,17 @@
 """A partitioner on three brokers: whatever happens to them, each record of an
 idempotent producer is stored once, in order, and where the script says."""
-import contextlib
-
 import calls
 import clients
 import lanes
 import network
 import records
-from ask import new_producer, receive
+from ask import receive
 from cluster import until
-from lanes import PARTITIONS, TOPIC, Splitter, home, numbers
-from test_lanes_clients import Producing
-from test_membership import commit_until_the_log_is_cut
-
-CONFIG = lanes.CONFIG % (PARTITIONS, '"placed"')
-CLIENTS = (clients.CONFLUENT, clients.KAFKA_PYTHON_3)
-
-
-def write_plugin(cluster, script=lanes.SCRIPT):
-    (cluster.plugins / "placed.lua").write_text(script)
-    return cluster
-
-
-def read_homes(cluster):
-    return [[value for _, value in cluster.read(TOPIC, index)]
-            for index in range(PARTITIONS)]
-
-
-def reassign(cluster, *replicas):
-    """Moves the first partitions, and waits until they have moved."""
-    answer = cluster.running()[0].call(
-        "AlterPartitionReassignments", 0, Topics=[{
-            "Name": TOPIC, "Partitions": [
-                {"PartitionIndex": index, "Replicas": ids}
-                for index, ids in enumerate(replicas)]}])
-    assert {p["ErrorCode"] for p in answer["Responses"][0]["Partitions"]} == {0}
-    until("the partitions have moved", lambda: all(
-        cluster.partition(TOPIC, index, node)["ReplicaNodes"] == ids
-        and set(cluster.partition(TOPIC, index, node)["IsrNodes"]) == set(ids)
-        for index, ids in enumerate(replicas) for node in cluster.running()))
-
-
-@contextlib.contextmanager
-def producing(cluster, chosen=CLIENTS):
-    """Each client writes to a lane of its own. Gives a function that waits
-    until all have made progress, and checks all records at the end."""
-    bootstrap = ",".join(node.bootstrap for node in cluster.running())
-    running = [Producing(client, bootstrap, lane)
-               for lane, client in enumerate(chosen)]
-    seen = []  # partition 1, which gets records of all lanes
-
-    def wait_progress():
-        marks = [(one.name, one.count) for one in running]
-
-        def is_beyond_marks():
-            seen.extend(v for _, v in cluster.read(TOPIC, 1, len(seen)))
-            return all(max(numbers(seen, name), default=-1) > count
-                       for name, count in marks)
-        until("new records of all clients are stored", is_beyond_marks)
-
-    try:
-        wait_progress()
-        yield wait_progress
-        for one in running:
-            one.finish()
-    finally:
-        for one in running:
-            one.over.set()
-            one.process.kill()
-            one.process.wait()
-    homes = read_homes(cluster)
-    for one in running:
-        one.check(homes)
+from lanes import PARTITIONS, TOPIC
+from metadata import commit_until_the_log_is_cut
+from partitioning import (CLIENTS, CONFIG, check_batches, new_splitter,
+                          producing, read_homes, reassign, send_until_stored,
+                          write_plugin)
 
 
 def test_each_broker_is_killed(new_cluster):
@@ -108,24 +48,6 @@ def test_one_broker_becomes_three_and_partitions_move(new_cluster):
         for replicas in (([2, 3], [3, 2], [2, 3]), ([1], [1, 2], [3])):
             reassign(cluster, *replicas)
             wait_progress()
-
-
-def send_until_stored(cluster, client, indexes):
-    for index in indexes:
-        cluster.at_leader(TOPIC, client.lane, lambda c, i=index: receive(
-            c, client.send(c, i)[1]))
-
-
-def check_batches(cluster, count):
-    """The first batches of a Splitter of lane 0 are stored, and no more."""
-    assert [numbers(values, "s") for values in read_homes(cluster)] == [
-        [n for n in range(count * lanes.EACH) if home(n) == index]
-        for index in range(PARTITIONS)]
-
-
-def new_splitter(node):
-    with node.connect() as connection:
-        return Splitter(new_producer(connection))
 
 
 def test_new_leaders_answer_retries_from_copies(new_cluster):

@@ -2,8 +2,8 @@
 import re
 
 from cluster import until
-from test_commands import rows, sql
-from test_old_config import reload
+from declaring import reload
+from reports import rows, sql
 
 CONFIG = """topics = { t = { partitions = 3, partitioner = 'live',
   shadow_partitioner = 'trial' } }"""

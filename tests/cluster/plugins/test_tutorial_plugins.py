@@ -6,7 +6,7 @@ import subprocess
 from clients import BUILD, ROOT
 from cluster import until
 from pages import Reader, section
-from test_tutorial import Program
+from tutorial import Program
 
 HOMES = {"DE": 0, "FR": 1}
 EACH = 700  # users between two kills: more than the producer can print ahead

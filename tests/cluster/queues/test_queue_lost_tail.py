@@ -10,8 +10,8 @@ import records
 import share
 from cluster import until
 from node import Node
+from queueing import SLOW_ROUTER
 from share_calls import alter
-from test_queue_routing import SLOW
 
 pytestmark = pytest.mark.slow
 
@@ -104,7 +104,7 @@ def test_after_the_restore_of_a_partial_backup(cluster, tmp_path):
 def test_while_the_old_leader_still_routes_that_tail(new_cluster):
     cluster = new_cluster(config="""groups = { t = { queue = {
       start = "earliest", router = "slow" } } }""")
-    (cluster.plugins / "slow.lua").write_text(SLOW)
+    (cluster.plugins / "slow.lua").write_text(SLOW_ROUTER)
     cluster.start()
     leader, behind = stop_the_follower(cluster)
     with share.Member(leader.bootstrap, "t", "t") as member:

@@ -6,14 +6,11 @@ from confluent_kafka import ShareConsumer
 
 import calls
 from cluster import until
+from queueing import SLOW_ROUTER
 from share import Member, offsets
 
 CONFIG = """groups = { g = { queue = { start = "earliest",
   router = { "by-key", field = "id" } } } }"""
-SLOW = """return { api = 1, route = function(record)
-  if record.offset == 0 then tm.log.warn("the read is under way") end
-  for _ = 1, 30000 do end
-end }"""
 
 
 @pytest.mark.slow
@@ -38,7 +35,7 @@ def test_the_next_leader_keeps_the_order_of_a_key(new_cluster):
 def test_a_read_that_loses_its_log_finishes_nothing(new_cluster, fault):
     cluster = new_cluster(config="""groups = { g = { queue = {
       start = "earliest", router = "slow" } } }""")
-    (cluster.plugins / "slow.lua").write_text(SLOW)
+    (cluster.plugins / "slow.lua").write_text(SLOW_ROUTER)
     cluster.start().create("t", 1)
     cluster.wait_in_sync("t")
     values = [b"%d" % n for n in range(8000)]

@@ -2,8 +2,7 @@
 import pytest
 
 import share
-from test_declared_pipelines import all_have
-from test_metadata import equal_tables
+from metadata import all_have, equal_tables
 
 ASSIGNOR = "groups = { g = { assignor = 'lag-aware' } }\n"
 QUEUE = "groups.g.queue = { deliveries = 2, router = 'by-key' }\n"

@@ -8,7 +8,7 @@ import pytest
 import records
 from backups import backup, files, read, refused, restored, run, spawn
 from cluster import until
-from test_commands import place
+from placing import place
 from workload import PARTITIONS, TOPIC, Workload
 
 CODEC = """return { api = 1, samples = { "x" },

@@ -7,7 +7,7 @@ import pytest
 from cluster import Cluster
 from folders import (copy_folder, create_on, follow_remedy, remedy, said,
                      values, wait_equal)
-from test_membership import commit_until_the_log_is_cut
+from metadata import commit_until_the_log_is_cut
 
 FILES = ("meta.db", "meta.db-wal", "quorum/term", "quorum/checkpoint",
          "quorum/log/*.log", "quorum/log/*.index", "quorum/log/flushed-point",

@@ -7,41 +7,25 @@ import records
 from folders import create_on as create_alone
 from folders import problem_texts, said, values, wait_equal
 from lanes import TOPIC
-from placing import create_on, moves, reassign
-from test_clocks import wait_for_retention
-from test_conflicts import conflicts, fork, roll_back, save
-from test_fresh_copies import BY_NUMBER, trim
-from test_gaps import elect
-from test_repair import (
-    ALL,
-    MIB,
-    fill,
-    overwrite,
-    problems,
-    restart,
-    segments,
-    wait_whole,
-)
-from test_unconfirmed import write_error
-from test_wal import cut_power
+from placing import create_on, elect, moves, reassign
 
 from cluster import until
+from damage import (ALL, MIB, delete_files, fill, overwrite, problems, restart,
+                    segments, wait_whole)
+from partitioning import BY_NUMBER
+from power_cuts import cut_power
+from producers import write_error
+from recovery import conflicts, fork, roll_back, save
+from retention import OFTEN, trim, wait_for_retention
 
-OFTEN = {"storage.retention_check": "50ms"}
 COMPACTED = {"cleanup.policy": "compact", "segment.bytes": MIB,
              "min.cleanable.dirty.ratio": 0.01, "delete.retention.ms": 0}
-
-
-def delete(node, *patterns):
-    for pattern in patterns:
-        for path in node.data.glob(f"log/t-0/{pattern}"):
-            path.unlink()
 
 
 @pytest.mark.parametrize("broker", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_the_oldest_segment_is_deleted_with_its_mark(cluster, broker):
     fill(cluster, "t")
-    restart(cluster, lambda: delete(cluster[broker], "0" * 20 + ".*"))
+    restart(cluster, lambda: delete_files(cluster[broker], "0" * 20 + ".*"))
     wait_whole(cluster, "t")
     assert cluster.read("t") == ALL
     assert "the oldest segment files are missing" in said(cluster[broker])
@@ -51,7 +35,7 @@ def test_the_oldest_segment_is_deleted_with_its_mark(cluster, broker):
 def test_a_compacted_segment_is_deleted_with_the_list(cluster):
     fill(cluster, "t", **{"cleanup.policy": "compact"})
     name = segments(cluster[1], "t")[1].stem
-    restart(cluster, lambda: delete(cluster[1], f"{name}.*", "segments"))
+    restart(cluster, lambda: delete_files(cluster[1], f"{name}.*", "segments"))
     assert cluster.read("t") == ALL
     wait_whole(cluster, "t")
 
@@ -277,7 +261,7 @@ def test_an_epoch_is_lost_with_its_first_batch(cluster, later):
     wait_equal(cluster, "t")
 
     def damage():
-        delete(cluster[1], "leader-epoch-checkpoint")
+        delete_files(cluster[1], "leader-epoch-checkpoint")
         for position in range(second + 8, second + 17):  # length to magic
             overwrite(segment, position, 0x55)
 
@@ -390,7 +374,7 @@ def test_the_epoch_of_a_deleted_segment_is_flipped(cluster):
     wait_equal(cluster, "t")
 
     def damage():
-        delete(cluster[2], "0" * 20 + ".log")
+        delete_files(cluster[2], "0" * 20 + ".log")
         path = cluster[2].data / "log/t-0/leader-epoch-checkpoint"
         assert "\n0 0\n" in path.read_text()
         path.write_text(path.read_text().replace("\n0 0\n", "\n1 0\n"))
@@ -410,7 +394,7 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
     wait_equal(cluster, "t")
 
     def damage():
-        delete(one, "producer-state", "*.producers", "*.snapshot")
+        delete_files(one, "producer-state", "*.producers", "*.snapshot")
         overwrite(segments(one, "t")[0], 100, 0x55)
 
     restart(cluster, damage)
@@ -462,7 +446,7 @@ def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
     one, two, three = cluster
     base, before, after = FORKS[segment]
     fork_on_three(cluster, before, after)
-    delete(two, f"{base:020}.log", "leader-epoch-checkpoint")
+    delete_files(two, f"{base:020}.log", "leader-epoch-checkpoint")
     if is_repaired:
         cluster.start(one, two)
         until("the repair", lambda: one.on_disk("t") == two.on_disk("t"))
@@ -487,7 +471,7 @@ def test_a_leader_without_its_epochs_cuts_a_fork(cluster, segment, is_repaired):
 def test_the_epochs_are_deleted_with_their_checksum(cluster):
     one, two, _ = cluster
     fork_on_three(cluster, [b"a"], [b"b", BIG, BIG, BIG])
-    delete(two, "flushed-point", "leader-epoch-checkpoint")
+    delete_files(two, "flushed-point", "leader-epoch-checkpoint")
     cluster.start(one, two)
     until("it can lead", lambda: try_to_elect(two))
     wait_whole(cluster.start(), "t")
@@ -504,7 +488,7 @@ def lose_tail_of_last_leader(cluster, pattern, **configs):
     two.kill()
     three.kill()
     one.stop()
-    delete(one, pattern, "leader-epoch-checkpoint")
+    delete_files(one, pattern, "leader-epoch-checkpoint")
     cluster.start()
 
 

@@ -5,19 +5,12 @@ import cold
 import pytest
 import slow
 from cluster import until
-from placing import create_on
-from test_conflicts import conflicts
-from test_repair import (ALL, MIB, fill, problems, restart, segments, stored,
-                         value, wait_whole)
+from damage import (ALL, MIB, fill, problems, restart, segments, stored, value,
+                    wait_whole)
+from placing import create_on, elect
+from recovery import conflicts
 
 pytestmark = pytest.mark.slow
-
-
-def elect(cluster, broker):
-    if cluster.leader("t").id != broker:
-        cluster[broker].cli("cluster", "elect", "t", "--partition", 0,
-                            "--broker", broker, "--yes")
-    until("it leads", lambda: cluster.leader("t").id == broker)
 
 
 def test_accepting_a_loss_keeps_the_repaired_records_before_it(cluster):

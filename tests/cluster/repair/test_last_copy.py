@@ -5,18 +5,9 @@ import shutil
 
 import pytest
 from cluster import until
+from damage import ALL, COUNT, consume, fill, problems, restart, segments, value
+from partitioning import BY_KEY, BY_NUMBER
 from placing import create_on
-from test_fresh_copies import BY_KEY, BY_NUMBER
-from test_repair import (
-    ALL,
-    COUNT,
-    consume,
-    fill,
-    problems,
-    restart,
-    segments,
-    value,
-)
 
 ALONE = {"min.insync.replicas": 1}
 ASYNC = {**ALONE, "tidemark.flush": "async"}

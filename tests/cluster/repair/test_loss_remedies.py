@@ -1,8 +1,8 @@
 """What a cluster does and advises around offsets that are lost."""
 import pytest
 from cluster import until
+from damage import ALL, consume, fill, problems, restart, segments
 from placing import moves, reassign
-from test_repair import ALL, consume, fill, problems, restart, segments
 
 pytestmark = pytest.mark.slow
 

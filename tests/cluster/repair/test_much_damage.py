@@ -3,16 +3,9 @@ good batches between them are served."""
 import calls
 import pytest
 from cluster import Cluster, until
+from damage import consume, overwrite, problems, restart, segments, wait_whole
 from placing import create_on
 from records import batch
-from test_repair import (
-    consume,
-    overwrite,
-    problems,
-    restart,
-    segments,
-    wait_whole,
-)
 
 COUNT = 800
 

@@ -2,8 +2,8 @@
 import calls
 import pytest
 from folders import copy_folder, put_back, said, values
+from partitioning import BY_KEY, BY_NUMBER
 from placing import create_on
-from test_fresh_copies import BY_KEY, BY_NUMBER
 
 pytestmark = pytest.mark.slow
 

@@ -5,19 +5,14 @@ import subprocess
 
 import calls
 import pytest
-import records
 from cluster import until
+from folders import said
 from lanes import TOPIC
+from partitioning import start_by_key
 from placing import create_on
-from test_fresh_copies import Client, start_by_key
-
-FIRST = [b"a", b"b", b"c"]
-LATER = [b"d", b"e"]
-
-
-def recover(node, *more, status=0):
-    return node.cli("cluster", "recover", "--data", node.data, *more,
-                    status=status)
+from producers import Client
+from recovery import (FIRST, LATER, commit, committed, fall_behind, files_of,
+                      kill_all, recover, rejoin, stored_anywhere, values)
 
 
 def rows_of(done):
@@ -29,46 +24,9 @@ def rows_of(done):
     return found
 
 
-def values(cluster, topic, index=0):
-    return [value for _, value in cluster.read(topic, index)]
-
-
-def commit(cluster, topic, offset):
-    def attempt():
-        with cluster.controller().connect() as connection:
-            return calls.commit(connection, "g", topic, offset) == 0
-    until("the offset is committed", attempt)
-
-
-def committed(node):
-    return node.sql('select topic, "offset" from offsets')
-
-
 def producer_id(node):
     with node.connect() as connection:
         return calls.producer_id(connection)
-
-
-def files_of(folder):
-    return {p.relative_to(folder): p.read_bytes() for p in folder.rglob("*")
-            if p.is_file() and not p.name.startswith((".", "meta.db-"))}
-
-
-def stored_anywhere(node):
-    """The values in all segments and cut files below log/."""
-    return {value for path in (node.data / "log").rglob("*")
-            if path.suffix in (".log", ".cut")
-            for batch in records.batches(path.read_bytes())
-            for _, _, value in batch.records()}
-
-
-def said(node):
-    return node.log.read_text(errors="replace")
-
-
-def kill_all(cluster):
-    for node in cluster:
-        node.kill()
 
 
 def start_single(new_cluster):
@@ -122,33 +80,6 @@ def test_one_disk_of_three_serves_and_gets_its_replicas_back(cluster):
     cluster.wait_in_sync("by-hand", copies=2)
     one.lose_disk()
     assert values(cluster, "t") == FIRST + LATER
-
-
-def fall_behind(cluster):
-    """Broker 1 lacks the later records of "t" and has no copy of "away"."""
-    one, two, _ = cluster
-    create_on(one, "t", [2, 3, 1])
-    create_on(one, "away", [2])
-    cluster.wait_in_sync()
-    cluster.produce("t", FIRST)
-    cluster.produce("away", FIRST)
-    one.stop()
-    shutil.copytree(one.data / "log", one.folder / "log")
-    cluster.start(one).wait_in_sync()
-    cluster.produce("t", LATER)
-    commit(cluster, "t", 5)
-    until("broker 1 has the commit", lambda: committed(one))
-    one.stop()
-    shutil.rmtree(one.data / "log")
-    (one.folder / "log").rename(one.data / "log")
-    assert two.alive()
-
-
-def rejoin(cluster, node):
-    """Does what the message of an old member says."""
-    for path in [*node.data.glob("meta.db*"), node.data / "quorum"]:
-        path.rename(node.folder / path.name)
-    cluster.start(node).wait_in_sync("t", copies=2)
 
 
 def test_it_says_what_is_lost_and_old_members_do_no_harm(cluster):

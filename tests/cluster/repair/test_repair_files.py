@@ -7,8 +7,8 @@ import pytest
 import records
 from clients import java
 from cluster import until
+from damage import fill, flip, problems, restart, segments, wait_whole
 from placing import create_on
-from test_repair import fill, flip, problems, restart, segments, wait_whole
 
 CHECK = "storage.retention_check"
 

@@ -11,55 +11,20 @@ import subprocess
 import calls
 import lanes
 import pytest
-import records
 from placing import create_on
-from test_commands import get
-from test_partitioners import CONFIG, write_plugin
 from workload import Workload
 
 from cluster import until
+from damage import (MIB, SMALL, brief, fill_segments, folder, segment_files,
+                    verify)
+from partitioning import CONFIG, write_plugin
+from reports import get
 
-MIB = 1 << 20
-SMALL = {"segment.bytes": MIB}
 FAST_SCAN = {"storage.scan_rate": "100MiB", "storage.scan_pause": "200ms"}
-
-
-def verify(node, *args, status=0):
-    """The findings, and the summary."""
-    done = node.cli("cluster", "verify", "--json", "--data", node.data, *args,
-                    status=status)
-    *found, summary = [row for row in map(json.loads, done.stdout.splitlines())
-                       if row["kind"] != "progress"]
-    return found, summary
-
-
-def brief(found):
-    return [(f["kind"], f["brokers"], f.get("first_offset"),
-             f.get("last_offset")) for f in found]
 
 
 def problems(node):
     return calls.ask(node.data / "admin.sock", {"verb": "live.problems"})[:-1]
-
-
-def fill(cluster, topic, replicas=(1, 2, 3), letter=b"v", **configs):
-    """Segments at the offsets 0, 15 and 30, with five records in a batch."""
-    create_on(cluster.running()[0], topic, list(replicas), **SMALL, **configs)
-    batch = records.batch([letter * 60000] * 5, key=[b"%d" % i for i in
-                                                     range(5)])
-    for _ in range(8):
-        cluster.at_leader(topic, 0, lambda c: calls.produce(c, topic, batch))
-    until("all copies are complete", lambda: all(
-        sum(p.stat().st_size for p in segments(cluster[i], topic)) ==
-        8 * len(batch) for i in replicas))
-
-
-def folder(node, topic):
-    return node.data / "log" / f"{topic}-0"
-
-
-def segments(node, topic, suffix="log"):
-    return sorted(folder(node, topic).glob(f"*.{suffix}"))
 
 
 def flip(path, position):
@@ -77,7 +42,7 @@ def overwrite(path, data):
 
 
 def stored(node, topic):
-    return b"".join(path.read_bytes() for path in segments(node, topic))
+    return b"".join(path.read_bytes() for path in segment_files(node, topic))
 
 
 def metric(node, name):
@@ -101,15 +66,15 @@ def single(new_cluster, **settings):
 
 def test_damage_on_all_three_copies_is_found_and_repaired(shared):
     one, two, three = shared
-    fill(shared, "hit")
+    fill_segments(shared, "hit")
     good = stored(one, "hit")
     found, summary = verify(two, "hit")
     assert (found, summary["status"], summary["copies"]) == ([], "ok", 3)
     assert summary["read_bytes"] >= 3 * len(good)
 
-    flip(segments(one, "hit")[1], 400_000)
-    os.truncate(segments(two, "hit")[2], 1000)
-    segments(three, "hit", "index")[0].unlink()
+    flip(segment_files(one, "hit")[1], 400_000)
+    os.truncate(segment_files(two, "hit")[2], 1000)
+    segment_files(three, "hit", "index")[0].unlink()
     found, _ = verify(two, "hit")
     assert brief(found) == [("repaired", [1], 20, 24),
                             ("rebuilt", [2], None, None),
@@ -126,11 +91,11 @@ def test_damage_on_all_three_copies_is_found_and_repaired(shared):
 def test_a_segment_of_another_partition_is_outvoted(shared, policy):
     own, other = f"own-{policy}", f"other-{policy}"
     configs = {"cleanup.policy": policy, "min.compaction.lag.ms": 10**9}
-    fill(shared, own, **configs)
-    fill(shared, other, letter=b"w", **configs)
+    fill_segments(shared, own, **configs)
+    fill_segments(shared, other, letter=b"w", **configs)
     good = stored(shared[2], own)
-    overwrite(segments(shared[1], own)[1],
-              segments(shared[1], other)[1].read_bytes())
+    overwrite(segment_files(shared[1], own)[1],
+              segment_files(shared[1], other)[1].read_bytes())
     found, _ = verify(shared[3], own)
     assert [f for f in brief(found) if f[0] != "rebuilt"] == [
         ("repaired", [1], 15, 29)]
@@ -139,15 +104,15 @@ def test_a_segment_of_another_partition_is_outvoted(shared, policy):
 
 def test_without_a_majority_nothing_changes(shared):
     one, two, three = shared
-    fill(shared, "pair", [1, 2])
-    fill(shared, "foreign", [1, 2], letter=b"w")
-    path = segments(two, "pair")[1]
-    good, bad = path.read_bytes(), segments(two, "foreign")[1].read_bytes()
+    fill_segments(shared, "pair", [1, 2])
+    fill_segments(shared, "foreign", [1, 2], letter=b"w")
+    path = segment_files(two, "pair")[1]
+    good, bad = path.read_bytes(), segment_files(two, "foreign")[1].read_bytes()
     overwrite(path, bad)
     found, _ = verify(three, "pair", status=1)
     assert brief(found)[-1] == ("conflict", [1, 2], 15, 29)
     assert path.read_bytes() == bad
-    assert segments(one, "pair")[1].read_bytes() == good
+    assert segment_files(one, "pair")[1].read_bytes() == good
     assert "pair-0 differ at offsets 15 to 29" in three.cli(
         "cluster", "status", "--data", three.data, status=1).stdout
 
@@ -172,14 +137,14 @@ def test_bad_requests_are_refused(shared):
 
 
 def test_a_broker_that_is_down_is_never_ok(cluster):
-    fill(cluster, "t")
+    fill_segments(cluster, "t")
     cluster[3].stop()
     found, summary = verify(cluster[1], status=3)
     assert brief(found) == [("not_checked", [3], None, None)]
     assert (summary["status"], summary["copies"]) == ("incomplete", 2)
 
     for node in cluster.running():
-        flip(segments(node, "t")[0], 1000)
+        flip(segment_files(node, "t")[0], 1000)
     found, _ = verify(cluster[1], status=1)
     assert brief(found)[:2] == [("damaged", [1], 0, 4), ("damaged", [2], 0, 4)]
     assert "waiting for broker 3" in found[0]["text"]
@@ -204,26 +169,26 @@ def test_a_broker_that_is_down_is_never_ok(cluster):
 def test_a_single_broker_keeps_open_files_and_names_its_loss(new_cluster):
     cluster = single(new_cluster)
     node = cluster[1]
-    fill(cluster, "t", [1])
+    fill_segments(cluster, "t", [1])
     good = stored(node, "t")
-    shutil.copy(segments(node, "t")[0], node.folder / "foreign")
-    (node.folder / "foreign").rename(segments(node, "t")[2])
-    segments(node, "t")[1].unlink()
+    shutil.copy(segment_files(node, "t")[0], node.folder / "foreign")
+    (node.folder / "foreign").rename(segment_files(node, "t")[2])
+    segment_files(node, "t")[1].unlink()
     assert brief(verify(node)[0]) == [("rebuilt", [1], None, None)]
     assert stored(node, "t") == good
-    assert len(segments(node, "t", "cut")) == 1
+    assert len(segment_files(node, "t", "cut")) == 1
     assert metric(node, "tidemark_scan_rebuilt_files_total") == 6
 
     assert cluster.produce("t", [b"later"]) == 40
     node.kill()
     cluster.start()
     assert len(cluster.read("t")) == 41
-    flip(segments(node, "t")[1], 1000)
+    flip(segment_files(node, "t")[1], 1000)
     assert brief(verify(node, status=1)[0]) == [("lost", [1], 15, 19)]
 
 
 def test_a_deleted_partition_folder_is_filled_again(cluster):
-    fill(cluster, "t")
+    fill_segments(cluster, "t")
     good = stored(cluster[1], "t")
     cluster[2].stop()  # a start opens no old segment
     cluster.start().wait_in_sync()
@@ -248,7 +213,7 @@ def test_the_background_scan_finds_damage_in_a_journal(new_cluster):
     _, summary = verify(follower, lanes.TOPIC)
     assert summary["partitions"] == 2 * lanes.PARTITIONS
     good = stored(follower, journal)
-    flip(segments(follower, journal)[0], 65)
+    flip(segment_files(follower, journal)[0], 65)
     until("the journal is repaired",
           lambda: stored(follower, journal).startswith(good))
     follower.wait_says(f'damage: partition "{journal}-0"')
@@ -259,7 +224,7 @@ def test_the_background_scan_finds_damage_in_a_journal(new_cluster):
 def test_the_scan_goes_on_where_it_was_after_a_restart(new_cluster):
     cluster = single(new_cluster, **{"storage.scan_rate": 0})
     node = cluster[1]
-    fill(cluster, "t", [1])
+    fill_segments(cluster, "t", [1])
     node.stop()
     assert not (node.data / "scan-position").exists()
     node.settings |= FAST_SCAN | {"storage.scan_rate": "100KiB"}
@@ -273,8 +238,8 @@ def test_the_scan_goes_on_where_it_was_after_a_restart(new_cluster):
 
     position["offset"] = 15
     (node.data / "scan-position").write_text(json.dumps(position))
-    flip(segments(node, "t")[0], 1000)
-    flip(segments(node, "t")[1], 1000)
+    flip(segment_files(node, "t")[0], 1000)
+    flip(segment_files(node, "t")[1], 1000)
     node.settings |= FAST_SCAN
     cluster.start()
     until("both are found", lambda: len(problems(node)) == 2)
@@ -356,7 +321,7 @@ def test_damaged_metadata_shows_again_after_a_restart(new_cluster):
 @pytest.mark.slow
 def test_ctrl_c_ends_a_slow_run(shared):
     node = shared[1]
-    fill(shared, "slow")
+    fill_segments(shared, "slow")
     with subprocess.Popen(
             [node.program, "cluster", "verify", "slow", "--rate", "1KiB",
              "--json", "--data", node.data], stdout=subprocess.PIPE,

@@ -4,12 +4,12 @@ import pytest
 from folders import said, wait_equal
 from lanes import TOPIC
 from placing import create_on, moves, reassign
-from test_faulty_broker import OFTEN, delete
-from test_fresh_copies import start_by_key, trim
-from test_levels import LIMIT
-from test_repair import ALL, MIB, fill, restart, segments, wait_whole
 
 from cluster import until
+from damage import ALL, MIB, delete_files, fill, restart, segments, wait_whole
+from metadata import LIMIT
+from partitioning import start_by_key
+from retention import OFTEN, trim
 
 
 def agreed(node, topic="t"):
@@ -43,7 +43,7 @@ def test_retention_goes_on_while_a_broker_is_down(new_cluster):
 def test_a_leader_that_has_lost_every_hint_is_repaired(cluster):
     fill(cluster, "t")
     assert trim(cluster, "t", 0, 42) == agreed(cluster[1]) == 42
-    restart(cluster, lambda: delete(
+    restart(cluster, lambda: delete_files(
         cluster[1], "0" * 18 + "*", "segments", "log-start"))
     assert cluster.read("t", offset=42) == ALL[42:]
     until("the leader has them again", lambda: any(

@@ -1,51 +1,15 @@
 """A leader lacks committed records: its followers keep theirs."""
-import json
-import shutil
-
 import pytest
 import records
 from cluster import until
+from folders import said
 from lanes import TOPIC
+from partitioning import start_by_key
 from placing import create_on, moves, reassign
-from test_fresh_copies import Client, start_by_key, trim
-from test_recover import said, stored_anywhere, values
-
-FIRST = [b"a", b"b", b"c"]
-LATER = [b"d", b"e"]
-OTHER = [b"x", b"y", b"z"]
-
-
-def stop_all(cluster, last):
-    """`last` stays eligible, and starts first."""
-    for node in [*cluster.others(last), last]:
-        node.stop()
-
-
-def save(node, name):
-    shutil.copytree(node.data / "log" / name, node.folder / name)
-
-
-def roll_back(node, name):
-    shutil.rmtree(node.data / "log" / name)
-    shutil.copytree(node.folder / name, node.data / "log" / name)
-
-
-def conflicts(node):
-    lines = node.cli("cluster", "status", "--json", status=None).stdout
-    return [row for row in map(json.loads, lines.splitlines())
-            if "two histories" in row.get("text", "")]
-
-
-def write_and_stop(cluster, **configs):
-    """All have FIRST and LATER; saved copies of "t-0" have only FIRST."""
-    create_on(cluster[1], "t", [1, 2, 3], **configs)
-    cluster.wait_in_sync("t")
-    cluster.produce("t", FIRST)
-    for node in cluster:
-        save(node, "t-0")
-    cluster.produce("t", LATER)
-    cluster.produce("t", [b"last"])
-    stop_all(cluster, last=cluster[1])
+from producers import Client
+from recovery import (FIRST, LATER, OTHER, conflicts, fork, roll_back, save,
+                      stop_all, stored_anywhere, values, write_and_stop)
+from retention import trim
 
 
 def wait_equal(cluster, topic):
@@ -85,19 +49,6 @@ def test_a_leader_with_an_old_journal_gives_way(new_cluster):
     assert values(cluster, TOPIC, 1) == [b"b", b"d", b"f", b"h"]
     assert "it gives up the leadership" in said(leader)
     assert not conflicts(leader)
-
-
-def fork(cluster, **configs):
-    """Brokers 1 and 2 commit OTHER where broker 3 has LATER."""
-    one, two, three = cluster
-    write_and_stop(cluster, **configs)
-    roll_back(one, "t-0")
-    roll_back(two, "t-0")
-    cluster.start(one, two)
-    assert cluster.produce("t", OTHER) == 3
-    before = three.on_disk("t")
-    cluster.start(three)
-    return before
 
 
 @pytest.mark.parametrize("winner", [3, pytest.param(1, marks=pytest.mark.slow)])

@@ -3,7 +3,6 @@ so they go on when it leads."""
 import contextlib
 
 import calls
-import confluent_kafka
 import letters
 import pytest
 import records
@@ -12,50 +11,11 @@ from ask import new_producer
 from cluster import until
 from folders import delete_producer_states
 from lanes import TOPIC
+from partitioning import reassign, start_by_key
 from placing import create_on
+from producers import Client
+from retention import trim
 from sifting import write_plugins
-from test_partitioners import reassign
-
-BY_KEY = """
-topics = { orders = { partitions = 2, partitioner = "by-number" } }
-"""
-BY_NUMBER = "return function(key) return tonumber(key) end\n"
-
-
-class Client:
-    """One idempotent confluent-kafka producer that writes to partition 0."""
-
-    def __init__(self, cluster):
-        self.errors = []
-        self.producer = confluent_kafka.Producer({
-            "bootstrap.servers": cluster.bootstrap,
-            "enable.idempotence": True, "linger.ms": 1000,
-            "topic.metadata.refresh.interval.ms": 500,
-            "error_cb": self.note_fatal})
-        self.producer.list_topics(TOPIC, timeout=60)
-
-    def note_fatal(self, error):
-        if error.fatal():
-            self.errors.append(error)
-
-    def send(self, *keys_and_values):
-        """Sends one batch, and waits until it is acknowledged."""
-        reports = []
-        for key, value in keys_and_values:
-            self.producer.produce(
-                TOPIC, value, key, partition=0,
-                on_delivery=lambda error, _: reports.append(error))
-        self.producer.flush(60)
-        assert (reports, self.errors) == ([None] * len(keys_and_values), [])
-
-
-def trim(cluster, topic, index, before=-1):
-    """Deletes records, by default all; gives the partition's new start."""
-    return cluster.at_leader(topic, index, lambda c: c.call(
-        "DeleteRecords", 2, TimeoutMs=15000, Topics=[{
-            "Name": topic, "Partitions": [
-                {"PartitionIndex": index, "Offset": before}]}]
-    )["Topics"][0]["Partitions"][0])["LowWatermark"]
 
 
 def values(cluster, topic, index, offset):
@@ -66,13 +26,6 @@ def replace_disks(cluster):
     for node in cluster:
         node.lose_disk()
         cluster.start(node).wait_in_sync(copies=3)
-
-
-def start_by_key(new_cluster):
-    cluster = new_cluster(3, BY_KEY)
-    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
-    cluster.start().wait_in_sync(TOPIC, copies=3)
-    return cluster
 
 
 def test_a_split_batch_is_deleted_and_its_partitions_move(new_cluster):

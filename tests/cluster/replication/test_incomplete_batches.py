@@ -10,7 +10,7 @@ import calls
 import placing
 import records
 from cluster import until
-from test_partitioners import reassign, write_plugin
+from partitioning import reassign, write_plugin
 
 TOPIC = "orders"
 CONFIG = 'topics = { orders = { partitions = 3, partitioner = "placed" } }'

@@ -8,10 +8,10 @@ import pytest
 import secure
 import txn
 from cluster import Cluster, until
+from damage import ALL, fill, flip
+from metadata import LIMIT, level
 from placing import create_on, reassign
-from test_commands import sql
-from test_levels import LIMIT, level
-from test_repair import ALL, fill, flip
+from reports import sql
 from viewing import GERMAN, orders, shown
 from wire import Connection
 

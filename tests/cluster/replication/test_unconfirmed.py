@@ -1,31 +1,19 @@
 """After a crash, a leader compares its log before it takes a write, because it
 may have lost records without any sign."""
-import calls
 import injuries
 import pytest
 import records
 from folders import problem_texts, said, values, wait_equal
 from lanes import TOPIC
 from placing import create_on
-from test_conflicts import roll_back, save
-from test_fresh_copies import Client, start_by_key
-from test_transactions import Producer, await_committed
-from test_wal import check, create, cut_power, start
 from wide import wal_files, wal_records
 
 from cluster import until
-
-NOT_ENOUGH_REPLICAS = 19
-
-
-def write_error(node, topic, partition=0):
-    """The answer to acks=1, once the broker leads."""
-    def attempt():
-        with node.connect() as connection:
-            code = calls.produce(connection, topic, records.batch([b"new"]),
-                                 partition=partition, acks=1)["ErrorCode"]
-        return code in (0, NOT_ENOUGH_REPLICAS) and [code]
-    return until("it leads", attempt)[0]
+from coordinating import Producer, await_committed
+from partitioning import start_by_key
+from power_cuts import check, create, cut_power, start
+from producers import NOT_ENOUGH_REPLICAS, Client, write_error
+from recovery import roll_back, save
 
 
 def flip_the_last_record(path, _):

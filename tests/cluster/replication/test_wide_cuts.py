@@ -7,10 +7,10 @@ import struct
 import pytest
 import slow
 from records import batch
-from test_barrier import VOLUME, cuts_in
-from test_wal import copies, create
 
 from cluster import until
+from power_cuts import copies, create
+from syncs import VOLUME, cuts_in
 
 SERIES_MAX = 50
 CUT = "this replica ended at offset"

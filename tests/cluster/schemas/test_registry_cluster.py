@@ -4,20 +4,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import chaos_schemas
 import pytest
-from registries import LISTENER, Registry, body, framed, record
-from test_levels import LIMIT, stored_levels
-from test_membership import commit_until_the_log_is_cut
-from test_recover import kill_all, recover
+from registries import LISTENERS, at, body, framed, record
 
 from cluster import Cluster, until
+from metadata import LIMIT, commit_until_the_log_is_cut, stored_levels
+from recovery import kill_all, recover
 
 SKIPPED = 100_000
-# Listener 1 must be set first. Each broker fills in its address.
-LISTENERS = {"listeners.1.bind": None, **LISTENER}
-
-
-def at(node):
-    return Registry(node.log.read_text)
 
 
 def version(number):

@@ -7,8 +7,7 @@ from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.serialization import SerializationContext
-from registries import record
-from test_registry_cluster import LISTENERS, at
+from registries import LISTENERS, at, record
 
 from cluster import until
 

@@ -6,11 +6,11 @@ import confluent_kafka
 import pytest
 import secure
 from folders import problem_texts
-from test_clocks import DAY, spawn
-from test_repair import restart
-from test_sealed_keys import add_secure_listener, start_secure, wait_login
 
 from cluster import until
+from damage import restart
+from retention import DAY, spawn_with_clock
+from securing import add_secure_listener, start_secure, wait_login
 
 
 def wait_cas(cluster, count):
@@ -55,7 +55,7 @@ def test_clients_with_both_cas_notice_nothing(new_cluster, tmp_path):
 def test_a_ca_from_a_wrong_clock_is_replaced(new_cluster, days, words):
     node, = cluster = new_cluster(1)
     add_secure_listener(node)
-    spawn(node, days * DAY)
+    spawn_with_clock(node, days * DAY)
     wait_cas(cluster, 1)
     cluster.wait_brokers()
     node.cli("user", "add", "shop", "--password-file", "-",

@@ -1,44 +1,9 @@
 """Every broker of a cluster has the sealing key, the CA and the users."""
-import ssl
-
 import pytest
 
-import secure
 from cluster import until
-from secure import PASSWORD, LoginFailed
-from test_membership import commit_until_the_log_is_cut
-
-
-def add_secure_listener(node):
-    node.secure = node.network.address()
-    node.settings |= {"listeners.2.name": "APPS", "listeners.2.sasl": "true",
-                      "listeners.2.bind": node.secure,
-                      "listeners.2.tls": "auto"}
-
-
-def start_secure(new_cluster, volume_bytes=None):
-    """The brokers start at once, so they race to create the key and the CA."""
-    cluster = new_cluster(config='security = { mode = "audit" }')
-    for node in cluster:
-        add_secure_listener(node)
-        node.spawn(**({"FULL_FOLDER": node.disk, "FULL_BYTES": volume_bytes}
-                      if volume_bytes else {}))
-    cluster.wait_brokers()
-    until("the feature level allows a user", lambda: cluster[1].cli(
-        "user", "add", "shop", "--password-file", "-", data=PASSWORD,
-        status=None).returncode == 0)
-    return cluster
-
-
-def wait_login(node, ca):
-    def logs_in():
-        try:
-            with secure.connect_tls(node.secure, ca) as connection:
-                secure.log_in(connection, "shop")
-        except (ssl.SSLError, LoginFailed):
-            return False
-        return True
-    until(f"a login at broker {node.id}", logs_in)
+from metadata import commit_until_the_log_is_cut
+from securing import start_secure, wait_login
 
 
 def test_brokers_share_the_key_and_get_it_back(new_cluster):

@@ -9,7 +9,7 @@ import calls
 from cluster import until
 from records import batch
 from secure import PASSWORD
-from test_sealed_keys import add_secure_listener
+from securing import add_secure_listener
 from workload import Worker
 
 TOPIC = "orders"

@@ -12,44 +12,11 @@ import network
 import records
 import txn
 from cluster import RETRIABLE, Cluster, until
+from coordinating import Producer, await_committed, committed, create
+from metadata import commit_until_the_log_is_cut
 from placing import create_on, moves, reassign
-from test_membership import commit_until_the_log_is_cut
 
 BOTH_COPIES = {"min.insync.replicas": 2}
-
-
-class Producer(txn.Producer):
-    """Looks for the running brokers again whenever a request fails."""
-
-    def __init__(self, cluster, **options):
-        super().__init__(None, uuid.uuid4().hex, timeout_ms=600000, **options)
-        self.cluster = cluster
-        self.init()
-
-    def settled(self, request, *args, **fields):
-        def attempt():
-            self.close()
-            self.bootstrap = self.cluster.running()[0].bootstrap
-            result = request(*args, **fields)
-            if result == txn.CONCURRENT_TRANSACTIONS:  # a new connection
-                result = request(*args, **fields)
-            errors = result if isinstance(result, list) else [result]
-            return not {*RETRIABLE, txn.CONCURRENT_TRANSACTIONS} & {
-                *errors} and [result]
-        return until(f"an answer to {request.__name__}", attempt)[0]
-
-    def state(self):
-        self.close()
-        self.bootstrap = self.cluster.running()[0].bootstrap
-        return self.describe()["TransactionState"]
-
-    def end(self, commit):
-        return self.commit() if commit else self.abort()
-
-    def await_markers(self):
-        until("the transaction is complete",
-              lambda: self.state().startswith("Complete"))
-        return self
 
 
 @pytest.fixture(scope="module")
@@ -66,29 +33,6 @@ def three(running):
         if node.paused:
             node.resume()
     return running.start()
-
-
-def create(cluster, nodes, **configs):
-    topic = uuid.uuid4().hex
-    create_on(nodes[0], topic, [n.id for n in nodes], **configs)
-    cluster.wait_in_sync(topic)
-    return topic
-
-
-def committed(cluster, topic, index=0):
-    """What a committed reader sees, once nothing is open in the partition."""
-    def settled():
-        part = cluster.at_leader(topic, index, lambda c: txn.fetch(
-            c, topic, partition=index))
-        return part["LastStableOffset"] == part["HighWatermark"] and part
-    part = until(f"nothing is open in {topic}-{index}", settled)
-    return [value for _, _, value in txn.visible(part)]
-
-
-def await_committed(cluster, topic, values):
-    """A new leader's high watermark can be behind for a moment."""
-    until(f"{topic} shows {values}",
-          lambda: committed(cluster, topic) == values)
 
 
 def markers(node, topic, index=0):

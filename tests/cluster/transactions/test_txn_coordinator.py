@@ -11,17 +11,9 @@ import clients
 import network
 import txn
 from cluster import RETRIABLE, until
-from test_coordinator import ask
-from test_membership import commit_until_the_log_is_cut
-from test_transactions import Producer, await_committed, create
+from coordinating import Producer, await_committed, create, stable_offset
+from metadata import commit_until_the_log_is_cut
 from transactor import Transactor
-
-
-def stable_offset(cluster):
-    answer = ask(cluster, "OffsetFetch", 7, GroupId="g", RequireStable=True,
-                 Topics=[{"Name": "t", "PartitionIndexes": [0]}])
-    part = answer["Topics"][0]["Partitions"][0]
-    return part["ErrorCode"], part["CommittedOffset"]
 
 
 def listed(cluster):

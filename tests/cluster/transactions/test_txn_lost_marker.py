@@ -7,7 +7,8 @@ import calls
 import txn
 from folders import delete_producer_states
 from lanes import TOPIC
-from test_fresh_copies import BY_KEY, BY_NUMBER, trim
+from partitioning import BY_KEY, BY_NUMBER
+from retention import trim
 
 POLICY_VIOLATION = 44
 

@@ -11,9 +11,9 @@ import clients
 import network
 import txn
 from cluster import RETRIABLE, until
+from coordinating import Producer, create
+from partitioning import reassign
 from sifting import write_plugins
-from test_partitioners import reassign
-from test_transactions import Producer, create
 from transactor import Transactor
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 

@@ -2,7 +2,8 @@
 import calls
 import txn
 from cluster import until
-from test_commands import QUICK, place, rows, sql
+from placing import place
+from reports import QUICK, rows, sql
 from viewing import shown
 
 KEY = "tidemark.committed.only"

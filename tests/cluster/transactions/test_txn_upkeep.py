@@ -5,15 +5,14 @@ import shutil
 
 import pytest
 
+import power_cuts
 import records
-import test_wal
 import txn
 from cluster import until
+from coordinating import Producer
+from damage import MIB, overwrite, problems, restart, segments, wait_whole
 from placing import create_on
-from test_transactions import Producer
-from test_recover import recover
-from test_repair import (MIB, overwrite, problems, restart, segments,
-                         wait_whole)
+from recovery import recover
 
 
 def read(cluster, topic):
@@ -99,12 +98,12 @@ def test_a_recovered_commit_leaves_out_the_next_transaction(
         cluster.start()
         producer.await_markers()
         if cuts_power:
-            test_wal.create(cluster, [3]).fill_wal(three)
+            power_cuts.create(cluster, [3]).fill_wal(three)
         producer.send("t", b"never committed")
     for node in cluster:
         node.kill()
     if cuts_power:
-        test_wal.cut_power(three)
+        power_cuts.cut_power(three)
     (three.data / "log").rename(three.disk / "log")
     shutil.rmtree(three.data)
     shutil.copytree(old, three.data)

@@ -4,19 +4,17 @@ import os
 import shutil
 import signal
 import stat
-import sys
 
 import pytest
 
 import calls
-import clients
 import records
+from backups import (backup, contents, files, node, read, refused,  # noqa: F401
+                     restored, run, spawn, write)
+from node import Node
 from waiting import until
 
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
-from backups import (  # noqa: E402
-    backup, contents, files, read, refused, restored, run, spawn, write)
-from node import Node  # noqa: E402
+# ruff: noqa: F811
 
 pytestmark = pytest.mark.ours
 
@@ -25,12 +23,6 @@ CODEC = """return { api = 1, samples = { "x" },
   encode = function(value) return "TAG" .. value end,
   decode = function(stored) return (assert(stored:match "^TAG(.*)")) end }"""
 BY_KEY = "return function(key) return tonumber(key) end"
-
-
-@pytest.fixture
-def node():
-    with Node(**{"storage.retention_check": "50ms"}) as one:
-        yield one.start()
 
 
 @pytest.fixture

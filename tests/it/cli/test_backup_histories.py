@@ -1,16 +1,12 @@
 """Each backup that reports success can be restored, after any history."""
 import os
 import random
-import sys
 
 import pytest
 
 import calls
-import clients
 import records
 import txn
-
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
 from backups import backup, read, restored, run
 from node import Node
 from waiting import until

@@ -2,8 +2,6 @@
 import base64
 import datetime
 import json
-import os
-import pty
 import shutil
 import signal
 import subprocess
@@ -11,35 +9,8 @@ import time
 
 import pytest
 
-import clients
+from commands import TIDEMARK, Cli, on_a_terminal
 from waiting import until
-
-TIDEMARK = str(clients.PROGRAM)
-
-
-class Cli:
-    def __init__(self, server):
-        self.server = server
-
-    def start(self, *args, **more):
-        return subprocess.Popen(
-            [TIDEMARK, *args, "--server", self.server], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, **more)
-
-    def run(self, *args, given="", code=0):
-        """What it printed; on failure, what it printed to stderr."""
-        process = self.start(*args)
-        out, err = process.communicate(given, timeout=100)
-        assert process.returncode == code, (args, out, err)
-        return err if code else out
-
-    def lines(self, *args, **more):
-        return self.run(*args, **more).splitlines()
-
-    def records(self, topic, *args):
-        return [json.loads(line) for line in
-                self.lines("consume", topic, "--to", "end", "--json", *args)]
 
 
 @pytest.fixture
@@ -127,19 +98,6 @@ def test_a_topic_shows_the_configs_and_sizes_that_the_broker_tells(
     table = cli.lines("topic", "describe", topic)
     assert ("  retention.ms = 604800000 (7d)" in table) == (32 in offered)
     assert ("BYTES" in table[-3]) == (35 in offered)
-
-
-def on_a_terminal(cli, said, *args):
-    """(exit code, stdout, stderr) of a verb that is answered by a person."""
-    ours, theirs = pty.openpty()
-    process = subprocess.Popen(
-        [TIDEMARK, *args, "--server", cli.server], text=True, stdin=theirs,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    os.close(theirs)
-    os.write(ours, said.encode() + b"\n")
-    out, err = process.communicate(timeout=100)
-    os.close(ours)
-    return process.returncode, out, err
 
 
 @pytest.mark.parametrize("said,code", (("y", 0), ("n", 1), ("", 1)))

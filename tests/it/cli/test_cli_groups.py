@@ -6,7 +6,7 @@ import pytest
 
 import calls
 from clients import OURS
-from test_cli import Cli
+from commands import Cli
 from waiting import until
 
 

@@ -1,7 +1,6 @@
 """Kafka's own command-line tools, as its users run them."""
 import json
 import re
-import subprocess
 import time
 
 import pytest
@@ -9,54 +8,12 @@ import pytest
 import clients
 import txn
 from calls import append
-from clients import java
+from kafka_tools import CONFIGS, dump, tool
 from records import batch
 from wire import Connection
 
-TOOLS = "org.apache.kafka.tools."
-CONFIGS = "kafka.admin.ConfigCommand"  # of setup-configs
-# The scripts by which users know them.
-SCRIPTS = {
-    CONFIGS: "kafka-configs",
-    "AclCommand": "kafka-acls",
-    "BrokerApiVersionsCommand": "kafka-broker-api-versions",
-    "ClusterTool": "kafka-cluster",
-    "ConsoleProducer": "kafka-console-producer",
-    "ConsumerPerformance": "kafka-consumer-perf-test",
-    "DeleteRecordsCommand": "kafka-delete-records",
-    "DumpLogSegments": "kafka-dump-log",
-    "FeatureCommand": "kafka-features",
-    "GetOffsetShell": "kafka-get-offsets",
-    "GroupsCommand": "kafka-groups",
-    "LeaderElectionCommand": "kafka-leader-election",
-    "LogDirsCommand": "kafka-log-dirs",
-    "MetadataQuorumCommand": "kafka-metadata-quorum",
-    "ProducerPerformance": "kafka-producer-perf-test",
-    "TopicCommand": "kafka-topics",
-    "TransactionsCommand": "kafka-transactions",
-    "VerifiableConsumer": "kafka-verifiable-consumer",
-    "VerifiableProducer": "kafka-verifiable-producer",
-    "consumer.ConsoleConsumer": "kafka-console-consumer",
-    "consumer.ConsoleShareConsumer": "kafka-console-share-consumer",
-    "consumer.group.ConsumerGroupCommand": "kafka-consumer-groups",
-    "consumer.group.ShareGroupCommand": "kafka-share-groups",
-    "reassign.ReassignPartitionsCommand": "kafka-reassign-partitions",
-}
 TIME = int(time.time()) * 1000 - 3_600_000
 LINES = "".join(f"key{i}:value {i}\n" for i in range(100))
-
-
-def tool(name, *args, data=None, code=0):
-    """What a tool prints; where it is to fail, with its complaints."""
-    command = java(
-        name if name == CONFIGS else TOOLS + name, *map(str, args))
-    command[command.index("-cp") + 1] += (
-        f":{clients.ROOT}/build/kafka-configs/libs/*")
-    done = subprocess.run(
-        command, input=data, text=True, capture_output=True, timeout=60)
-    assert done.returncode == code, done.stderr[-4000:]
-    clients.tally_tool(SCRIPTS[name])
-    return done.stdout + (done.stderr if code else "")
 
 
 def test_kafka_topics_describes_a_topic_and_adds_partitions(
@@ -146,15 +103,6 @@ def test_verifiable_producer_and_consumer(bootstrap, topic, create):
     assert committed[-1]["offsets"] == [
         {"topic": topic, "partition": 0, "offset": 500}]
     clients.tally(clients.JAVA, consumed=500)
-
-
-def dump(files, *options):
-    """What kafka-dump-log says of files, none of it a complaint."""
-    out = tool("DumpLogSegments", *options, "--files",
-               ",".join(map(str, files)))
-    assert not re.search("mismatch|corrupt|invalid|isvalid: false|exception",
-                         out, re.I), out
-    return out
 
 
 @pytest.mark.ours

@@ -7,19 +7,12 @@ import pytest
 
 import calls
 from clients import CONFLUENT, OURS, Member
+from commands import Groups
+from kafka_tools import groups, tool
 from records import batch
-from test_console import tool
-from test_group_reset import Groups
 from waiting import until
 
-GROUPS = "consumer.group.ConsumerGroupCommand"
 MINUTE = 60_000
-
-
-def groups(bootstrap, *args):
-    """The lines that it prints, as words."""
-    out = tool(GROUPS, "--bootstrap-server", bootstrap, *args)
-    return [line.split() for line in out.splitlines() if line.strip()]
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """`tidemark doctor`: what keeps clients from records, and what to do."""
 import http.server
-import json
 import socket
 import ssl
 import subprocess
@@ -12,24 +11,11 @@ import pytest
 
 import clients
 from calls import append, commit, create, fetch
+from commands import doctor, problems
 from records import batch
 from wire import Connection
 
 pytestmark = pytest.mark.ours
-
-
-def doctor(server, folder="/nowhere", code=1):
-    """Its findings: (check, status, text, remedy)."""
-    done = subprocess.run(
-        [clients.PROGRAM, "doctor", "--json", "--server", server, "--data",
-         folder], text=True, capture_output=True, timeout=60, check=False)
-    assert done.returncode == code, (done.stdout, done.stderr)
-    return [tuple(json.loads(line).values())
-            for line in done.stdout.splitlines()]
-
-
-def problems(server, folder="/nowhere", code=1):
-    return [f for f in doctor(server, folder, code) if f[1] == "problem"]
 
 
 def test_a_healthy_broker_has_no_problem(start_broker):

@@ -9,8 +9,8 @@ import pytest
 
 import clients
 from calls import ask, create, verb, verb_piece, verb_rows
+from launcher import jobs
 from secure import BOSS, ask_verb, running
-from test_remote_sql import jobs
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -12,8 +12,8 @@ import pytest
 import clients
 from calls import append, ask, create, delete, fetch, producer_id
 from clients import Member
+from group_calls import enter
 from records import batch
-from test_members import enter
 from waiting import until
 from wire import Connection
 

@@ -12,9 +12,9 @@ import pytest
 import calls
 import clients
 from calls import verb, verb_piece
+from keys import issue
 from records import batch
 from secure import BOSS, PASSWORD, Secure, running
-from test_tls import issue
 from waiting import until
 from wire import Closed, Connection
 

@@ -13,91 +13,12 @@ import pytest
 
 import calls
 import clients
+from applying import Site
+from kafka_tools import CONFIGS, tool
 from records import batch
-from test_console import CONFIGS, tool
 from wire import Connection
 
 pytestmark = pytest.mark.ours
-
-PLUGINS = {
-    "first": "return function(key, all) return all[1] end\n",
-    "by-key": "return { api = 1, kind = 'partitioner', deterministic = 'key',\n"
-              "  partition = function(key, all) return all[#all] end }\n",
-    "check": "return { api = 1, kind = 'serializer',\n"
-             "  on_produce = function(rec) if rec.value == 'bad' then\n"
-             "    return tm.reject('it is bad') end end }\n",
-    "flip": "local function flip(value) return value:reverse() end\n"
-            "return { api = 1, kind = 'serializer', samples = { 'ab' },\n"
-            "  encode = flip, decode = flip }\n",
-    "deal": "return { api = 1, kind = 'assignor',\n"
-            "  assign = function() return {} end }\n",
-}
-
-
-class Site:
-    """A config, the broker that it is for, and a client of that broker."""
-
-    def __init__(self, path, broker):
-        self.path = path
-        self.broker = broker
-        self.raw = Connection(broker.bootstrap)
-        (path / "plugins").mkdir()
-        for name, text in PLUGINS.items():
-            (path / "plugins" / f"{name}.lua").write_text(text)
-
-    def declare(self, topics):
-        """Writes the config; topics: Lua."""
-        (self.path / "config.lua").write_text(f"topics = {topics}\n")
-
-    def start(self, verb, *args, **more):
-        return subprocess.Popen(
-            [clients.PROGRAM, verb, "--data", self.broker.dir(), *args],
-            cwd=self.path, text=True, stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, **more)
-
-    def run(self, verb, *args, code=0):
-        """What it printed to stdout and to stderr."""
-        process = self.start(verb, *args, stdin=subprocess.DEVNULL)
-        out, err = process.communicate(timeout=100)
-        assert process.returncode == code, (verb, args, out, err)
-        return out, err
-
-    def apply(self, *args, code=0):
-        return self.run("apply", "--yes", *args, code=code)
-
-    def pending(self):
-        """What the plan would do."""
-        out, _ = self.run("plan", "--json", "--allow-delete", "--force")
-        kinds = [json.loads(line)["kind"] for line in out.splitlines()]
-        return [kind for kind in kinds if kind != "unmanaged"]
-
-    def topics(self):
-        """{name: partitions}"""
-        answer = self.raw.call("Metadata", 9, Topics=None)
-        return {t["Name"]: len(t["Partitions"]) for t in answer["Topics"]}
-
-    def configs(self, topic):
-        """Those that were set."""
-        answer = self.raw.call("DescribeConfigs", 4, Resources=[
-            {"ResourceType": 2, "ResourceName": topic,
-             "ConfigurationKeys": None}])
-        return {c["Name"]: c["Value"] for c in answer["Results"][0]["Configs"]
-                if c["ConfigSource"] == 1}
-
-    def alter(self, topic, **configs):
-        """As clients do it; None deletes."""
-        answer = self.raw.call("IncrementalAlterConfigs", 1, Resources=[{
-            "ResourceType": 2, "ResourceName": topic, "Configs": [
-                {"Name": name.replace("_", "."), "Value": value,
-                 "ConfigOperation": value is None}
-                for name, value in configs.items()]}], ValidateOnly=False)
-        assert answer["Responses"][0]["ErrorCode"] == 0, answer
-
-    def grow(self, topic, partitions):
-        answer = self.raw.call("CreatePartitions", 3, TimeoutMs=10000, Topics=[{
-            "Name": topic, "Count": partitions, "Assignments": None}],
-            ValidateOnly=False)
-        assert answer["Results"][0]["ErrorCode"] == 0, answer
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from test_apply import Site
+from applying import Site
 
 pytestmark = pytest.mark.ours
 

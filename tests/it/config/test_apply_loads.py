@@ -7,9 +7,9 @@ import re
 import pytest
 
 import calls
+from applying import Site
+from plugin_folders import Folder
 from records import batch
-from test_apply import Site
-from test_plugins import Folder
 
 pytestmark = pytest.mark.ours
 

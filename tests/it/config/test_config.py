@@ -6,29 +6,12 @@ import subprocess
 import pytest
 
 import clients
-from test_broker import topics
-from test_sqlite import wait_rows
+from calls import topics
+from commands import refused, run
+from meta_db import wait_rows
 from wire import Connection
 
 pytestmark = pytest.mark.ours
-
-
-def run(folder, *args, before=(), **env):
-    """A command in a folder, without a broker."""
-    return subprocess.run(
-        [*before, clients.PROGRAM, *args], text=True, cwd=folder, timeout=60,
-        env={"PATH": clients.os.environ["PATH"], **env},
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-
-
-def refused(folder, text, *args):
-    """The lines that `config check` says of a config, but for their count."""
-    (folder / "config.lua").write_text(text)
-    done = run(folder, "config", "check", *args)
-    assert (done.returncode, done.stdout) == (1, ""), done
-    *lines, count = done.stderr.splitlines()
-    assert count.startswith(f"{len(lines)} error"), done.stderr
-    return lines
 
 
 def test_all_errors_are_told_at_once_with_line_and_nearest_name(tmp_path):

@@ -6,23 +6,13 @@ import pytest
 import calls
 import records
 from clients import OURS
+from config_calls import BROKER, CLIENT_METRICS, GROUP, LOGGER, TOPIC, describe
 from waiting import until
 from wire import Connection
 
 UNKNOWN, TOO_LARGE, BAD_NAME = 3, 10, 17
 UNSUPPORTED, INVALID_CONFIG, INVALID_REQUEST = 35, 40, 42
-TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)
-
-
-def describe(raw, name, *keys, kind=TOPIC, version=4, **asked):
-    """{name of a config: what is said of it}."""
-    answer = raw.call("DescribeConfigs", version, Resources=[{
-        "ResourceType": kind, "ResourceName": name,
-        "ConfigurationKeys": list(keys) or None}], **asked)
-    result = answer["Results"][0]
-    assert result["ErrorCode"] == 0, result
-    return {c["Name"]: c for c in result["Configs"]}
 
 
 def value(raw, name, key):

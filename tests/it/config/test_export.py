@@ -8,18 +8,13 @@ import pytest
 
 import calls
 import clients
+from applying import ANY_OPTIONS, PLUGINS, Site, all_configs
+from commands import run
+from config_calls import alter
 from proxy import Proxy
-from test_apply import PLUGINS, Site
-from test_config import run
-from test_plan import all_configs, alter
 
 pytestmark = pytest.mark.ours
 
-ANY = """return { api = 1, kind = 'partitioner',
-  options = { any = { type = 'table', default = {} },
-              key = { type = 'secret', required = false } },
-  partition = function(key, all) return all[1] end }
-"""
 ODD = (b"-- ]] ]=] ]==] \\ \" \t caf\xe9 \x1b[31m \xe2\x80\xae \xc2\xa0\n"
        b"local geo = require 'lib.lib.geo'\nreturn geo -- ]")
 CONFIG = r"""
@@ -76,7 +71,7 @@ def fill(site):
     plugins = site.path / "plugins"
     (plugins / "lib/lib").mkdir(parents=True)
     (plugins / "lib/lib/geo.lua").write_text(PLUGINS["first"])
-    (plugins / "any.lua").write_text(ANY)
+    (plugins / "any.lua").write_text(ANY_OPTIONS)
     (plugins / "odd.lua").write_bytes(ODD)
     (plugins / "crc32.lua").write_text(PLUGINS["first"])
     (site.path / "pii.key").write_text("hunter2-hunter2\n")
@@ -139,7 +134,7 @@ def test_an_export_has_the_memory_that_its_plugins_need(start_broker, tmp_path):
 
 
 def test_an_export_warns_of_secrets_in_plain_text(site):
-    (site.path / "plugins/any.lua").write_text(ANY)
+    (site.path / "plugins/any.lua").write_text(ANY_OPTIONS)
     (site.path / "key").write_text("hunter2")
     site.declare("{ a = { partitioner = { 'any', key = secret 'file:key' } },"
                  " b = { partitioner = { 'any', key = 'hunter2' } },"

@@ -8,19 +8,15 @@ import pytest
 
 import calls
 import clients
-from records import batch
-from test_apply import PLUGINS, Site
-from test_cli import Cli
-from test_config import refused, run
-from test_http import LISTENER, Pages, value
-from test_plugins import Folder
-from test_sqlite import wait_rows
-from waiting import until
+from applying import PLUGINS, Site
+from commands import Cli, refused, run
+from http_clients import LISTENER, Pages, value
+from meta_db import wait_rows
+from plugin_folders import Folder, send
 from wire import Connection
 
 pytestmark = pytest.mark.ours
 
-RETRIABLE = 3, 5, 6
 POLICY_VIOLATION, INVALID_RECORD = 44, 87
 ATTACHED = ("select coalesce(group_pattern, topic), stage, plugin, generation "
             "from plugin_attachments order by topic, stage, place")
@@ -40,16 +36,6 @@ def folder(tmp_path, start_broker):
 @pytest.fixture
 def site(tmp_path, start_broker):
     return Site(tmp_path, start_broker())
-
-
-def send(broker, data, topic="t", partition=0):
-    """The first answer that a client would not retry."""
-    def answer():
-        part = calls.produce(raw, topic, batch([data]), partition=partition)
-        return part["ErrorCode"] not in RETRIABLE and part
-
-    with Connection(broker.bootstrap) as raw:
-        return until(answer, pause=0.01)
 
 
 def plugin(folder, verb, *args):

@@ -3,9 +3,9 @@ import json
 
 import pytest
 
+from applying import MASK, hang_up
+from commands import refused, run
 from secure import running
-from test_config import refused, run
-from test_view_plan import MASK, hang_up
 from views import Site
 from waiting import until
 

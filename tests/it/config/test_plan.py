@@ -4,11 +4,12 @@ import re
 
 import pytest
 
-import clients
 import records
+from applying import all_configs
 from calls import append, commit, create
+from commands import run
+from config_calls import alter
 from damaged_configs import damaged
-from test_config import run
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -46,22 +47,6 @@ class Cluster:
 @pytest.fixture
 def cluster(tmp_path, start_broker):
     return Cluster(tmp_path, start_broker)
-
-
-def alter(raw, topic, name, value):
-    answer = raw.call("IncrementalAlterConfigs", 1, Resources=[{
-        "ResourceType": 2, "ResourceName": topic, "Configs": [
-            {"Name": name, "ConfigOperation": 0, "Value": value}]}])
-    assert answer["Responses"][0]["ErrorCode"] == 0, answer
-
-
-def all_configs():
-    """A topic for each topic config, with the example of the settings' page."""
-    page = (clients.ROOT / "core/docs/reference/settings.md").read_text()
-    found = re.findall(r"\| `(\[\"([a-z.]+)\"\] = [^`]*)` \|", page)
-    assert len(found) > 30
-    return ", ".join(f"['{name}'] = {{ config = {{ {text} }} }}"
-                     for text, name in found)
 
 
 def test_what_the_file_says_in_its_own_way_is_no_difference(cluster):

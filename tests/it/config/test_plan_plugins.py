@@ -6,8 +6,8 @@ import shutil
 import pytest
 
 import clients
-from test_apply import Site
-from test_config import run
+from applying import Site
+from commands import run
 
 pytestmark = pytest.mark.ours
 

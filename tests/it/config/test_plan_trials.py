@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-import test_declared_security
-from test_apply import Site
+import applying
+from applying import Site
 
 pytestmark = pytest.mark.ours
 
@@ -85,8 +85,8 @@ security = { users = { shop = { password = secret("file:shop.pw") } }, acls = {
 @pytest.mark.parametrize("way", ["apply", "saved", "remote", "reload", "start"])
 def test_a_view_changes_between_the_revocation_and_the_grant(
         start_broker, tmp_path, way):
-    site = test_declared_security.Site(start_broker, tmp_path,
-                                       RIGHTS % ("id", "old", "v*"))
+    site = applying.SecureSite(start_broker, tmp_path,
+                               RIGHTS % ("id", "old", "v*"))
     before = 0 if way == "start" else len(site.broker.log())
     site.config.write_text(RIGHTS % ("wage", "new", "v"))
     if way == "saved":
@@ -116,8 +116,8 @@ security = { users = { old = { roles = { %s } }, new = { roles = { %s } } },
 @pytest.mark.parametrize("way", ["apply", "reload"])
 def test_no_new_right_comes_with_an_early_revocation(start_broker, tmp_path,
                                                      way):
-    site = test_declared_security.Site(start_broker, tmp_path,
-                                       ROLES % ("", "id", "'eu'", "", ""))
+    site = applying.SecureSite(start_broker, tmp_path,
+                               ROLES % ("", "id", "'eu'", "", ""))
     before = len(site.broker.log())
     site.config.write_text(ROLES % (
         '{ "redact", mask = { "a" }, on = "fetch" }', "wage", "", "'eu'",
@@ -157,7 +157,7 @@ def test_the_usual_slips_of_a_partitioner_are_named(tmp_path, start_broker):
 
 def test_a_new_view_below_a_prefix_is_named(start_broker, tmp_path):
     text = RIGHTS % ("id", "old", "v*")
-    site = test_declared_security.Site(start_broker, tmp_path, text)
+    site = applying.SecureSite(start_broker, tmp_path, text)
     site.config.write_text(text + 'views.v2 = { from = "t" }')
     assert "User:stays may not read t, but gets the new view v2" in site.plan()
     site.config.write_text(site.config.read_text().replace('"id"', '"wage"'))

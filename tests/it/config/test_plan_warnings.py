@@ -4,57 +4,23 @@ import json
 import os
 import pty
 import shutil
-import time
 
 import pytest
 
 import clients
+from applying import DAY_MS, Site, configs, losses, rows, send
 from calls import append, commit
 from records import batch
-from test_apply import Site
 from waiting import until
 
 pytestmark = pytest.mark.ours
 
-DAY_MS = 24 * 3600 * 1000
 KEYS = [b"k%d" % i for i in range(100)]
 
 
 @pytest.fixture
 def site(tmp_path, start_broker):
     return Site(tmp_path, start_broker(**{"storage.retention_check": "20ms"}))
-
-
-def configs(**topics):
-    """configs(t={"retention.ms": "1d"}) as the Lua table of topics."""
-    def table(entries):
-        return "{ " + ", ".join(entries) + " }"
-    return table(
-        f"{topic} = {{ config = "
-        + table(f"['{name}'] = {value!r}" for name, value in config.items())
-        + " }" for topic, config in topics.items())
-
-
-def send(site, topic, days, keys=None, count=None, size=1, partition=0):
-    """Appends one batch whose records are so many days old."""
-    at = int(time.time() * 1000 - days * DAY_MS)
-    values = [b"v" * size] * (count or len(keys))
-    append(site.raw, topic, batch(values, key=keys, timestamp=at),
-           partition=partition)
-
-
-def rows(site, *args, code=2):
-    out = site.run("plan", "--json", *args, code=code)[0]
-    return [json.loads(line) for line in out.splitlines()]
-
-
-def losses(site):
-    """{topic: (records, those at the next check, {group: unread records})}"""
-    found = [row["deletes"] for row in rows(site) if "deletes" in row]
-    assert all(loss["exact"] for loss in found)
-    return {loss["topic"]: (loss["records"], loss["at_once"],
-                            {g["group"]: g["records"] for g in loss["unread"]})
-            for loss in found}
 
 
 def wait_for_records(site, topic, count):

@@ -11,8 +11,7 @@ import pytest
 
 import calls
 import records
-from test_lineups import send
-from test_plugins import Folder
+from plugin_folders import Folder, send
 from two_configs import APPLIED, OWN, PLUGINS, STORED, apply, write_plugins
 from wire import Connection
 

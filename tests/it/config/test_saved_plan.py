@@ -5,11 +5,10 @@ import time
 import pytest
 
 import calls
+from applying import ANY_OPTIONS, Site
+from commands import run
+from config_calls import alter
 from records import batch
-from test_apply import Site
-from test_config import run
-from test_export import ANY
-from test_plan import alter
 
 pytestmark = pytest.mark.ours
 
@@ -107,7 +106,7 @@ def test_a_saved_plan_fails_if_strict_held_back_a_change(site):
 
 
 def test_a_saved_plan_holds_no_secret(site):
-    (site.path / "plugins/any.lua").write_text(ANY)
+    (site.path / "plugins/any.lua").write_text(ANY_OPTIONS)
     (site.path / "key").write_text("hunter2")
     site.declare("{ a = { partitioner = { 'any', key = secret 'file:key' } } }")
     site.run("plan", "--out", "p", code=2)

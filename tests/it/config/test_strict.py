@@ -8,9 +8,9 @@ import pytest
 
 import calls
 import clients
-from test_apply import Site
-from test_config import refused, run
-from test_plan import alter
+from applying import Site
+from commands import refused, run
+from config_calls import alter
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -1,13 +1,10 @@
 """The console's server without a browser: logins, guards, files and calls."""
 import contextlib
 import gzip
-import http.client
 import json
 import os
 import pty
 import re
-import socket
-import ssl
 import subprocess
 import urllib.parse
 
@@ -15,9 +12,10 @@ import pytest
 
 import calls
 import clients
+from http_clients import Site
+from launcher import jobs
 from records import batch
 from secure import BOSS, PASSWORD, b64, running
-from test_remote_sql import jobs
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -30,83 +28,6 @@ LISTENERS = {
                 "allow_insecure": "true", "advertise": "kafka.example:443"},
     "monitoring": {"bind": "127.0.0.1:0"},
 }
-
-
-class Site:
-    """A client of one listener, with the secrets of at most one login."""
-
-    def __init__(self, port, ca=None):
-        self.port, self.ca = port, ca
-        self.secrets = {}
-        self.cookie = self.session = None
-
-    def connect(self):
-        if self.ca is None:
-            return http.client.HTTPConnection(
-                "127.0.0.1", self.port, timeout=60)
-        return http.client.HTTPSConnection(
-            "127.0.0.1", self.port, timeout=60,
-            context=ssl.create_default_context(cafile=self.ca))
-
-    def send(self, connection, verb, body, headers=None):
-        """A header with the value None is left out."""
-        headers = {"Content-Type": "application/json", **self.secrets,
-                   **(headers or {})}
-        connection.request(
-            "POST", f"/api/{verb}",
-            body if isinstance(body, bytes) else json.dumps(body),
-            {name: value for name, value in headers.items() if value})
-        return connection.getresponse()
-
-    def post(self, verb, body=b"{}", headers=None):
-        with contextlib.closing(self.connect()) as connection:
-            answer = self.send(connection, verb, body, headers)
-            answer.text = answer.read()
-        return answer
-
-    def get(self, path, headers=None):
-        with contextlib.closing(self.connect()) as connection:
-            connection.request("GET", path, headers=headers or {})
-            answer = connection.getresponse()
-            answer.text = answer.read()
-        return answer
-
-    def call(self, verb, body=b"{}"):
-        answer = self.post(verb, body)
-        assert answer.status == 200, answer.text
-        return [row for row in map(json.loads, answer.text.splitlines())
-                if "running" not in row]
-
-    def log_in(self, headers=None, **members):
-        """A new client with that login."""
-        answer = self.post("login", members, headers)
-        assert answer.status == 200, answer.text
-        site = Site(self.port, self.ca)
-        site.session = json.loads(answer.text)
-        site.cookie = answer.headers["Set-Cookie"]
-        site.secrets = {"Cookie": site.cookie.split(";")[0],
-                        "X-CSRF-Token": site.session["csrf"]}
-        return site
-
-    def as_user(self, user, headers=None):
-        return self.log_in(headers, user=user, password=PASSWORD)
-
-    @contextlib.contextmanager
-    def tail(self, topic):
-        """The answer of a call that does not end, after its first line."""
-        with contextlib.closing(self.connect()) as connection:
-            answer = self.send(connection, "records",
-                               {"topic": topic, "follow": True})
-            assert "error" not in json.loads(answer.readline())
-            with answer:
-                yield answer
-
-    def send_raw(self, request):
-        """All bytes until the server closes the connection."""
-        with socket.create_connection(("127.0.0.1", self.port), 60) as raw:
-            raw.sendall(request.encode())
-            with raw.makefile("rb") as answer:
-                return answer.read()
 
 
 @pytest.fixture(scope="module")

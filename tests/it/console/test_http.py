@@ -1,77 +1,20 @@
 """What monitoring reads by HTTP: /metrics and /health."""
 import http.client
 import json
-import re
 import socket
-import sys
 import time
 
 import pytest
 
 import calls
-import clients
 import records
-from test_cli import Cli
-from test_plugins import Folder
+from commands import Cli
+from http_clients import LISTENER, Pages, value
+from plugin_folders import Folder
 from waiting import until
 from wire import Closed, Connection
 
-sys.path += map(str, clients.BUILD.glob("monitor/lib/*/site-packages"))
-from prometheus_client import parser  # noqa: E402
-
 pytestmark = pytest.mark.ours
-
-LISTENER = {"listeners.2.name": "ADMIN", "listeners.2.bind": "127.0.0.1:0",
-            "listeners.2.http": "true"}
-
-
-class Pages:
-    """The HTTP listener of a broker."""
-
-    def __init__(self, broker):
-        self.host, port = re.search(
-            r"HTTP at (\S+):(\d+),", broker.log()).groups()
-        self.port = int(port)
-
-    def get(self, path, method="GET", **headers):
-        connection = http.client.HTTPConnection(self.host, self.port,
-                                                timeout=60)
-        connection.request(method, path, headers=headers)
-        answer = connection.getresponse()
-        text = answer.read().decode()
-        connection.close()
-        return answer.status, text
-
-    def metrics(self):
-        """The values by name and labels."""
-        status, text = self.get("/metrics")
-        assert status == 200, text
-        return checked(text)
-
-
-def checked(text):
-    """Reads a page as Prometheus's own library does, and holds it against
-    what the format demands and that library forgives."""
-    values = {}
-    names = [line.split()[2] for line in text.splitlines()
-             if line.startswith("# TYPE ")]
-    assert len(names) == len(set(names)), "a metric in two places"
-    for family in parser.text_string_to_metric_families(text):
-        assert family.documentation.endswith("."), family
-        assert re.match(r"(tidemark|process)_[a-z_]+$", family.name)
-        for sample in family.samples:
-            if family.type == "counter":
-                assert sample.name == family.name + "_total"
-            key = (sample.name, *sorted(sample.labels.items()))
-            assert key not in values, key
-            values[key] = sample.value
-    assert len(values) == sum(not line.startswith("#")
-                              for line in text.splitlines())
-    return values
-
-
-def value(metrics, name, **labels):
-    return metrics[(f"tidemark_{name}", *sorted(labels.items()))]
 
 
 @pytest.fixture

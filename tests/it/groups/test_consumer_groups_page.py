@@ -5,7 +5,7 @@ import pytest
 
 from live_group import LiveGroup
 from pages import Reader, blocks, section
-from test_tutorial import Program
+from tutorial import Program
 
 pytestmark = pytest.mark.ours
 

@@ -7,9 +7,9 @@ import socket
 import pytest
 
 import acls
+import assignors
 import calls
 import records
-import test_assignors
 import txn
 from consumers import Consumer, assignment, complete, rebalance
 from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
@@ -26,7 +26,7 @@ FENCED, UNRELEASED, UNSUPPORTED_ASSIGNOR, STALE = 110, 111, 112, 113
 INVALID_EXPRESSION = 128
 ALL = [0, 1, 2, 3]
 
-groups = test_assignors.groups
+groups = assignors.groups
 
 
 @pytest.fixture
@@ -290,7 +290,7 @@ def restart(groups, *members):
 @pytest.mark.ours
 def test_lua_assignors_plan_and_uniform_replaces_one_that_fails(groups):
     groups.declare(
-        uneven=test_assignors.UNEVEN, raises="error('no idea')",
+        uneven=assignors.UNEVEN, raises="error('no idea')",
         nosy="""local p = topics.t.partitions[2]
           print(tm.json.encode { group.id, group.protocol, group.reason,
             group.members[1].host, p.lag, p.rate > 0 })
@@ -309,7 +309,7 @@ def test_lua_assignors_plan_and_uniform_replaces_one_that_fails(groups):
           in groups.broker.log())
     assert re.search("uniform planned instead: .*(no idea|too late|not ended)",
                      groups.describe("raises"))
-    groups.declare(uneven=test_assignors.UNEVEN, raises=test_assignors.UNEVEN)
+    groups.declare(uneven=assignors.UNEVEN, raises=assignors.UNEVEN)
     groups.hang_up("assignors changed")
     settle(failing, 1, 3)
     assert "its plan is in force" in groups.describe("raises")
@@ -338,7 +338,7 @@ def test_lua_assignors_plan_and_uniform_replaces_one_that_fails(groups):
 
 @pytest.mark.ours
 def test_a_view_has_the_partitions_of_its_source(groups):
-    groups.plugin("nosy", test_assignors.script("""
+    groups.plugin("nosy", assignors.script("""
       assert(topics.v.partitions[2].end_offset == 1)
       return tm.assign.range(group, topics)"""))
     groups.config("""topics = { t = { partitions = 4 } }

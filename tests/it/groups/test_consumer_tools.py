@@ -8,22 +8,20 @@ from confluent_kafka.admin import AdminClient
 
 import acls
 import calls
-import test_group_admin as classic
+import group_calls as classic
+from applying import Site, configs, losses, send
+from assignors import UNEVEN, groups  # noqa: F401
+from backups import backup, node, restored  # noqa: F401
+from commands import Cli, problems
 from consumers import Consumer, assignment, rebalance
+from group_calls import (NON_EMPTY, NOT_FOUND, SUBSCRIBED, delete_groups,
+                         delete_offsets, listed)
 from heartbeats import Member, settle
+from http_clients import LISTENER, Pages, value
+from kafka_tools import groups as console
 from records import batch
 from secure import BOSS, secure  # noqa: F401
-from test_assignors import UNEVEN, groups  # noqa: F401
-from test_apply import Site
-from test_backup import backup, node, restored  # noqa: F401
-from test_cli import Cli
-from test_console_groups import groups as console
-from test_doctor import problems
-from test_group_admin import (NON_EMPTY, NOT_FOUND, SUBSCRIBED, delete_groups,
-                              delete_offsets, listed)
-from test_http import LISTENER, Pages, value
-from test_plan_warnings import configs, losses, send
-from test_sql import rows
+from sql_command import wait_tuples
 from waiting import until
 from wire import Connection
 
@@ -41,12 +39,6 @@ def shares(member):
     return tuple(sorted(index for topic in member[field]["TopicPartitions"]
                         for index in topic["Partitions"])
                  for field in ("Assignment", "TargetAssignment"))
-
-
-def select(folder, query, *expected):
-    """Waits until the query gives these rows."""
-    until(lambda: [tuple(row.values()) for row in rows(folder, query)]
-          == list(expected), 30)
 
 
 def only_member(connection, group, topic, partitions, **joins):
@@ -245,25 +237,28 @@ def test_sql_shows_epochs_targets_and_owners(data_dir, raw, topic, member):
         return json.dumps({topic: indexes} if indexes else {},
                           separators=(",", ":"))
 
-    select(data_dir, "select type, generation, protocol, state from groups "
-           + its, ("consumer", second.epoch, "uniform", "Reconciling"))
-    select(data_dir, "select member_id, epoch, assignment || '', target || ''"
-           f" from members {its} order by epoch",
-           (member.id, member.epoch, share(0, 1), share(1 - moving)),
-           (second.id, second.epoch, share(), share(moving)))
+    wait_tuples(data_dir,
+                "select type, generation, protocol, state from groups "
+                + its, ("consumer", second.epoch, "uniform", "Reconciling"))
+    wait_tuples(data_dir,
+                "select member_id, epoch, assignment || '', target || ''"
+                f" from members {its} order by epoch",
+                (member.id, member.epoch, share(0, 1), share(1 - moving)),
+                (second.id, second.epoch, share(), share(moving)))
     owners = f"select partition, owner from lag {its} order by 1"
-    select(data_dir, owners, (0, member.id), (1, member.id))
+    wait_tuples(data_dir, owners, (0, member.id), (1, member.id))
     member.owned = {p for p in member.owned if p[1] != moving}
     settle([member, second], 1, 1)
-    select(data_dir, owners,
-           *sorted([(moving, second.id), (1 - moving, member.id)]))
-    select(data_dir, "select generation, reason, members from rebalances "
-           f"{its} and generation = {second.epoch}",
-           (second.epoch, "a member joined", 2))
+    wait_tuples(data_dir, owners,
+                *sorted([(moving, second.id), (1 - moving, member.id)]))
+    wait_tuples(data_dir, "select generation, reason, members from rebalances "
+                f"{its} and generation = {second.epoch}",
+                (second.epoch, "a member joined", 2))
     calls.delete(raw, topic)
     settle([member, second], 0, 0)
-    select(data_dir, "select distinct assigned_partitions(assignment) || '' "
-           f"from group_members {its}", ("{}",))
+    wait_tuples(data_dir,
+                "select distinct assigned_partitions(assignment) || '' "
+                f"from group_members {its}", ("{}",))
 
 
 @pytest.mark.ours
@@ -357,7 +352,7 @@ def test_plan_and_doctor_see_a_group_without_commits(tmp_path, start_broker):
     only_member(site.raw, "g", "t", 1)
     site.declare(configs(t={"retention.ms": "30m"}))
     assert losses(site) == {"t": (7, 7, {"g": 7})}
-    select(broker.dir(), "select joined_at < ago('5s') from members", (1,))
+    wait_tuples(broker.dir(), "select joined_at < ago('5s') from members", (1,))
     (_, _, text, _), = problems(broker.bootstrap, broker.dir())
     assert text.startswith('group "g" began at the end of topic "t"')
 
@@ -381,8 +376,8 @@ def test_groups_are_shown_below_feature_level_8(start_broker):
     with Connection(broker.bootstrap) as raw:
         calls.create(raw, "t")
         assert calls.commit(raw, "g", "t", 0) == 0
-    select(broker.dir(), "select type, owner from groups join lag"
-           " using (group_id)", ("classic", None))
+    wait_tuples(broker.dir(), "select type, owner from groups join lag"
+                " using (group_id)", ("classic", None))
     assert "does not exist" in Cli(broker.bootstrap).run(
         "group", "describe", "missing", code=1)
     admin = AdminClient({"bootstrap.servers": broker.bootstrap})

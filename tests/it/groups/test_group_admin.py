@@ -1,70 +1,14 @@
 """What operators ask about groups, and groups and offsets that they delete."""
-import struct
-
 import pytest
 
 import calls
-from test_members import enter, sync
+from group_calls import (NON_EMPTY, NOT_FOUND, SUBSCRIBED, delete_groups,
+                         delete_offsets, describe, enter, leave, listed, reads,
+                         settle, subscription, sync)
 from wire import Connection
 
-UNKNOWN_TOPIC, NON_EMPTY, NOT_FOUND, SUBSCRIBED = 3, 68, 69, 86
+UNKNOWN_TOPIC = 3
 READ, DELETE, DESCRIBE = 3, 6, 8  # numbers of operations
-
-
-def subscription(*topics):
-    """What a consumer says when it joins, in version 1 of its protocol."""
-    names = b"".join(struct.pack(">h", len(t)) + t.encode() for t in topics)
-    return (struct.pack(">hi", 1, len(topics)) + names +
-            struct.pack(">ii", -1, 0))
-
-
-def reads(*topics):
-    return {"Protocols": [{"Name": "range",
-                           "Metadata": subscription(*topics)}]}
-
-
-def settle(connection, group, **values):
-    """A stable group of one member."""
-    joined = enter(connection, group, **values)
-    answer = sync(connection, group, joined, [(joined["MemberId"], b"all")])
-    assert answer["ErrorCode"] == 0
-    return joined
-
-
-def leave(connection, group, joined):
-    assert connection.call("LeaveGroup", 2, GroupId=group,
-                           MemberId=joined["MemberId"])["ErrorCode"] == 0
-
-
-def describe(connection, group, version=6, **values):
-    described, = connection.call("DescribeGroups", version, Groups=[group],
-                                 **values)["Groups"]
-    return described
-
-
-def listed(connection, group, version=5, **filters):
-    """The group as it is listed; None: it is not."""
-    answer = connection.call("ListGroups", version, **filters)
-    assert answer["ErrorCode"] == 0
-    found = [g for g in answer["Groups"] if g["GroupId"] == group]
-    assert len(found) <= 1
-    return found[0] if found else None
-
-
-def delete_groups(connection, *groups, version=2):
-    answer = connection.call("DeleteGroups", version, GroupsNames=groups)
-    return {r["GroupId"]: r["ErrorCode"] for r in answer["Results"]}
-
-
-def delete_offsets(connection, group, **partitions):
-    """Names of topics with their partitions -> ({(topic, partition): error},
-    the group's error)."""
-    answer = connection.call("OffsetDelete", 0, GroupId=group, Topics=[
-        {"Name": t, "Partitions": [{"PartitionIndex": p} for p in ps]}
-        for t, ps in partitions.items()])
-    return {(t["Name"], p["PartitionIndex"]): p["ErrorCode"]
-            for t in answer["Topics"]
-            for p in t["Partitions"]}, answer["ErrorCode"]
 
 
 def test_a_group_from_its_first_member_to_its_last(raw, topic):

@@ -1,79 +1,18 @@
 """`tidemark group reset`, `undo` and `delete`: consumers read on from other
 offsets, or nothing changes at all."""
-import contextlib
-import json
-import os
-import pty
-import sqlite3
-import subprocess
 import tarfile
 
 import pytest
 
 import calls
-import clients
 from clients import CONFLUENT, Member
+from commands import Groups
+from group_calls import delete_groups, leave, reads, settle
+from launcher import AGELESS, FOLDERS, serving
 from records import batch
-from test_broker import AGELESS, FOLDERS, serving
-from test_group_admin import delete_groups, leave, reads, settle
 from wire import Connection
 
 pytestmark = pytest.mark.ours
-
-
-class Groups:
-    """The verbs, for the broker of a data folder."""
-
-    def __init__(self, folder):
-        self.folder = folder
-
-    def start(self, *args, **more):
-        return subprocess.Popen(
-            [clients.PROGRAM, "group", *map(str, args), "--data", self.folder],
-            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **more)
-
-    def run(self, *args, code=0):
-        """What it printed; on failure, what it printed to stderr."""
-        process = self.start(*args, stdin=subprocess.DEVNULL)
-        out, err = process.communicate(timeout=100)
-        assert process.returncode == code, (args, out, err)
-        return err if code else out
-
-    def change(self, *args):
-        """{(group, partition): (committed before, offset)}"""
-        rows = map(json.loads,
-                   self.run(*args, "--yes", "--json").splitlines())
-        return {(r["group"], r["partition"]): (r["committed"], r["offset"])
-                for r in rows}
-
-    @contextlib.contextmanager
-    def asking(self, *args):
-        """Waits until it asks on a terminal. Gives a function that says yes,
-        and gives the status and what was printed to stderr."""
-        ours, theirs = pty.openpty()
-        process = self.start(*args, stdin=theirs)
-        os.close(theirs)
-        try:
-            assert process.stderr.read(1)  # the begin of the question
-
-            def agree():
-                os.write(ours, b"y\n")
-                return (process.wait(60), process.stderr.read())
-            yield agree
-        finally:
-            process.kill()
-            process.communicate()
-            os.close(ours)
-
-    def history(self, group):
-        """Of `offsets_history`, once all that was applied is there."""
-        calls.ask(f"{self.folder}/admin.sock", {"verb": "sync"})
-        with contextlib.closing(sqlite3.connect(
-                f"file:{self.folder}/meta.db?mode=ro", uri=True)) as db:
-            return db.execute(
-                "select kind, source, partition, old_offset, new_offset from"
-                " offsets_history where group_id = ? order by number",
-                (group,)).fetchall()
 
 
 @pytest.fixture

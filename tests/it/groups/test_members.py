@@ -4,47 +4,11 @@ import threading
 import pytest
 
 import calls
+from group_calls import MEMBER_ID_REQUIRED, beat, enter, join, sync, to_join
 from wire import Connection
 
 ILLEGAL_GENERATION, INCONSISTENT, UNKNOWN_MEMBER, SESSION = 22, 23, 25, 26
-REBALANCE, UNKNOWN_TOPIC, MEMBER_ID_REQUIRED, FENCED = 27, 3, 79, 82
-PROTOCOLS = [{"Name": "range", "Metadata": b"hello"}]
-
-
-def to_join(group, member="", **values):
-    """The fields of a JoinGroup request."""
-    return {"GroupId": group, "SessionTimeoutMs": 10000,
-            "RebalanceTimeoutMs": 10000, "MemberId": member,
-            "ProtocolType": "consumer", "Protocols": PROTOCOLS, **values}
-
-
-def join(connection, group, version=7, member="", **values):
-    return connection.call("JoinGroup", version,
-                           **to_join(group, member, **values))
-
-
-def sync(connection, group, joined, assignments=(), version=5):
-    return connection.call(
-        "SyncGroup", version, GroupId=group,
-        GenerationId=joined["GenerationId"], MemberId=joined["MemberId"],
-        ProtocolType="consumer", ProtocolName="range",
-        Assignments=[{"MemberId": m, "Assignment": a}
-                     for m, a in assignments])
-
-
-def beat(connection, group, joined, **values):
-    return connection.call("Heartbeat", 4, **{
-        "GroupId": group, "GenerationId": joined["GenerationId"],
-        "MemberId": joined["MemberId"], **values})["ErrorCode"]
-
-
-def enter(connection, group, **values):
-    """Joins as a new member, in the two steps that it takes."""
-    asked = join(connection, group, **values)
-    assert asked["ErrorCode"] == MEMBER_ID_REQUIRED and asked["MemberId"]
-    joined = join(connection, group, member=asked["MemberId"], **values)
-    assert joined["ErrorCode"] == 0, joined
-    return joined
+REBALANCE, UNKNOWN_TOPIC, FENCED = 27, 3, 82
 
 
 def test_alone_in_a_group(raw, topic):

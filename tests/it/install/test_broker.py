@@ -18,21 +18,15 @@ import pytest
 
 import clients
 from calls import (append, commit, committed, create, delete, fetch, look_up,
-                   offsets, produce, to_fetch)
+                   offsets, produce, to_fetch, topics)
 from clients import plain_records
+from group_calls import beat, enter, sync
+from launcher import AGELESS, FOLDERS, serving, switches
 from records import batch
-from test_members import beat, enter, sync
 from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
-FOLDERS = pathlib.Path(__file__).resolve().parent / "folders"
-
-
-def topics(connection):
-    answer = connection.call("Metadata", 12, Topics=None)
-    return {t["Name"]: (t["TopicId"], len(t["Partitions"]))
-            for t in answer["Topics"]}
 
 
 def cluster_id(connection):
@@ -143,33 +137,6 @@ def test_a_folder_belongs_to_its_node(start_broker):
         f'tidemark: cannot open the quorum: "{broker.dir()}/quorum" belongs '
         "to the node with node.id=7, this one has node.id=1: set it back, or "
         "choose another data folder with --set node.data_dir=PATH\n")
-
-
-@contextlib.contextmanager
-def serving(folder, *sets, **how):
-    """A broker of the program's, its process and its address. What it says
-    until it is ready is in process.said, the rest in process.stdout."""
-    process = subprocess.Popen(
-        [clients.PROGRAM, "serve", "--set", f"node.data_dir={folder}",
-         "--set", "listeners.1.bind=127.0.0.1:0",
-         *(word for one in sets for word in ("--set", one))],
-        cwd="/", text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-        **how)
-    process.said = ""
-    try:
-        for line in process.stdout:
-            process.said += line
-            if ready := re.search(r"serves at (\S+?),? ", line):
-                yield process, ready[1]
-                break
-    finally:
-        process.kill()
-        process.communicate()
-
-
-# The records of the old folders have fixed dates, and must outlast any today.
-AGELESS = ("defaults.config.retention.ms=-1",
-           "defaults.config.segment.ms=36500d")
 
 
 def test_a_folder_of_the_first_schema_opens(tmp_path):
@@ -572,16 +539,6 @@ def test_topics_make_themselves_for_clients_on_this_machine(start_broker):
             told = raw.call("Metadata", 9, Topics=[{"Name": f"t-{host}"}],
                             AllowAutoTopicCreation=True)["Topics"][0]
             assert told["ErrorCode"] == (3 if host in beyond else 0), host
-
-
-def switches(pid):
-    """How often the threads of a process went to sleep so far."""
-    total = 0
-    for status in pathlib.Path(f"/proc/{pid}/task").glob("*/status"):
-        for line in status.read_text().splitlines():
-            if line.startswith(("voluntary", "nonvoluntary")):
-                total += int(line.split()[1])
-    return total
 
 
 def test_it_sleeps_when_nobody_is_there(start_broker):

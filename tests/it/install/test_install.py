@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 import clients
+from calls import topics
 from clients import ROOT
-from test_broker import topics
-from test_tutorial import Program, register
+from tutorial import Program, register
 from waiting import until
 from wire import Connection
 

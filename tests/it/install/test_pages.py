@@ -10,8 +10,8 @@ import textwrap
 import pytest
 
 from clients import PROGRAM, ROOT
+from http_clients import Pages
 from pages import FENCE, TUTORIAL, Reader, blocks, page, section
-from test_http import Pages
 
 pytestmark = pytest.mark.ours
 

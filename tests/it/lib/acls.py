@@ -1,5 +1,11 @@
 """ACLs through Kafka's requests, each as a function of a connection."""
+import dataclasses
+
+import calls
+import records
 import secure
+from waiting import until
+from wire import NO_UUID
 
 TOPIC, GROUP, CLUSTER, TRANSACTION = 2, 3, 4, 5
 ANY, MATCH, LITERAL, PREFIXED = 1, 2, 3, 4
@@ -57,3 +63,45 @@ def add_users(connection, *names):
         secure.upsertion(name, mechanism="SCRAM-SHA-256")
         for name in names])["Results"]
     assert [r["ErrorCode"] for r in results] == [0] * len(names), results
+
+
+@dataclasses.dataclass(frozen=True)
+class Names:
+    """What a request is about, and its version."""
+    topic: str
+    group: str
+    id: object = NO_UUID
+    version: int = 0
+
+
+def share_offsets(n, **more):
+    return {"GroupId": n.group, "Topics": [{"TopicName": n.topic, **more}]}
+
+
+def found(answer, field):
+    """The values of all fields of this name, at any depth."""
+    if isinstance(answer, list):
+        return [v for item in answer for v in found(item, field)]
+    if not isinstance(answer, dict):
+        return []
+    return [v for name, value in answer.items()
+            for v in ([value] if name == field else found(value, field))]
+
+
+def errors(answer):
+    return {*found(answer, "ErrorCode"),
+            *found(answer, "PartitionErrorCode")} - {0}
+
+
+def make(boss, topic, group):
+    """A topic with a record, a group and a share group with an offset in it,
+    and a transactional id."""
+    names = Names(topic, group, calls.create(boss, topic)["TopicId"])
+    until(lambda: calls.produce(
+        boss, topic, records.batch([b"real-wages"]))["ErrorCode"] == 0)
+    until(lambda: calls.commit(boss, group, topic, 1) == 0)
+    assert not errors(boss.call("InitProducerId", 4, TransactionalId=group,
+                                TransactionTimeoutMs=60000))
+    assert not errors(boss.call("AlterShareGroupOffsets", 0, **share_offsets(
+        Names(topic, group + "-q"), Partitions=[{"StartOffset": 1}])))
+    return names

@@ -165,3 +165,34 @@ def committed(connection, group):
     answer = connection.call("OffsetFetch", 7, GroupId=group, Topics=None)
     return {(t["Name"], p["PartitionIndex"]): p["CommittedOffset"]
             for t in answer["Topics"] for p in t["Partitions"]}
+
+
+def led(raw, topic, partitions):
+    """Whether all partitions answer: Apache Kafka's CreateTopics does not
+    wait for their leaders."""
+    answer = raw.call("ListOffsets", 1, ReplicaId=-1, Topics=[{
+        "Name": topic, "Partitions": [
+            {"PartitionIndex": p, "Timestamp": -1}
+            for p in range(partitions)]}])
+    return all(p["ErrorCode"] == 0 for p in answer["Topics"][0]["Partitions"])
+
+
+def topics(connection):
+    answer = connection.call("Metadata", 12, Topics=None)
+    return {t["Name"]: (t["TopicId"], len(t["Partitions"]))
+            for t in answer["Topics"]}
+
+
+def trim(raw, topic, offset, version=2, partition=0):
+    """(low watermark, error) of a DeleteRecords of one partition."""
+    answer = raw.call("DeleteRecords", version, TimeoutMs=10000, Topics=[{
+        "Name": topic, "Partitions": [
+            {"PartitionIndex": partition, "Offset": offset}]}])
+    part = answer["Topics"][0]["Partitions"][0]
+    return part["LowWatermark"], part["ErrorCode"]
+
+
+def delete_records(raw, topic, offset):
+    raw.call("DeleteRecords", 1, TimeoutMs=10000, Topics=[{
+        "Name": topic,
+        "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])

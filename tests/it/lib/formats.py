@@ -229,3 +229,12 @@ def avro_bytes(schema: Any, value: Any) -> bytes:
     out = io.BytesIO()
     fastavro.schemaless_writer(out, schema, value)
     return out.getvalue()
+
+
+def nested(depth: int) -> bytes:
+    """An Order with so many levels of `next`."""
+    data = b""
+    for _ in range(depth):
+        size = len(data)
+        data = bytes([0x12, size & 127 | 128, size >> 7]) + data
+    return data

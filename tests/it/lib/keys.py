@@ -10,6 +10,7 @@ import http.server
 import ipaddress
 import json
 import ssl
+import subprocess
 import threading
 import time
 
@@ -145,3 +146,19 @@ def oauth_settings(jwks, **more):
     """Settings of a broker that trusts ISSUER."""
     return {f"security.oauth.{name}": value for name, value in {
         "issuer": ISSUER, "audience": AUDIENCE, "jwks": jwks, **more}.items()}
+
+
+def issue(folder, name, issuer=None, subject=None, names=None, is_ca=False):
+    """Writes NAME.crt and NAME.key."""
+    subprocess.run(
+        ["openssl", "req", "-x509", "-config", "/dev/null", "-nodes", "-newkey",
+         "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-days", "90",
+         "-keyout", f"{name}.key", "-out", f"{name}.crt",
+         "-subj", subject or f"/CN={name}",
+         "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}",
+         "-addext", "subjectKeyIdentifier=hash",
+         "-addext", "authorityKeyIdentifier=keyid",
+         *(["-addext", "keyUsage=critical,keyCertSign"] if is_ca else []),
+         *(["-addext", f"subjectAltName={names}"] if names else []),
+         *(["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"] if issuer
+           else [])], cwd=folder, check=True, capture_output=True)

@@ -2,14 +2,19 @@
 import contextlib
 import os
 import signal
+import time
 
 import calls
 import records
 from pipelines import Operator
+from txn import Producer
 from waiting import until
 from wire import Connection
 
 PRODUCER_BITS = 3 << 40
+
+QUICK = {"storage.retention_check": "50ms"}
+KEPT = [(3, "a"), (6, "b"), (10, "c"), (11, "d")]
 
 
 def setting(servers, topics='"*"', more=""):
@@ -103,3 +108,38 @@ def starter(broker_class):
     finally:
         for broker in started:
             broker.run("rm", broker.handle)
+
+
+def put(site, keys):
+    for key in keys:
+        site.send("t", {"key": key, "value": key})
+
+
+def roll(site, key):
+    time.sleep(1.1)  # no segment is closed in its first second
+    put(site, key)
+
+
+def seen(site, topic="t", count=0):
+    return [(row["offset"], row["value"]) for row in site.read(topic, count)]
+
+
+def compacted_pair(path, start, policy):
+    source = Site(path / "source", start, **QUICK)
+    source.run("topic", "create", "t", "--partitions", 1,
+               "--config", "cleanup.policy=compact", "--config", "segment.ms=1",
+               "--config", "min.cleanable.dirty.ratio=0")
+    put(source, "aabacc")
+    with Producer(source.bootstrap, "id") as producer:
+        producer.init()
+        for key, end in (b"b", producer.commit), (b"a", producer.abort):
+            producer.send("t", key, key=key)
+            end()
+        producer.await_markers()
+    put(source, "c")
+    roll(source, "d")
+    until(lambda: seen(source) == KEPT)
+    source.run("topic", "alter", "t", "--config", f"cleanup.policy={policy}")
+    copy = Site(path / "copy", start, setting(source.bootstrap), **QUICK)
+    until(lambda: (log_of(copy.bootstrap, "t") or [0, 0])[1] == 12)
+    return source, copy

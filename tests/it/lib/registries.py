@@ -6,11 +6,17 @@ import re
 import struct
 from urllib.parse import quote
 
+from confluent_kafka import Consumer, Producer, TopicPartition
+
 import calls
+from serving import serving
 
 LISTENER = {"listeners.2.name": "REGISTRY", "listeners.2.bind": "127.0.0.1:0",
             "listeners.2.http": "true", "listeners.2.registry": "true"}
 TYPE = "application/vnd.schemaregistry.v1+json"
+
+# Listener 1 must be set first. Each broker fills in its address.
+LISTENERS = {"listeners.1.bind": None, **LISTENER}
 
 
 def record(name="User", **fields):
@@ -78,8 +84,6 @@ class Registry:
 @contextlib.contextmanager
 def serving_registry(path, plugins=None, **settings):
     """As serving(), with the member `registry`."""
-    from serving import serving  # tests/cluster lacks its conftest.py
-
     with serving(path, plugins or {}, **LISTENER, **settings) as one:
         one.registry = Registry(one.broker.log)
         yield one
@@ -100,3 +104,24 @@ class AdminRegistry(Registry):
         if not rows or "status" not in rows[0]:
             raise ConnectionError(rows)  # the broker starts or stops
         return rows[0]["status"], rows[0]["body"].encode()
+
+
+def through_topic(served, topic, values):
+    served.run("topic", "create", topic)
+    config = {"bootstrap.servers": served.broker.bootstrap}
+    producer = Producer(config)
+    for value in values:
+        producer.produce(topic, value, partition=0)
+    assert producer.flush(60) == 0
+    with contextlib.closing(Consumer(config | {"group.id": topic})) as consumer:
+        consumer.assign([TopicPartition(topic, 0, 0)])
+        return [one.value() for one in consumer.consume(len(values), 60)]
+
+
+def decoded(served, topic):
+    return [json.loads(row["decoded"]) for row in served.rows(
+        "sql", f"SELECT decoded FROM records WHERE topic = '{topic}'")]
+
+
+def at(node):
+    return Registry(node.log.read_text)

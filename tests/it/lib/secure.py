@@ -21,6 +21,7 @@ import pytest
 
 import clients
 from calls import without_heartbeats
+from launcher import Broker
 from waiting import until
 from wire import Connection
 
@@ -278,8 +279,6 @@ def java_settings(secure, user, password, mechanism):
 def running(ca=None, **settings):
     """A Secure with the superuser BOSS. Settings are those of start_broker.
     ca: of the listener's certificate, unless the cluster issues that."""
-    from conftest import Broker  # only tests/it has this one
-
     broker = Broker({"SECURE": "1", **settings})
     try:
         started = Secure(broker)

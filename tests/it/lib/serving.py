@@ -1,12 +1,13 @@
 """A broker with the shipped plugins, for tests that share it."""
+import base64
 import contextlib
 import json
 import shutil
 import subprocess
 
 import clients
-from conftest import Broker
-from test_plugins import Folder
+from launcher import Broker
+from plugin_folders import Folder
 from wire import Connection
 
 
@@ -60,3 +61,13 @@ def serving(path, plugins, **settings):
         one.broker.assert_clean()
     finally:
         one.broker.run("rm", one.broker.handle)
+
+
+def read(served: Serving, topic: str) -> list[tuple[int, bytes]]:
+    return [(row["partition"], value_of(row)) for row in served.consume(topic)]
+
+
+def value_of(row: dict[str, str]) -> bytes:
+    if "value_base64" in row:
+        return base64.b64decode(row["value_base64"])
+    return row["value"].encode()

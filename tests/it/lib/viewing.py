@@ -12,6 +12,26 @@ import records
 CONTROL = 0x20
 GERMAN = 'where = { ["value.country"] = "DE" }'
 
+FOR_EVER = {"wait": 100_000, "low": 1}
+# A value is "WORD ...", or an order with such a word as its note.
+OBEY = """return { api = 1, on_fetch = function(record, ctx)
+  local word = record:json("note") or record.value:match("^%a*")
+  if word == "hide" then return tm.drop("unwanted") end
+  if word == "fail" then error("it failed") end
+  if word == "reject" then return tm.reject("bad") end
+  if word == "topic" then return ctx.topic end
+  if word == "move" then return (record.value:gsub("US", "DE")) end
+  while word == "loop" do end
+end }
+"""
+UPPER = """return { api = 1,
+  on_fetch = function(record) return record.value:upper() end }"""
+# Runs out of time for a record unless it is the first of its call.
+SLOW = """return { api = 1, on_fetch = function(_, ctx)
+  while ctx.batch.has_run do end
+  ctx.batch.has_run = true
+end }"""
+
 
 def xerial(data):
     """Snappy in the frames of the Java client."""
@@ -86,3 +106,13 @@ def declare(site, source, view, topic=""):
         f'views = {{ ["{source}.v"] = {{ from = "{source}", {view} }} }}')
     site.run("apply", "--yes")
     return f"{source}.v"
+
+
+def spans(part):
+    """(kind, base offset, last offset) of each batch."""
+    return [("marker" if b.attributes & CONTROL else "data", b.base,
+             b.base + b.last_delta) for b in batches(part)]
+
+
+def receive(connection):
+    return connection.receive("Fetch", 11)["Responses"][0]["Partitions"][0]

@@ -11,6 +11,8 @@ import re
 import subprocess
 
 import clients
+from proxy import Proxy
+from waiting import until
 
 # on_fetch: drops the records with the value "drop", and fails for "fail".
 DROPPER = """
@@ -67,3 +69,22 @@ class Site:
     def rows(self, query):
         return [tuple(json.loads(line).values()) for line in
                 self.run("sql", "--json", query).splitlines()]
+
+
+def check_reader(site, client, view, wanted, ends):
+    """The client is at the end of a partition when it fetches from there."""
+    offsets = {}
+
+    def note(request):
+        for topic in request["Topics"]:
+            for one in topic["Partitions"]:
+                offsets[one["Partition"]] = one["FetchOffset"]
+
+    with (Proxy(site.broker.bootstrap, requests={"Fetch": note}) as proxy,
+          clients.Member(client, proxy.bootstrap, view,
+                         f"{view}-{client.name}") as member):
+        member.wait_records(len(wanted), 90)
+        until(lambda: offsets == dict(enumerate(ends)))
+        member.kill()
+    found = sorted(member.records, key=lambda one: one[0])
+    assert found == wanted, (found, wanted)

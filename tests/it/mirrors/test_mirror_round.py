@@ -5,8 +5,8 @@ import signal
 
 import pytest
 import share
+from launcher import Broker
 
-from conftest import Broker
 from mirror_round import check, commit, fill, stored
 from mirrors import Site, await_same, setting, starter
 from pipelines import SUM

@@ -13,10 +13,10 @@ import pytest
 
 import calls
 import clients
+from http_clients import LISTENER, Pages, value
 from mirrors import Site, await_same, setting
 from records import batch
 from secure import running
-from test_http import LISTENER, Pages, value
 from txn import Producer
 from waiting import until
 from wire import Connection

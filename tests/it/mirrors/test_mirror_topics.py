@@ -2,7 +2,7 @@
 import calls
 import pytest
 import records
-from conftest import Broker
+from launcher import Broker
 from mirror_round import configs
 from mirrors import Site, await_same, log_of, setting, starter
 from txn import Producer

@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 import keys
+from applying import hang_up
+from commands import refused, run
 from secure import BOSS, PASSWORD, running
-from test_config import refused, run
-from test_view_plan import hang_up
 from views import Site
 from waiting import until
 

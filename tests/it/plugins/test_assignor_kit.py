@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
+from assignors import script
 from clients import PROGRAM
-from test_assignors import script
 
 GROUP = {"members": ["b", {"id": "a", "assigned": {"t": [2, 3, 4]}},
                      {"id": "c", "topics": ["u"]}],

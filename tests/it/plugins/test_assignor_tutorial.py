@@ -3,9 +3,9 @@ import contextlib
 
 import pytest
 
+from assignors import stored_plan
 from pages import Reader, page, section
-from test_assignors import stored_plan
-from test_tutorial import Program, register
+from tutorial import Program, register
 from waiting import until
 from wire import Connection
 

@@ -6,30 +6,12 @@ import time
 import pytest
 
 import calls
+from dead_letters import DIVERT, PLUGINS, delivered, waiting
 from records import batch
 from serving import serving
 from waiting import until
 
 pytestmark = pytest.mark.ours
-
-PLUGINS = {
-    "check": """return { api = 1, on_produce = function(r)
-      while r.value == "loop" do end
-      if not r.value:find "^good" then return tm.reject("not " .. r.value) end
-    end }""",
-    "mend": """local word
-    return { api = 1,
-      options = { word = { type = "string", default = "bad" } },
-      init = function(options) word = options.word end,
-      on_produce = function(r)
-        assert(r.headers["tidemark.dlq.reason"])
-        if r.value == "junk" then return tm.drop("junk") end
-        if r.value == "odd" then error("too odd") end
-        if r.value == "huge" then return ("good"):rep(2000) end
-        return (r.value:gsub(word, "good"))
-      end }""",
-}
-DIVERT = '{ "check", on_error = "dead_letter" }'
 
 
 @pytest.fixture(scope="module")
@@ -43,14 +25,6 @@ def send(one, topic, *texts, partition=0):
     with one.connect() as raw:
         calls.append(raw, topic, batch([t.encode() for t in texts]),
                      partition=partition)
-
-
-def delivered(one, topic):
-    return [row["value"] for row in one.consume(topic)]
-
-
-def waiting(one, topic, *more):
-    return [row["value"] for row in one.rows("dlq", "show", topic, *more)]
 
 
 def replay(one, topic, *more, code=0):

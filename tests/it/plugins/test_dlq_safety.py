@@ -7,9 +7,9 @@ import pytest
 
 import calls
 import clients
+from dead_letters import DIVERT, PLUGINS, delivered, waiting
 from records import batch, batches
 from serving import serving
-from test_dlq import DIVERT, PLUGINS, delivered, waiting
 from waiting import until
 
 pytestmark = pytest.mark.ours

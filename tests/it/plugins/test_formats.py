@@ -16,9 +16,9 @@ import pytest
 
 import formats
 from clients import PROGRAM
-from formats import array, record
+from formats import array, nested, record
 from pages import Reader, page
-from test_plugin_kit import Kit
+from plugin_folders import Kit
 
 pytestmark = pytest.mark.ours
 
@@ -162,15 +162,6 @@ def test_every_field_of_random_avro(kit: Kit, seed: int) -> None:
     check(kit, [(PREFIX * (n % 2) + formats.avro_bytes(schema, value),
                  dict(places(show(value))))
                 for n, value in enumerate(values)], avsc(kit, formats.AVSC))
-
-
-def nested(depth: int) -> bytes:
-    """An Order with so many levels of `next`."""
-    data = b""
-    for _ in range(depth):
-        size = len(data)
-        data = bytes([0x12, size & 127 | 128, size >> 7]) + data
-    return data
 
 
 def test_message_indexes_may_leave_out_the_entries_of_maps(kit: Kit) -> None:

@@ -11,7 +11,7 @@ import pytest
 import clients
 import records
 from calls import append, produce, producer_id
-from test_sqlite import select
+from meta_db import select
 from waiting import until
 from wire import Connection
 

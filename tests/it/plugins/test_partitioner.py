@@ -13,49 +13,16 @@ import records
 import txn
 from calls import append, producer_id
 from clients import Record
+from partitioners import (PARTITIONS, REGIONS, broker, folder,  # noqa: F401
+                          orders)
 from waiting import until
 from wire import Connection
+
+# ruff: noqa: F811
 
 pytestmark = pytest.mark.ours
 
 INVALID_TXN_STATE = 48
-PARTITIONS = 6
-REGIONS = {"eu": 0, "us": 1, "ap": 4}
-SCRIPT = """
-local homes = { eu = 0, us = 1, ap = 4 }
-return function(key, all, available, record)
-  return homes[record:json("region")]
-end
-"""
-CONFIG = """
-topics = {
-  orders = { partitions = %d, partitioner = "by-region" },
-  plain = { partitions = %d },
-}
-"""
-
-
-@pytest.fixture
-def folder(tmp_path):
-    """A config, and the plugin that it names."""
-    (tmp_path / "plugins").mkdir()
-    (tmp_path / "plugins/by-region.lua").write_text(SCRIPT)
-    (tmp_path / "config.lua").write_text(CONFIG % (PARTITIONS, PARTITIONS))
-    return tmp_path
-
-
-@pytest.fixture
-def broker(folder, start_broker):
-    return start_broker(CONFIG=str(folder / "config.lua"))
-
-
-def orders(name, count, first=0):
-    """Keyed and unkeyed records of three regions, and of none."""
-    regions = (*REGIONS, "elsewhere")
-    return [Record(f"{name}-{n % 50}".encode() if n % 2 else None,
-                   json.dumps({"n": n, "by": name,
-                               "region": regions[n % 4]}).encode(), [])
-            for n in range(first, first + count)]
 
 
 def check(reads, sent, lane):

@@ -6,17 +6,16 @@ import subprocess
 import pytest
 
 import clients
+from partitioners import (AT_LEAST_ONCE, PARTITIONS, REGIONS,  # noqa: F401
+                          broker, check_offsets, folder, orders)
 from proxy import Cut, Proxy
-from test_partitioner import PARTITIONS, REGIONS, broker, folder, orders  # noqa: F401
 
 pytestmark = pytest.mark.ours
 
 LANE = 3
-KEEP_MINUS_ONE = (clients.JAVA, clients.KAFKA_PYTHON_3, clients.FRANZ)
 # These would report -1, 0, 1, ... and so get a base far below zero.
 COUNT_FROM_MINUS_ONE = (clients.KCAT, clients.CONFLUENT, clients.SARAMA,
                         clients.AIOKAFKA)
-AT_LEAST_ONCE = (clients.KAFKA_PYTHON_2,)  # it has no idempotence
 
 
 def stored_numbers(bootstrap):
@@ -30,16 +29,6 @@ def stored_numbers(bootstrap):
         partition, value = line.split(" ", 1)
         found[int(partition)].append(json.loads(value)["n"])
     return found
-
-
-def check_offsets(client, offsets):
-    """As the table in plugins/REFERENCE.md says."""
-    if client in KEEP_MINUS_ONE:
-        assert set(offsets) == {-1}
-    elif client is clients.CONFLUENT:
-        assert set(offsets) == {None}
-    else:
-        assert max(offsets) < -4_000_000_000_000_000_000
 
 
 def test_retries_after_a_cut_and_a_kill(client, broker):  # noqa: F811

@@ -4,8 +4,7 @@ import pytest
 import calls
 import txn
 from serving import serving
-from test_view_fetch import OBEY, SLOW, UPPER
-from viewing import put, read
+from viewing import OBEY, SLOW, UPPER, put, read
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -9,9 +9,9 @@ import time
 import pytest
 
 import txn
+from backups import restored
 from pages import Reader, page
 from pipelines import PADDED_SUM, SUM, Operator, is_alive
-from test_backup import restored
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -3,7 +3,6 @@ those of tests/unit/plugin/host/attacks.txt, each attached to a topic
 of its own."""
 import itertools
 import json
-import pathlib
 import subprocess
 
 import pytest
@@ -11,7 +10,8 @@ import pytest
 import records
 from calls import append, fetch, offsets, to_produce
 from clients import PROGRAM, ROOT
-from test_plugins import Folder
+from launcher import Process
+from plugin_folders import Folder
 from waiting import until
 from wire import Connection
 
@@ -43,35 +43,6 @@ def attacks(mark):
         head, _, body = block.partition("\n")
         if head[0] == mark:
             yield head[2:].split("|"), body
-
-
-class Process:
-    """What the process of a broker has taken."""
-
-    def __init__(self, broker):
-        self.pid = broker.pid()
-        self.folder = pathlib.Path(f"/proc/{self.pid}")
-        self.before = {}
-
-    def spent_ms(self, *names):
-        """The most processor time that a thread with such a name has spent
-        since the last call. A loop's turn was not longer than that."""
-        most = 0
-        for task in (self.folder / "task").iterdir():
-            name = (task / "comm").read_text()
-            if task.name == self.pid:
-                name = "loop-0"
-            if name.startswith(names):
-                now = int((task / "schedstat").read_text().split()[0])
-                most = max(most, now - self.before.get(task, 0))
-                self.before[task] = now
-        return most / 1e6
-
-    def peak_mib(self):
-        for line in (self.folder / "status").read_text().splitlines():
-            if line.startswith("VmHWM:"):
-                return int(line.split()[1]) >> 10
-        raise LookupError("VmHWM")
 
 
 @pytest.fixture

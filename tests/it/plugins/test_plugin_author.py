@@ -13,9 +13,9 @@ import calls
 import clients
 import records
 from consumers import Consumer, blob, complete, partitions, rebalance, text
+from meta_db import wait_rows
+from plugin_folders import Kit
 from serving import serving
-from test_plugin_kit import Kit
-from test_sqlite import wait_rows
 from waiting import until
 
 pytestmark = pytest.mark.ours

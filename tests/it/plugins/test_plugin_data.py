@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from test_plugin_kit import Kit
+from plugin_folders import Kit
 
 pytestmark = pytest.mark.ours
 

@@ -9,6 +9,7 @@ import pytest
 
 import clients
 from calls import ask
+from plugin_folders import Kit
 
 pytestmark = pytest.mark.ours
 
@@ -20,30 +21,6 @@ return function(key, all, available, record)
   return all[country == "de" and 2 or 3]
 end
 """
-
-
-class Kit:
-    """A folder with plugins, and the commands in it."""
-
-    def __init__(self, path):
-        self.path = path
-        (path / "plugins").mkdir()
-
-    def plugin(self, name, text):
-        (self.path / "plugins" / f"{name}.lua").write_text(text)
-
-    def run(self, *args, given="", code=0):
-        """What it printed; on failure, with what it printed to stderr."""
-        done = subprocess.run(
-            [clients.PROGRAM, "plugin", *map(str, args)], cwd=self.path,
-            input=given, text=True, capture_output=True, timeout=100,
-            check=False)
-        assert done.returncode == code, (args, done.stdout, done.stderr)
-        return done.stdout + (done.stderr if code else "")
-
-    def rows(self, *args, **more):
-        return [json.loads(line)
-                for line in self.run(*args, "--json", **more).splitlines()]
 
 
 @pytest.fixture

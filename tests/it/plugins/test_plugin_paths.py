@@ -4,8 +4,8 @@ import pathlib
 import pytest
 
 from clients import ROOT
+from plugin_folders import Kit
 from serving import serving
-from test_plugin_kit import Kit
 
 pytestmark = pytest.mark.ours
 

@@ -7,7 +7,7 @@ import pytest
 
 import plugin_rules
 from clients import PROGRAM
-from test_config import refused
+from commands import refused
 
 pytestmark = pytest.mark.ours
 FILES, TABLES = plugin_rules.variations()

@@ -5,9 +5,9 @@ import pytest
 
 import clients
 from calls import append
+from plugin_folders import Kit
 from records import batch
 from serving import serving
-from test_plugin_kit import Kit
 from waiting import until
 
 pytestmark = pytest.mark.ours

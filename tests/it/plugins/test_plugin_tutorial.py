@@ -7,7 +7,7 @@ import pytest
 import clients
 from clients import Record
 from pages import Reader, page, section
-from test_tutorial import Program, register
+from tutorial import Program, register
 from waiting import until
 
 pytestmark = pytest.mark.ours

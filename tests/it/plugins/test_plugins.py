@@ -9,10 +9,10 @@ import pytest
 
 import clients
 import records
-from calls import append, create, delete, fetch, offsets, produce
-from test_config import refused
-from test_sqlite import select
-from waiting import until
+from calls import append, create, delete, produce
+from commands import refused
+from meta_db import select
+from plugin_folders import Folder, goes_to
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -21,55 +21,9 @@ ATTACHED = ("select topic, plugin, generation, mode, on_error "
             "from plugin_attachments order by topic")
 
 
-class Folder:
-    """A config.lua and its plugins, and the broker that reads them."""
-
-    def __init__(self, path, start_broker):
-        self.path = path
-        self.start_broker = start_broker
-        self.broker = None
-        (path / "plugins").mkdir()
-
-    def config(self, text):
-        (self.path / "config.lua").write_text(text)
-
-    def plugin(self, name, text):
-        (self.path / "plugins" / f"{name}.lua").write_text(text)
-
-    def start(self, **settings):
-        self.broker = self.start_broker(
-            CONFIG=str(self.path / "config.lua"), **settings)
-
-    def hang_up(self, last):
-        """Sends SIGHUP; what is told up to a line that matches last."""
-        before = len(self.broker.log())
-        os.kill(int(self.broker.pid()), signal.SIGHUP)
-        told = until(lambda: re.search(last, self.broker.log()[before:]), 30,
-                     show=self.broker.log).string
-        return told
-
-    def home(self, topic, partitions=3):
-        """Where a record goes that is sent to partition 0."""
-        with Connection(self.broker.bootstrap) as raw:
-            before = [self.count(raw, topic, p) for p in range(partitions)]
-            append(raw, topic, records.batch([b"v"], key=b"k"))
-            after = [self.count(raw, topic, p) for p in range(partitions)]
-        more = [b - a for a, b in zip(before, after, strict=True)]
-        assert sorted(more) == [0] * (partitions - 1) + [1]
-        return more.index(1)
-
-    @staticmethod
-    def count(raw, topic, partition):
-        return len(offsets(fetch(raw, topic, partition=partition)))
-
-
 @pytest.fixture
 def folder(tmp_path, start_broker):
     return Folder(tmp_path, start_broker)
-
-
-def goes_to(partition):
-    return f"return function(key, all) return {partition} end\n"
 
 
 def test_a_check_names_every_mistake_with_the_line_of_the_plugin(folder):

@@ -4,8 +4,8 @@ import json
 import pytest
 
 import calls
+from plugin_folders import Kit
 from records import batch
-from test_plugin_kit import Kit
 
 pytestmark = pytest.mark.ours
 

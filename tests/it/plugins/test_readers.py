@@ -9,7 +9,7 @@ import threading
 import pytest
 
 import calls
-import test_compact
+import compaction
 from records import batch, batches, on_disk
 from serving import serving
 from waiting import until
@@ -82,14 +82,14 @@ def test_sql_shows_the_stored_bytes(shared, topic):
 
 def test_a_compacted_log_keeps_its_gaps_and_tombstones(shared, topic):
     with shared.connect() as raw:
-        test_compact.keep_latest(raw, topic)
+        compaction.keep_latest(raw, topic)
         shared.declare(topic, '"tagged"')
         calls.append(raw, topic, batch(
             [b"0", b"1", b"2", None, b"4"], gzipped=True,
             key=[b"old", b"a", b"old", b"b", b"old"]))
-        test_compact.fill(raw, topic, b"old")
-        test_compact.await_compacted(shared.broker, topic, 200_000)
-        found = test_compact.read(raw, topic)
+        compaction.fill(raw, topic, b"old")
+        compaction.await_compacted(shared.broker, topic, 200_000)
+        found = compaction.read(raw, topic)
     assert found[:2] == [(1, b"a", b"1"), (3, b"b", None)]
     assert found[-1] == (15, b"old", bytes(100_000))
 

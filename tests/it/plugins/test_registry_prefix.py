@@ -1,5 +1,4 @@
 """JSON behind a schema registry's five bytes is read, and keeps these bytes."""
-import base64
 import pathlib
 from collections.abc import Iterator
 
@@ -7,8 +6,8 @@ import pytest
 
 import clients
 from clients import Record
-from serving import Serving, serving
-from test_plugin_kit import Kit
+from plugin_folders import Kit
+from serving import Serving, read, serving
 
 pytestmark = pytest.mark.ours
 
@@ -22,16 +21,6 @@ MASKED = ADA.replace(b"ada@example.org", b"***")
 def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Serving]:
     with serving(tmp_path_factory.mktemp("prefix"), {}) as one:
         yield one
-
-
-def read(served: Serving, topic: str) -> list[tuple[int, bytes]]:
-    return [(row["partition"], value_of(row)) for row in served.consume(topic)]
-
-
-def value_of(row: dict[str, str]) -> bytes:
-    if "value_base64" in row:
-        return base64.b64decode(row["value_base64"])
-    return row["value"].encode()
 
 
 @pytest.mark.parametrize("on", ["produce", "fetch"])

@@ -5,9 +5,8 @@ import pytest
 
 import records
 from calls import append
+from plugin_folders import Served, goes_to
 from sifting import stored
-from test_plugins import goes_to
-from test_shadow import Served
 from wire import Connection
 
 pytestmark = pytest.mark.ours

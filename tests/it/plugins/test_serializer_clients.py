@@ -6,10 +6,10 @@ import pytest
 
 import clients
 from clients import Record
+from partitioners import AT_LEAST_ONCE, check_offsets
 from proxy import Cut, Proxy
 from serving import serving
 from sifting import OBEY
-from test_partitioner_proxy import AT_LEAST_ONCE, check_offsets
 
 pytestmark = pytest.mark.ours
 

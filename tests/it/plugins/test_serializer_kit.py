@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from clients import PROGRAM, ROOT
-from test_plugin_kit import Kit
+from plugin_folders import Kit
 
 pytestmark = pytest.mark.ours
 

@@ -1,51 +1,16 @@
 """A shadow_partitioner is compared with the live one, and changes nothing."""
-import json
-
 import pytest
 
 import records
 from calls import append, delete, to_produce
-from test_config import refused, run
-from test_plugins import Folder, goes_to
+from commands import refused
+from plugin_folders import Served, goes_to
 from wire import Connection
 
 pytestmark = pytest.mark.ours
 
 BY_VALUE = "return function(k, all, up, r) return tonumber(r.value) % N end"
 LIVE = "partitioner = 'three'"
-
-
-class Served(Folder):
-    """A folder whose commands ask its broker."""
-
-    def cli(self, *args, status=0):
-        done = run(self.path, *args, "--data", self.broker.dir())
-        assert done.returncode == status, done
-        return done
-
-    def rows(self, *args):
-        return [json.loads(line)
-                for line in self.cli(*args, "--json").stdout.splitlines()]
-
-    def sql(self, query):
-        return [tuple(row.values()) for row in self.rows("sql", query)]
-
-    def topics(self, **declared):
-        self.config("topics = {\n" + "".join(
-            f"{name} = {{ partitions = 3, {text} }},\n"
-            for name, text in declared.items()) + "}\n")
-
-    def spread(self, topic, count=6):
-        """Sends 0, 1, ... to partition 0; gives the size of each partition."""
-        with Connection(self.broker.bootstrap) as raw:
-            append(raw, topic,
-                   records.batch([b"%d" % n for n in range(count)]))
-            return [self.count(raw, topic, p) for p in range(3)]
-
-    def shadow(self, topic, columns="records, disagreed, failed"):
-        row, = self.sql(f"select {columns} from plugin_stats where topic = "
-                        f"'{topic}' and stage = 'shadow_partitioner'")
-        return row
 
 
 @pytest.fixture

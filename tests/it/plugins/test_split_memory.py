@@ -4,9 +4,9 @@ import concurrent.futures
 import pytest
 
 from calls import append, producer_id
+from launcher import Process
 from records import batch
 from serving import serving
-from test_plugin_attacks import Process
 
 pytestmark = pytest.mark.ours
 

@@ -6,14 +6,12 @@ import clients
 import secure
 import txn
 from acls import READ, acl, create
-from proxy import Proxy
+from compaction import await_compacted, fill
 from records import batch
 from serving import serving
-from test_compact import await_compacted, fill
-from test_view_fetch import SLOW
 from transactor import Transactor
-from viewing import GERMAN, declare, order, orders, packed, put, read
-from waiting import until
+from viewing import GERMAN, SLOW, declare, order, orders, packed, put, read
+from views import check_reader
 
 pytestmark = pytest.mark.ours
 
@@ -49,24 +47,6 @@ def write_shapes(site, topic, codecs):
                        for offset, value in enumerate(values) if b"DE" in value]
             ends.append(len(values))
     return view, wanted, ends
-
-
-def check_reader(site, client, view, wanted, ends):
-    """The client is at the end of a partition when it fetches from there."""
-    offsets = {}
-
-    def note(request):
-        for topic in request["Topics"]:
-            for one in topic["Partitions"]:
-                offsets[one["Partition"]] = one["FetchOffset"]
-
-    with (Proxy(site.broker.bootstrap, requests={"Fetch": note}) as proxy,
-          clients.Member(client, proxy.bootstrap, view,
-                         f"{view}-{client.name}") as member):
-        member.wait_records(len(wanted), 90)
-        until(lambda: offsets == dict(enumerate(ends)))
-        member.kill()
-    assert sorted(member.records, key=lambda one: one[0]) == wanted
 
 
 @pytest.fixture(scope="module")

@@ -8,37 +8,19 @@ import pytest
 import calls
 import records
 import txn
+from config_calls import CONSUME, limit
+from http_clients import LISTENER, Pages, value
+from meta_db import select
 from serving import serving
-from test_http import LISTENER, Pages, value
-from test_quotas import CONSUME, limit
-from test_sqlite import select
-from viewing import (CONTROL, GERMAN, batches, declare, order, orders, packed,
-                     position, put, read, shown)
+from viewing import (FOR_EVER, GERMAN, OBEY, SLOW, UPPER, batches, declare,
+                     order, orders, packed, position, put, read, receive, shown,
+                     spans)
 from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
 
 UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR = 3, 56
-FOR_EVER = {"wait": 100_000, "low": 1}
-# A value is "WORD ...", or an order with such a word as its note.
-OBEY = """return { api = 1, on_fetch = function(record, ctx)
-  local word = record:json("note") or record.value:match("^%a*")
-  if word == "hide" then return tm.drop("unwanted") end
-  if word == "fail" then error("it failed") end
-  if word == "reject" then return tm.reject("bad") end
-  if word == "topic" then return ctx.topic end
-  if word == "move" then return (record.value:gsub("US", "DE")) end
-  while word == "loop" do end
-end }
-"""
-UPPER = """return { api = 1,
-  on_fetch = function(record) return record.value:upper() end }"""
-# Runs out of time for a record unless it is the first of its call.
-SLOW = """return { api = 1, on_fetch = function(_, ctx)
-  while ctx.batch.has_run do end
-  ctx.batch.has_run = true
-end }"""
 
 
 @pytest.fixture(scope="module")
@@ -67,22 +49,12 @@ def first_error(site, topic):
         f"where topic = '{topic}' order by rowid"))[0]
 
 
-def spans(part):
-    """(kind, base offset, last offset) of each batch."""
-    return [("marker" if b.attributes & CONTROL else "data", b.base,
-             b.base + b.last_delta) for b in batches(part)]
-
-
 def to_fetch_all(view, count, **limits):
     """The fields of a Fetch of the first `count` partitions."""
     request = calls.to_fetch(view, **limits)
     wanted = request["Topics"][0]["Partitions"]
     wanted += [{**wanted[0], "Partition": p} for p in range(1, count)]
     return request
-
-
-def receive(connection):
-    return connection.receive("Fetch", 11)["Responses"][0]["Partitions"][0]
 
 
 def test_batches_keep_their_frames_and_markers_end_them(site, raw, topic):

@@ -4,9 +4,9 @@ import json
 import pytest
 
 from calls import append, commit, fetch, offsets
+from http_clients import LISTENER, Pages, value
 from records import batch
 from secure import BOSS, start_secure  # noqa: F401
-from test_http import LISTENER, Pages, value
 from views import Site
 from wire import Connection
 

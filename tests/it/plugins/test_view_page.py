@@ -2,7 +2,7 @@
 import pytest
 
 from pages import Reader, page
-from test_tutorial import Program
+from tutorial import Program
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -1,16 +1,14 @@
 """Views in config.lua: checks, a start, SIGHUP, plan, apply and export."""
 import json
-import os
-import signal
 
 import pytest
 
+from applying import MASK, hang_up
 from calls import append, commit, create
+from commands import refused, run
 from records import batch
 from secure import running
-from test_config import refused, run
 from views import DROPPER, Site
-from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -19,22 +17,12 @@ STORED = ("select name, view_of, view_definition ->> 'select' from topics "
           "where view_of not null order by 1")
 PLUGINS = "select topic, plugin from plugin_attachments where plugin not null"
 ORDERS = "topics = { orders = {} }\n"
-MASK = "{ 'redact', mask = { 'email' }, on = 'fetch' }"
 KEYED = "{ 'keyed', key = secret 'env:ONLY_HERE' }"
 VALUES = [b'{"country":"DE","email":"a@b"}', b'{"country":"FR"}', b"not JSON"]
 
 
 def view(text, name="eu"):
     return f"views = {{ ['{name}'] = {{ from = 'orders', {text} }} }}\n"
-
-
-def hang_up(site, config):
-    """Returns the log of the reload."""
-    before = len(site.broker.log())
-    site.write(config)
-    os.kill(int(site.broker.pid()), signal.SIGHUP)
-    until(lambda: " again: " in site.broker.log()[before:])
-    return site.broker.log()[before:]
 
 
 @pytest.fixture

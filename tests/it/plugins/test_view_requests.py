@@ -1,24 +1,20 @@
 """How requests other than Fetch, SQL and the command line treat a view."""
 import json
 import pathlib
-import sys
 
 import pytest
 
 import acls
+import backups
 import calls
-import clients
 import secure as secured
 import txn
-from conftest import Broker
+from commands import Cli, on_a_terminal
+from launcher import Broker
 from records import batch
-from test_cli import Cli, on_a_terminal
 from views import Site
 from waiting import until
 from wire import Connection
-
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
-import backups  # noqa: E402
 
 pytestmark = pytest.mark.ours
 

@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from calls import append, fetch, look_up, offsets, producer_id
+from calls import append, fetch, look_up, offsets, producer_id, trim
 from records import batch
 from wire import Connection
 
@@ -172,15 +172,6 @@ def test_web_uis_find_a_version_among_the_configs_of_a_broker(raw):
     assert [(c["Value"], c["ReadOnly"]) for c in result["Configs"]
             if c["Name"] == "inter.broker.protocol.version"] == [
         ("4.3-IV0", True)]
-
-
-def trim(raw, topic, offset, version=2, partition=0):
-    """(low watermark, error) of a DeleteRecords of one partition."""
-    answer = raw.call("DeleteRecords", version, TimeoutMs=10000, Topics=[{
-        "Name": topic, "Partitions": [
-            {"PartitionIndex": partition, "Offset": offset}]}])
-    part = answer["Topics"][0]["Partitions"][0]
-    return part["LowWatermark"], part["ErrorCode"]
 
 
 def test_records_are_deleted_up_to_an_offset(raw, topic, create):

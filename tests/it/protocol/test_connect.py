@@ -11,8 +11,8 @@ import pytest
 import clients
 import txn
 from calls import fetch
+from config_calls import describe
 from records import batches
-from test_configs import describe
 from waiting import until
 
 SETTINGS = clients.IT / "connect/log4j2.properties"

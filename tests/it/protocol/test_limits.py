@@ -10,7 +10,7 @@ import pytest
 from clients import os
 from records import batch
 from calls import append, commit, create, fetch, to_fetch, to_produce
-from test_members import join, to_join
+from group_calls import join, to_join
 from waiting import until
 from wire import Closed, Connection
 

@@ -5,12 +5,11 @@ import time
 import pytest
 
 import calls
-from calls import fetch, look_up, produce
+from calls import fetch, led, look_up, produce
 from clients import OURS
-from conftest import led
+from config_calls import describe
+from group_calls import to_join
 from records import batch, batches
-from test_configs import describe
-from test_members import to_join
 from wire import Connection
 
 EXISTS, INCONSISTENT, MEMBER_ID_REQUIRED = 36, 23, 79

@@ -15,11 +15,11 @@ import records
 import share
 import txn
 import viewing
+from kafka_tools import tool
 from secure import BOSS, running
 from serving import serving
 from share import ACCEPT, REJECT, RELEASE, RENEW
 from share_workers import CLIENTS, Worker, start_driver, work_together
-from test_console import tool
 from waiting import until
 from wire import Connection
 

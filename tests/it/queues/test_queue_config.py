@@ -7,14 +7,14 @@ from confluent_kafka import admin
 import calls
 import secure
 import share
+from applying import PLUGINS
+from commands import refused, run
+from kafka_tools import CONFIGS, tool
+from meta_db import select, wait_rows
 from pages import Reader
+from plugin_folders import Folder
 from records import batch
 from serving import serving
-from test_apply import PLUGINS
-from test_config import refused, run
-from test_console import CONFIGS, tool
-from test_plugins import Folder
-from test_sqlite import select, wait_rows
 from waiting import until
 
 SET, DELETE, APPEND = range(3)

@@ -3,10 +3,10 @@ import pytest
 
 import share
 from calls import append, commit, create
+from commands import Cli
+from http_clients import LISTENER, Pages, value
 from records import batch
-from test_cli import Cli
-from test_http import LISTENER, Pages, value
-from test_sql_lag import select
+from sql_command import tuples
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -19,11 +19,11 @@ def test_a_converted_group_lags_by_its_open_and_new_records(start_broker):
         create(raw, "t")
         append(raw, "t", batch([b"x"] * 30))
         assert commit(raw, "g", "t", 10) == 0
-        history = select(broker, "select * from offsets_history")
+        history = tuples(broker, "select * from offsets_history")
         with share.Member(broker.bootstrap, "g", "t") as member:
             member.acknowledge(member.take(20)[2:])
             append(raw, "t", batch([b"x"] * 5))
-            assert select(broker, "select offset, lag from lag") == [(10, 7)]
+            assert tuples(broker, "select offset, lag from lag") == [(10, 7)]
             assert value(Pages(broker).metrics(), "group_lag_records",
                          group="g", topic="t") == 7
             assert cli.lines("group", "list")[1].split()[4] == "7"
@@ -33,7 +33,7 @@ def test_a_converted_group_lags_by_its_open_and_new_records(start_broker):
                     "Results"][0]["ErrorCode"] == 0
             append(raw, "t", batch([b"added"]), partition=1)
             assert b"added" in [job.value for job in member.take(6)]
-    assert select(broker, "select * from offsets_history") == history
+    assert tuples(broker, "select * from offsets_history") == history
 
 
 def test_lag_needs_no_tables_of_queues_at_level_8(start_broker):
@@ -42,5 +42,5 @@ def test_lag_needs_no_tables_of_queues_at_level_8(start_broker):
         create(raw, "t")
         append(raw, "t", batch([b"x"] * 30))
         assert commit(raw, "g", "t", 10) == 0
-    assert select(broker, "select lag from lag") == [(20,)]
+    assert tuples(broker, "select lag from lag") == [(20,)]
     assert "20" in Cli(broker.bootstrap).run("sql", "select lag from lag")

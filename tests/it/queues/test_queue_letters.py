@@ -8,9 +8,10 @@ import mirrors
 import pytest
 import records
 import share
-from conftest import Broker
+from calls import delete_records
+from launcher import Broker
+from queueing import MASK, ROUTER, await_start
 from share import REJECT, RELEASE
-from test_queue_read import MASK, ROUTER, await_start, delete_records
 from viewing import batches, put
 from views import Site
 from waiting import until

@@ -10,12 +10,12 @@ import calls
 import heartbeats
 import records
 import share
+from commands import Cli
+from group_calls import delete_groups, delete_offsets, listed
+from kafka_tools import tool
 from secure import BOSS, secure  # noqa: F401
 from share_calls import alter, beat, delete, describe, starts
-from test_cli import Cli
-from test_console import tool
-from test_consumer_tools import select
-from test_group_admin import delete_groups, delete_offsets, listed
+from sql_command import wait_tuples
 from txn import producer  # noqa: F401
 from waiting import until
 from wire import Connection
@@ -212,11 +212,11 @@ def test_new_records_are_lag_after_a_trim(raw, worked):
 @pytest.mark.ours
 def test_sql_shows_members_and_rebalances(raw, data_dir, group):
     beat(raw, group)
-    select(data_dir, "select type, member_id, epoch, reason, "
-           f"json_extract(assignment, '$.\"{group}\"[0]') from members "
-           "join groups using (group_id) join rebalances using (group_id) "
-           f"where group_id = '{group}'",
-           ("share", "m", 2, "a member joined", 0))
+    wait_tuples(data_dir, "select type, member_id, epoch, reason, "
+                f"json_extract(assignment, '$.\"{group}\"[0]') from members "
+                "join groups using (group_id) join rebalances using (group_id) "
+                f"where group_id = '{group}'",
+                ("share", "m", 2, "a member joined", 0))
 
 
 @pytest.mark.ours

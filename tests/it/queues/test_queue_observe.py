@@ -6,9 +6,9 @@ import pytest
 
 import calls
 import share
+from http_clients import LISTENER, Pages, value
 from records import batch
 from secure import BOSS, running
-from test_http import LISTENER, Pages, value
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -8,11 +8,12 @@ import calls
 import pytest
 import records
 import share
+from calls import delete_records
+from launcher import Broker
 import zstandard
-from conftest import Broker
-from mirrors import starter
+from mirrors import KEPT, QUICK, compacted_pair, starter
+from queueing import MASK, ROUTER, await_start
 from share import RELEASE, offsets
-from test_mirror_gaps import KEPT, QUICK, compacted_pair
 from txn import Producer
 from viewing import GERMAN, orders, packed, put
 from views import DROPPER, Site
@@ -20,17 +21,6 @@ from waiting import until
 
 pytestmark = pytest.mark.ours
 
-MASK = """return { api = 1, on_fetch = function(record, ctx)
-  assert(record.value ~= "secret fail", record.value)
-  while record.value == "secret loop" do end
-  return (record.value:gsub("secret", ctx.client_id))
-end }"""
-ROUTER = """return { api = 1, route = function(record)
-  assert(not record.value:find("secret") and not record.value:find("country"))
-  while record.value:find("spin") do end
-  if record.value:find("2") then return tm.drop("two") end
-  if record.value:find("dead") then return tm.dead_letter("it is dead") end
-end }"""
 PARITY = """return { api = 1, partition = function(_, _, _, record)
   return tonumber(record.value) % 2
 end }"""
@@ -72,21 +62,6 @@ def bootstrap(site):
 
 def values(jobs):
     return [job.value for job in jobs]
-
-
-def await_start(member, raw, offset):
-    """The member gets nothing more, and all below the offset is finished."""
-    def is_there():
-        assert member.fetch(wait=20) == []
-        return calls.committed(raw, member.group).get(
-            (member.topics[0], 0)) == offset
-    until(is_there, 30)
-
-
-def delete_records(raw, topic, offset):
-    raw.call("DeleteRecords", 1, TimeoutMs=10000, Topics=[{
-        "Name": topic,
-        "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])
 
 
 def sent(member, count):

@@ -10,6 +10,7 @@ import records
 import share
 import txn
 import viewing
+from queueing import FOREVER, errors, got, new
 from share import (ACCEPT, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH,
                    REJECT, RELEASE, RENEW, SESSION_NOT_FOUND)
 from waiting import until
@@ -17,22 +18,7 @@ from wire import Connection
 
 UNKNOWN_PARTITION, INVALID_REQUEST, UNKNOWN_TOPIC_ID = 3, 42, 100
 SESSION_LIMIT_REACHED = 133
-FOREVER = 300_000  # a fetch that waits so long fails its test
 OPEN, CLOSE = {"ShareSessionEpoch": 0}, {"ShareSessionEpoch": -1}
-
-
-def got(answer):
-    assert answer["ErrorCode"] == 0, answer
-    return [(job.offset, job.deliveries) for job in share.jobs_of(answer)]
-
-
-def new(*span):
-    return [(offset, 1) for offset in range(*span)]
-
-
-def errors(answer, field="ErrorCode"):
-    assert answer["ErrorCode"] == 0, answer
-    return {where: part[field] for where, part in share.parts(answer).items()}
 
 
 class Queue:

@@ -9,8 +9,8 @@ import records
 from calls import append
 from clients import PROGRAM
 from pages import Reader, page
+from plugin_folders import Served
 from share import RELEASE, Member, offsets
-from test_shadow import Served
 from wire import Connection
 
 pytestmark = pytest.mark.ours

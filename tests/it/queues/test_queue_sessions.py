@@ -7,13 +7,12 @@ import acls
 import calls
 import records
 import share
-from conftest import Broker
+from config_calls import limit
+from launcher import Broker, switches
 from mirrors import starter
+from queueing import FOREVER, errors, got, new
 from secure import BOSS, Secure
 from share import offsets
-from test_broker import switches
-from test_queue_requests import FOREVER, errors, got, new
-from test_quotas import limit
 from viewing import GERMAN, orders, put
 from views import Site
 from waiting import until

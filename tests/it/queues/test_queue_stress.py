@@ -15,10 +15,10 @@ import acls
 import calls
 import records
 import share
+from calls import delete_records
+from config_calls import limit
 from secure import BOSS, Secure
 from share import ACCEPT, REJECT, RELEASE, RENEW
-from test_queue_read import delete_records
-from test_quotas import limit
 from viewing import GERMAN, orders
 from views import Site
 from waiting import until

@@ -12,8 +12,8 @@ import avro.schema
 import pytest
 from avro.compatibility import ReaderWriterCompatibilityChecker
 
-from registries import body, framed, record, serving_registry
-from test_registry_clients import decoded, through_topic
+from registries import (body, decoded, framed, record, serving_registry,
+                        through_topic)
 
 pytestmark = pytest.mark.ours
 PAIRS = int(os.environ.get("AVRO_PAIRS", "300"))

@@ -18,11 +18,10 @@ import calls
 import formats
 import secure
 from clients import PROGRAM
-from formats import record
+from formats import nested, record
 from pipelines import Operator
 from records import batch
 from registries import body, framed, serving_registry
-from test_formats import nested
 
 pytestmark = pytest.mark.ours
 

@@ -6,9 +6,9 @@ import uuid
 
 import pytest
 
+from json_samples import GENERATED, random_schema, random_value
 from json_schema import DRAFTS
 from registries import body, serving_registry
-from test_json_schema import GENERATED, random_schema, random_value
 
 pytestmark = pytest.mark.ours
 

@@ -8,7 +8,6 @@ import fastavro
 import jsonschema
 import pytest
 import referencing.jsonschema
-from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.schema_registry import (
     Schema,
     SchemaRegistryClient,
@@ -22,7 +21,7 @@ from google.protobuf.json_format import MessageToDict
 import clients
 from clients import pack, unpack
 from formats import compile_proto, message_class
-from registries import body, record, serving_registry
+from registries import body, decoded, record, serving_registry, through_topic
 
 pytestmark = pytest.mark.ours
 NAMES = ["python", "franz", "kafkajs", "confluent"]
@@ -210,23 +209,6 @@ def drivers(served):
                "franz": Driver(stack, *clients.golang("sr"), url),
                "kafkajs": Driver(stack, *node, "kafkajs", url),
                "confluent": Driver(stack, *node, "confluent", url)}
-
-
-def through_topic(served, topic, values):
-    served.run("topic", "create", topic)
-    config = {"bootstrap.servers": served.broker.bootstrap}
-    producer = Producer(config)
-    for value in values:
-        producer.produce(topic, value, partition=0)
-    assert producer.flush(60) == 0
-    with contextlib.closing(Consumer(config | {"group.id": topic})) as consumer:
-        consumer.assign([TopicPartition(topic, 0, 0)])
-        return [one.value() for one in consumer.consume(len(values), 60)]
-
-
-def decoded(served, topic):
-    return [json.loads(row["decoded"]) for row in served.rows(
-        "sql", f"SELECT decoded FROM records WHERE topic = '{topic}'")]
 
 
 @pytest.mark.slow(cover="first,kind")

@@ -10,8 +10,8 @@ import subprocess
 import pytest
 
 import clients
+from http_clients import Site
 from registries import TYPE, body, record, serving_registry
-from test_console_http import Site
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -2,19 +2,15 @@
 import json
 import os
 import signal
-import sys
 
 import pytest
 
 import calls
-import clients
+from backups import backup, restored, run, spawn, write
+from node import Node
 from registries import AdminRegistry, record
 from secure import running
 from waiting import until
-
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
-from backups import backup, restored, run, spawn, write  # noqa: E402
-from node import Node  # noqa: E402
 
 pytestmark = pytest.mark.ours
 

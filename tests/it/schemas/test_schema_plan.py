@@ -3,10 +3,10 @@ import json
 
 import pytest
 
+from applying import hang_up
+from commands import refused, run
 from registries import LISTENER, Registry, record
 from secure import running
-from test_config import refused, run
-from test_view_plan import hang_up
 from views import Site
 
 pytestmark = pytest.mark.ours

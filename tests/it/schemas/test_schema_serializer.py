@@ -7,10 +7,10 @@ import pytest
 
 import calls
 import records
+from json_samples import random_schema, random_value
 from json_schema import DRAFTS
 from registries import framed, record, serving_registry
-from test_json_schema import random_schema, random_value
-from test_registry_prefix import read
+from serving import read
 
 pytestmark = pytest.mark.ours
 

@@ -5,9 +5,9 @@ import uuid
 import pytest
 
 from clients import JAVA, OURS
+from kafka_tools import CONFIGS, tool
 from secure import (BOSS, PASSWORD, LoginFailed, properties,  # noqa: F401
                     secure, upsertion)
-from test_console import CONFIGS, tool
 from waiting import until
 from wire import Connection
 

@@ -1,5 +1,4 @@
 """`security` in config.lua: plan, apply, a start, SIGHUP and export."""
-import json
 import os
 import re
 import signal
@@ -10,13 +9,12 @@ import pytest
 import calls
 import clients
 import secure
-from secure import LoginFailed, Secure
-from waiting import until
+from applying import FIRST_SECRET, SECOND_SECRET, SecureSite
+from secure import Secure
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
 
-FIRST, SECOND = "first-secret-word", "second-secret-word"
 SHOP = 'shop = { password = secret("file:shop.pw"), roles = { "eu" } }'
 ABSENT = 'shop = { state = "absent" }'
 WRITE = '{ principal = "User:shop", topic = "orders*", allow = { "write" } }'
@@ -30,75 +28,10 @@ def security(users=SHOP, acls=(WRITE, READ), more=""):
             f"  }},\n  {more}\n}}\n")
 
 
-def objects(printed):
-    """Without the warnings on stderr."""
-    return [json.loads(line) for line in printed.splitlines()
-            if line.startswith("{")]
-
-
-class Site(Secure):
-    """A secure broker, and the folder with its config.lua and shop.pw."""
-
-    def __init__(self, start_broker, folder, text, **settings):
-        self.folder = folder
-        self.config = folder / "config.lua"
-        self.config.write_text(text)
-        (folder / "shop.pw").write_text(FIRST + "\n")
-        super().__init__(
-            start_broker(SECURE="1", CONFIG=str(self.config), **settings))
-
-    def plan(self, *flags, code=2):
-        return self.run("plan", "--config", self.config, *flags, code=code)
-
-    def items(self, *flags, code=2):
-        return objects(self.plan("--json", *flags, code=code))
-
-    def apply(self, text=None, *flags, code=0):
-        if text is not None:
-            self.config.write_text(text)
-        return self.run("apply", "--yes", "--config", self.config, *flags,
-                        code=code)
-
-    def reload(self):
-        before = self.broker.log().count(" again: ")
-        os.kill(int(self.broker.pid()), signal.SIGHUP)
-        until(lambda: self.broker.log().count(" again: ") > before)
-
-    def acls(self):
-        rows = objects(self.run("acl", "list", "--json"))
-        return sorted(f"{r['principal']} {r['operation']} {r['resource']}"
-                      for r in rows)
-
-    def add_runner(self):
-        """A folder that stands for another machine, where shop logs in."""
-        ci = self.folder / "ci"
-        ci.mkdir()
-        (ci / "shop.pw").write_text(FIRST)
-        self.remote("profile", "add", "ci", "--server", self.bootstrap,
-                    "--user", "shop", "--password-file", self.write(FIRST),
-                    "--ca", self.ca)
-        return ci
-
-    def remote(self, *args, code=0):
-        ci = self.folder / "ci"
-        done = subprocess.run(
-            [clients.PROGRAM, *map(str, args)], cwd=ci, text=True, timeout=60,
-            capture_output=True, env={**os.environ, "XDG_CONFIG_HOME": str(ci),
-                                      "TIDEMARK_PROFILE": "ci"})
-        assert done.returncode == code, done
-        return done.stdout
-
-    def logs_in(self, password, user="shop"):
-        try:
-            with self.connect(user, password):
-                return True
-        except LoginFailed:
-            return False
-
-
 @pytest.fixture
 def site(start_broker, tmp_path):
-    return lambda text="", **more: Site(start_broker, tmp_path, text, **more)
+    return lambda text="", **more: SecureSite(start_broker, tmp_path, text,
+                                              **more)
 
 
 def lines(plan):
@@ -122,11 +55,11 @@ def test_plan_and_apply(site):
         '+ quota user "*" produce 10MiB/s']
     assert "Plan: 6 to create." in plan
     assert "Applied 6 changes." in s.apply()
-    assert s.logs_in(FIRST)
+    assert s.logs_in(FIRST_SECRET)
     assert "Nothing to do." in s.plan(code=0)
 
-    for form in (FIRST.encode(), f"\ufeff{FIRST}\r\n".encode(),
-                 f"{FIRST}\r\n".encode("utf-16")):
+    for form in (FIRST_SECRET.encode(), f"\ufeff{FIRST_SECRET}\r\n".encode(),
+                 f"{FIRST_SECRET}\r\n".encode("utf-16")):
         (s.folder / "shop.pw").write_bytes(form)
         s.plan(code=0)
 
@@ -148,9 +81,9 @@ def test_plan_and_apply(site):
 
     # A user outlives its line, and no default lowers the mode.
     s.apply("security = {}")
-    assert s.acls() == ["User:other read mine"] and s.logs_in(FIRST)
+    assert s.acls() == ["User:other read mine"] and s.logs_in(FIRST_SECRET)
     assert '"audit"' in s.run("export")
-    assert FIRST not in s.broker.log()
+    assert FIRST_SECRET not in s.broker.log()
 
 
 def test_deleting_a_user_needs_the_flag(site):
@@ -176,11 +109,11 @@ def test_deleting_a_user_needs_the_flag(site):
     s.plan("--out", saved)
     assert "skipped the deletion of 1 user" in s.run("apply", saved, code=1)
     assert "cannot add" in s.run("apply", saved, "--allow-delete", code=2)
-    assert s.logs_in(FIRST)
+    assert s.logs_in(FIRST_SECRET)
 
     s.plan("--out", saved, "--allow-delete")
     assert "Applied 1 change." in s.run("apply", saved)
-    assert not s.logs_in(FIRST)
+    assert not s.logs_in(FIRST_SECRET)
 
 
 @pytest.mark.slow
@@ -267,16 +200,16 @@ def test_a_second_list_does_not_drop_the_first(tmp_path):
 def test_a_saved_plan_holds_no_password(site):
     s = site(security())
     saved = s.folder / "saved"
-    (s.folder / "shop.pw").write_text(SECOND)
+    (s.folder / "shop.pw").write_text(SECOND_SECRET)
     shown = s.plan("--out", saved) + s.plan("--json") + saved.read_text()
     assert "~ user shop" in shown
-    assert not re.search(f"{FIRST}|{SECOND}|_key|salt", shown)
+    assert not re.search(f"{FIRST_SECRET}|{SECOND_SECRET}|_key|salt", shown)
     (s.folder / "shop.pw").rename(s.folder / "away")
     assert re.search(r"config.lua:2: security.users.shop.password: cannot read",
                      s.run("apply", saved, code=1))
     (s.folder / "away").rename(s.folder / "shop.pw")
     assert "Applied 1 change." in s.run("apply", saved)
-    assert s.logs_in(SECOND) and not s.logs_in(FIRST)
+    assert s.logs_in(SECOND_SECRET) and not s.logs_in(FIRST_SECRET)
     assert "is stale" in s.run("apply", saved, code=1)
 
 
@@ -300,14 +233,14 @@ def test_a_step_is_refused_if_its_item_has_changed(site):
 def test_an_old_file_brings_nothing_back(site):
     gone = 'gone = { password = secret("file:shop.pw") }'
     s = site(security(f"{SHOP}, {gone}"))
-    assert s.logs_in(FIRST, "gone") and len(s.acls()) == 2
+    assert s.logs_in(FIRST_SECRET, "gone") and len(s.acls()) == 2
     s.run("acl", "remove", "User:shop", "write", "--topic", "orders*")
     s.run("user", "delete", "gone", "--yes")
-    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND))
+    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND_SECRET))
 
     def assert_nothing_is_back(*acls):
         assert s.acls() == ["Role:eu read prices", *acls]
-        assert s.logs_in(SECOND) and not s.logs_in(FIRST, "gone")
+        assert s.logs_in(SECOND_SECRET) and not s.logs_in(FIRST_SECRET, "gone")
 
     s.broker.restart()
     assert_nothing_is_back()
@@ -334,7 +267,7 @@ def test_a_file_that_was_away_brings_nothing_back(site):
     other = s.folder / "other.lua"
     other.write_text(security(acls=[READ], more='mode = "enforce"'))
     s.run("apply", "--yes", "--config", other)
-    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND))
+    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND_SECRET))
     s.config.write_text("")
     s.reload()
     assert s.acls() == []
@@ -343,7 +276,7 @@ def test_a_file_that_was_away_brings_nothing_back(site):
     s.config.write_text(old)
     s.reload()
     exported = s.run("export")
-    assert (s.acls(), s.logs_in(FIRST), '"audit"' in exported) == (
+    assert (s.acls(), s.logs_in(FIRST_SECRET), '"audit"' in exported) == (
         ["Role:eu read prices"], False, False)
     assert 'shop = { roles = { "eu" } }' in exported
 
@@ -375,9 +308,9 @@ def test_a_new_role_does_not_bring_back_a_deleted_user(site):
 def test_a_start_and_sighup_carry_out_edits(site):
     s = site(security())
     s.config.write_text(security(acls=[WRITE]))
-    (s.folder / "shop.pw").write_text(SECOND)
+    (s.folder / "shop.pw").write_text(SECOND_SECRET)
     s.broker.restart()
-    assert s.acls() == ["User:shop write orders"] and s.logs_in(SECOND)
+    assert s.acls() == ["User:shop write orders"] and s.logs_in(SECOND_SECRET)
 
     s.config.write_text(security(more='mode = "audit"'))
     s.reload()
@@ -400,7 +333,7 @@ def test_a_start_and_sighup_carry_out_edits(site):
 
 def test_the_plan_names_clients_that_would_lose_a_right(site):
     s = site(security())
-    with s.connect("shop", FIRST):
+    with s.connect("shop", FIRST_SECRET):
         def warnings(text, *flags):
             s.config.write_text(text)
             return [(i["principal"], i["address"], i["why"])
@@ -421,12 +354,12 @@ def test_the_plan_names_clients_that_would_lose_a_right(site):
 def test_apply_from_another_machine(site):
     s = site(security(acls=[ALTER]))
     ci = s.add_runner()
-    (ci / "new.pw").write_text(SECOND)
+    (ci / "new.pw").write_text(SECOND_SECRET)
     users = SHOP + ', new = { password = secret("file:new.pw") }'
     (ci / "config.lua").write_text(security(users, [ALTER]))
     assert lines(s.remote("apply", "--yes")) == [
         f"+ user new with the password from file:{ci}/new.pw"]
-    assert s.logs_in(SECOND, "new")
+    assert s.logs_in(SECOND_SECRET, "new")
     s.remote("plan")
     (ci / "config.lua").write_text(security(users, []))
     assert "this locks you out" in s.remote("plan", code=2)
@@ -436,10 +369,10 @@ def test_apply_from_another_machine(site):
 def test_a_caller_changes_its_own_password(site):
     s = site(security(acls=[ALTER]))
     ci = s.add_runner()
-    (ci / "shop.pw").write_text(SECOND)
+    (ci / "shop.pw").write_text(SECOND_SECRET)
     (ci / "config.lua").write_text(security(acls=[ALTER]))
     assert "its password changes" in s.remote("apply", "--yes")
-    assert s.logs_in(SECOND)
+    assert s.logs_in(SECOND_SECRET)
 
 
 def test_the_plan_of_an_export_is_empty(site):
@@ -449,7 +382,7 @@ def test_the_plan_of_an_export_is_empty(site):
           "10.0.0.0/8", "--transactional-id", "t*")
     s.run("acl", "allow", "User:x", "alter", "--cluster")
     exported = s.run("export")
-    assert FIRST not in exported + s.run("export", "--json")
+    assert FIRST_SECRET not in exported + s.run("export", "--json")
     assert '    shop = { roles = { "eu" } }, -- has a password\n' in exported
     s.config.write_text(exported + "strict = true")
     assert "Nothing to do." in s.plan(code=0)

@@ -11,6 +11,8 @@ import pytest
 
 import calls
 import keys
+from logins import (FAILED, ILLEGAL_SASL_STATE, UNSUPPORTED_SASL_MECHANISM,
+                    is_served, refusal)
 from secure import (BOSS, MECHANISMS, PASSWORD, SCRAMS,  # noqa: F401
                     LoginFailed, Scram, authenticate, handshake,
                     log_in, secure, start_secure, upsertion)
@@ -20,7 +22,6 @@ from wire import APIS, Closed
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
 
-UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, FAILED = 33, 34, 58
 LOGIN_REQUESTS = ("ApiVersions", "SaslHandshake", "SaslAuthenticate")
 
 
@@ -29,22 +30,6 @@ def user(secure):
     name = f"user-{uuid.uuid4().hex[:8]}"
     secure.add_user(name)
     return name
-
-
-def is_served(connection):
-    try:
-        return bool(connection.call("Metadata", 9, Topics=[])["Brokers"])
-    except (Closed, OSError):
-        return False
-
-
-def refusal(secure, user, password=PASSWORD, mechanism="SCRAM-SHA-256"):
-    with secure.connect() as connection:
-        with pytest.raises(LoginFailed) as failed:
-            log_in(connection, user, password, mechanism)
-        assert connection.ended(30)
-    assert failed.value.args[0] == FAILED
-    return failed.value.args[1]
 
 
 def rows(secure, query):

@@ -6,18 +6,15 @@ import pytest
 
 import keys
 from keys import AUDIENCE, Key, key_server, oauth_settings
+from logins import (BEARER, EC, TOPIC_DENIED, UNKNOWN_TOPIC, accepts, is_served,
+                    refusal)
 from secure import (LoginFailed, authenticate, handshake, log_in,  # noqa: F401
                     running, start_secure)
-from test_login import is_served, refusal
 from waiting import until
 from wire import Closed
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
-
-BEARER = "OAUTHBEARER"
-UNKNOWN_TOPIC, TOPIC_DENIED = 3, 29
-EC = Key("ec")
 
 
 @pytest.fixture(scope="module")
@@ -37,14 +34,6 @@ def secure(signers, tmp_path_factory):
     with key_server(listed, pem) as server, running(**oauth_settings(
             server.url, ca=pem, roles_claim="realm.roles")) as started:
         yield started
-
-
-def accepts(secure, token):
-    try:
-        with secure.connect("", token, BEARER) as connection:
-            return is_served(connection)
-    except (LoginFailed, Closed):
-        return False
 
 
 def test_each_allowed_algorithm_passes(secure, signers):

@@ -1,9 +1,9 @@
 """security.oauth.audience and audience_claim."""
 import pytest
 
+from commands import tidemark
+from logins import ALLOWED, check, start  # noqa: F401
 from secure import start_secure  # noqa: F401
-from test_oauth_claims import ALLOWED, check, start  # noqa: F401
-from test_tls import tidemark
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours

@@ -3,47 +3,11 @@ import json
 
 import pytest
 
-from keys import oauth_settings
-from secure import LoginFailed, start_secure  # noqa: F401
-from test_oauth import BEARER, EC, TOPIC_DENIED, UNKNOWN_TOPIC
+from logins import ALLOWED, DENIED, check, start  # noqa: F401
+from secure import start_secure  # noqa: F401
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours
-
-ALLOWED, DENIED = "ALLOWED", "DENIED"
-
-
-@pytest.fixture
-def start(start_secure, tmp_path):
-    """Starts a broker whose topic `wages` is for all but Role:temp."""
-    def started(**oauth):
-        path = tmp_path / "keys.json"
-        path.write_text(json.dumps({"keys": [EC.jwk()]}))
-        secure = start_secure(**oauth_settings(path, **oauth))
-        secure.run("acl", "allow", "User:*", "read", "--topic", "wages")
-        secure.run("acl", "deny", "Role:temp", "all", "--topic", "wages")
-        return secure
-    return started
-
-
-def outcome(secure, token, topic="wages"):
-    """ALLOWED, DENIED, or the reason why the login failed."""
-    try:
-        with secure.connect("", token, BEARER) as connection:
-            answer = connection.call("Metadata", 9, Topics=[{"Name": topic}],
-                                     AllowAutoTopicCreation=False)
-    except LoginFailed as failure:
-        return failure.args[1]
-    return {UNKNOWN_TOPIC: ALLOWED,
-            TOPIC_DENIED: DENIED}[answer["Topics"][0]["ErrorCode"]]
-
-
-def check(secure, cases):
-    """Each case has its own user, so that failures are not slowed down."""
-    for number, (claims, words) in enumerate(cases):
-        token = EC.token(f"app-{number}", **claims)
-        assert words in outcome(secure, token), claims
-
 
 MANY = [str(i) for i in range(999)]
 TEMP = {"roles": ["temp"]}

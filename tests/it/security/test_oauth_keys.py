@@ -5,8 +5,8 @@ import socket
 import pytest
 
 from keys import certificate, key_server, oauth_settings
+from logins import EC, accepts
 from secure import start_secure  # noqa: F401
-from test_oauth import EC, accepts
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours

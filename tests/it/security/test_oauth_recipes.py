@@ -4,9 +4,9 @@ import re
 import pytest
 
 from keys import Key, key_server
+from logins import ALLOWED, DENIED, outcome
 from pages import blocks, section
 from secure import start_secure  # noqa: F401
-from test_oauth_claims import ALLOWED, DENIED, outcome
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.ours

@@ -7,24 +7,23 @@ import json
 import pytest
 
 import calls
+from config_calls import CONSUME, PRODUCE, alter_quotas, limit
+from http_clients import LISTENER, Pages, value
+from kafka_tools import CONFIGS, tool
+from launcher import Broker
 from records import batch
 from secure import BOSS, Secure, running
-from test_console import CONFIGS, tool
-from test_http import LISTENER, Pages, value
 from waiting import until
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
 
-PRODUCE, CONSUME = "producer_byte_rate", "consumer_byte_rate"
 PERCENT = "request_percentage"
 WINDOW_MS = 10000
 
 
 @pytest.fixture(scope="module")
 def broker():
-    from conftest import Broker
-
     started = Broker({"limits.loops": 2, **LISTENER})
     yield started
     started.stop()
@@ -37,24 +36,6 @@ def raw(broker, topic):
     with Connection(broker.bootstrap) as connection:
         calls.create(connection, topic)
         yield connection
-
-
-def entity(names):
-    return [{"EntityType": t, "EntityName": n} for t, n in names.items()]
-
-
-def alter(connection, names, validate=False, **rates):
-    """The answer's entry. A rate of None is removed."""
-    return connection.call(
-        "AlterClientQuotas", 1, ValidateOnly=validate, Entries=[{
-            "Entity": entity(names),
-            "Ops": [{"Key": key, "Value": rate or 0, "Remove": rate is None}
-                    for key, rate in rates.items()]}])["Entries"][0]
-
-
-def limit(connection, client_id, **rates):
-    entry = alter(connection, {"client-id": client_id}, **rates)
-    assert entry["ErrorCode"] == 0
 
 
 def describe(connection, *components, strict=False):
@@ -140,12 +121,15 @@ def test_a_fetch_over_the_quota_is_empty_and_keeps_its_session(
 
 def test_quotas_are_described_by_kafkas_filters(raw, request):
     # It would come before the quotas of the other tests.
-    request.addfinalizer(lambda: alter(raw, {"user": None}, **{CONSUME: None}))
+    request.addfinalizer(lambda: alter_quotas(raw, {"user": None},
+                                              **{CONSUME: None}))
     for number, names in enumerate((
             {"user": "ada"}, {"user": None}, {"user": "ada", "client-id": "x"},
             {"user": "bob", "client-id": None})):
-        assert alter(raw, names, **{CONSUME: 1e9 + number})["ErrorCode"] == 0
-    assert alter(raw, {"user": "eve"}, True, **{PRODUCE: 5})["ErrorCode"] == 0
+        assert alter_quotas(raw, names,
+                            **{CONSUME: 1e9 + number})["ErrorCode"] == 0
+    assert alter_quotas(raw, {"user": "eve"}, True,
+                        **{PRODUCE: 5})["ErrorCode"] == 0
     ada, anybody = ("user", 0, "ada"), ("user", 2, None)
     assert describe(raw, ada, strict=True) == {("ada",): {CONSUME: 1e9}}
     assert set(describe(raw, ada)) == {("ada",), ("x", "ada")}
@@ -170,18 +154,18 @@ def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
             ({}, {PRODUCE: 5}, "needs a user"),
             *(({"user": "a"}, {PRODUCE: rate}, "whole number")
               for rate in (0, -1, 1.5, 1e19, float("nan")))):
-        entry = alter(raw, names, **rates)
+        entry = alter_quotas(raw, names, **rates)
         assert entry["ErrorCode"] == 42 and words in entry["ErrorMessage"]
     assert describe(raw, ("user", 0, "a")) == {}
 
 
 def test_removing_a_quota_that_is_not_enforced_succeeds(raw):
     """Tools that declare quotas remove each key that they do not set."""
-    assert alter(raw, {"user": "op"}, controller_mutation_rate=None, **{
+    assert alter_quotas(raw, {"user": "op"}, controller_mutation_rate=None, **{
         PRODUCE: 2.0 ** 63, CONSUME: 7})["ErrorCode"] == 0
     assert describe(raw, ("user", 0, "op")) == {
         ("op",): {PRODUCE: 2.0 ** 63, CONSUME: 7}}
-    assert alter(raw, {"user": "op"}, **{PRODUCE: None, CONSUME: None})[
+    assert alter_quotas(raw, {"user": "op"}, **{PRODUCE: None, CONSUME: None})[
         "ErrorCode"] == 0
 
 
@@ -255,7 +239,7 @@ def test_a_users_quota_holds_for_all_its_clients_but_not_for_admin_sock(topic):
         secure.run("topic", "create", topic)
         secure.run("quota", "set", "--user", "*", "--produce", "100")
         with secure.connect("shop", client_id="one") as one:
-            entry = alter(one, {"user": "shop"}, **{PRODUCE: 1e9})
+            entry = alter_quotas(one, {"user": "shop"}, **{PRODUCE: 1e9})
             assert entry["ErrorCode"] == 31
             assert describe(one) == 31
             assert produce(one, topic, 100000) > 990000

@@ -11,12 +11,11 @@ import clients
 import records
 from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
                   DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ,
-                  TOPIC, WRITE, acl)
+                  TOPIC, WRITE, acl, errors, found, make)
+from http_clients import LISTENER, Pages, value
+from kafka_tools import tool
 from secure import (BOSS, PASSWORD, ask_verb, java_settings,  # noqa: F401
                     properties, secure, start_secure, upsertion)
-from test_console import tool
-from test_http import LISTENER, Pages, value
-from test_rights_table import errors, found, make
 from waiting import until
 
 pytestmark = pytest.mark.ours

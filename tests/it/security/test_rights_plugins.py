@@ -7,8 +7,8 @@ import consumers
 import records
 import secure
 from acls import GROUP, READ, WRITE, acl
+from plugin_folders import Kit
 from secure import BOSS
-from test_plugin_kit import Kit
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -16,10 +16,10 @@ import records
 import secure as security
 from acls import (ALL, ALTER, ALTER_CONFIGS, CLUSTER, CREATE, DELETE, DENIED,
                   DENY, DESCRIBE, DESCRIBE_CONFIGS, GROUP, IDEMPOTENT_WRITE,
-                  READ, TOPIC, TRANSACTION, WRITE)
+                  READ, TOPIC, TRANSACTION, WRITE, Names, errors, found, make,
+                  share_offsets)
 from secure import BOSS, secure  # noqa: F401
-from waiting import until
-from wire import APIS, NO_UUID, Closed
+from wire import APIS, Closed
 
 pytestmark = pytest.mark.ours
 # ruff: noqa: F811
@@ -27,15 +27,6 @@ pytestmark = pytest.mark.ours
 # Names that exist. Each has a missing twin, with "fake" in place of "real".
 SECRETS = ("real-wages", "real-clerks", "real-user", "real-prefix")
 HANDSHAKE = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
-
-
-@dataclasses.dataclass(frozen=True)
-class Names:
-    """What a request is about, and its version."""
-    topic: str
-    group: str
-    id: object = NO_UUID
-    version: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -56,10 +47,6 @@ def share_row(fields, *operations):
     """About the share group. The operations are on it, then on the topic."""
     return row(lambda n: fields(dataclasses.replace(n, group=n.group + "-q")),
                *zip((GROUP, TOPIC), operations, strict=False))
-
-
-def share_offsets(n, **more):
-    return {"GroupId": n.group, "Topics": [{"TopicName": n.topic, **more}]}
 
 
 def share_session(n, epoch, **more):
@@ -264,21 +251,6 @@ TABLE = {
 }
 
 
-def found(answer, field):
-    """The values of all fields of this name, at any depth."""
-    if isinstance(answer, list):
-        return [v for item in answer for v in found(item, field)]
-    if not isinstance(answer, dict):
-        return []
-    return [v for name, value in answer.items()
-            for v in ([value] if name == field else found(value, field))]
-
-
-def errors(answer):
-    return {*found(answer, "ErrorCode"),
-            *found(answer, "PartitionErrorCode")} - {0}
-
-
 def served(connection):
     """{request: its versions}, as the broker tells them."""
     by_key = {api.key: api for api in APIS.values()}
@@ -294,20 +266,6 @@ def each_case(connection):
             for name, versions in served(connection).items()
             for one in TABLE[name] for version in versions
             if version >= one.since]
-
-
-def make(boss, topic, group):
-    """A topic with a record, a group and a share group with an offset in it,
-    and a transactional id."""
-    names = Names(topic, group, calls.create(boss, topic)["TopicId"])
-    until(lambda: calls.produce(
-        boss, topic, records.batch([b"real-wages"]))["ErrorCode"] == 0)
-    until(lambda: calls.commit(boss, group, topic, 1) == 0)
-    assert not errors(boss.call("InitProducerId", 4, TransactionalId=group,
-                                TransactionTimeoutMs=60000))
-    assert not errors(boss.call("AlterShareGroupOffsets", 0, **share_offsets(
-        Names(topic, group + "-q"), Partitions=[{"StartOffset": 1}])))
-    return names
 
 
 def ask(connection, name, version, one, names):

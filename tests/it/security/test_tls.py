@@ -13,6 +13,8 @@ import pytest
 import calls
 import clients
 import records
+from commands import tidemark
+from keys import issue
 from secure import connect_tls
 from waiting import until
 from wire import Closed, Connection
@@ -20,28 +22,6 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 EXPIRY = "tidemark_tls_certificate_expiry_timestamp_seconds"
-
-
-def tidemark(*args, cwd):
-    done = subprocess.run([clients.PROGRAM, *map(str, args)], cwd=cwd,
-                          text=True, capture_output=True, timeout=60)
-    return done.returncode, done.stdout + done.stderr
-
-
-def issue(folder, name, issuer=None, subject=None, names=None, is_ca=False):
-    """Writes NAME.crt and NAME.key."""
-    subprocess.run(
-        ["openssl", "req", "-x509", "-config", "/dev/null", "-nodes", "-newkey",
-         "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-days", "90",
-         "-keyout", f"{name}.key", "-out", f"{name}.crt",
-         "-subj", subject or f"/CN={name}",
-         "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}",
-         "-addext", "subjectKeyIdentifier=hash",
-         "-addext", "authorityKeyIdentifier=keyid",
-         *(["-addext", "keyUsage=critical,keyCertSign"] if is_ca else []),
-         *(["-addext", f"subjectAltName={names}"] if names else []),
-         *(["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"] if issuer
-           else [])], cwd=folder, check=True, capture_output=True)
 
 
 @pytest.fixture(scope="module")

@@ -16,8 +16,8 @@ import pytest
 
 import calls
 import clients
+from group_calls import leave, reads, settle
 from records import batch
-from test_group_admin import leave, reads, settle
 from waiting import until
 from wire import Connection
 

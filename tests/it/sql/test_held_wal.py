@@ -5,9 +5,9 @@ import pytest
 
 import clients
 from calls import ask, create
-from test_doctor import problems
-from test_http import LISTENER, Pages, value
-from test_sqlite import database, wait_rows
+from commands import problems
+from http_clients import LISTENER, Pages, value
+from meta_db import database, wait_rows
 from waiting import until
 from wire import Connection
 

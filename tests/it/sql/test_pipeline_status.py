@@ -5,9 +5,9 @@ import pathlib
 import pytest
 
 import calls
+from http_clients import LISTENER, Pages, value
 from records import batch
 from secure import BOSS, running
-from test_http import LISTENER, Pages, value
 from waiting import until
 
 pytestmark = pytest.mark.ours

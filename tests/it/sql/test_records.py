@@ -9,10 +9,9 @@ import pytest
 
 import clients
 import records
-from calls import create as make
-from test_cluster import trim
-from test_compact import await_compacted, fill, keep_latest, put
-from test_sql import rows
+from calls import create as make, trim
+from compaction import await_compacted, fill, keep_latest, put
+from sql_command import rows
 from waiting import until
 from wire import Connection
 

@@ -14,10 +14,11 @@ import pytest
 import clients
 import txn
 from calls import append, ask, commit, create, delete
+from group_calls import enter, sync
+from launcher import jobs
 from records import batch
 from secure import BOSS, running
-from test_members import enter, sync
-from test_sql import Terminal
+from sql_command import Terminal
 from waiting import until
 
 pytestmark = pytest.mark.ours
@@ -88,15 +89,6 @@ def tables(shop):
     return [r["name"] for r in shop.users[BOSS].rows(
         "select schema || '.' || name as name from pragma_table_list "
         "where name not glob 'sqlite_*' and name != 'records'")]
-
-
-def jobs(broker):
-    """The ids of the broker's child processes."""
-    found = []
-    for task in pathlib.Path(f"/proc/{broker}/task").iterdir():
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            found += map(int, (task / "children").read_text().split())
-    return found
 
 
 def is_job(pid):

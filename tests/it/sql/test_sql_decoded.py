@@ -5,10 +5,10 @@ import pytest
 
 import clients
 from calls import append
+from commands import Cli
+from plugin_folders import Folder
 from records import batch
-from test_cli import Cli
-from test_plugins import Folder
-from test_sql import ask, rows
+from sql_command import ask, rows
 from wire import Connection
 
 pytestmark = pytest.mark.ours

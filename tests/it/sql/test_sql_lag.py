@@ -5,23 +5,18 @@ import time
 import pytest
 
 from calls import append, commit, create
+from commands import Cli, doctor
 from consumers import assignment
+from group_calls import join, sync, to_join
+from http_clients import LISTENER, Pages, value
 from records import batch
-from test_cli import Cli
-from test_doctor import doctor
-from test_http import LISTENER, Pages, value
-from test_members import join, sync, to_join
-from test_sql import QUESTIONS, rows, wait_rows
+from sql_command import QUESTIONS, rows, tuples, wait_rows
 from wire import Connection
 
 pytestmark = pytest.mark.ours
 
 QUICK = {"coordinator.initial_rebalance_delay": "0s"}
 PATIENT = {"SessionTimeoutMs": 300000, "RebalanceTimeoutMs": 300000}
-
-
-def select(broker, query):
-    return [tuple(row.values()) for row in rows(broker.dir(), query)]
 
 
 def enter(raw, group, assigned):
@@ -52,16 +47,16 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
         half = enter(raw, "half", assignment({"a": [0], "b": [0]}))
         enter(raw, "garbled", b"\0\1\xff")
         assert commit(raw, "half", "a", 290, **half) == 0
-        assert select(broker, "select group_id, topic, partition, offset, lag,"
+        assert tuples(broker, "select group_id, topic, partition, offset, lag,"
                       " lost, committed_at is null, behind_ms is null from lag"
                       " order by 1, 2, 3") == [
             ("half", "a", 0, 290, 10, 0, 0, 0),
             ("half", "b", 0, None, 200, 0, 1, 0),
             ("never", "a", 0, None, 300, 0, 1, 0),
             ("never", "a", 1, None, 0, 0, 1, 0)]
-        assert select(broker, "select count(*) from lag where lag > '30'"
+        assert tuples(broker, "select count(*) from lag where lag > '30'"
                       " and partition = '0'") == [(2,)]
-        assert select(broker, "select distinct owner from lag"
+        assert tuples(broker, "select distinct owner from lag"
                       " where group_id = 'half'") == [(half["MemberId"],)]
         metrics = Pages(broker).metrics()
         assert [value(metrics, "group_lag_records", group=group, topic=topic)
@@ -93,14 +88,14 @@ def test_records_that_were_deleted_unread_are_lost(start_broker):
         assert commit(raw, "late", "t", 20) == 0
         assert commit(raw, "prompt", "t", 120) == 0
     cli.run("topic", "trim", "t", "--before", "120", "--yes")
-    assert select(broker, lag) == [("late", 100, 100, 0), ("prompt", 0, 0, 0)]
+    assert tuples(broker, lag) == [("late", 100, 100, 0), ("prompt", 0, 0, 0)]
     found = doctor(broker.bootstrap, broker.dir(), code=1)
     assert [row[2] for row in found if row[1] == "problem"] == [
         'group "late" is behind the first record of topic "t": 100 records '
         "were deleted before the group read them"]
     cli.run("group", "reset", "late", "--topic", "t", "--shift", "0", "--yes",
             "--data", broker.dir())
-    assert select(broker, lag)[0] == ("late", 0, 0, 0)
+    assert tuples(broker, lag)[0] == ("late", 0, 0, 0)
     doctor(broker.bootstrap, broker.dir(), code=0)
 
 
@@ -117,7 +112,7 @@ def test_every_listed_group_has_a_state(start_broker):
         other.send("JoinGroup", 3, **to_join("waits", "", **PATIENT))
         wait_rows(broker.dir(), "select 1 from groups"
                   " where state = 'PreparingRebalance'")
-        states = select(broker, "select group_id, state from groups order by 1")
+        states = tuples(broker, "select group_id, state from groups order by 1")
         assert states == [
             ("commits", "Empty"), ("left", "Empty"),
             ("new", "CompletingRebalance"), ("stable", "Stable"),
@@ -155,15 +150,15 @@ def test_one_query_tells_whether_lag_grows_and_when_it_ends(start_broker):
         assert found["slow"]["gone_at"] is None
         leave(raw, "fast", fast)
     wait_rows(broker.dir(), "select 1 from main.groups where leader is null")
-    assert select(broker, rates) == [(0, None)]
+    assert tuples(broker, rates) == [(0, None)]
     Cli(broker.bootstrap).run("group", "reset", "slow", "--to", "50000",
                               "--yes", "--data", broker.dir())
     no_speed = ("select count(*) from lag where catch_up_ms is null"
                 " and ifnull(consumed_per_second, 0) = 0")
-    assert select(broker, no_speed) == [(2,)]
+    assert tuples(broker, no_speed) == [(2,)]
     broker.kill()
     broker.restart()
-    assert select(broker, no_speed) == [(2,)]
+    assert tuples(broker, no_speed) == [(2,)]
     wait_rows(broker.dir(), "select 1 from lag where produced_per_second = 0")
 
 

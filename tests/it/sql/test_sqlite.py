@@ -10,10 +10,9 @@ import pytest
 
 import clients
 from calls import append, ask, commit, committed, create, delete
+from group_calls import beat, delete_groups, delete_offsets, enter, sync
+from meta_db import database, rows_now, select, wait_rows
 from records import batch
-from test_group_admin import delete_groups, delete_offsets
-from test_members import beat, enter, sync
-from waiting import until
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -27,34 +26,6 @@ def start_broker(start_broker):
         ask(f"{broker.dir()}/admin.sock", {"verb": "sync"})
         return broker
     return start
-
-
-def database(broker, mode="ro", **options):
-    return contextlib.closing(sqlite3.connect(
-        f"file:{broker.dir()}/meta.db?mode={mode}", uri=True, **options))
-
-
-def rows_now(broker, query, *values):
-    """None if the first start has not created the table or column yet."""
-    with database(broker) as db:
-        try:
-            return db.execute(query, values).fetchall()
-        except sqlite3.OperationalError as error:
-            if not str(error).startswith("no such "):
-                raise
-            return None
-
-
-def select(broker, query, *values):
-    """The rows after all changes that the broker has answered."""
-    with contextlib.suppress(OSError):  # the broker is stopped
-        ask(f"{broker.dir()}/admin.sock", {"verb": "sync"})
-    with database(broker) as db:
-        return db.execute(query, values).fetchall()
-
-
-def wait_rows(broker, query, expected):
-    until(lambda: rows_now(broker, query) == expected, 30, pause=0.01)
 
 
 def shown_after_ms(broker, query, values, expected):

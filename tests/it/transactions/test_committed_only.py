@@ -4,9 +4,9 @@ import pytest
 import calls
 import txn
 from serving import serving
-from test_view_clients import check_reader
-from test_view_fetch import FOR_EVER, OBEY, UPPER, receive, spans
-from viewing import declare, position, put, read, shown
+from viewing import (FOR_EVER, OBEY, UPPER, declare, position, put, read,
+                     receive, shown, spans)
+from views import check_reader
 from waiting import until
 
 pytestmark = pytest.mark.ours

@@ -14,7 +14,8 @@ import calls
 import clients
 import records
 import txn
-from conftest import Broker, led
+from calls import led
+from launcher import Broker
 from proxy import Cut, Proxy
 from transactor import Transactor
 from waiting import until

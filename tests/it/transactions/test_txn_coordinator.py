@@ -6,7 +6,7 @@ import pytest
 
 import calls
 import txn
-from test_doctor import doctor
+from commands import doctor
 from waiting import until
 from wire import Connection
 

@@ -1,5 +1,4 @@
 """Transactions through partitioners and serializers, on the wire."""
-import sys
 import uuid
 
 import confluent_kafka
@@ -9,15 +8,13 @@ import calls
 import clients
 import records
 import txn
+from backups import restored, run
 from serving import serving
 from sifting import stored_batches
 from transactor import Transactor
 from txn import protocols
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 from waiting import until
-
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
-from backups import restored, run  # noqa: E402
 
 pytestmark = pytest.mark.ours
 

@@ -5,8 +5,8 @@ import pytest
 
 import calls
 import txn
-from test_group_reset import Groups
-from test_members import enter, join, sync
+from commands import Groups
+from group_calls import enter, join, sync
 from txn import (FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
                  INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING,
                  INVALID_TXN_STATE, OFFSET_METADATA_TOO_LARGE,

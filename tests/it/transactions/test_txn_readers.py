@@ -6,9 +6,9 @@ import pytest
 import calls
 import records
 import txn
+from http_clients import LISTENER, Pages, value
 from records import batch
 from serving import serving
-from test_http import LISTENER, Pages, value
 from waiting import until
 
 pytestmark = pytest.mark.ours

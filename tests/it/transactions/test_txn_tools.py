@@ -1,22 +1,18 @@
 """The operator's view of transactions: commands, SQL, metrics and backups."""
 import contextlib
 import json
-import sys
 import threading
 
 import pytest
 
 import calls
-import clients
 import txn
+from backups import backup, restored, run
+from http_clients import LISTENER, Pages, value
+from node import Node
 from secure import BOSS, running
-from test_http import LISTENER, Pages, value
 from waiting import until
 from wire import Connection
-
-sys.path.append(str(clients.ROOT / "tests" / "crash"))
-from backups import backup, restored, run  # noqa: E402
-from node import Node  # noqa: E402
 
 pytestmark = pytest.mark.ours
 
