@@ -7,7 +7,7 @@ import pytest
 from mirror_round import commit, fill, stored
 from mirrors import Site, setting
 from proxy import Proxy
-from txn import until
+from waiting import until
 
 pytestmark = pytest.mark.ours
 
