@@ -52,8 +52,8 @@ static enum acl_operation acls_find_operation(struct acls_taken *a,
               : str_eq(word, STR_LIT("consume"))
                   ? "read"
                   : complaint_nearest(word, names, count);
-    settings_policy_refuse(
-        a->policy, &a->slots[field],
+    settings_fields_refuse(
+        a->policy->work, &a->slots[field],
         nearest == NULL ? "unknown operation \"%.*s\": write one such as "
                           "\"read\", \"write\", \"describe\" or \"%s\""
                         : "unknown operation \"%.*s\"; did you mean \"%s\"?",
@@ -74,15 +74,15 @@ static bool acls_take_operations(struct acls_taken *a, struct acl acl,
             return false;
         }
         if (++a->count > AUTH_ACLS_MAX) {
-            settings_policy_refuse(
-                a->policy, a->entry,
+            settings_fields_refuse(
+                a->policy->work, a->entry,
                 "a cluster can have %d ACLs: use roles, and prefixes "
                 "such as \"orders*\"",
                 AUTH_ACLS_MAX);
             return false;
         }
         if (wanted_check_acl(&acl, &why) != ERR_NONE) {
-            settings_policy_refuse(a->policy, a->entry, "%s", why.text);
+            settings_fields_refuse(a->policy->work, a->entry, "%s", why.text);
             return false;
         }
         (void)settings_policy_take(
@@ -152,15 +152,16 @@ static size_t acls_find_resource(struct acls_taken *a)
         count += acls_has(a, i);
     }
     if (count != 1) {
-        settings_policy_refuse(
-            a->policy, a->entry,
+        settings_fields_refuse(
+            a->policy->work, a->entry,
             "needs exactly one of topic, group, transactional_id and "
             "cluster = true: write an entry for each resource");
         return ACL_FIELDS;
     }
     if (found == ACL_FIELD_CLUSTER &&
         (cluster->value->kind != VALUE_BOOL || !cluster->value->flag)) {
-        settings_policy_refuse(a->policy, cluster, "write cluster = true");
+        settings_fields_refuse(a->policy->work, cluster,
+                               "write cluster = true");
         return ACL_FIELDS;
     }
     return found;
@@ -178,13 +179,13 @@ static bool acls_take_texts(struct acls_taken *a)
         if (i == ACL_FIELD_CLUSTER || !acls_has(a, i)) {
             continue;
         }
-        a->texts[i].count = settings_policy_take_texts(
-            a->policy, slot, &settings_of_acl[i], &a->texts[i].items);
+        a->texts[i].count = settings_fields_take_texts(
+            a->policy->work, slot, &settings_of_acl[i], &a->texts[i].items);
         is_good = is_good && a->texts[i].count > 0;
         if (value_is_table(slot->value) && slot->value->table.count == 0) {
-            settings_policy_refuse(a->policy, slot, "is empty: write %s = %s",
-                                   settings_of_acl[i].path,
-                                   settings_of_acl[i].example);
+            settings_fields_refuse(
+                a->policy->work, slot, "is empty: write %s = %s",
+                settings_of_acl[i].path, settings_of_acl[i].example);
         }
     }
     return is_good;
@@ -196,15 +197,15 @@ static void acls_take_entry(struct acls_taken *a)
     size_t field;
 
     memset(a->slots, 0, sizeof(a->slots));
-    if (!settings_policy_take_fields(a->policy, a->entry, ACLS_EXAMPLE,
-                                     settings_of_acl, ACL_FIELDS, a->slots) ||
+    if (!settings_fields_take(a->policy->work, a->entry, ACLS_EXAMPLE,
+                              settings_of_acl, ACL_FIELDS, a->slots) ||
         !acls_take_texts(a)) {
         return;
     }
     if (!acls_has(a, ACL_FIELD_PRINCIPAL) ||
         (!acls_has(a, ACL_FIELD_ALLOW) && !acls_has(a, ACL_FIELD_DENY))) {
-        settings_policy_refuse(
-            a->policy, a->entry, "needs %s, as in %s",
+        settings_fields_refuse(
+            a->policy->work, a->entry, "needs %s, as in %s",
             acls_has(a, ACL_FIELD_PRINCIPAL) ? "allow or deny" : "principal",
             ACLS_EXAMPLE);
         return;
@@ -221,7 +222,7 @@ static void acls_take_entry(struct acls_taken *a)
 void settings_acls_take(struct policy_taken *p)
 {
     const struct setting_given *list = settings_given(p->work, "security.acls");
-    size_t count = settings_policy_count_entries(p, list, ACLS_EXAMPLE);
+    size_t count = settings_fields_count_entries(p->work, list, ACLS_EXAMPLE);
     struct acls_taken a = {.policy = p};
 
     a.users = (const char **)arena_array(p->work->complaints.arena, p->count,
@@ -234,7 +235,7 @@ void settings_acls_take(struct policy_taken *p)
         }
     }
     for (size_t i = 0; i < count && a.count <= AUTH_ACLS_MAX; i++) {
-        struct setting_given entry = settings_policy_entry(p, list, i);
+        struct setting_given entry = settings_fields_entry(p->work, list, i);
 
         a.entry = &entry;
         acls_take_entry(&a);

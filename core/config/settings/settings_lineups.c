@@ -4,7 +4,7 @@
  *   serializers = { "msgpack", { "json-schema", on_error = "dead_letter" } }
  *   dead_letter = { retention = "30d" }
  *   groups = { ["billing*"] = { assignor = "lag-aware" } } */
-#include "config/settings/settings_policy.h"
+#include "config/settings/settings_fields.h"
 
 #include "base/units.h"
 #include "cluster/controller/plugin_attach_core.h"
@@ -196,9 +196,8 @@ static void lineups_take_dead_letter(struct lineups_taken *l,
     const struct setting *field = &settings_dead_letter_retention;
     struct setting_given retention = {0};
 
-    (void)settings_policy_take_fields(&(struct policy_taken){.work = l->work},
-                                      given, "{ retention = \"30d\" }", field,
-                                      1, &retention);
+    (void)settings_fields_take(l->work, given, "{ retention = \"30d\" }", field,
+                               1, &retention);
     l->out->has_dead_letters = l->out->count > 0;
     if (retention.source != SETTING_NOT_GIVEN) {
         if (retention.value->kind == VALUE_INT &&
@@ -401,10 +400,9 @@ static void lineups_add_queue(struct lineups_taken *l, struct str pattern,
     struct str json = STR_LIT("");
 
     l->work->out->has_queues = true;
-    l->is_wrong |= !settings_policy_take_fields(
-        &(struct policy_taken){.work = l->work}, table,
-        settings_of_group[GROUP_FIELD_QUEUE].example, settings_of_queue,
-        QUEUE_FIELDS, slots);
+    l->is_wrong |= !settings_fields_take(
+        l->work, table, settings_of_group[GROUP_FIELD_QUEUE].example,
+        settings_of_queue, QUEUE_FIELDS, slots);
     for (int i = 0; i < QUEUE_FIELD_ROUTER; i++) {
         if (slots[i].value != NULL && slots[i].value->kind != VALUE_MISSING) {
             struct str value = i == QUEUE_FIELD_BACKOFF
@@ -438,9 +436,9 @@ static void lineups_add_group(struct lineups_taken *l, struct str pattern,
                       LINEUPS_PATTERN_BYTES_MAX);
         return;
     }
-    l->is_wrong |= !settings_policy_take_fields(
-        &(struct policy_taken){.work = l->work}, &table,
-        "{ assignor = \"lag-aware\" }", settings_of_group, GROUP_FIELDS, slots);
+    l->is_wrong |=
+        !settings_fields_take(l->work, &table, "{ assignor = \"lag-aware\" }",
+                              settings_of_group, GROUP_FIELDS, slots);
     if (slots[GROUP_FIELD_ASSIGNOR].value != NULL) {
         lineups_add_item(l, pattern, &slots[GROUP_FIELD_ASSIGNOR], STR_NULL);
     }

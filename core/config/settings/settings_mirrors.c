@@ -16,7 +16,7 @@
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 /* The list `topics`, `except` or `groups`, for the worker's input. */
-static struct json_member mirrors_take_names(struct policy_taken *p,
+static struct json_member mirrors_take_names(struct settings_work *work,
                                              const struct setting_given *slots,
                                              int field)
 {
@@ -24,7 +24,7 @@ static struct json_member mirrors_take_names(struct policy_taken *p,
     const struct setting *setting = &settings_of_mirror[field];
     struct str *names = NULL;
     size_t count =
-        settings_policy_take_texts(p, &slots[field], setting, &names);
+        settings_fields_take_texts(work, &slots[field], setting, &names);
 
     for (size_t i = 0; i < count; i++) {
         const char *name = names[i].ptr;
@@ -34,7 +34,7 @@ static struct json_member mirrors_take_names(struct policy_taken *p,
 
         if (*name == '\0' || end[*end == '*'] != '\0' ||
             strcmp(name, ".*") == 0) {
-            settings_policy_refuse(p, &slots[field],
+            settings_fields_refuse(work, &slots[field],
                                    "expected names, or prefixes with a final "
                                    "*, as in %s; got \"%s\"",
                                    setting->example, name);
@@ -46,19 +46,19 @@ static struct json_member mirrors_take_names(struct policy_taken *p,
 }
 
 /* NULL: it is not given, or wrong. */
-static const char *mirrors_take_text(struct policy_taken *p,
+static const char *mirrors_take_text(struct settings_work *work,
                                      const struct setting_given *slots,
                                      int field)
 {
     const char *text = NULL;
 
-    if (settings_store(p->work, &settings_of_mirror[field], &slots[field],
+    if (settings_store(work, &settings_of_mirror[field], &slots[field],
                        (void *)&text) &&
         field >= MIRROR_FIELD_TOKEN_FILE) {
-        text = settings_path_of(p->work, &slots[field], text);
+        text = settings_path_of(work, &slots[field], text);
         /* Not an error, because the file is read for each connection. */
-        if (p->work->input->reads_secrets && access(text, R_OK) != 0) {
-            complaint_add(&p->work->warnings, slots[field].value->place,
+        if (work->input->reads_secrets && access(text, R_OK) != 0) {
+            complaint_add(&work->warnings, slots[field].value->place,
                           slots[field].path,
                           "cannot read \"%s\" (%s), so the mirror will wait; "
                           "correct the path or the file's permissions",
@@ -98,7 +98,7 @@ static const char *mirrors_find_misuse(const struct setting_given *slots,
                : NULL;
 }
 
-static struct credentials mirrors_take_login(struct policy_taken *p,
+static struct credentials mirrors_take_login(struct settings_work *work,
                                              struct setting_given *slots,
                                              const char *servers)
 {
@@ -107,19 +107,21 @@ static struct credentials mirrors_take_login(struct policy_taken *p,
     struct why why;
 
     if (tls->value != NULL && tls->value->kind != VALUE_BOOL) {
-        (void)settings_policy_take_fields(
-            p, tls, "{ ca = \"ca.crt\" }", &settings_of_mirror[MIRROR_FIELD_CA],
-            MIRROR_FIELDS - MIRROR_FIELD_CA, &slots[MIRROR_FIELD_CA]);
+        (void)settings_fields_take(work, tls, "{ ca = \"ca.crt\" }",
+                                   &settings_of_mirror[MIRROR_FIELD_CA],
+                                   MIRROR_FIELDS - MIRROR_FIELD_CA,
+                                   &slots[MIRROR_FIELD_CA]);
     }
     c = (struct credentials){
-        .ca_file = mirrors_take_text(p, slots, MIRROR_FIELD_CA),
-        .cert_file = mirrors_take_text(p, slots, MIRROR_FIELD_CERT),
-        .key_file = mirrors_take_text(p, slots, MIRROR_FIELD_KEY),
-        .user = mirrors_take_text(p, slots, MIRROR_FIELD_USER),
-        .mechanism = mirrors_take_text(p, slots, MIRROR_FIELD_MECHANISM),
-        .token_file = mirrors_take_text(p, slots, MIRROR_FIELD_TOKEN_FILE)};
+        .ca_file = mirrors_take_text(work, slots, MIRROR_FIELD_CA),
+        .cert_file = mirrors_take_text(work, slots, MIRROR_FIELD_CERT),
+        .key_file = mirrors_take_text(work, slots, MIRROR_FIELD_KEY),
+        .user = mirrors_take_text(work, slots, MIRROR_FIELD_USER),
+        .mechanism = mirrors_take_text(work, slots, MIRROR_FIELD_MECHANISM),
+        .token_file = mirrors_take_text(work, slots, MIRROR_FIELD_TOKEN_FILE)};
     if (servers != NULL && credentials_choose_tls(&c, servers, &why)) {
-        settings_policy_refuse(p, &slots[MIRROR_FIELD_SERVERS], "%s", why.text);
+        settings_fields_refuse(work, &slots[MIRROR_FIELD_SERVERS], "%s",
+                               why.text);
     }
     if (tls->value != NULL) {
         c.uses_tls = !settings_is_off(tls);
@@ -127,7 +129,7 @@ static struct credentials mirrors_take_login(struct policy_taken *p,
     return c;
 }
 
-static void mirrors_take_one(struct policy_taken *p,
+static void mirrors_take_one(struct settings_work *work,
                              const struct setting_given *entry,
                              struct settings_mirror *out)
 {
@@ -137,25 +139,25 @@ static void mirrors_take_one(struct policy_taken *p,
     const char *servers;
     const char *misuse;
 
-    if (!settings_policy_take_fields(p, entry, MIRRORS_EXAMPLE,
-                                     settings_of_mirror, MIRROR_FIELD_CA,
-                                     slots)) {
+    if (!settings_fields_take(work, entry, MIRRORS_EXAMPLE, settings_of_mirror,
+                              MIRROR_FIELD_CA, slots)) {
         return;
     }
-    servers = mirrors_take_text(p, slots, MIRROR_FIELD_SERVERS);
-    c = mirrors_take_login(p, slots, servers);
+    servers = mirrors_take_text(work, slots, MIRROR_FIELD_SERVERS);
+    c = mirrors_take_login(work, slots, servers);
     misuse = mirrors_find_misuse(slots, &c);
     if (misuse != NULL) {
-        settings_policy_refuse(p, entry, "%s", misuse);
+        settings_fields_refuse(work, entry, "%s", misuse);
     } else if (c.user != NULL) {
-        settings_users_take_password(p, &slots[MIRROR_FIELD_PASSWORD], &secret);
+        settings_users_take_password(work, &slots[MIRROR_FIELD_PASSWORD],
+                                     &secret);
     }
     out->input = JSON_PRINT(
-        &p->work->out->arena, JSON_TEXT("name", out->name),
+        &work->out->arena, JSON_TEXT("name", out->name),
         JSON_WORD("servers", servers),
-        mirrors_take_names(p, slots, MIRROR_FIELD_TOPICS),
-        mirrors_take_names(p, slots, MIRROR_FIELD_EXCEPT),
-        mirrors_take_names(p, slots, MIRROR_FIELD_GROUPS),
+        mirrors_take_names(work, slots, MIRROR_FIELD_TOPICS),
+        mirrors_take_names(work, slots, MIRROR_FIELD_EXCEPT),
+        mirrors_take_names(work, slots, MIRROR_FIELD_GROUPS),
         JSON_BOOL("uses_tls", c.uses_tls),
         JSON_OBJECT("variables",
                     JSON_WORD("SSL_CERT_FILE", getenv("SSL_CERT_FILE")),
@@ -186,7 +188,6 @@ static uint64_t mirrors_hash(uint64_t hash, const struct value *value)
 void settings_check_mirrors(struct settings_work *work)
 {
     const struct setting_given *all = settings_given(work, "mirrors");
-    struct policy_taken p = {.work = work};
     struct settings *out = work->out;
 
     out->mirrors_summary = "";
@@ -195,22 +196,23 @@ void settings_check_mirrors(struct settings_work *work)
         return;
     }
     if (all->value->table.count > SETTINGS_MIRRORS_MAX) {
-        settings_policy_refuse(&p, all, "the limit is %d mirrors: remove some",
+        settings_fields_refuse(work, all,
+                               "the limit is %d mirrors: remove some",
                                SETTINGS_MIRRORS_MAX);
         return;
     }
     for (size_t i = 0; i < all->value->table.count; i++) {
-        struct setting_given entry = settings_policy_entry(&p, all, i);
+        struct setting_given entry = settings_fields_entry(work, all, i);
         struct str name = arena_str(&out->arena, all->value->table.keys[i]);
 
         if (name.len == 0 || name.len > 64 ||
             strspn(name.ptr, MIRRORS_NAME_BYTES) != name.len) {
-            settings_policy_refuse(&p, &entry,
+            settings_fields_refuse(work, &entry,
                                    "rename it: a name has 1 to 64 letters, "
                                    "digits, '.', '_' and '-'");
         }
         out->mirrors[out->mirror_count++].name = name;
-        mirrors_take_one(&p, &entry, &out->mirrors[i]);
+        mirrors_take_one(work, &entry, &out->mirrors[i]);
         out->mirrors_summary =
             arena_printf(&out->arena, "%s%s%s (checksum %08x)",
                          out->mirrors_summary, i == 0 ? "" : ", ", name.ptr,

@@ -2,10 +2,12 @@
  *
  *   pipelines = { split = { from = "a", to = { "b" }, processor = "split" } }
  */
-#include "config/settings/settings_take.h"
+#include "config/settings/settings_fields.h"
 
 #include "base/jsonwrite.h"
 #include "metadata/model/pipeline_check_core.h"
+
+#define PIPELINES_EXAMPLE "{ from = \"orders\", to = \"archive\" }"
 
 /* One entry of `pipelines`. */
 struct pipeline_taken {
@@ -18,29 +20,13 @@ struct pipeline_taken {
 
 static void pipelines_take_slots(struct pipeline_taken *p)
 {
-    struct complaints *complaints = &p->work->complaints;
+    struct setting_given table = {p->table, p->path, SETTING_FROM_FILE};
 
-    for (size_t i = 0; i < p->table->table.count; i++) {
-        struct str key = p->table->table.keys[i];
-        struct taken taken = {
-            &p->table->table.items[i],
-            arena_printf(complaints->arena, "%s.%.*s", p->path, STR_ARG(key))
-                .ptr,
-            SETTING_FROM_FILE};
-        struct setting_given *slot =
-            take_field(settings_of_pipeline, PIPELINE_FIELDS, p->slots, key);
-
-        p->is_wrong |= slot == NULL || taken.value->kind == VALUE_MISSING;
-        if (slot != NULL) {
-            take_give(p->work, slot, &taken);
-        } else if (str_eq(key, STR_LIT("on_error"))) {
-            complaint_add(complaints, taken.value->place, taken.path,
-                          "belongs to the processor: write processor = { "
-                          "\"NAME\", on_error = ... }");
-        } else {
-            take_unknown_field(p->work, &taken, p->path, key,
-                               settings_of_pipeline, PIPELINE_FIELDS, NULL);
-        }
+    p->is_wrong =
+        !settings_fields_take(p->work, &table, PIPELINES_EXAMPLE,
+                              settings_of_pipeline, PIPELINE_FIELDS, p->slots);
+    for (int i = 0; i < PIPELINE_FIELDS; i++) {
+        settings_fields_trim(p->work, &p->slots[i]);
     }
 }
 
@@ -244,8 +230,7 @@ void settings_check_pipelines(struct settings_work *work)
             .table = &all->table.items[i],
             .path = pipelines_path(work, all->table.keys[i])};
 
-        if (take_is_map(work, p.table, p.path,
-                        "{ from = \"orders\", to = \"archive\" }") &&
+        if (take_is_map(work, p.table, p.path, PIPELINES_EXAMPLE) &&
             pipelines_take_one(&p, all->table.keys[i],
                                &out->pipelines[out->pipeline_count])) {
             out->pipeline_count++;

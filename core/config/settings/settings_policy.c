@@ -7,22 +7,6 @@
 #include "base/text.h"
 #include "io/loop/file.h"
 
-#include <stdarg.h>
-
-void settings_policy_refuse(struct policy_taken *p,
-                            const struct setting_given *given,
-                            const char *format, ...)
-{
-    struct why why;
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(why.text, sizeof(why.text), format, args);
-    va_end(args);
-    complaint_add(&p->work->complaints, given->value->place, given->path, "%s",
-                  why.text);
-}
-
 static struct str policy_full_path(struct policy_taken *p, const char *file)
 {
     struct arena *arena = &p->work->out->arena;
@@ -49,12 +33,13 @@ struct wanted_item *settings_policy_take(struct policy_taken *p,
     change.origin.is_declared = given->source != SETTING_NOT_GIVEN;
     if (!text_is_utf8(change.name) || !text_is_utf8(change.quota.user) ||
         !text_is_utf8(change.quota.client_id)) {
-        settings_policy_refuse(
-            p, given, "a name is not UTF-8: save the file with that encoding");
+        settings_fields_refuse(
+            p->work, given,
+            "a name is not UTF-8: save the file with that encoding");
         return NULL;
     }
     if (auth_change_check(&change, &why) != ERR_NONE) {
-        settings_policy_refuse(p, given, "%s", why.text);
+        settings_fields_refuse(p->work, given, "%s", why.text);
         return NULL;
     }
     if (map_put(&p->keys, wanted_key(&change, p->work->complaints.arena), p)) {
@@ -63,154 +48,6 @@ struct wanted_item *settings_policy_take(struct policy_taken *p,
     *ARRAY_PUSH(NULL, p->items, p->count, p->capacity) =
         (struct wanted_item){.change = change};
     return &p->items[p->count - 1];
-}
-
-struct setting_given settings_policy_entry(struct policy_taken *p,
-                                           const struct setting_given *table,
-                                           size_t at)
-{
-    return (struct setting_given){
-        &table->value->table.items[at],
-        arena_printf(p->work->complaints.arena, "%s.%.*s", table->path,
-                     STR_ARG(table->value->table.keys[at]))
-            .ptr,
-        table->source};
-}
-
-static void policy_refuse_key(struct policy_taken *p,
-                              const struct setting_given *table, size_t at,
-                              const struct setting *fields, size_t count)
-{
-    struct arena *arena = p->work->complaints.arena;
-    const char **names =
-        (const char **)arena_array(arena, count, sizeof(*names));
-    struct str key = table->value->table.keys[at];
-    struct setting_given given = {&table->value->table.items[at], table->path,
-                                  table->source};
-    const char *all = "";
-    const char *nearest;
-    int64_t position;
-
-    for (size_t i = 0; i < count; i++) {
-        names[i] = fields[i].path;
-        all = arena_printf(arena, "%s%s%s", all, i == 0 ? "" : ", ", names[i])
-                  .ptr;
-    }
-    nearest = complaint_nearest(key, names, count);
-    if (str_to_i64(key, &position)) {
-        settings_policy_refuse(p, &given,
-                               "a value has no name; the keys are %s", all);
-    } else if (nearest != NULL) {
-        settings_policy_refuse(p, &given,
-                               "unknown key \"%.*s\"; did you mean \"%s\"?",
-                               STR_ARG(key), nearest);
-    } else {
-        settings_policy_refuse(p, &given,
-                               "unknown key \"%.*s\"; the keys are %s",
-                               STR_ARG(key), all);
-    }
-}
-
-bool settings_policy_take_fields(struct policy_taken *p,
-                                 const struct setting_given *table,
-                                 const char *example,
-                                 const struct setting *fields, size_t count,
-                                 struct setting_given *slots)
-{
-    const struct value *value = table->value;
-    bool is_good = value->kind == VALUE_MAP;
-
-    if (!is_good && value->kind != VALUE_MISSING) {
-        settings_policy_refuse(p, table, "expected a table such as %s, got %s",
-                               example, value_kind_name(value->kind));
-    }
-    for (size_t i = 0; value->kind == VALUE_MAP && i < value->table.count;
-         i++) {
-        struct setting_given *slot =
-            take_field(fields, count, slots, value->table.keys[i]);
-
-        if (slot == NULL) {
-            policy_refuse_key(p, table, i, fields, count);
-        } else {
-            *slot = settings_policy_entry(p, table, i);
-        }
-        is_good = is_good && slot != NULL && slot->value->kind != VALUE_MISSING;
-    }
-    return is_good;
-}
-
-size_t settings_policy_count_entries(struct policy_taken *p,
-                                     const struct setting_given *list,
-                                     const char *example)
-{
-    const struct value *value = list->value;
-
-    if (list->source == SETTING_NOT_GIVEN || value->kind == VALUE_MISSING ||
-        (value->kind == VALUE_MAP && value->table.count == 0)) {
-        return 0;
-    }
-    if (value->kind != VALUE_LIST) {
-        settings_policy_refuse(
-            p, list, "%s a list of tables such as { %s }",
-            list->source == SETTING_FROM_SET
-                ? "cannot be given with --set: in config.lua, write"
-                : "expected",
-            example);
-        return 0;
-    }
-    return value->table.count;
-}
-
-/* The parts of "a,b". */
-static size_t policy_split(struct str text, struct arena *arena,
-                           struct str **out)
-{
-    size_t count = 0;
-
-    *out = arena_array(arena, text.len + 1, sizeof(**out));
-    for (const char *at = text.ptr; *at != '\0';) {
-        size_t bytes = strcspn(at, ",");
-
-        (*out)[count++] = arena_str(arena, take_trim(str_sub(at, bytes)));
-        at += bytes + (at[bytes] == ',');
-    }
-    return count;
-}
-
-size_t settings_policy_take_texts(struct policy_taken *p,
-                                  const struct setting_given *given,
-                                  const struct setting *field, struct str **out)
-{
-    struct arena *arena = &p->work->out->arena;
-    const struct value *value = given->value;
-    const struct value *items = value;
-    size_t count = 1;
-
-    if (given->source == SETTING_NOT_GIVEN) {
-        return 0;
-    }
-    if (given->source == SETTING_FROM_SET && value->kind == VALUE_TEXT) {
-        return policy_split(value->text, arena, out);
-    }
-    if (value->kind == VALUE_LIST ||
-        (value->kind == VALUE_MAP && value->table.count == 0)) {
-        items = value->table.items;
-        count = value->table.count;
-    }
-    *out = arena_array(arena, count, sizeof(**out));
-    for (size_t i = 0; i < count; i++) {
-        if (items[i].kind == VALUE_MISSING) {
-            return 0;
-        }
-        if (items[i].kind != VALUE_TEXT || !text_is_utf8(items[i].text)) {
-            settings_policy_refuse(p, given,
-                                   "expected UTF-8 text, as in %s = %s",
-                                   field->path, field->example);
-            return 0;
-        }
-        (*out)[i] = arena_str(arena, take_trim(items[i].text));
-    }
-    return count;
 }
 
 /* --- the mode --- */
@@ -265,12 +102,12 @@ static void policy_take_superusers(struct policy_taken *p)
     const struct setting_given *given =
         settings_given(p->work, "security.superusers");
     struct str *names = NULL;
-    size_t count = settings_policy_take_texts(p, given, &field, &names);
+    size_t count = settings_fields_take_texts(p->work, given, &field, &names);
     struct why why = {""};
 
     for (size_t i = 0; i < count; i++) {
         if (wanted_check_superuser(names[i], &why) != ERR_NONE) {
-            settings_policy_refuse(p, given, "%s", why.text);
+            settings_fields_refuse(p->work, given, "%s", why.text);
         } else {
             (void)settings_policy_take(
                 p, given,
@@ -290,8 +127,8 @@ static void policy_take_quota(struct policy_taken *p,
     struct setting_given slots[QUOTA_FIELDS] = {0};
     struct quota_given quota = {0};
     size_t complaints = p->work->complaints.count;
-    bool is_good = settings_policy_take_fields(
-        p, entry, POLICY_QUOTA_EXAMPLE, settings_of_quota, QUOTA_FIELDS, slots);
+    bool is_good = settings_fields_take(p->work, entry, POLICY_QUOTA_EXAMPLE,
+                                        settings_of_quota, QUOTA_FIELDS, slots);
 
     for (size_t i = 0; i < QUOTA_FIELDS; i++) {
         if (slots[i].source != SETTING_NOT_GIVEN) {
@@ -304,13 +141,13 @@ static void policy_take_quota(struct policy_taken *p,
     }
     if ((quota.user == NULL && quota.client_id == NULL) ||
         (quota.produce == 0 && quota.consume == 0)) {
-        settings_policy_refuse(
-            p, entry,
+        settings_fields_refuse(
+            p->work, entry,
             "needs user or client_id, and produce or consume, as in "
             "%s",
             POLICY_QUOTA_EXAMPLE);
     } else if (quota.user != NULL && strncmp(quota.user, "User:", 5) == 0) {
-        settings_policy_refuse(p, &slots[QUOTA_USER],
+        settings_fields_refuse(p->work, &slots[QUOTA_USER],
                                "write \"%s\", without \"User:\"",
                                quota.user + 5);
     } else if (settings_policy_take(
@@ -322,8 +159,8 @@ static void policy_take_quota(struct policy_taken *p,
                                  .produce = quota.produce,
                                  .consume = quota.consume}}) == NULL &&
                p->work->complaints.count == complaints) {
-        settings_policy_refuse(
-            p, entry,
+        settings_fields_refuse(
+            p->work, entry,
             "an earlier quota is for the same clients: write produce "
             "and consume in one table");
     }
@@ -333,10 +170,11 @@ static void policy_take_quotas(struct policy_taken *p)
 {
     const struct setting_given *list =
         settings_given(p->work, "security.quotas");
-    size_t count = settings_policy_count_entries(p, list, POLICY_QUOTA_EXAMPLE);
+    size_t count =
+        settings_fields_count_entries(p->work, list, POLICY_QUOTA_EXAMPLE);
 
     for (size_t i = 0; i < count; i++) {
-        struct setting_given entry = settings_policy_entry(p, list, i);
+        struct setting_given entry = settings_fields_entry(p->work, list, i);
 
         policy_take_quota(p, &entry);
     }

@@ -6,7 +6,7 @@
 
 #include "metadata/model/wanted_core.h"
 #include "base/map.h"
-#include "config/settings/settings_take.h"
+#include "config/settings/settings_fields.h"
 
 /* The declarations so far. */
 struct policy_taken {
@@ -24,37 +24,12 @@ struct policy_taken {
 struct wanted_item *settings_policy_take(struct policy_taken *p,
                                          const struct setting_given *given,
                                          struct auth_change change);
-/* Puts the entries of a table into the slots of its fields. False after a
- * complaint. example: of the table. */
-bool settings_policy_take_fields(struct policy_taken *p,
-                                 const struct setting_given *table,
-                                 const char *example,
-                                 const struct setting *fields, size_t count,
-                                 struct setting_given *slots);
-/* The number of entries of a list of tables; 0 after a complaint. */
-size_t settings_policy_count_entries(struct policy_taken *p,
-                                     const struct setting_given *list,
-                                     const char *example);
-/* The entry at a place of a list or a map. */
-struct setting_given settings_policy_entry(struct policy_taken *p,
-                                           const struct setting_given *table,
-                                           size_t at);
-/* A text, or a list of texts, in the settings' arena. Gives how many; 0 also
- * after a complaint. */
-size_t settings_policy_take_texts(struct policy_taken *p,
-                                  const struct setting_given *given,
-                                  const struct setting *field,
-                                  struct str **out);
-/* Complains about the value. */
-void settings_policy_refuse(struct policy_taken *p,
-                            const struct setting_given *given,
-                            const char *format, ...) PRINTF_LIKE(3, 4);
 
 /* settings_users.c, settings_acls.c */
 void settings_users_take(struct policy_taken *p);
 void settings_acls_take(struct policy_taken *p);
 /* Sets the item's reference, and its password if the input reads secrets. */
-void settings_users_take_password(struct policy_taken *p,
+void settings_users_take_password(struct settings_work *work,
                                   const struct setting_given *given,
                                   struct wanted_item *item);
 

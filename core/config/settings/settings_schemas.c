@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "base/wildcard.h"
-#include "config/settings/settings_take.h"
+#include "config/settings/settings_fields.h"
 
 #define SCHEMAS_EXAMPLE "{ type = \"avro\", schema = include \"user.avsc\" }"
 
@@ -13,23 +13,14 @@ static void schemas_take_slots(struct settings_work *work,
                                const struct value *table, const char *path,
                                struct setting_given *slots)
 {
-    for (size_t i = 0; i < table->table.count; i++) {
-        struct str key = table->table.keys[i];
-        struct taken taken = {
-            &table->table.items[i],
-            arena_printf(work->complaints.arena, "%s.%s", path, key.ptr).ptr,
-            SETTING_FROM_FILE};
-        struct setting_given *slot =
-            take_field(settings_of_subject, SUBJECT_FIELDS, slots, key);
+    struct setting_given given = {table, path, SETTING_FROM_FILE};
 
-        if (slot == &slots[SUBJECT_SCHEMA]) {
-            /* take_give() would trim the text, and so shift its lines. */
-            slot->value = taken.value;
-        } else if (slot != NULL) {
-            take_give(work, slot, &taken);
-        } else {
-            take_unknown_field(work, &taken, path, key, settings_of_subject,
-                               SUBJECT_FIELDS, NULL);
+    (void)settings_fields_take(work, &given, SCHEMAS_EXAMPLE,
+                               settings_of_subject, SUBJECT_FIELDS, slots);
+    for (int i = 0; i < SUBJECT_FIELDS; i++) {
+        /* Trimming a schema would shift the line numbers in its errors. */
+        if (i != SUBJECT_SCHEMA) {
+            settings_fields_trim(work, &slots[i]);
         }
     }
 }

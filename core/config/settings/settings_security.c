@@ -1,5 +1,5 @@
 /* settings_security.c - the parts of `security` that a broker keeps. */
-#include "config/settings/settings_policy.h"
+#include "config/settings/settings_fields.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -151,9 +151,7 @@ static void security_take_audiences(struct settings_work *work)
                       "expected text, or a list with at least one audience");
         return;
     }
-    count = is_set
-                ? settings_policy_take_texts(
-                      &(struct policy_taken){.work = work}, given, NULL, &parts)
+    count = is_set ? settings_fields_take_texts(work, given, NULL, &parts)
             : value->kind == VALUE_LIST ? value->table.count
                                         : 0;
     audiences = arena_array(&work->out->arena, count + 1, sizeof(*audiences));

@@ -1,5 +1,5 @@
 /* settings_tls.c - the keys `tls` and `sasl` of a listener. */
-#include "config/settings/settings_policy.h"
+#include "config/settings/settings_fields.h"
 
 #include "io/net/tls_ca.h"
 #include "io/net/tls_server.h"
@@ -84,22 +84,21 @@ static void tls_take_names(struct settings_work *work,
                            struct settings_listener *out)
 {
     const struct setting_given *given = &listener->fields[LISTENER_TLS_NAMES];
-    struct policy_taken taken = {.work = work};
     struct str *names = NULL;
-    size_t count = settings_policy_take_texts(
-        &taken, given, &settings_of_listener[LISTENER_TLS_NAMES], &names);
+    size_t count = settings_fields_take_texts(
+        work, given, &settings_of_listener[LISTENER_TLS_NAMES], &names);
 
     if (count > 0 && tls_is_given(listener, LISTENER_TLS_CERT)) {
-        settings_policy_refuse(&taken, given,
+        settings_fields_refuse(work, given,
                                "works only for an automatic certificate: "
                                "remove it, or remove tls.cert and tls.key");
     } else if (count > TLS_NAMES_MAX) {
-        settings_policy_refuse(&taken, given, "expected at most %d names",
+        settings_fields_refuse(work, given, "expected at most %d names",
                                TLS_NAMES_MAX);
     }
     for (size_t i = 0; i < count; i++) {
         if (!tls_ca_can_name(names[i], work->complaints.arena)) {
-            settings_policy_refuse(&taken, given,
+            settings_fields_refuse(work, given,
                                    "expected a host name or an IP address, "
                                    "without a port, brackets or *, got \"%s\"",
                                    names[i].ptr);

@@ -25,17 +25,16 @@ static uint64_t users_hash_password(const struct wanted_item *item,
     return bytes_get_u64(hash);
 }
 
-void settings_users_take_password(struct policy_taken *p,
+void settings_users_take_password(struct settings_work *work,
                                   const struct setting_given *given,
                                   struct wanted_item *item)
 {
-    struct settings_work *work = p->work;
     struct value reference = *given->value;
     struct why why = {""};
 
     if (reference.kind != VALUE_SECRET) {
-        settings_policy_refuse(
-            p, given,
+        settings_fields_refuse(
+            work, given,
             "a password does not belong in the config: put it into a "
             "file and write secret(\"file:%.*s.pw\"), or write "
             "secret(\"env:NAME\")",
@@ -50,7 +49,7 @@ void settings_users_take_password(struct policy_taken *p,
     }
     if (credentials_resolve(item->reference.ptr, work->env, &work->out->arena,
                             &item->password, &why) != ERR_NONE) {
-        settings_policy_refuse(p, given, "%s", why.text);
+        settings_fields_refuse(work, given, "%s", why.text);
     }
 }
 
@@ -58,17 +57,19 @@ static void users_take_roles(struct policy_taken *p,
                              const struct setting_given *given, struct str name)
 {
     struct str *roles = NULL;
-    size_t count = settings_policy_take_texts(
-        p, given, &settings_of_user[USER_ROLES], &roles);
+    size_t count = settings_fields_take_texts(
+        p->work, given, &settings_of_user[USER_ROLES], &roles);
 
     if (count > AUTH_ROLES_MAX) {
-        settings_policy_refuse(p, given, "a user can have %d roles, not %zu",
+        settings_fields_refuse(p->work, given,
+                               "a user can have %d roles, not %zu",
                                AUTH_ROLES_MAX, count);
         return;
     }
     for (size_t i = 0; i < count; i++) {
         if (strncmp(roles[i].ptr, "Role:", strlen("Role:")) == 0) {
-            settings_policy_refuse(p, given, "write \"%s\", without \"Role:\"",
+            settings_fields_refuse(p->work, given,
+                                   "write \"%s\", without \"Role:\"",
                                    roles[i].ptr + strlen("Role:"));
         } else {
             (void)settings_policy_take(
@@ -87,12 +88,13 @@ static void users_take_user(struct policy_taken *p,
     struct wanted_item *item;
 
     if (strncmp(name.ptr, "User:", strlen("User:")) == 0) {
-        settings_policy_refuse(p, entry, "write \"%s\", without \"User:\"",
+        settings_fields_refuse(p->work, entry,
+                               "write \"%s\", without \"User:\"",
                                name.ptr + strlen("User:"));
         return;
     }
-    if (!settings_policy_take_fields(p, entry, USERS_EXAMPLE, settings_of_user,
-                                     USER_FIELDS, slots) ||
+    if (!settings_fields_take(p->work, entry, USERS_EXAMPLE, settings_of_user,
+                              USER_FIELDS, slots) ||
         !settings_store(p->work, &settings_of_user[USER_STATE],
                         &slots[USER_STATE], &user)) {
         return;
@@ -106,7 +108,7 @@ static void users_take_user(struct policy_taken *p,
         return;
     }
     if (slots[USER_PASSWORD].source != SETTING_NOT_GIVEN) {
-        settings_users_take_password(p, &slots[USER_PASSWORD], item);
+        settings_users_take_password(p->work, &slots[USER_PASSWORD], item);
     }
     if (item->password.len > 0) {
         item->password_hash =
@@ -125,8 +127,8 @@ void settings_users_take(struct policy_taken *p)
         return;
     }
     if (users->value->kind != VALUE_MAP) {
-        settings_policy_refuse(
-            p, users, "%s users by name, such as { shop = %s }",
+        settings_fields_refuse(
+            p->work, users, "%s users by name, such as { shop = %s }",
             users->source == SETTING_FROM_SET
                 ? "cannot be given with --set: in config.lua, write"
                 : "expected",
@@ -134,7 +136,7 @@ void settings_users_take(struct policy_taken *p)
         return;
     }
     for (size_t i = 0; i < users->value->table.count; i++) {
-        struct setting_given entry = settings_policy_entry(p, users, i);
+        struct setting_given entry = settings_fields_entry(p->work, users, i);
 
         users_take_user(
             p, &entry,
