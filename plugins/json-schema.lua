@@ -43,11 +43,11 @@ local function json_text(record)
 end
 
 ---@type tidemark.Serializer
-return {
+local plugin = {
   api = 1,
   kind = "serializer",
   name = "json-schema",
-  version = "1.1.1",
+  version = "1.1.2",
   doc = "Refuses values that do not fit a JSON Schema",
   options = {
     schema = { type = "json", required = true,
@@ -83,3 +83,7 @@ return {
     if why then return tm.reject(why) end
   end,
 }
+
+-- Avro and Protobuf must not pass as JSON. The key is inherited, because older
+-- brokers refuse it in the table itself.
+return setmetatable(plugin, { __index = { json_only = true } })

@@ -93,7 +93,7 @@ local plugin = {
   api = 1,
   kind = "serializer",
   name = "redact",
-  version = "1.2.0",
+  version = "1.3.0",
   doc = "Masks or removes fields of JSON values",
   options = {
     mask = { type = "string[]", default = {}, doc = "Paths of fields to mask" },
@@ -136,4 +136,6 @@ function plugin.init(options, env)
   plugin[options.on == "fetch" and "on_produce" or "on_fetch"] = nil
 end
 
-return plugin
+-- `hides` tells a plan which options list the fields. It is inherited, because
+-- older brokers refuse that key in the table itself.
+return setmetatable(plugin, { __index = { hides = { "mask", "remove" } } })

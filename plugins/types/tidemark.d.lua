@@ -190,6 +190,10 @@
 ---@field null_values boolean?
 ---Whether a config may attach it only to views.
 ---@field views_only boolean?
+---The options that list the fields which it masks or removes, or true.
+---@field hides string[]|true|nil
+---Whether record:json() leaves Avro and Protobuf undecoded.
+---@field json_only boolean?
 
 ---A consumer group that rebalances.
 ---@class tidemark.Group

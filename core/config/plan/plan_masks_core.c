@@ -1,71 +1,139 @@
 /* plan_masks_core.c - warns of serializers that would hide less.
  *
- * Plugins do not declare what they hide. So it reads the options of redact, and
- * suspects every other plugin that runs at a fetch. */
+ * A plugin's `hides` names the options that list its fields, and its option
+ * `except` lists the readers that see them. Every other plugin that runs at a
+ * fetch may hide something too. */
 #include "config/plan/plan_private.h"
 
 enum { MASKS_SHOWN_BYTES = 1000 };
 
-static void masks_compare_redact(struct arena *arena, struct plan_item *item,
-                                 struct str before, struct str after)
+/* source: may be NULL. */
+static struct traits masks_stored_traits(const struct attachment *attached,
+                                         const struct plugin_source *source)
 {
-    struct str hidden = arena_printf(
-        arena, "%.*s%.*s", STR_ARG(plan_member(after, STR_LIT("mask"))),
-        STR_ARG(plan_member(after, STR_LIT("remove"))));
-    struct str lists[] = {plan_member(before, STR_LIT("mask")),
-                          plan_member(before, STR_LIT("remove"))};
-    struct str reader =
-        plan_find_missing(plan_member(after, STR_LIT("except")),
-                          plan_member(before, STR_LIT("except")));
-    size_t kept = hidden.len;
+    return source == NULL ? traits_of_name(attached->plugin)
+                          : traits_of(attached->plugin, source->files,
+                                      source->files_count);
+}
 
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+/* Whether the option is not set, or is a list of texts. */
+static bool masks_is_list(struct str options, struct str name)
+{
+    struct jsonscan_value value;
+
+    return !plan_option_find(options, name, &value) ||
+           (value.kind != JSONSCAN_TEXT &&
+            (str_eq(value.text, STR_LIT("{}")) ||
+             str_eq(value.text, STR_LIT("[]")) ||
+             !str_is_null(plan_find_missing(value.text, STR_LIT("")))));
+}
+
+/* Whether the option changes in a way that cannot be compared name by name. */
+static bool masks_is_unclear(struct str before, struct str after,
+                             struct str name)
+{
+    return !str_eq(plan_member(before, name), plan_member(after, name)) &&
+           (!masks_is_list(before, name) || !masks_is_list(after, name));
+}
+
+/* The fields that only the stored plugin hides, each after a blank. wanted: may
+ * be NULL. */
+static const char *masks_list_uncovered(const struct attachment *now,
+                                        const struct traits *before,
+                                        const struct settings_plugin *wanted,
+                                        struct arena *arena)
+{
+    struct str hidden = STR_LIT("");
+    size_t kept;
+
+    if (wanted != NULL) {
+        struct traits after = settings_traits(wanted);
+
+        for (int32_t i = 0; i < after.options_count; i++) {
+            struct str list =
+                plan_member(wanted->spec.options, after.options[i]);
+
+            hidden = arena_printf(arena, "%s%.*s", hidden.ptr, STR_ARG(list));
+        }
+    }
+    kept = hidden.len;
+    for (int32_t i = 0; i < before->options_count; i++) {
+        struct str list = plan_member(now->options, before->options[i]);
         struct str field;
 
         while (hidden.len - kept < MASKS_SHOWN_BYTES &&
-               !str_is_null(field = plan_find_missing(lists[i], hidden))) {
+               !str_is_null(field = plan_find_missing(list, hidden))) {
             hidden = arena_printf(arena, "%s %.*s", hidden.ptr, STR_ARG(field));
         }
     }
-    if (hidden.len > kept) {
-        plan_warn(
-            arena, item,
-            arena_printf(arena, "redact no longer hides%s", hidden.ptr + kept));
+    return hidden.ptr + kept;
+}
+
+/* Warns of uncovered fields and new exceptions. Returns false if the options do
+ * not tell whether the plugin hides less. wanted: NULL if it stops running. */
+static bool masks_compare_options(struct arena *arena, struct plan_item *item,
+                                  const struct attachment *now,
+                                  const struct traits *traits,
+                                  const struct settings_plugin *wanted)
+{
+    struct str after = wanted == NULL ? STR_LIT("{}") : wanted->spec.options;
+    struct str except = STR_LIT("except");
+    struct str reader = plan_find_missing(plan_member(after, except),
+                                          plan_member(now->options, except));
+    const char *fields = masks_list_uncovered(now, traits, wanted, arena);
+
+    if (fields[0] != '\0') {
+        plan_warn(arena, item,
+                  arena_printf(arena, "%s no longer hides%s", now->plugin.ptr,
+                               fields));
     }
     if (!str_is_null(reader)) {
-        plan_warn(arena, item,
-                  arena_printf(
-                      arena,
-                      "redact hides nothing from new exceptions, such as %.*s",
-                      STR_ARG(reader)));
+        plan_warn(
+            arena, item,
+            arena_printf(arena,
+                         "%s hides nothing from new exceptions, such as %.*s",
+                         now->plugin.ptr, STR_ARG(reader)));
     }
+    if (!str_is_null(reader) || fields[0] != '\0') {
+        return true;
+    }
+    for (int32_t i = 0; i < traits->options_count; i++) {
+        if (masks_is_unclear(now->options, after, traits->options[i])) {
+            return false;
+        }
+    }
+    /* A plugin that only resembles redact may not be a mask at all. */
+    return (traits->lists_all || (now->flags & ATTACHMENT_HAS_ON_FETCH) == 0) &&
+           traits->options_count > 0 &&
+           !masks_is_unclear(now->options, after, except);
 }
 
 static void masks_compare(struct arena *arena, struct plan_item *item,
-                          const struct attachment *now,
-                          const struct settings_plugin *wanted)
+                          const struct plan_plugin *pair)
 {
+    const struct attachment *now = pair->attached;
+    const struct settings_plugin *wanted = pair->wanted;
+    struct traits traits = masks_stored_traits(now, pair->source);
     bool stays =
         wanted != NULL && str_eq(wanted->spec.words.mode, STR_LIT("live"));
     bool at_fetch = (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+    const char *text = NULL;
 
     if (at_fetch &&
         (!stays || (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0)) {
-        plan_warn(arena, item,
-                  arena_printf(arena,
-                               "%s no longer runs at a fetch, so readers get "
-                               "everything that it hides in stored records",
-                               now->plugin.ptr));
-    } else if (str_eq(now->plugin, STR_LIT("redact"))) {
-        masks_compare_redact(arena, item, now->options,
-                             stays ? wanted->spec.options : STR_LIT("{}"));
+        text = "no longer runs at a fetch, so readers get everything that it "
+               "hides in stored records";
+    } else if (traits.hides && masks_compare_options(arena, item, now, &traits,
+                                                     stays ? wanted : NULL)) {
+        return;
     } else if (at_fetch) {
-        plan_warn(
-            arena, item,
-            arena_printf(
-                arena,
-                "%s runs at a fetch, so readers may get data that it hides now",
-                now->plugin.ptr));
+        text = "runs at a fetch, so readers may get data that it hides now";
+    } else if (traits.hides) {
+        text = "hides fields, which new records may keep after this change";
+    }
+    if (text != NULL) {
+        plan_warn(arena, item,
+                  arena_printf(arena, "%s %s", now->plugin.ptr, text));
     }
 }
 
@@ -77,39 +145,43 @@ void plan_warn_of_masks(struct arena *arena, struct plan_item *item)
 
         if (!pair->is_same && pair->attached != NULL &&
             pair->attached->mode == ATTACHMENT_LIVE) {
-            masks_compare(arena, item, pair->attached, pair->wanted);
+            masks_compare(arena, item, pair);
         }
     }
 }
 
-static bool masks_exempts(const struct lineup *serializers, struct str quoted)
+static bool masks_exempts(const struct state *state,
+                          const struct lineup *serializers, struct str quoted)
 {
     for (int32_t i = 0; i < lineup_count(serializers); i++) {
         const struct attachment *at = &serializers->items[i];
         struct str except = plan_member(at->options, STR_LIT("except"));
 
         if (at->mode == ATTACHMENT_LIVE &&
-            str_eq(at->plugin, STR_LIT("redact")) &&
-            memmem(except.ptr, except.len, quoted.ptr, quoted.len) != NULL) {
+            memmem(except.ptr, except.len, quoted.ptr, quoted.len) != NULL &&
+            masks_stored_traits(
+                at,
+                plugin_sources_find(state->plugins, at->plugin, at->generation))
+                .hides) {
             return true;
         }
     }
     return false;
 }
 
-struct str plan_find_unmasked(const struct topics *topics, struct str role,
+struct str plan_find_unmasked(const struct state *state, struct str role,
                               struct arena *arena)
 {
     struct str quoted = arena_printf(arena, "\"Role:%.*s\"", STR_ARG(role));
     struct topic *topic;
 
-    for (size_t at = 0; topics_next(topics, &at, &topic);) {
-        if (masks_exempts(topic->serializers, quoted)) {
+    for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
+        if (masks_exempts(state, topic->serializers, quoted)) {
             return topic->name;
         }
     }
-    for (size_t at = 0; topics_next_view(topics, &at, &topic);) {
-        if (masks_exempts(topic->serializers, quoted)) {
+    for (size_t at = 0; topics_next_view(&state->topics, &at, &topic);) {
+        if (masks_exempts(state, topic->serializers, quoted)) {
             return topic->name;
         }
     }

@@ -49,8 +49,8 @@ static void paths_add_view(struct look_paths *paths,
     }
 }
 
-/* A path of redact leads through arrays, so only its last name is looked for.
- * Stored records may lack a path that redact has already. */
+/* A masked path leads through arrays, so only its last name is looked for.
+ * Stored records may lack a path that is masked already. */
 static void paths_add_masks(struct look_paths *paths,
                             const struct plan_plugin *pair, struct str option,
                             struct arena *arena)
@@ -74,7 +74,7 @@ static void paths_add_masks(struct look_paths *paths,
 
         if (value.kind == JSONSCAN_TEXT && !value.is_escaped &&
             memmem(stored.ptr, stored.len, quoted.ptr, quoted.len) == NULL) {
-            paths_add(paths, "redact",
+            paths_add(paths, pair->wanted->spec.plugin.ptr,
                       &(struct condition){
                           .field = value.text,
                           .place = CONDITION_VALUE,
@@ -93,9 +93,10 @@ struct look_paths plan_paths_of(const struct plan_item *item,
         paths_add_view(&paths, item->view.wanted->view, arena);
     }
     for (int32_t i = 0; i < item->lineup->count; i++) {
-        if (str_eq(item->chain[i].wanted->spec.plugin, STR_LIT("redact"))) {
-            paths_add_masks(&paths, &item->chain[i], STR_LIT("mask"), arena);
-            paths_add_masks(&paths, &item->chain[i], STR_LIT("remove"), arena);
+        struct traits traits = settings_traits(item->chain[i].wanted);
+
+        for (int32_t j = 0; j < traits.options_count; j++) {
+            paths_add_masks(&paths, &item->chain[i], traits.options[j], arena);
         }
     }
     return paths;

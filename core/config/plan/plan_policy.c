@@ -292,7 +292,7 @@ static void policy_warn_of_views(struct policy_look *own,
 }
 
 static void policy_warn_of_roles(struct policy_look *own,
-                                 const struct topics *topics)
+                                 const struct state *state)
 {
     const struct policy_plan *policy = &own->plan->policy;
     struct arena *arena = &own->plan->arena;
@@ -302,7 +302,7 @@ static void policy_warn_of_roles(struct policy_look *own,
         const struct auth_change *change = &policy->items[i].change;
         struct str topic = change->kind == AUTH_ADD_ROLE &&
                                    map_put(&roles, change->role, own) == NULL
-                               ? plan_find_unmasked(topics, change->role, arena)
+                               ? plan_find_unmasked(state, change->role, arena)
                                : STR_NULL;
 
         if (!str_is_null(topic)) {
@@ -329,7 +329,7 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan)
         policy_warn_of_losses(&own, look);
     }
     policy_warn_of_views(&own, look);
-    policy_warn_of_roles(&own, &look->state.topics);
+    policy_warn_of_roles(&own, &look->state);
 }
 
 /* Whether the plan adds an ACL that no broker would look at. */

@@ -92,7 +92,7 @@ void plan_sort(struct plan_item *items, size_t count);
 /* plan_masks_core.c: warns of serializers that would hide less. */
 void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
 /* One topic or view whose mask does not apply to the role; null: none. */
-struct str plan_find_unmasked(const struct topics *topics, struct str role,
+struct str plan_find_unmasked(const struct state *state, struct str role,
                               struct arena *arena);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says

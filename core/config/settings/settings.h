@@ -16,6 +16,7 @@
 #include "metadata/model/topic_config_core.h"
 #include "io/net/tls_config.h"
 #include "plugin/host/plugin_files.h"
+#include "plugin/host/traits_core.h"
 #include "cluster/rpc/mesh_config.h"
 #include <stdio.h>
 
@@ -106,6 +107,13 @@ settings_option_is_secret(const struct settings_plugin *plugin, struct str name)
         }
     }
     return false;
+}
+
+static inline struct traits
+settings_traits(const struct settings_plugin *plugin)
+{
+    return traits_of(plugin->spec.plugin, plugin->spec.files,
+                     plugin->spec.files_count);
 }
 
 /* The serializers of a topic, or the assignors and queues of all groups. */

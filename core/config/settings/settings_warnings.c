@@ -15,19 +15,10 @@ static bool warnings_masks_reads(const struct settings_plugin *plugin)
            (plugin->spec.flags & ATTACHMENT_HAS_ON_FETCH) != 0;
 }
 
-/* Plugins do not declare that they mask. Copies of redact are recognized by the
- * function that they call. */
 static bool warnings_masks(const struct settings_plugin *plugin)
 {
-    struct str call = STR_LIT("json.rewrite");
-    bool masks = str_eq(plugin->spec.plugin, STR_LIT("redact"));
-
-    for (int32_t i = 0; !masks && i < plugin->spec.files_count; i++) {
-        struct str text = plugin->files[i].text;
-
-        masks = memmem(text.ptr, text.len, call.ptr, call.len) != NULL;
-    }
-    return warnings_masks_reads(plugin) || (masks && warnings_is_live(plugin));
+    return warnings_masks_reads(plugin) ||
+           (warnings_is_live(plugin) && settings_traits(plugin).hides);
 }
 
 /* topic: may be NULL. NULL: it has no such serializer. */

@@ -26,7 +26,7 @@
 #include "metadata/model/transactions_core.h"
 
 enum {
-    STATE_SCHEMA_VERSION = 9,    /* the newest that this program knows */
+    STATE_SCHEMA_VERSION = 10,   /* the newest that this program knows */
     STATE_SCHEMA_OF_PLUGINS = 3, /* from here on, and authors have columns */
     STATE_SCHEMA_OF_DELETED_GROUPS = 4,
     STATE_SCHEMA_OF_CORRECTIONS = 5,
@@ -36,6 +36,7 @@ enum {
     STATE_SCHEMA_OF_AGREEMENTS = 9, /* on start offsets and defaults */
     STATE_SCHEMA_OF_PIPELINES = 9,
     STATE_SCHEMA_OF_QUEUES = 9,
+    STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,

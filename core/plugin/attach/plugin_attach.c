@@ -9,6 +9,7 @@
 #include "metadata/model/feature_core.h"
 #include "plugin/attach/internal_topics.h"
 #include "plugin/host/plugin_files.h"
+#include "plugin/host/traits_core.h"
 #include "plugin/lua/data_file.h"
 #include "plugin/view/view_read.h"
 
@@ -57,6 +58,19 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
 {
     const char *reason = NULL;
 
+    for (int32_t i = 0; state->schema_version < STATE_SCHEMA_OF_MANIFESTS &&
+                        i < spec->files_count;
+         i++) {
+        struct str key = traits_find_new_key(spec->files[i].text);
+
+        if (!str_is_null(key)) {
+            (void)feature_require(state->schema_version,
+                                  STATE_SCHEMA_OF_MANIFESTS, why,
+                                  "for its key `%.*s`, %.*s needs",
+                                  STR_ARG(key), STR_ARG(spec->plugin));
+            return ERR_INVALID_CONFIG;
+        }
+    }
     for (int32_t i = 0;
          state->schema_version < REGISTRY_LEVEL && i < spec->files_count; i++) {
         if (plugin_files_names_schemas(spec->files[i].text)) {

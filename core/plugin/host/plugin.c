@@ -110,10 +110,7 @@ enum err plugin_open(struct plugin_program *program, struct plugin **out,
     }
     if (!err) { /* the names in load die with the arena */
         (*out)->host.plugin = program->manifest.name.ptr;
-        /* Clusters store sources of json-schema that rely on record:json() to
-         * refuse Avro and Protobuf. */
-        (*out)->host.schemas.has_own |=
-            str_eq(program->manifest.name, STR_LIT("json-schema"));
+        (*out)->host.schemas.has_own |= program->manifest.reads_only_json;
     }
     arena_reset(&arena);
     return err;

@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "base/version.h"
+#include "plugin/host/traits_core.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm_modules.h"
 #include <ctype.h>
@@ -55,6 +56,12 @@ const struct manifest_key manifest_keys[] = {
      "Whether on_produce and on_fetch also get tombstones.", PLUGIN_SERIALIZER},
     {"views_only", "boolean", "boolean?",
      "Whether a config may attach it only to views.", PLUGIN_SERIALIZER},
+    {"hides", NULL, "string[]|true|nil",
+     "The options that list the fields which it masks or removes, or true.",
+     PLUGIN_SERIALIZER},
+    {"json_only", "boolean", "boolean?",
+     "Whether record:json() leaves Avro and Protobuf undecoded.",
+     PLUGIN_SERIALIZER},
     {"assign", "function", "tidemark.Assign",
      "Called at a rebalance: gives the partitions of each member.",
      PLUGIN_ASSIGNOR},
@@ -522,7 +529,84 @@ void plugin_manifest_read(lua_State *lua, struct options *o,
                           "results vary with ",
                           out->needs.ptr);
     }
+    lua_getfield(lua, -1, "json_only"); /* it may be inherited */
+    out->reads_only_json =
+        lua_toboolean(lua, -1) || traits_of_name(out->name).reads_only_json;
+    lua_pop(lua, 1);
     lua_getfield(lua, -1, "options");
     options_declare(lua, o, lua_gettop(lua), out);
+    lua_pop(lua, 1);
+}
+
+/* --- hides --- */
+
+/* Whether the value at the top is the one that the source states. */
+static bool manifest_hides_matches(lua_State *lua, const struct traits *stated)
+{
+    bool matches;
+
+    if (stated->options_count == 0) {
+        return stated->hides && lua_isboolean(lua, -1);
+    }
+    matches = lua_istable(lua, -1) &&
+              lua_rawlen(lua, -1) == (size_t)stated->options_count;
+    for (int32_t i = 0; matches && i < stated->options_count; i++) {
+        matches = lua_rawgeti(lua, -1, i + 1) == LUA_TSTRING &&
+                  str_eq(tm_check_str(lua, -1), stated->options[i]);
+        lua_pop(lua, 1);
+    }
+    return matches;
+}
+
+static void manifest_check_hiding_option(struct manifest *m, struct str name)
+{
+    const char *fault = "is not an option of this plugin: name the options "
+                        "that list the fields, or write hides = true";
+
+    for (size_t i = 0; i < m->out->options_count; i++) {
+        struct str initial = m->out->options[i].initial;
+
+        if (!str_eq(m->out->options[i].name, name)) {
+            continue;
+        }
+        if (str_is_null(initial) || str_eq(initial, STR_LIT("[]")) ||
+            str_eq(initial, STR_LIT("{}"))) {
+            return;
+        }
+        fault = "has a default, whose fields a plan cannot see: remove the "
+                "default, or write hides = true";
+    }
+    manifest_complain(
+        m, "hides",
+        arena_printf(m->options->arena, "\"%.*s\" ", STR_ARG(name)).ptr, fault);
+}
+
+void plugin_manifest_check_hides(lua_State *lua, struct options *options,
+                                 const struct plugin_spec *spec,
+                                 struct plugin_manifest *manifest)
+{
+    struct manifest m = {lua, options, manifest, NULL};
+    struct traits stated = {0};
+
+    if (manifest->kind_id != PLUGIN_SERIALIZER) {
+        return;
+    }
+    if (lua_getfield(lua, -1, "hides") == LUA_TNIL) {
+        lua_pop(lua, 1);
+        return;
+    }
+    for (int32_t i = 0; i < spec->files_count && !stated.hides; i++) {
+        stated = traits_read(spec->files[i].text);
+    }
+    if (manifest_hides_matches(lua, &stated)) {
+        for (int32_t i = 0; i < stated.options_count; i++) {
+            manifest_check_hiding_option(&m, stated.options[i]);
+        }
+    } else {
+        manifest_complain(
+            &m, "hides",
+            "expected true, or a list of 1 to 8 options such as { \"mask\" }, ",
+            "written once and without variables");
+    }
     lua_pop(lua, 1);
 }

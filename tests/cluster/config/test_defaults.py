@@ -274,7 +274,7 @@ def test_the_upgrade_leaves_the_plan_empty(new_cluster):
     node = cluster.start()[1]
     assert "feature level 9" in alter(node, {"log.retention.ms": 1})[1]
     restart(cluster, lambda: node.settings.pop(LIMIT))
-    assert level(node) == 9
+    assert level(node) >= 9
     wait_days(cluster, 30)
     assert "Nothing to do" in node.cli("plan").stdout
 

@@ -1,0 +1,36 @@
+/* traits_core.h - facts about a plugin that are known without running it.
+ *
+ * A plan compares stored plugins on a broker's loop, which never enters Lua. So
+ * it reads the manifest's `hides` from the source. The loader refuses a plugin
+ * whose source and manifest disagree. Pure; any thread. */
+#ifndef PLUGIN_TRAITS_CORE_H
+#define PLUGIN_TRAITS_CORE_H
+
+#include "metadata/model/plugin_sources_core.h"
+
+enum { TRAITS_OPTIONS_MAX = 8 };
+
+/* Its texts are borrowed from the source. */
+struct traits {
+    bool hides; /* it masks or removes fields */
+    /* The options that list the hidden fields. */
+    struct str options[TRAITS_OPTIONS_MAX];
+    int32_t options_count;
+    bool lists_all;       /* it hides no field that these options do not list */
+    bool reads_only_json; /* record:json() must not decode Avro or Protobuf */
+};
+
+/* Finds the first `hides` with a literal value in one file. */
+struct traits traits_read(struct str source);
+/* The traits of two shipped plugins, whose stored sources may be too old to
+ * state them. No other code knows a plugin by its name. */
+struct traits traits_of_name(struct str plugin);
+/* The declared traits, or else those that the name or the code suggests. */
+struct traits traits_of(struct str plugin,
+                        const struct plugin_source_file *files, int32_t count);
+
+/* A key in the plugin's own table that brokers below feature level 10 refuse;
+ * null: there is none. They ignore keys that it inherits from a metatable. */
+struct str traits_find_new_key(struct str source);
+
+#endif

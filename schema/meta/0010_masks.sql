@@ -1,0 +1,4 @@
+-- 0010_masks.sql - feature level 10.
+--
+-- No table changes. From this level on, the stored sources of plugins may use
+-- keys of the manifest that older brokers refuse.
