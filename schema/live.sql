@@ -16,7 +16,7 @@
 --           if none is needed (core/tools/sql/table_rules.h)
 --   @merge  optional: the end of the INSERT, which merges the rows of several
 --           brokers. Statements after a ";" run once, after the last row.
--- Indented lines continue a tag. ${NAME} is the text of a C macro.
+-- Indented lines continue a tag.
 --
 -- Cast each computed column of a view. Without a type, `bytes > '3'` would
 -- compare a number with a text, and never hold.
@@ -271,22 +271,9 @@ create temp table pipelines (
     memory_limit_bytes integer
 );
 
--- The rows that the brokers have for a topic are merged: a problem wins.
+-- core/tools/client/mirror_rows.c merges the rows, as for `mirror status`.
 -- @verb live.mirrors
 -- @right BY_ROW
--- @merge on conflict do update set
---     state = iif(problem is null
---         and ifnull(excluded.problem, excluded.lag) is not null,
---         excluded.state, state),
---     lag = ifnull(lag, excluded.lag),
---     problem = ifnull(problem, excluded.problem),
---     seen_at = iif(excluded.seen_at > ifnull(seen_at, 0),
---         excluded.seen_at, seen_at);
---     delete from temp.mirrors where topic is null and mirror in
---         (select mirror from temp.mirrors where topic is not null);
---     update temp.mirrors set lag = null, problem = ifnull(problem,
---         iif(state = 'waiting', '${MIRROR_UNREPORTED}', null))
---         where state != 'copying'
 create temp table mirrors (
     mirror text,
     topic text,
@@ -295,8 +282,6 @@ create temp table mirrors (
     seen_at integer,
     problem text
 );
-
-create unique index temp.mirrors_key on mirrors (mirror, ifnull(topic, ''));
 
 -- These stored views have a computed column without a type.
 create temp view readable_groups as

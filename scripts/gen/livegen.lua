@@ -30,7 +30,7 @@ local function format_table(name, tags)
     check(tags.right == "BY_ROW" or (tags.right or ""):find("^ACL_[%u_]+$"),
         name .. ' needs "@right BY_ROW" or an operation such as "@right ACL_ALTER"')
     local request = ('{"verb":"%s"%s}'):format(verb, arguments and "," .. arguments or "")
-    local merge = ("%q"):format(tags.merge and " " .. tags.merge or ""):gsub("%${([%w_]+)}", '" %1 "')
+    local merge = ("%q"):format(tags.merge and " " .. tags.merge or "")
     return ("    TABLE(%q, %q, %q, %s, %s)"):format(name, verb, request, tags.right, merge)
 end
 

@@ -5,10 +5,6 @@
 
 #include "server/workers/mirror_fault.h"
 
-#define MIRROR_UNREPORTED                                                      \
-    "the controller has not reported on it; if this lasts, check that all "    \
-    "brokers have the same setting `mirrors`"
-
 /* A format; it takes the names of the mirror and the topic. */
 #define MIRROR_STOP_REMEDY                                                     \
     "keep the copy with `tidemark mirror promote %s %s --force`, or delete "   \

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-void mirror_rows_take(void *arg, const struct jsontree *row, struct str line)
+void mirror_rows_take(void *arg, const struct jsontree *row)
 {
     struct mirror_rows *rows = arg;
     struct mirror_status status = {
@@ -17,7 +17,6 @@ void mirror_rows_take(void *arg, const struct jsontree *row, struct str line)
         .offsets = jsontree_number(row, "offsets"),
         .seen_at_ms = jsontree_number(row, "seen_at")};
 
-    (void)line;
     for (enum mirror_status_state i = 0; i < MIRROR_STATUS_STATES; i++) {
         if (str_eq(jsontree_member(row, "state")->text,
                    str_of(mirror_status_names[i]))) {

@@ -11,8 +11,8 @@ struct mirror_rows {
     size_t count;
 };
 
-/* The `row` of ask(). arg: a struct mirror_rows. */
-void mirror_rows_take(void *arg, const struct jsontree *row, struct str line);
+/* Adds a broker's row. arg: a struct mirror_rows. */
+void mirror_rows_take(void *arg, const struct jsontree *row);
 /* Returns a list, sorted by mirror and topic. The newest round gives the lag,
  * and a problem on any broker wins. */
 struct mirror_status *mirror_rows_merge(struct mirror_rows *rows);

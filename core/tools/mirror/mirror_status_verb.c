@@ -15,8 +15,9 @@ static void status_take(void *arg, const struct jsontree *row, struct str line)
     struct status_rows *rows = arg;
     struct str mirror = jsontree_bytes(row, "mirror", rows->chosen.arena);
 
+    (void)line;
     if (str_is_null(rows->name.typed) || str_eq(mirror, rows->name.typed)) {
-        mirror_rows_take(&rows->chosen, row, line);
+        mirror_rows_take(&rows->chosen, row);
     } else {
         args_guess(&rows->name, mirror, mirror);
     }

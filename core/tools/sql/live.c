@@ -9,8 +9,9 @@
 
 #include "security/audit/audit_event.h"
 #include "base/jsonwrite.h"
+#include "base/memtext.h"
 #include "base/must.h"
-#include "server/workers/mirror_status.h" /* for the merge of mirrors */
+#include "tools/client/mirror_rows.h"
 #include "tools/sql/audit_scope.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/live_tables.h" /* generated from schema/live.sql */
@@ -134,6 +135,36 @@ static void live_insert(void *arg, const struct jsontree *row)
     }
 }
 
+/* Inserts the rows that `mirror status --json` prints. */
+static enum err live_insert_mirrors(const struct sql_source *source,
+                                    const struct live_table *table,
+                                    struct live_filling *filling,
+                                    struct why *why)
+{
+    struct arena arena = {0};
+    struct mirror_rows rows = {.arena = &arena};
+    enum err err = source->ask(source->arg, str_of(table->request),
+                               mirror_rows_take, &rows, why);
+
+    for (const struct mirror_status *at = mirror_rows_merge(&rows);
+         !err && at != NULL; at = at->next) {
+        struct arena scratch = {0};
+        struct memtext text;
+        struct json json = mirror_status_begin_row(at, memtext_open(&text));
+        struct jsontree *row;
+
+        jsonwrite_end(&json);
+        err = jsontree_parse_row(memtext_get(&text), &scratch, &row, why);
+        if (!err) {
+            live_insert(filling, row);
+        }
+        memtext_free(&text);
+        arena_reset(&scratch);
+    }
+    arena_reset(&arena);
+    return err;
+}
+
 /* Prepares an INSERT with a value for each column of the table. columns: holds
  * their names while the table is being filled. */
 static int live_prepare(sqlite3 *db, const char *table, const char *merge,
@@ -173,8 +204,10 @@ static enum err live_fill_table(sqlite3 *db, const struct live_table *table,
         live_prepare(db, table->name, table->merge, &columns, &filling);
     if (filling.rc == SQLITE_OK) {
         filling.rc = SQLITE_DONE;
-        err = source->ask(source->arg, str_of(table->request), live_insert,
-                          &filling, why);
+        err = strcmp(table->name, "mirrors") == 0
+                  ? live_insert_mirrors(source, table, &filling, why)
+                  : source->ask(source->arg, str_of(table->request),
+                                live_insert, &filling, why);
     }
     sqlite3_finalize(filling.insert);
     sqlite3_finalize(columns);
