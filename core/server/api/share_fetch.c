@@ -226,6 +226,7 @@ static void share_fetch_done(struct share_request *request)
     struct share_fetch *f = container_of(request, struct share_fetch, request);
     struct share_fetch_response response;
 
+    /* The right on the group may have been revoked while the fetch waited. */
     if (!request->err &&
         authorize_auth(f->r)->version != request->auth_version) {
         request->err =
