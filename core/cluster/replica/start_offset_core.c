@@ -1,6 +1,5 @@
-/* start_offset_core.c - how the replicas agree on their start offset
- * (replica_core.h).
- */
+/* start_offset_core.c - how the replicas agree on their start offset. See
+ * replica_core.h. */
 #include "cluster/replica/replica_core.h"
 
 /* A replica that lacks the records already votes for their deletion. */

@@ -16,7 +16,8 @@ enum {
     /* A request beyond either limit runs on the thread for slow requests. */
     CALL_QUICK_MS = 30,
     CALL_QUICK_BYTES = 64 << 10,
-    /* Of all answers that wait for the cluster. A small one may always wait. */
+    /* The memory of all answers that wait for the cluster. An answer of up to
+     * CALL_QUICK_BYTES may wait even beyond this limit. */
     CALL_HELD_BYTES_MAX = 64 << 20,
     CALL_UNAVAILABLE = 50301,
 };
@@ -25,7 +26,8 @@ struct registry_calls {
     struct controller *controller;
     struct env *env;
     struct registry_script *scripts[2]; /* for quick and for slow requests */
-    /* Only the first of these jobs proposes, as the others would be refused. */
+    /* The jobs that have a change. Only the first proposes: its change raises
+     * the revision, so the changes of the others would be refused. */
     struct list writers;
     struct list settling;
     struct registry_settle settle;
@@ -132,7 +134,8 @@ static void job_paused(struct env_timer *timer)
     job_resume(container_of(timer, struct job, pause));
 }
 
-/* Goes on after a pause, or gives up for this reason. */
+/* Resumes the job after a pause. Once the job is CALL_HOLD_MS old, it fails
+ * with `reason` instead. */
 static void job_retry(struct job *job, int64_t pause_ms, const char *reason)
 {
     if (env_now_ms(job->calls->env) - job->begun_ms >= CALL_HOLD_MS) {
@@ -209,6 +212,7 @@ static void job_caught_up(struct controller_barrier *barrier)
         return;
     }
     job->has_caught_up = true;
+    /* The script saw an older registry, so it must run again. */
     if (job_is_outdated(job)) {
         job->answer.status = 0;
     }
@@ -222,7 +226,8 @@ static void job_catch_up(struct job *job)
     controller_catch_up(&job->barrier);
 }
 
-/* All writers wait for a controller together, not one after the other. */
+/* Retries all waiting writers when the controller is lost. Otherwise each would
+ * notice the loss only at its turn, and their waits would add up. */
 static void calls_restart_writers(struct registry_calls *calls,
                                   const char *reason)
 {
@@ -242,6 +247,8 @@ static void job_proposed(struct controller_change *change)
     controller_change_end(change);
     if (err == ERR_NONE) {
         job->answer.change = NULL;
+        /* The change is stored, so job_advance() must not deny it if the right
+         * has been revoked meanwhile. */
         job->answer.right = REGISTRY_READ;
         job->revision++;
         job_resume(job);
@@ -302,6 +309,8 @@ static void calls_settled(struct registry_settle *settle)
     }
 }
 
+/* Holds a successful answer until all unfenced brokers have its revision.
+ * Otherwise a leader could reject the first record with a new schema id. */
 static void job_settle(struct job *job)
 {
     job_end_turn(job);

@@ -63,7 +63,9 @@ static enum err script_load(struct registry_script *script, struct why *why)
 {
     enum err err = vm_open(&script->vm, SCRIPT_BYTES, SCRIPT_MS, why);
 
-    libraries_load(); /* not within the deadline of a request */
+    /* Loads the libraries now, so that this does not count against the time
+     * limit of a request. */
+    libraries_load();
     script->vm.host = &script->host;
     script->host.plugin = "registry";
     script->host.spellings.is_off = true;
@@ -94,6 +96,7 @@ static int script_call(lua_State *lua)
     answer->status = (int)lua_tointeger(lua, -3);
     answer->body = arena_str(script->store.arena, tm_check_str(lua, -2));
     answer->is_final = lua_toboolean(lua, -1);
+    /* A failed request stores nothing, even if it has begun a change. */
     if (answer->status != 200) {
         answer->change = NULL;
     }

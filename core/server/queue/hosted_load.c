@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "io/loop/read_work.h"
 
-/* While the group is not stored yet, or a new leader waits for its followers.
- */
+/* The pause before a load is tried again, for example because the group is not
+ * stored yet, or a new leader waits for its followers. */
 enum { LOAD_PAUSE_MS = 50 };
 
 struct start_search {
@@ -93,7 +93,9 @@ static void hosted_load_new(struct hosted_queue *queue,
     read_work_submit(&search->work);
 }
 
-/* If the log has lost its tail, other records may have taken those offsets. */
+/* If the log has lost its tail, new records may have taken those offsets. This
+ * moves `next` back to the end of its leader epoch, so that they are not
+ * skipped. */
 static struct queue_change hosted_load_cut(struct queue_change stored,
                                            struct log *log)
 {
@@ -119,6 +121,8 @@ static void hosted_load_done(struct queue_writer *writer,
     if (loaded->err || hosted_queue_refresh(queue, &source)) {
         hosted_load_end(queue, NULL);
     } else if (loaded->is_new) {
+        /* All records of an added partition are newer than the group, so none
+         * may be skipped, whatever `start` says. */
         hosted_load_new(queue, &source,
                         loaded->is_added ? QUEUE_START_EARLIEST
                                          : queue->group->settings.start_ms);
@@ -142,7 +146,10 @@ void hosted_load_start(struct hosted_queue *queue,
     const struct topic_partition *partition =
         &source->topic->partitions[queue->writer.place.partition];
 
-    /* An unconfirmed leader may lack records, and must not cut the queue. */
+    /* The load waits for config.lua, which may set the queue's start. An
+     * unconfirmed leader may lack records, and hosted_load_cut() would treat
+     * them as lost. A new leader's high watermark may be too low until it
+     * settles, but with too few in-sync replicas it cannot settle. */
     if (queue->group->settings.is_pending ||
         replica_is_unconfirmed(source->replica) ||
         (!replica_is_settled(source->replica) &&

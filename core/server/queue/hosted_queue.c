@@ -210,6 +210,7 @@ static void hosted_queue_configure(struct hosted_queue *queue,
     struct share_group *group = queue->group;
     uint64_t plugins = queue_source_plugins(source, &group->settings);
 
+    /* Reads that are under way still use the old masks and router. */
     if (plugins != queue->plugins) {
         hosted_queue_forget_reads(queue);
     }
@@ -242,6 +243,8 @@ enum err hosted_queue_refresh(struct hosted_queue *queue,
     if (queue->image_index != group->image->index) {
         hosted_queue_configure(queue, out);
     }
+    /* Some queue was reset or deleted. If it was this queue, its next change is
+     * refused, and it is loaded again. */
     if (queue->resets != resets) {
         queue->resets = resets;
         queue_confirm(queue->core, NULL);
@@ -274,7 +277,9 @@ static void hosted_queue_letters_done(struct queue_letters *attempt)
                                    LETTERS_FIRST_WARNING) {
         hosted_queue_warn(queue, "cannot write dead letters, will retry: %s",
                           attempt->why.text);
-        queue_confirm(queue->core, NULL); /* the group may have been deleted */
+        /* If the group was deleted, this change is refused. That unloads the
+         * queue and ends the retries. */
+        queue_confirm(queue->core, NULL);
     }
     arena_reset(&attempt->arena);
     mem_free(queue->letters);

@@ -94,7 +94,9 @@ void queue_configure(struct queue *queue, const struct queue_settings *settings,
     queue->time = time;
     if (has_new_plugins) {
         queue->stale_from = 0;
-        queue->awaited_ticket = queue->ticket; /* their new keys are unknown */
+        /* The new keys of the records in the journal are unknown, so any record
+         * may have to wait for them. Deliveries pause until they are stored. */
+        queue->awaited_ticket = queue->ticket;
     } else if (old.deliveries == settings->deliveries &&
                old.has_dead_letters == settings->has_dead_letters &&
                old.backoff_count == settings->backoff_count &&
@@ -190,8 +192,11 @@ void queue_trim(struct queue *queue, int64_t log_start)
     queue->log_start = MAX(from, log_start);
     while ((span = span_within(queue, from, log_start - 1)) != NULL) {
         from = span->range.last + 1;
-        queue_mark_stale(queue, span, false); /* no router can see it now */
-        if (span->stage < SPAN_RESERVED) {    /* the others settle later */
+        /* A deleted record cannot be routed, so the queue must not wait for its
+         * key. */
+        queue_mark_stale(queue, span, false);
+        /* Other spans settle when their member or the journal releases them. */
+        if (span->stage < SPAN_RESERVED) {
             span_settle(queue, span);
         }
     }
@@ -467,7 +472,8 @@ bool queue_row_at(const struct queue *queue, int64_t offset,
     } else if (span->stage == SPAN_BLOCKED) {
         const struct treap_node *node = span->key->spans.first;
 
-        /* The oldest record of a key can only wait for a busy one. */
+        /* If the span is the oldest of its key, its blocker is a newer record
+         * that a member or the journal still has. */
         while (span->key->spans.first == &span->by_key &&
                SPAN_OF(node, by_key)->stage < SPAN_RESERVED) {
             node = treap_next(node);

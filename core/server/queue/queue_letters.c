@@ -33,7 +33,8 @@ static void letters_finish(struct letters_run *run, enum err err)
     letters->done(letters);
 }
 
-/* The first two texts are Kafka's. A plugin's reason may quote the record. */
+/* Sets the letter's reason. The first two texts are Kafka's. A plugin's reason
+ * may quote the record, so only a letter that has the record gets it. */
 static void letters_explain(struct letters_run *run, int64_t offset)
 {
     static const char *const texts[] = {
@@ -72,7 +73,7 @@ static void letters_add(struct letters_run *run, struct batch_builder *builder)
             letters_explain(run, header.base_offset + record.offset_delta);
             run->form.single.timestamp_ms = record_timestamp(&header, &record);
             letter = letter_of_queue(&run->form, record, &run->letters->arena);
-            /* A record has less overhead than a batch. */
+            /* BATCH_HEADER_BYTES is an upper bound for a record's overhead. */
             if (builder->record_count > 0 &&
                 (run->form.is_too_large ||
                  batch_builder_bytes(builder) + BATCH_HEADER_BYTES +
@@ -214,6 +215,9 @@ static void letters_describe(struct letters_run *run,
     bool is_masked =
         source->named != topic || (flags & ATTACHMENT_HAS_ON_FETCH) != 0;
 
+    /* Dead records are read without masks. So if the source has a view or a
+     * mask, only TOPIC.dlq gets the record, and not a topic that the group has
+     * chosen. */
     run->form = (struct letter_queue){
         .single = {.topic = arena_str(&letters->arena, topic->name),
                    .partition = letters->place->partition,

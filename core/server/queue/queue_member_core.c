@@ -98,6 +98,9 @@ static struct span *queue_oldest_ready(const struct queue *queue,
     return oldest == NULL ? NULL : SPAN_OF(oldest, by_stage);
 }
 
+/* Nothing is delivered while a record's key is unknown, because that could
+ * break the order of the key. The first stored change proves that this leader
+ * is not fenced. */
 bool queue_has_ready(const struct queue *queue)
 {
     return queue->records[SPAN_READY] > 0 && queue->stale == 0 &&
@@ -152,6 +155,8 @@ void queue_reserve(struct queue_member *member,
     reservation->is_alone = false;
     queue_match(member, &matches);
     while (left > 0 && (span = queue_oldest_ready(queue, &matches)) != NULL) {
+        /* A record's last retry is alone in its answer. Otherwise another
+         * record that crashes the member would use up this retry too. */
         if (span->range.deliveries >= MAX(queue->settings.deliveries - 1, 1)) {
             if (!reservation->is_first || reservation->ranges.count > 0) {
                 return;

@@ -184,7 +184,8 @@ static void read_finish(struct read_run *run)
         read->err = err;
         read->waits_for = err ? NULL : "a change of its plugins";
     } else if (run->queue.found.end > first) {
-        /* The next read meets the obstacle behind these records again. */
+        /* Returns the records before an error or a wait as a success. The next
+         * read starts at the obstacle and reports it. */
         read->err = ERR_NONE;
         read->waits_for = NULL;
         read->found = run->queue.found;
@@ -358,7 +359,9 @@ static void read_run(struct work *work)
         const struct read_piece *piece = &run->pieces[i];
         int64_t next = render_queue_next(&run->queue, run->queue.found.end);
 
-        /* A scan that ends early leaves wanted offsets before this piece. */
+        /* If the last scan ended early, wanted offsets remain before this
+         * piece. Going on would skip them, and the queue would finish them as
+         * hidden records. */
         if (next < piece->offset || !read_scan(run, piece, &out) ||
             watchdog_cpu_ns() >= until_ns) {
             break;

@@ -321,8 +321,9 @@ static void store_resume(struct env_timer *timer)
     store_end_round(store);
 }
 
-/* Members that take one record at a time can use a whole core. So while groups
- * commit without a pause, rounds keep a distance and gather more changes. */
+/* Members that take one record at a time cause enough commands to use a whole
+ * core. So while consumer groups commit offsets at a high rate, rounds are
+ * STORE_PACE_MS apart, and each gathers more changes. */
 static void store_pace(struct queue_store *store)
 {
     int64_t pause_ms =

@@ -13,7 +13,8 @@ const char *const queue_events[QUEUE_EVENT_COUNT] = {
     "delivered", "accepted",      "released",  "rejected", "timed_out",
     "dropped",   "dead_lettered", "discarded", "lost"};
 
-/* A cause comes before its effects, such as a full window. */
+/* Reports only the first problem that applies. So causes are tested before
+ * their effects, such as a full window. */
 static void survey_diagnose(const struct hosted_queue *queue,
                             struct arena *arena, struct queue_report *out)
 {

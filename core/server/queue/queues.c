@@ -22,7 +22,8 @@ static void queues_follow(struct env_task *task)
     struct list touched;
     struct list *node;
 
-    /* A loop closes in a round of its own, so that this task is not queued. */
+    /* The mail below leads to freeing this task. So it is sent in a run that
+     * follows no queue, because a queue could schedule the task again. */
     if (loop->is_closing && map_count(&loop->groups) == 0) {
         map_fini(&loop->groups);
         roster_fini(&loop->roster);
@@ -69,7 +70,8 @@ void queues_stop(struct queues *queues)
     queue_store_stop(queues->store);
 }
 
-/* The queues go first, so that the end of a session counts no delivery. */
+/* Unloads the queues before it closes the sessions. Otherwise their held
+ * records would count as failed deliveries. */
 static void queues_close_group(struct share_group *group)
 {
     struct str key;

@@ -8,7 +8,9 @@
 #include "plugin/view/view_skips.h"
 
 enum {
-    PASS_MS = 250, /* the first records' locks run meanwhile */
+    /* A fetch that has records looks for more only this long, because the locks
+     * of its first records are already running out. */
+    PASS_MS = 250,
     HOLDER_WAIT_MS_MIN = 5,
     READ_PAUSE_MS = 50,
     ROUTES_AT_ONCE = 10000,
@@ -37,6 +39,8 @@ static int64_t share_delivery_new_room(const struct hosted_queue *queue)
     if (!queues_are_full(queue->group->loop->queues)) {
         return queue_room(queue->core);
     }
+    /* At the limit, an empty queue still gets a few records, so that the large
+     * queues cannot stop all other groups. */
     return queue_stats(queue->core).open > 0
                ? 0
                : MIN(queue_room(queue->core), NEW_RECORDS_WHEN_FULL);
@@ -49,8 +53,10 @@ static bool share_delivery_can_scan(const struct hosted_queue *queue)
                                        share_delivery_new_room(queue) > 0));
 }
 
-/* A scan also fills up an answer, or one busy key would keep later keys out.
- * Near the end of the window, such scans would be too small to pay. */
+/* Scans also when some records are ready, but too few to fill the answer.
+ * Otherwise one busy key would keep later keys out. With a router, this stops
+ * once half of the window is used, because small scans cost more than they
+ * gain. */
 static bool share_delivery_wants_scan(const struct session_partition *partition)
 {
     const struct hosted_queue *queue = partition->queue;
@@ -180,7 +186,8 @@ static void share_delivery_take(struct share_request *request,
     partition->queue->waits_for = pass->read.waits_for;
     if (share_delivery_is_stuck(&pass->read)) {
         if (pass->records > 0) {
-            pass->left = 0; /* it is the first of the next answer */
+            /* Answers now. This partition keeps its turn for the next fetch. */
+            pass->left = 0;
             return;
         }
         share_delivery_pause(request, partition->queue);
@@ -292,7 +299,9 @@ static void share_delivery_reserve(struct share_request *request,
     queue_reserve(partition->member, &reservation, &request->pass.scratch);
     if (reservation.ranges.count == 0) {
         arena_reset(&request->pass.scratch);
-        request->pass.left = 0; /* a last delivery opens the next answer */
+        /* The oldest record has its last retry, and needs an answer of its own.
+         * This partition keeps its turn for the next fetch. */
+        request->pass.left = 0;
         return;
     }
     partition->is_reserved = true;
@@ -374,7 +383,9 @@ static void share_delivery_visit(struct share_request *request)
     }
 }
 
-/* Whether the fetch must be answered, even in the middle of a pass. */
+/* Whether the fetch must be answered, even in the middle of a pass. A change of
+ * the security facts ends it, because the rights that were checked may have
+ * been revoked. */
 static bool share_delivery_is_over(const struct share_request *request)
 {
     struct share_session *session = request->session;
@@ -389,7 +400,8 @@ static bool share_delivery_is_over(const struct share_request *request)
             env_now_ms(request->loop->env) - session->delivered_ms >= PASS_MS);
 }
 
-/* A queue may have got work since its visit, or may not watch its log. */
+/* Before the fetch waits, touches each queue that would not wake it: the queue
+ * has got work since its visit, or does not watch its log yet. */
 static void share_delivery_wait(struct share_request *request)
 {
     list_each(node, &request->session->partitions)
@@ -463,8 +475,10 @@ static int64_t share_delivery_wait_ms(const struct share_request *request,
         wait_ms = MIN(wait_ms, MAX((now_ms - session->delivered_ms) / 4,
                                    HOLDER_WAIT_MS_MIN));
     }
-    /* A wait here would keep such a client from the broker that has the work.
-     * Together, the members ask at most once a millisecond. */
+    /* librdkafka asks one broker at a time, so a long wait here would keep it
+     * from a broker that has records. The wait grows while the group is idle
+     * there. Its minimum of 1 ms for each session limits the group to one fetch
+     * a millisecond. */
     if (request->asks_brokers_in_turn && elsewhere_ms > 0) {
         wait_ms =
             MIN(wait_ms, MAX((now_ms - elsewhere_ms) / 4,

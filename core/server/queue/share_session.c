@@ -53,6 +53,8 @@ static void share_client_close_loop(struct mail *mail)
             container_of(node, struct share_session, node);
         struct share_group *group = session->group;
 
+        /* Closing the session would count its held records as failed
+         * deliveries, but a broker's stop is not the member's failure. */
         if (loop->client->queues->is_stopping) {
             share_delivery_end(session);
             share_session_bind(session, NULL);
@@ -139,7 +141,8 @@ void share_session_prune(struct share_session *session)
     }
 }
 
-/* It may be the only session of its group. Maps copy their keys. */
+/* The memory that a session is charged for. It includes the group, which may
+ * have no other session. Keys count twice, because maps copy them. */
 static int64_t share_session_bytes(const struct share_session *session)
 {
     return (int64_t)(sizeof(*session) + sizeof(*session->group) +
@@ -253,6 +256,8 @@ static struct share_session *share_session_fetch(struct share_group *group,
 struct share_session *share_session_enter(struct share_group *group,
                                           struct share_request *request)
 {
+    /* The key includes the principal, so that a user cannot enter another
+     * user's session by sending its member id. */
     struct str key =
         arena_printf(request->arena, "%.*s%c%.*s", STR_ARG(request->member_id),
                      0, STR_ARG(request->reader.principal));

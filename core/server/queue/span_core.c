@@ -340,7 +340,9 @@ void span_finish(struct queue *queue, struct span *span, enum queue_event event)
                                        .last = span->range.last,
                                        .is_finished = true};
     span_journal(queue, span, SPAN_FINISHED);
-    if (span->is_stale) { /* any record may be the next one of its key */
+    /* The span's key is unknown, so any record may be the next with that key.
+     * All deliveries wait until this change is stored. */
+    if (span->is_stale) {
         queue->stale -= span_size(span);
         queue->awaited_ticket = span->ticket;
     }
@@ -355,6 +357,8 @@ static void span_kill(struct queue *queue, struct span *span,
         queue->bytes += str_of(span->reason).len;
         span_journal(queue, span, SPAN_DYING);
     } else if (death == QUEUE_DEATH_FAILURE) {
+        /* A plugin's failure must not lose the record. It stays open until the
+         * plugins change or the queue gets a dead-letter topic. */
         span_move(queue, span, SPAN_FAILED);
         span_set_key(queue, span, 0);
         span_set_route(queue, span, STR_NULL);

@@ -42,6 +42,8 @@ static void process_output(void *arg, struct str bytes)
 {
     struct worker_process *process = arg;
 
+    /* Output proves progress, but must not delay the SIGKILL of a worker that
+     * was told to stop. */
     if (!process->is_told_to_stop) {
         process->due_ms = process_now_ms(process) + PROCESS_SILENCE_MS;
     }

@@ -17,6 +17,7 @@ struct workers_wait {
     void *arg;
 };
 
+/* A pipeline runs on the broker that leads partition 0 of its source. */
 static bool workers_is_ours(const struct workers *workers,
                             const struct pipeline *pipeline,
                             const struct image *image)
@@ -84,6 +85,7 @@ static void workers_renew(struct workers_entry *entry,
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         fingerprint_text(&targets, pipeline->targets[i]);
     }
+    /* The counts are indexed by target, so they do not fit another list. */
     if (targets != entry->targets_fingerprint) {
         entry->targets_fingerprint = targets;
         memset(entry->status.emitted, 0, sizeof(entry->status.emitted));
@@ -104,6 +106,7 @@ static void workers_follow(struct workers_entry *entry,
     bool has_changed = survey.fingerprint != entry->fingerprint;
     struct worker_process *process = &entry->process;
 
+    /* The old process must end before its successor starts. */
     if (worker_process_watch(process, has_changed)) {
         return;
     }
@@ -229,7 +232,8 @@ static void workers_installed(struct controller_watch *watch)
     workers_wake(watch);
 }
 
-/* Commits of offsets and steps of transactions make no new image. */
+/* Wakes the task only for a new image. The frequent commands, which commit
+ * offsets or advance transactions, make no image and change no pipeline. */
 static void workers_applied(struct controller_watch *watch,
                             const struct state_result *result)
 {

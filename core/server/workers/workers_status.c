@@ -81,6 +81,8 @@ static void workers_status_restored(struct workers_entry *entry,
                                     const struct jsontree *row)
 {
     (void)row;
+    /* A failing pipeline stays failing until its worker reports "passed",
+     * because it may fail at the same record again. */
     if (entry->status.state == WORKER_STARTING) {
         workers_status_set(entry, WORKER_RUNNING);
     }
@@ -99,8 +101,10 @@ static void workers_status_passed(struct workers_entry *entry,
 static void workers_status_failure(struct workers_entry *entry,
                                    const struct jsontree *row)
 {
+    /* The last commit of a stopping worker fails if its successor on another
+     * broker has fenced it. That is not a failure of the pipeline. */
     if (entry->process.is_told_to_stop) {
-        return; /* its successor may have fenced it */
+        return;
     }
     entry->process.has_reported_failure = true;
     entry->failed_at =

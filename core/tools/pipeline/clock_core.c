@@ -3,6 +3,8 @@
 
 enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000 };
 
+/* A partition that is read to its end follows the wall time, or an idle
+ * partition would keep all timers from running. */
 static int64_t clock_time_of(const struct clock_partition *part)
 {
     return part->is_at_end && part->asked_ms >= part->quiet_at_ms
@@ -35,12 +37,15 @@ int64_t clock_advance(struct clock_partition *partitions, int32_t count,
         if (part->newest_ms > part->seen_ms && part->end > part->seen_end) {
             part->seen_ms = part->newest_ms;
             part->seen_end = part->end;
+            /* More old records may follow, as in an import. A jump to the wall
+             * time would close their windows too early. */
             part->quiet_at_ms = part->newest_ms < wall_ms - CLOCK_OLD_MS
                                     ? wall_ms + CLOCK_QUIET_MS
                                     : 0;
         }
     }
     time_ms = clock_time_of(&partitions[clock_find_slowest(partitions, count)]);
+    /* A timestamp in the future must not make entries due early. */
     return MIN(time_ms, wall_ms);
 }
 

@@ -13,7 +13,8 @@ enum {
     WORKER_COMMIT_MS_MIN = 50,  /* from one commit to the next */
     WORKER_COMMIT_MS_MAX = 100, /* from a call to its commit */
     WORKER_COMMIT_BYTES = 8 << 20,
-    /* Timers that set timers may run so often before the next fetch. */
+    /* A timer can set another timer that is due at once. This limits such calls
+     * between two fetches, so that the source is still read. */
     WORKER_CHAINED_TIMERS = 10000,
 };
 
@@ -23,7 +24,8 @@ bool worker_is_meant(int argc, char **argv)
            child_is_self();
 }
 
-/* After each answer of the source, so that a record finds all earlier rows. */
+/* Reads the lookups again after each answer of the source, so that a record
+ * finds all lookup rows that were committed before it. */
 static enum err worker_update_lookups(struct worker *worker)
 {
     if (worker->lookups_answers == worker->source.answers) {
@@ -72,7 +74,9 @@ static enum err worker_handle(struct worker *worker,
                       record->partition == worker->suspect.partition;
     enum err err = worker_update_lookups(worker);
 
-    *position = record->offset; /* until its output is queued */
+    /* A commit during the call must not cover this record, because its output
+     * is not queued yet. */
+    *position = record->offset;
     if (!err && is_suspect) {
         err = worker_commit(worker);
     }
@@ -125,6 +129,7 @@ static enum err worker_fetch(struct worker *worker)
     struct why why = {""};
     enum err err = receiver_follow(&worker->source, wait_ms, return_ms, &why);
 
+    /* A failure in worker_take() has already set worker->why: keep it. */
     if (worker->err) {
         return worker->err;
     }
@@ -154,7 +159,8 @@ static enum err worker_run_timers(struct worker *worker)
     return err;
 }
 
-/* Whether all partitions have answered, and the failed record is behind. */
+/* Whether all partitions have answered, and this worker has read past the
+ * record at which the last worker failed. */
 static bool worker_is_past_suspect(const struct worker *worker)
 {
     for (int32_t i = 0; i < worker->source.partition_count; i++) {

@@ -53,7 +53,8 @@ int worker_clock_pace(struct worker *worker)
 
     for (int32_t i = 0; i < count; i++) {
         struct receiver_partition *part = &worker->source.partitions[i];
-        /* A partition with a future timestamp must not wait until then. */
+        /* A partition with a future timestamp never waits, because it would not
+         * be the slowest until that time has come. */
         bool waits = is_tight && &worker->clock[i] != slowest &&
                      part->position < part->stable_end &&
                      worker->clock[i].newest_ms < wall_ms;

@@ -7,9 +7,12 @@
 #include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
 
-enum { WORKER_RECORD_BYTES = 40 }; /* beside key, value and headers, about */
+/* The estimated size of a record without its key, value and headers. */
+enum { WORKER_RECORD_BYTES = 40 };
 
-/* line: as worker_output_add() makes it. */
+/* A topic has rejected a record. `line` names the source record that caused it,
+ * as offset * partitions + partition. It is negative for the state and for the
+ * output of on_due. */
 static void worker_output_refused(void *arg, int64_t line, struct str reason)
 {
     const struct worker_output *output = arg;
@@ -32,7 +35,8 @@ static void worker_output_refused(void *arg, int64_t line, struct str reason)
         STR_ARG(reason), worker->program == NULL ? "" : " or the script");
 }
 
-/* The result of a call of a sender, for which a refusal is not an error. */
+/* Returns the first failure. A sender reports a rejected record only to
+ * worker_output_refused(), so its own result is not enough. */
 static enum err worker_output_result(struct worker *worker, enum err err,
                                      const struct why *why)
 {

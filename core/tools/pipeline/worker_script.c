@@ -129,7 +129,8 @@ static enum err worker_add_letter(struct worker *worker,
     return err;
 }
 
-/* The call has left no trace, so all calls before it can be committed. */
+/* Fails the pipeline at this input. The failed call has changed neither the
+ * state nor the output, so all earlier calls are committed first. */
 static enum err worker_stop_at(struct worker *worker,
                                const struct processor_input *input,
                                const struct processor_result *result)
@@ -162,7 +163,9 @@ static enum err worker_apply(struct worker *worker,
     int64_t *counters = worker->report.counters;
     enum err err = schema_lookup_check(&worker->schemas, &worker->why);
 
-    if (err) { /* the script may have taken a known id for an unknown one */
+    /* A schema could not be fetched, so the script may have treated a valid id
+     * as unknown. Its result must not be used. */
+    if (err) {
         return err;
     }
     counters[WORKER_TIMEOUTS] += result->timeouts;
@@ -220,7 +223,8 @@ enum err worker_script_record(struct worker *worker,
                                     .timestamp_ms = record->timestamp_ms};
     struct processor_result result;
 
-    /* It looks like a tombstone, which would delete its key in a target. */
+    /* A record with a withheld value looks like a tombstone. If it were passed
+     * on, it would delete its key in a compacted target. */
     if (dlq_letter_is_withheld(record->record)) {
         result = (struct processor_result){
             .outcome = PROCESSOR_FAILED,
@@ -237,7 +241,9 @@ enum err worker_script_record(struct worker *worker,
     return worker_apply(worker, &input, &result);
 }
 
-/* If the call fails, its entry takes the place of a record. */
+/* If on_due fails, on_error treats the due entry like a failed record. Unless
+ * the pipeline stops, the entry is then deleted, or it would be due again at
+ * once. */
 enum err worker_script_due(struct worker *worker)
 {
     struct processor_result result =

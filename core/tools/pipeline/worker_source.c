@@ -118,7 +118,8 @@ static enum err worker_seek(struct worker *worker,
     return err;
 }
 
-/* It joins before it reads the offsets, so that no reset comes between. */
+/* Joins the group before it reads the offsets. A group with a member cannot be
+ * reset, so no reset can make these offsets stale. */
 enum err worker_source_open(struct worker *worker)
 {
     struct metadata_response_topic *topic;

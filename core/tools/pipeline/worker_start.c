@@ -77,8 +77,9 @@ static void worker_read_input(struct worker *worker)
     worker_name_topics(worker);
 }
 
-/* From here on, no earlier worker can commit. So this comes before the offsets
- * and the state are read. */
+/* Takes over the transactional id, so that no earlier worker can commit. This
+ * must precede reading the offsets and the state, which such a commit would
+ * change. */
 static enum err worker_fence(struct worker *worker)
 {
     ask_as_job();
@@ -106,7 +107,9 @@ enum err worker_start(struct worker *worker)
     worker_read_input(worker);
     err = worker_fence(worker);
     err = err ? err : worker_source_open(worker);
-    err = err ? err : worker_commit(worker); /* the offsets of a first start */
+    /* Stores the offsets of a first start at once. With start = "end", a
+     * restart would otherwise skip the records that have arrived since. */
+    err = err ? err : worker_commit(worker);
     for (int32_t i = 0; !err && i < worker->targets_count; i++) {
         err = worker_output_open(&worker->outputs[i]);
     }

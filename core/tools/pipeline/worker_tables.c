@@ -34,8 +34,9 @@ static bool worker_take_row(void *arg, const struct receiver_record *record)
                                    .due_ms = STORE_NEVER});
 }
 
-/* Reads each partition up to its end. One without an end gets the last stable
- * offset of its first answer. */
+/* Reads each partition up to its `end`. If that is not set, the last stable
+ * offset of the first answer becomes the end, so that a busy topic is not read
+ * for ever. */
 static enum err worker_table_read(struct worker_table *table)
 {
     struct worker *worker = table->worker;
@@ -78,8 +79,9 @@ static enum err worker_table_open(struct worker_table *table, receiver_cb take)
     return worker_open_receiver(table->worker, &table->receiver);
 }
 
-/* A replaced leader could tell too low an end. The worker's own committed
- * record is certainly behind all earlier state. */
+/* Commits a mark to the state topic, and reads up to that mark, which follows
+ * all earlier state. Asking for the end offset is not safe: a replaced leader
+ * could report too low an end, and the newest state would be missed. */
 enum err worker_restore_state(struct worker *worker)
 {
     struct batch_record mark = {.timestamp = input_now_ms(),
