@@ -1350,7 +1350,9 @@ static void every_kind_of_row_has_a_statement_for_its_cells(void **state)
     node_init(&n, 13);
     node_open(&n);
     node_begin(&n);
-    node_upgrade(&n);
+    for (int i = 2; i <= STATE_SCHEMA_VERSION; i++) {
+        node_say(&n, arena_printf(&n.arena, "migrate %d", i).ptr);
+    }
     node_rest(&n);
     sql = reader_open(n.path);
     for (int kind = 0; kind < ROW_KIND_COUNT; kind++) {
