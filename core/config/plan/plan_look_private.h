@@ -5,6 +5,7 @@
 #include "storage/offline/peek.h"
 #include "config/plan/plan_look.h"
 #include "plugin/host/chain.h"
+#include "plugin/tm/asked.h"
 #include "security/acl/authorizer_core.h"
 
 /* A partition as its leader describes it. */
@@ -37,11 +38,15 @@ struct look_topic {
     struct topic_settings after; /* of cleanup */
 };
 
-/* A plugin that runs in this process. */
+/* A plugin that runs in this process. It must not move while it is open. */
 struct look_plugin {
     struct plugin_program *program;
     struct plugin *state; /* NULL: there is none, or it cannot be loaded */
     struct attachment_words words;
+    struct asked asked; /* by all states of the program, also a processor's */
+    struct str options; /* in the arena of `asked` */
+    struct why error;   /* the first; only plan_errors.c may show it */
+    bool has_secrets;   /* it hides fields, or has a secret option */
 };
 
 /* The latest records of a topic, while they are read. */
@@ -68,6 +73,15 @@ static inline const char *plan_look_folder(const struct plan_look *look,
     return arena_printf(arena, "%s/log/%.*s-%d", look->folder,
                         STR_ARG(topic->name), (int)partition)
         .ptr;
+}
+
+static inline bool plan_look_may_read(const struct plan_look *look,
+                                      const struct principal *caller,
+                                      struct str topic)
+{
+    struct access read = {ACL_READ, ACL_TOPIC, topic};
+
+    return authorizer_decide(look->state.auth, caller, &read).is_allowed;
 }
 
 /* plan_running.c: asks all brokers for their settings. Completes settings with
@@ -120,6 +134,25 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload);
 void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena);
+/* Warns of the paths that an open plugin asked for, and never found in so many
+ * records. The caller of the plan must have the right to read them. */
+void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
+                               int32_t records, struct plan_item *item,
+                               struct arena *arena);
+
+/* plan_errors.c: keeps the plugin's first error. reason: may be null. */
+void plan_errors_note(struct look_plugin *plugin, struct str reason);
+/* Whether a plan may quote the records of this topic, which is not a view. */
+bool plan_errors_may_quote(const struct plan_look *look,
+                           const struct principal *caller,
+                           const struct topic *topic);
+/* "plugins/x.lua:12: text" of an open plugin; null: it had no error.
+ * may_quote: holds for every topic that the plugin has read. */
+struct str plan_errors_text(const struct look_plugin *plugin, bool may_quote,
+                            struct arena *arena);
+/* Adds that text as a warning, if there is one. */
+void plan_errors_warn(const struct look_plugin *plugin, bool may_quote,
+                      struct plan_item *item, struct arena *arena);
 
 /* plan_policy.c: the user that has asked for the plan, in the arena. It has no
  * rights if the broker does not answer. */

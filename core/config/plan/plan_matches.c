@@ -157,6 +157,10 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
         job->out->failed += filtered.failures +
                             matches_count_failures(&filter.source) +
                             matches_count_failures(&filter.own);
+        for (int32_t i = 0; i < job->own.count; i++) {
+            plan_errors_note(&job->own.plugins[i],
+                             job->own.members[i].tally.failure);
+        }
         matches_find_paths(job, &filter.source, &header, batch, filtered.batch);
         if (filtered.halt != CHAIN_HALT_NONE) {
             job->sample.is_over = true;
@@ -182,9 +186,7 @@ static struct str matches_refusal(const struct principal *caller,
                                   const struct plan_item *item,
                                   struct arena *arena)
 {
-    struct access read = {ACL_READ, ACL_TOPIC, item->view.source};
-
-    if (!authorizer_decide(look->state.auth, caller, &read).is_allowed) {
+    if (!plan_look_may_read(look, caller, item->view.source)) {
         return arena_printf(arena, "you may not read the topic %.*s",
                             STR_ARG(item->view.source));
     }
@@ -219,6 +221,12 @@ void plan_matches_count(const struct plan_look *look,
     }
     if (str_is_null(out->unknown)) {
         plan_paths_warn(&job.paths, out->records, item, arena);
+        for (int32_t i = 0; i < job.own.count; i++) {
+            /* A view's on_fetch() counts as a mask. */
+            plan_errors_warn(&job.own.plugins[i], false, item, arena);
+            plan_paths_warn_of_plugin(&job.own.plugins[i], out->records, item,
+                                      arena);
+        }
     }
     matches_close(&job.source);
     matches_close(&job.own);

@@ -1,9 +1,10 @@
-/* plan_paths.c - finds the fields of a view or a mask that no sampled record
+/* plan_paths.c - finds the fields of a view or a plugin that no sampled record
  * has. Such a name is often a typo. */
 #include "config/plan/plan_look_private.h"
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "plugin/lua/lexer.h"
 #include "plugin/view/topic_view_core.h"
 
 struct look_path {
@@ -135,5 +136,63 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
                                paths->items[i].owner,
                                STR_ARG(paths->items[i].name), records,
                                records == 1 ? "" : "s"));
+    }
+}
+
+static bool paths_has_string(struct str source, struct str path)
+{
+    struct lexer lexer;
+
+    lexer_init(&lexer, source);
+    for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
+        if (lexer.kind == LEXER_TEXT && !lexer.escaped &&
+            str_eq(lexer.text, path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the plugin's files or options spell out the path. Any other path may
+ * be made from a record's data. */
+static bool paths_is_written(const struct look_plugin *plugin, struct str path,
+                             struct arena *arena)
+{
+    const char *quoted = arena_printf(arena, "\"%s\"", path.ptr).ptr;
+    const struct plugin_file *files;
+    int32_t count = plugin_program_files(plugin->program, &files);
+
+    for (int32_t i = 0; i < count; i++) {
+        if (paths_has_string(files[i].text, path)) {
+            return true;
+        }
+    }
+    return plugin->options.len > 0 && strstr(plugin->options.ptr, quoted);
+}
+
+void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
+                               int32_t records, struct plan_item *item,
+                               struct arena *arena)
+{
+    for (size_t i = 0; records > 0 && i < plugin->asked.count; i++) {
+        const struct asked_path *at = &plugin->asked.items[i];
+        int32_t count = MIN(at->misses, records);
+
+        if (at->is_found || count == 0 ||
+            !paths_is_written(plugin, at->path, arena)) {
+            continue;
+        }
+        plan_warn(
+            arena, item,
+            arena_printf(
+                arena,
+                "%.*s reads \"%s\", which is in 0 of the %s%d record%s%s: %s",
+                STR_ARG(plugin_program_manifest(plugin->program)->name),
+                at->path.ptr, count == records ? "last " : "", count,
+                count == 1 ? "" : "s",
+                count == records ? "" : " that it searched",
+                strncmp(at->path.ptr, "value.", strlen("value.")) == 0
+                    ? "its paths begin inside the value, so remove \"value.\""
+                    : "check the spelling"));
     }
 }

@@ -60,6 +60,7 @@ void plan_sample_close(struct look_plugin *plugin)
 {
     plugin_close(plugin->state);
     plugin_program_unref(plugin->program);
+    arena_reset(&plugin->asked.arena);
     *plugin = (struct look_plugin){0};
 }
 
@@ -71,8 +72,14 @@ bool plan_sample_open(struct look_sample *sample,
         sample->look->settings, sample->context.topic, plugin, partitions);
 
     out->words = plugin->spec.words;
-    return plugin_program_new(&spec, &out->program, &sample->why) == ERR_NONE &&
-           plugin_open(out->program, &out->state, &sample->why) == ERR_NONE;
+    out->options = arena_str(&out->asked.arena, plugin->spec.options);
+    out->has_secrets =
+        plugin->secrets_count > 0 || settings_traits(plugin).hides;
+    if (plugin_program_new(&spec, &out->program, &sample->why)) {
+        return false;
+    }
+    plugin_program_watch(out->program, &out->asked);
+    return plugin_open(out->program, &out->state, &sample->why) == ERR_NONE;
 }
 
 bool plan_sample_declare(struct look_sample *sample,

@@ -80,6 +80,7 @@ static void trial_pass(struct trial_job *job, const struct chain_result *plain,
         for (int fate = 0; !is_fetch && fate < CHAIN_FATES; fate++) {
             plugin->fates[fate] += tally->fates[fate];
         }
+        plan_errors_note(&plugin->loaded, tally->failure);
         job->sample.is_over |= tally->overruns.count > 0;
     }
 }
@@ -204,7 +205,14 @@ void plan_trial_run(const struct plan_look *look,
         item->why = arena_printf(arena, "not tried on records: %s",
                                  job.sample.why.text);
     } else if (job.records > 0) {
+        bool may_quote = plan_errors_may_quote(look, caller, used->topic);
+
         trial_report(&job, item);
+        for (int32_t i = 0; i < job.count; i++) {
+            plan_errors_warn(&job.plugins[i].loaded, may_quote, item, arena);
+            plan_paths_warn_of_plugin(&job.plugins[i].loaded, job.records, item,
+                                      arena);
+        }
     }
     for (int32_t i = 0; i < job.count; i++) {
         plan_sample_close(&job.plugins[i].loaded);

@@ -12,6 +12,7 @@
 #include "plugin/host/plugin_private.h"
 #include "plugin/host/traceback.h"
 #include "plugin/lua/secret.h"
+#include "plugin/tm/asked.h"
 #include "plugin/tm/tm_shared.h"
 #include "base/libraries.h"
 
@@ -226,6 +227,11 @@ int32_t plugin_program_files(const struct plugin_program *program,
     return program->spec.files_count;
 }
 
+void plugin_program_watch(struct plugin_program *program, struct asked *asked)
+{
+    program->shared->asked = asked;
+}
+
 struct plugin_program *plugin_program_ref(struct plugin_program *program)
 {
     atomic_fetch_add(&program->refs, 1);
@@ -363,6 +369,7 @@ int plugin_explain(lua_State *lua)
     lua_Debug hook = plugin_find_hook(plugin, plugin->hook);
 
     traceback_extend(lua, plugin->program->spec.files[0].name.ptr, &hook);
+    asked_note_fault(lua);
     return 1;
 }
 

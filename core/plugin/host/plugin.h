@@ -16,6 +16,7 @@
 #include "plugin/host/plugin_kind.h"
 #include "wire/batch.h"
 
+struct asked;      /* plugin/tm/asked.h */
 struct complaints; /* plugin/lua/complaint.h */
 
 /* A source file, as it is named in messages: "plugins/by-country.lua". */
@@ -100,6 +101,10 @@ MUST_USE enum err plugin_program_new(const struct plugin_spec *spec,
 struct plugin_program *plugin_program_ref(struct plugin_program *program);
 /* program: NULL is accepted. */
 void plugin_program_unref(struct plugin_program *program);
+
+/* States that are opened from now on report to `asked`, which must outlive
+ * them. They must all run on one thread. */
+void plugin_program_watch(struct plugin_program *program, struct asked *asked);
 
 /* Lives as long as the program. */
 const struct plugin_manifest *

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "plugin/host/plugin_private.h"
 #include "plugin/lua/complaint.h"
+#include "plugin/tm/asked.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/show.h"
 #include "plugin/tm/tm_format.h"
@@ -439,7 +440,7 @@ struct plugin_record *plugin_record_new(lua_State *lua)
         lua_newtable(lua);
         for (const struct tm_function *m = plugin_record_methods;
              m->name != NULL; m++) {
-            lua_pushcfunction(lua, m->call);
+            asked_push_function(lua, m);
             lua_setfield(lua, -2, m->name);
         }
         for (int i = 0; plugin_record_fields[i].name != NULL; i++) {

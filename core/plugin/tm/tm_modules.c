@@ -2,6 +2,7 @@
 #include "plugin/tm/tm_modules.h"
 
 #include "plugin/lua/readonly.h"
+#include "plugin/tm/asked.h"
 #include "plugin/tm/luajson.h"
 #include <lauxlib.h>
 
@@ -32,7 +33,7 @@ static int tm_call_needed(lua_State *lua)
 static void tm_set_functions(lua_State *lua, const struct tm_module *module)
 {
     for (size_t i = 0; i < module->count; i++) {
-        lua_pushcfunction(lua, module->functions[i].call);
+        asked_push_function(lua, &module->functions[i]);
         if (module->need != TM_NEEDS_NOTHING) {
             lua_pushinteger(lua, module->need);
             lua_pushstring(lua, module->name);

@@ -41,6 +41,7 @@ struct tm_series {
 };
 
 struct tm_shared {
+    struct asked *asked; /* borrowed; NULL: the program is not watched */
     uint32_t refs;
     pthread_mutex_t lock; /* for all that follows, and refs */
     struct map entries;

@@ -96,6 +96,7 @@ def test_the_life_of_a_view(site, start_broker):
         'set -> ["email"], serializers none -> redact')
     assert changed.endswith("shows 2 of the last 3 records; warning: a plugin "
                             "or select fails for 1")
+    assert "the first error is plugins/redact.lua:" in warnings.pop()
     assert len(warnings) == 2
     assert "that it hides now" in " ".join(warnings)
     assert "applies to old offsets too" in " ".join(warnings)

@@ -1,0 +1,35 @@
+/* asked.h - counts the paths that a script asks for, as in record:json(path).
+ *
+ * Only the states of a watched program get the counting functions, so a broker
+ * pays nothing. One thread. */
+#ifndef TM_ASKED_H
+#define TM_ASKED_H
+
+#include "base/arena.h"
+
+struct lua_State;
+struct tm_function;
+
+struct asked_path {
+    struct str path; /* the script may have made it from a record's data */
+    int32_t misses;  /* readable values without it */
+    bool is_found;
+};
+
+/* Zero is valid and empty. Ends with arena_reset(). */
+struct asked {
+    struct asked_path *items;
+    size_t count;
+    /* The first error that Lua's interpreter raised, such as "attempt to index
+     * a nil value". Those name variables and types, but quote no value. */
+    struct str fault;
+    struct arena arena;
+};
+
+/* Pushes a function of tm, or a method of records. MAY_LJMP. */
+void asked_push_function(struct lua_State *lua,
+                         const struct tm_function *function);
+/* For a message handler, with the error at the top of the stack. */
+void asked_note_fault(struct lua_State *lua);
+
+#endif
