@@ -31,7 +31,7 @@ local function endings_of(files)
     local endings = {}
     for _, path in ipairs(files) do
         for start in path:gmatch("()[^/]+") do
-            endings[path:sub(start)] = true
+            endings[path:sub(start --[[@as integer]])] = true
         end
     end
     return endings

@@ -460,20 +460,22 @@ static void plain_hear(struct batch *batch, struct numbers sent, enum err err)
 enum { RDKAFKA, JAVA, FRANZ, PYTHON, SARAMA, AIOKAFKA, KAFKAJS, PLAIN };
 
 static const struct family families[] = {
-    [RDKAFKA] = {"rdkafka", IN_FLIGHT, rdkafka_may_send, rdkafka_hear,
-                 rdkafka_expire, .survives_failure = true},
-    [JAVA] = {"java", IN_FLIGHT, java_may_send, java_hear, java_expire,
-              .switches_at_once = true, .survives_failure = true},
-    [FRANZ] = {"franz", IN_FLIGHT, franz_may_send, franz_hear,
+    [RDKAFKA] = {"rdkafka", rdkafka_may_send, rdkafka_hear, rdkafka_expire,
+                 .in_flight = IN_FLIGHT, .survives_failure = true},
+    [JAVA] = {"java", java_may_send, java_hear, java_expire,
+              .in_flight = IN_FLIGHT, .switches_at_once = true,
+              .survives_failure = true},
+    [FRANZ] = {"franz", franz_may_send, franz_hear, .in_flight = IN_FLIGHT,
                .survives_failure = true},
-    [PYTHON] = {"python", 1, always_may_send, python_hear,
+    [PYTHON] = {"python", always_may_send, python_hear, .in_flight = 1,
                 .expire = python_expire},
-    [SARAMA] = {"sarama", 1, always_may_send, sarama_hear, sarama_expire,
-                .survives_failure = true},
-    [AIOKAFKA] = {"aiokafka", 1, always_may_send, aiokafka_hear,
+    [SARAMA] = {"sarama", always_may_send, sarama_hear, sarama_expire,
+                .in_flight = 1, .survives_failure = true},
+    [AIOKAFKA] = {"aiokafka", always_may_send, aiokafka_hear, .in_flight = 1,
                   .may_skip = true},
-    [KAFKAJS] = {"kafkajs", 1, always_may_send, kafkajs_hear, .may_skip = true},
-    [PLAIN] = {"plain", IN_FLIGHT, always_may_send, plain_hear,
+    [KAFKAJS] = {"kafkajs", always_may_send, kafkajs_hear, .in_flight = 1,
+                 .may_skip = true},
+    [PLAIN] = {"plain", always_may_send, plain_hear, .in_flight = IN_FLIGHT,
                .switches_at_once = true},
 };
 

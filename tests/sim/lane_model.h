@@ -168,7 +168,6 @@ struct client {
 /* The behaviour of one client library. */
 struct family {
     const char *name;
-    int in_flight; /* batches of one partition */
     /* Whether the client sends `next` now; NULL stands for a new batch. */
     bool (*may_send)(struct stream *stream, const struct batch *next);
     /* Handles an answer or a lost connection. The batch is queued again, unless
@@ -176,6 +175,7 @@ struct family {
     void (*hear)(struct batch *batch, struct numbers sent, enum err err);
     /* Handles the delivery time-out of the oldest batch; NULL: it has none. */
     void (*expire)(struct batch *batch);
+    int in_flight;         /* batches of one partition */
     bool switches_at_once; /* to a new leader, with requests in flight */
     bool survives_failure; /* takes a new epoch after LANE_FAILED */
     bool may_skip;         /* sends Produce below version 8 */

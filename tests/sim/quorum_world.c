@@ -122,7 +122,7 @@ static void say(const char *format, ...)
     }
 }
 
-static void broken(const char *format, ...) PRINTF_LIKE(1, 2);
+NO_RETURN static void broken(const char *format, ...) PRINTF_LIKE(1, 2);
 static void broken(const char *format, ...)
 {
     va_list args;

@@ -55,7 +55,6 @@ struct node {
     int64_t start;
     int64_t flushed;
     int64_t end;
-    bool lacks_producers; /* of the records below its first start */
     int64_t stored_watermark;
     int64_t checked_end; /* compared with the committed records */
     struct replica_core core;
@@ -63,6 +62,7 @@ struct node {
     int64_t broker_epoch;
     int64_t last_session;
     enum election_loss loss; /* what the controller has yet to hear */
+    bool lacks_producers;    /* of the records below its first start */
     bool saw_all_in_sync;    /* at its last stop */
     int64_t reset_at_ms;     /* its link fails then; 0: it is sound */
     /* Faults last until these times. */

@@ -5,7 +5,7 @@
 const path = require('node:path')
 const readline = require('node:readline')
 const { Kafka, logLevel } = require(
-  path.join(process.env.IT_BUILD, 'node', 'node_modules', 'kafkajs'))
+  path.join(String(process.env.IT_BUILD), 'node', 'node_modules', 'kafkajs'))
 
 async function main (bootstrap, name) {
   const producer = new Kafka(

@@ -4,7 +4,7 @@
 const path = require('node:path')
 const { createRequire } = require('node:module')
 const load = createRequire(
-  path.join(process.env.IT_BUILD, 'node', 'package.json'))
+  path.join(String(process.env.IT_BUILD), 'node', 'package.json'))
 const {
   Kafka, CompressionTypes, CompressionCodecs, logLevel
 } = load('kafkajs')
@@ -57,6 +57,7 @@ async function produce (bootstrap, topic, options) {
   if (options.codec) {
     const name = Object.keys(CompressionTypes).find(
       n => n.toLowerCase() === options.codec)
+    if (!name) throw new Error(`kafkajs has no codec ${options.codec}`)
     settings.compression = CompressionTypes[name]
   }
   if (options.acks) {
@@ -87,7 +88,7 @@ async function consume (bootstrap, topic, count) {
         if (left <= 0) return
         lines.recordOut(partition, m.offset, m.timestamp, m.key, m.value,
           headerPairs(m.headers))
-        if (--left === 0) resolve()
+        if (--left === 0) resolve(null)
       }
     }).catch(reject)
   })
@@ -128,7 +129,7 @@ async function group (bootstrap, topic, groupId, options) {
           throw error.cause ?? error
         })
         lines.say('committed')
-        if (left <= 0) resolve()
+        if (left <= 0) resolve(null)
       }
     }).catch(reject)
   })
@@ -180,7 +181,7 @@ async function offsets (bootstrap, topic, partition, timestamp) {
         if (from !== Number(partition) || done) return
         done = true
         lines.say('seek', lines.pack(message.value))
-        resolve()
+        resolve(null)
       }
     }).catch(reject)
     consumer.seek({ topic, partition: Number(partition), offset: at })
@@ -274,7 +275,7 @@ async function readUntil (bootstrap, topic, settings, each) {
       eachMessage: async ({ partition, message }) => {
         if (done || partition !== 0) return
         done = await each(message).catch(reject)
-        if (done) resolve()
+        if (done) resolve(null)
       }
     }).catch(reject)
   }).finally(() => consumer.disconnect())

@@ -6,8 +6,8 @@ const { pathToFileURL } = require('node:url')
 const lines = require('./lines.js')
 
 const home = path.join(
-  process.env.IT_BUILD, 'node', 'node_modules', '@platformatic', 'kafka')
-const library = import(pathToFileURL(path.join(home, 'dist', 'index.js')))
+  String(process.env.IT_BUILD), 'node', 'node_modules', '@platformatic', 'kafka')
+const library = import(pathToFileURL(path.join(home, 'dist', 'index.js')).href)
 
 const security = login => login && {
   tls: { ca: [login.ca] },

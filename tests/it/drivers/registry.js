@@ -6,8 +6,9 @@ const load = require('node:module').createRequire(`${process.env.IT_BUILD}/node/
 const [name, url] = process.argv.slice(2)
 
 /**
- * @typedef {{schemaType: string, schema: string, references?: {subject: string}[]}} Body
- * @typedef {{topic: string, schema: Body, imported: Body, value: object, descriptors: string, message: string}} Job
+ * @typedef {{schemaType: string, schema: string}} Body
+ * @typedef {Body & {references: {subject: string}[]}} Importer
+ * @typedef {{topic: string, schema: Importer, imported: Body, value: object, descriptors: string, message: string}} Job
  * @typedef {{write: () => Promise<Buffer>, read: (bytes: Buffer) => Promise<object>}} Client
  */
 
