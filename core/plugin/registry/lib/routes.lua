@@ -156,8 +156,7 @@ return function(method, target, body, is_declared)
         result.reason = result.reason and result.reason:gsub("[\128-\255]", "?")
     end
     local code = result.error_code
-    if not is_declared then -- clients of the REST API get only the members that they know
-        result = { error_code = code, message = result.message }
-    end
-    return code < 1000 and code or code // 100, tm.json.encode(result), request.is_final
+    -- Clients of the REST API get only the members that they know.
+    local failure = is_declared and result or { error_code = code, message = result.message }
+    return code < 1000 and code or code // 100, tm.json.encode(failure), request.is_final
 end
