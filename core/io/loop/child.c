@@ -78,18 +78,28 @@ static int child_open_input(struct str text)
     return fd;
 }
 
-/* out: has room for three entries. Secrets are often in the other variables. */
+/* Secrets are often in the other variables. */
+static const char *const child_variables[] = {
+    "TZ=", "LD_LIBRARY_PATH=",
+#ifdef __SANITIZE_THREAD__
+    "TSAN_OPTIONS=", /* names a file for reports, since stderr is discarded */
+#endif
+};
+
+/* out: has room for each of child_variables and a NULL. */
 static void child_select_environment(char **out)
 {
-    size_t count = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(child_variables); i++) {
+        const char *prefix = child_variables[i];
 
-    for (char **at = environ; *at != NULL && count < 2; at++) {
-        if (strncmp(*at, "TZ=", strlen("TZ=")) == 0 ||
-            strncmp(*at, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH=")) == 0) {
-            out[count++] = *at;
+        for (char **at = environ; *at != NULL; at++) {
+            if (strncmp(*at, prefix, strlen(prefix)) == 0) {
+                *out++ = *at;
+                break;
+            }
         }
     }
-    out[count] = NULL;
+    *out = NULL;
 }
 
 /* The kernel sends SIGKILL when the writing end closes, so it also ends a
@@ -232,7 +242,7 @@ static int child_spawn(struct child *child, int input, int lifeline)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
-    char *environment[3];
+    char *environment[ARRAY_COUNT(child_variables) + 1];
     sigset_t signals;
     int error;
 

@@ -267,7 +267,7 @@ def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
         process = pathlib.Path(f"/proc/{job}")
         variables = (process / "environ").read_text().split("\0")
         assert {v.split("=")[0] for v in variables} <= {
-            "", "TZ", "LD_LIBRARY_PATH"}
+            "", "TZ", "LD_LIBRARY_PATH", "TSAN_OPTIONS"}
         assert (process / "cmdline").read_text() == "tidemark\0--job\0"
         ours = {os.readlink(fd) for fd in (process / "fd").iterdir()}
         assert not [f for f in ours if "quorum" in f or "anon_inode" in f]
