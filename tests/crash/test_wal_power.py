@@ -3,7 +3,6 @@ import copy
 import json
 import os
 import random
-import time
 
 import lanes
 import letters
@@ -14,6 +13,7 @@ from calls import delete
 from load import together
 from power import Disk
 from suite import FAST
+from waiting import until
 from wide import (PARTITIONS, Wide, cut_with_records_only_in_wal, serve_metrics,
                   wal_count, wal_files, wal_logs, wal_records)
 
@@ -105,14 +105,16 @@ def cut_in_use(node, load, chance, logs):
     all these logs."""
     arm = node.folder / "arm"
     arm.unlink(missing_ok=True)
+    missing = set(logs)
+
+    def has_had_all():
+        missing.difference_update(wal_logs(node))
+        assert not missing or node.alive(), missing
+        return not missing
 
     def arm_when_used():
-        deadline = time.monotonic() + 120
-        missing = set(logs)
         try:
-            while missing := missing - wal_logs(node):
-                assert node.alive() and time.monotonic() < deadline, missing
-                time.sleep(0.02)
+            until(has_had_all, 120)
         finally:
             arm.touch()
 

@@ -498,13 +498,13 @@ def test_segments_older_than_the_topic_keeps_go(start_broker):
         began = time.monotonic()
         for _ in range(6):
             append(raw, "t", batch([os.urandom(400_000)]))
-        while True:
+
+        def first_offset():
             first = look_up(raw, "t", -2)[0]
             assert first == 0 or time.monotonic() - began > 2.9
-            if first >= 4:
-                break
-            assert time.monotonic() - began < 60
-            time.sleep(0.05)
+            return first
+
+        until(lambda: first_offset() >= 4, pause=0.05)
         assert fetch(raw, "t", 0)["ErrorCode"] == 1
         assert look_up(raw, "t", -1)[0] == 6
 
