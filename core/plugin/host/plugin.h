@@ -74,6 +74,7 @@ struct plugin_option {
 
 /* What a plugin says about itself. */
 struct plugin_manifest {
+    int api;
     struct str kind; /* "partitioner" */
     enum plugin_kind kind_id;
     unsigned hooks; /* PLUGIN_BIT() of each hook that it has after init() */

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 const struct manifest_key manifest_keys[] = {
-    {"api", "number", "1", "The version of this interface.", PLUGIN_ANY_KIND},
+    {"api", "number", "1|2", "The version of this interface.", PLUGIN_ANY_KIND},
     {"kind", "string",
      "\"partitioner\"|\"serializer\"|\"assignor\"|\"processor\"|\"router\"|nil",
      "Without it, the plugin's functions decide.", PLUGIN_ANY_KIND},
@@ -107,10 +107,14 @@ static void manifest_expect(struct manifest *m, const char *key,
 
 static void manifest_api(struct manifest *m)
 {
-    if (lua_tonumber(m->lua, -1) != 1) {
-        manifest_complain(m, "api", "this Tidemark knows api = 1, and no other",
-                          "");
+    lua_Number api = lua_tonumber(m->lua, -1);
+
+    if (api != 1 && api != 2) {
+        manifest_complain(m, "api",
+                          "this Tidemark knows only api = 1 and api = 2", "");
+        return;
     }
+    m->out->api = (int)api;
 }
 
 static void manifest_kind(struct manifest *m)
@@ -579,6 +583,27 @@ static void manifest_check_hiding_option(struct manifest *m, struct str name)
     manifest_complain(
         m, "hides",
         arena_printf(m->options->arena, "\"%.*s\" ", STR_ARG(name)).ptr, fault);
+}
+
+void plugin_manifest_check_api(lua_State *lua, struct options *options,
+                               const struct plugin_spec *spec,
+                               struct plugin_manifest *manifest)
+{
+    struct manifest m = {lua, options, manifest, NULL};
+    int stated = 0;
+
+    if (manifest->api < 2) {
+        return;
+    }
+    for (int32_t i = 0; stated == 0 && i < spec->files_count; i++) {
+        stated = traits_read_api(spec->files[i].text);
+    }
+    if (stated != manifest->api) {
+        manifest_complain(&m, "api",
+                          "write api = 2 without variables, and [\"api\"] = 1 "
+                          "in any other table of this file",
+                          "");
+    }
 }
 
 void plugin_manifest_check_hides(lua_State *lua, struct options *options,

@@ -17,6 +17,7 @@ struct processor {
     struct plugin *plugin;
     int context_ref; /* ctx in the plugin's registry, or LUA_NOREF */
     struct tm_call call;
+    struct arena arena;                  /* of call.sites */
     const struct processor_input *input; /* NULL: the call is for call.due */
     struct batch_header position; /* only its base offset, for record.offset */
     bool is_dead_letter;
@@ -27,6 +28,8 @@ struct processor {
 enum err processor_open(const struct processor_options *options,
                         struct processor **out, struct why *why)
 {
+    const struct plugin_file *files;
+    int32_t count = plugin_program_files(options->program, &files);
     struct plugin *plugin;
     enum err err = plugin_open(options->program, &plugin, why);
 
@@ -37,6 +40,12 @@ enum err processor_open(const struct processor_options *options,
     (*out)->plugin = plugin;
     (*out)->context_ref = LUA_NOREF;
     (*out)->call.options = *options;
+    (*out)->call.needs_value =
+        plugin_program_manifest(options->program)->api >= 2;
+    for (int32_t i = 0; i < count; i++) {
+        sites_add(&(*out)->call.sites, files[i].name, files[i].text,
+                  &(*out)->arena);
+    }
     return ERR_NONE;
 }
 
@@ -45,6 +54,7 @@ void processor_close(struct processor *processor)
     if (processor != NULL) {
         plugin_close(processor->plugin);
         arena_reset(&processor->call.arena);
+        arena_reset(&processor->arena);
         mem_free(processor);
     }
 }
@@ -163,6 +173,7 @@ static void processor_reset_call(struct processor *processor)
 
     arena_reset(&call->arena);
     arena_lend(&call->arena, processor->room, sizeof(processor->room));
+    call->notes = (struct processor_notes){0};
     call->emits = NULL;
     call->emits_count = 0;
     call->emitted_bytes = 0;
@@ -238,6 +249,7 @@ static struct processor_result processor_run(struct processor *processor)
             break;
         }
     }
+    result.notes = call->notes;
     if (result.outcome == PROCESSOR_DONE) {
         result.emits = call->emits;
         result.emits_count = call->emits_count;

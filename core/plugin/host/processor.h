@@ -33,6 +33,7 @@ struct processor_result {
     const struct processor_emit *emits;
     int32_t emits_count;
     int32_t timeouts;
+    struct processor_notes notes;
     struct str reason; /* unless it is done: "plugins/p.lua:12: ..." */
 };
 

@@ -110,8 +110,8 @@ static void review_needs(const struct review *r)
 static bool review_needs_processor(const struct review *r)
 {
     if (r->manifest->kind_id == PLUGIN_PROCESSOR ||
-        !(review_is(r, 1, "emit") || review_is(r, 1, "lookup") ||
-          review_is(r, 1, "state"))) {
+        !(review_is(r, 1, "emit") || review_is(r, 1, "forward") ||
+          review_is(r, 1, "lookup") || review_is(r, 1, "state"))) {
         return false;
     }
     complaint_add(r->is_library ? r->warnings : r->errors, r->place, NULL,

@@ -107,6 +107,29 @@ struct str traits_find_new_key(struct str source)
     return STR_NULL;
 }
 
+int traits_read_api(struct str source)
+{
+    int api = 0;
+    struct str key = STR_NULL;
+    bool is_inherited;
+    struct lexer at;
+
+    lexer_init(&at, source);
+    while (traits_next_key(&at, &key, &is_inherited)) {
+        struct lexer value = at;
+
+        lexer_next(&value);
+        if (!str_eq(key, STR_LIT("api")) || value.kind != LEXER_NUMBER) {
+            continue;
+        }
+        if (str_eq(value.text, STR_LIT("1"))) {
+            return 1;
+        }
+        api = str_eq(value.text, STR_LIT("2")) ? 2 : api;
+    }
+    return api;
+}
+
 static struct traits traits_of_redact(bool lists_all)
 {
     return (struct traits){.hides = true,

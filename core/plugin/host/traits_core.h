@@ -32,5 +32,8 @@ struct traits traits_of(struct str plugin,
 /* A key in the plugin's own table that brokers below feature level 10 refuse;
  * null: there is none. They ignore keys that it inherits from a metatable. */
 struct str traits_find_new_key(struct str source);
+/* The `api` that the file states: 1, 2, or 0 for none. With both it is 1,
+ * because a released plugin may have api = 2 in its data. */
+int traits_read_api(struct str source);
 
 #endif

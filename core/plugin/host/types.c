@@ -206,7 +206,9 @@ static void types_processor(struct writer *out)
     types_class(out, "RegisteredSchema",
                 "From tm.schema.of; do not change it.");
     types_fields(out, types_schema);
-    types_class(out, "Emit", "A new record; missing parts are the input's.");
+    types_class(out, "Emit",
+                "A new record. api = 2 needs its value; other missing parts "
+                "are the input's.");
     types_fields(out, types_emit);
     types_add(
         out,

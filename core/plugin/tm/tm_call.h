@@ -4,11 +4,15 @@
 #define TM_TM_CALL_H
 
 #include "base/why.h"
+#include "plugin/tm/sites.h"
 #include "plugin/tm/tm.h"
 #include "plugin/tm/tm_pipeline.h"
 
 struct tm_call {
     struct processor_options options;
+    bool needs_value; /* the script has api = 2 */
+    struct sites sites;
+    struct processor_notes notes;
     struct batch_record defaults; /* for the parts that an emit leaves out */
     struct store_entry due; /* for which on_due runs; else its key is null */
     size_t state_bytes_max; /* at the end of the call */

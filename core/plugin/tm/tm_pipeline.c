@@ -1,4 +1,4 @@
-/* tm_pipeline.c - tm.emit and tm.lookup. */
+/* tm_pipeline.c - tm.emit, tm.forward and tm.lookup. */
 #include "plugin/tm/tm_pipeline.h"
 
 #include "base/array.h"
@@ -33,10 +33,10 @@ static struct str emit_copy(lua_State *lua, struct tm_call *call,
 }
 
 /* The topic's place in the targets. topic: null for the only target. */
-static int32_t emit_find_target(lua_State *lua,
-                                const struct processor_options *options,
-                                struct str topic)
+static int32_t emit_find_target(lua_State *lua, struct tm_call *call,
+                                const char *function, struct str topic)
 {
+    const struct processor_options *options = &call->options;
     luaL_Buffer names;
 
     if (str_is_null(topic) && options->targets_count == 1) {
@@ -55,20 +55,19 @@ static int32_t emit_find_target(lua_State *lua,
     }
     luaL_pushresult(&names);
     if (str_is_null(topic)) {
-        return luaL_error(
-            lua,
-            "tm.emit: topic is missing or nil, and the pipeline has "
-            "several targets: %s",
-            lua_tostring(lua, -1));
+        return luaL_error(lua,
+                          "%s: topic is missing or nil, and the pipeline has "
+                          "several targets: %s",
+                          function, lua_tostring(lua, -1));
     }
+    call->notes.lacking_list = "to";
     return luaL_error(
-        lua,
-        "tm.emit: topic \"%s\" is not in the pipeline's `to`, which has %s",
-        topic.ptr, lua_tostring(lua, -1));
+        lua, "%s: topic \"%s\" is not in the pipeline's `to`, which has %s",
+        function, topic.ptr, lua_tostring(lua, -1));
 }
 
 static void emit_set_target(lua_State *lua, struct tm_call *call,
-                            struct processor_emit *emit)
+                            const char *function, struct processor_emit *emit)
 {
     const struct processor_target *target;
 
@@ -76,7 +75,7 @@ static void emit_set_target(lua_State *lua, struct tm_call *call,
         emit->topic = emit_copy(lua, call, emit->topic);
         return;
     }
-    emit->target = emit_find_target(lua, &call->options, emit->topic);
+    emit->target = emit_find_target(lua, call, function, emit->topic);
     target = &call->options.targets[emit->target];
     emit->topic = target->topic;
     if (target->partitions > 0 && emit->partition >= target->partitions) {
@@ -126,32 +125,34 @@ static struct str tm_pipeline_read_topic(lua_State *lua, int index,
     return tm_check_str(lua, index);
 }
 
-/* Reads the field whose name and value are at the top. */
-static void emit_read_field(lua_State *lua, struct tm_call *call,
-                            struct processor_emit *emit)
+/* Reads the field whose name and value are at the top. Returns its bit. */
+static unsigned emit_read_field(lua_State *lua, struct tm_call *call,
+                                struct processor_emit *emit)
 {
     struct batch_record *record = &emit->record;
     struct str name;
+    unsigned field;
 
     if (lua_type(lua, -2) != LUA_TSTRING) {
         luaL_error(
             lua, "tm.emit: a field has no name; write tm.emit { value = ... }");
     }
     name = tm_check_str(lua, -2);
-    if (str_eq(name, STR_LIT("topic"))) {
+    field = sites_field(name);
+    if (field == SITE_TOPIC) {
         emit->topic = tm_pipeline_read_topic(lua, -1, "tm.emit: topic");
-    } else if (str_eq(name, STR_LIT("key"))) {
+    } else if (field == SITE_KEY) {
         record->key =
             emit_copy(lua, call, tm_call_read_key(lua, -1, "tm.emit: key"));
-    } else if (str_eq(name, STR_LIT("value"))) {
+    } else if (field == SITE_VALUE) {
         record->value = lua_islightuserdata(lua, -1)
                             ? STR_NULL
                             : emit_copy(lua, call, tm_call_read_value(lua, -1));
-    } else if (str_eq(name, STR_LIT("headers"))) {
+    } else if (field == SITE_HEADERS) {
         emit_read_headers(lua, call, record);
-    } else if (str_eq(name, STR_LIT("timestamp"))) {
+    } else if (field == SITE_TIMESTAMP) {
         record->timestamp = tm_call_read_time(lua, -1, "tm.emit: timestamp");
-    } else if (str_eq(name, STR_LIT("partition"))) {
+    } else if (field == SITE_PARTITION) {
         emit->partition = emit_read_partition(lua);
     } else {
         luaL_error(lua,
@@ -159,6 +160,59 @@ static void emit_read_field(lua_State *lua, struct tm_call *call,
                    "value, headers, timestamp and partition",
                    name.ptr);
     }
+    return field;
+}
+
+/* Warns if a field that the emit names is nil, and its default is not null. */
+static void emit_check_nil(lua_State *lua, struct tm_call *call, unsigned given,
+                           struct str topic)
+{
+    const struct batch_record *record = &call->defaults;
+    bool is_timer = !str_is_null(call->due.key);
+    unsigned taken =
+        (is_timer || !str_is_null(record->value) ? SITE_VALUE : 0U) |
+        (!str_is_null(record->key) ? SITE_KEY : 0U) |
+        (record->headers_count > 0 ? SITE_HEADERS : 0U);
+    const char *name;
+    struct site site;
+    lua_Debug at;
+
+    taken &= call->sites.named & ~given;
+    if (taken == 0 || !lua_getstack(lua, 1, &at)) {
+        return;
+    }
+    lua_getinfo(lua, "Sl", &at);
+    site = sites_find_emit(&call->sites, str_of(at.source + 1), at.currentline,
+                           given, topic);
+    taken &= site.named;
+    /* An emit that names no value is meant to copy the record. */
+    if (taken == 0 || (site.named & SITE_VALUE) == 0 ||
+        !str_is_null(call->notes.nil_field)) {
+        return;
+    }
+    name = taken & SITE_VALUE ? "value" : taken & SITE_KEY ? "key" : "headers";
+    call->notes.is_nil_in_record = (taken & site.from_record) != 0;
+    call->notes.nil_field = arena_printf(
+        &call->arena,
+        "%s:%d: tm.emit got nil for `%s`, so it writes %s %s; skip that emit, "
+        "or write `%s = ... or tm.NULL`",
+        at.short_src, at.currentline, name,
+        is_timer ? "a null" : "the source record's", name, name);
+    tm_log_pitfall(lua, "%s", call->notes.nil_field.ptr);
+}
+
+/* function: its name, for errors. */
+static void emit_add(lua_State *lua, struct tm_call *call, const char *function,
+                     struct processor_emit *emit)
+{
+    size_t bytes = emit->record.key.len + emit->record.value.len +
+                   emit->record.headers_encoded.len;
+
+    emit_charge(lua, call, EMIT_OVERHEAD_BYTES + bytes);
+    emit_set_target(lua, call, function, emit);
+    *ARRAY_PUSH_LEAN(&call->arena, call->emits, call->emits_count) = *emit;
+    tm_call_add_time(lua, bytes);
+    call->was_growing |= vm_is_short_of_time(vm_of(lua));
 }
 
 static int tm_pipeline_emit(lua_State *lua)
@@ -166,30 +220,51 @@ static int tm_pipeline_emit(lua_State *lua)
     struct tm_call *call = tm_call_of(lua, "emit");
     struct processor_emit emit = {.partition = -1, .record = call->defaults};
     size_t before_bytes = call->emitted_bytes;
-    size_t bytes;
+    unsigned given = 0;
 
     if (!lua_istable(lua, 1) || lua_gettop(lua) > 1) {
         return luaL_error(lua, "tm.emit takes one table: write tm.emit { value "
-                               "= ... }, or tm.emit {} to copy the record");
+                               "= ... }, or tm.forward() to copy the record");
     }
     for (lua_pushnil(lua); lua_next(lua, 1) != 0; lua_pop(lua, 1)) {
-        emit_read_field(lua, call, &emit);
+        given |= emit_read_field(lua, call, &emit);
     }
-    bytes = emit.record.key.len + emit.record.value.len +
-            emit.record.headers_encoded.len;
-    call->emitted_bytes = before_bytes; /* `bytes` includes the copies */
-    emit_charge(lua, call, EMIT_OVERHEAD_BYTES + bytes);
-    emit_set_target(lua, call, &emit);
-    *ARRAY_PUSH_LEAN(&call->arena, call->emits, call->emits_count) = emit;
-    tm_call_add_time(lua, bytes);
-    call->was_growing |= vm_is_short_of_time(vm_of(lua));
+    if (call->needs_value && (given & SITE_VALUE) == 0) {
+        return luaL_error(
+            lua, "tm.emit: value is missing or nil; write tm.NULL for none%s",
+            str_is_null(call->due.key) ? ", or tm.forward() to copy the record"
+                                       : "");
+    }
+    emit_check_nil(lua, call, given, emit.topic);
+    call->emitted_bytes = before_bytes; /* emit_add() counts the copies too */
+    emit_add(lua, call, "tm.emit", &emit);
+    return 0;
+}
+
+static int tm_pipeline_forward(lua_State *lua)
+{
+    struct tm_call *call = tm_call_of(lua, "forward");
+    struct processor_emit emit = {.partition = -1, .record = call->defaults};
+
+    if (!str_is_null(call->due.key)) {
+        return luaL_error(lua, "tm.forward: on_due has no record to copy; "
+                               "write tm.emit { value = ... }");
+    }
+    if (lua_gettop(lua) > 1) {
+        return luaL_error(lua, "tm.forward takes only a topic; to change the "
+                               "record, write tm.emit { value = ... }");
+    }
+    if (!lua_isnoneornil(lua, 1)) {
+        emit.topic = tm_pipeline_read_topic(lua, 1, "tm.forward: topic");
+    }
+    emit_add(lua, call, "tm.forward", &emit);
     return 0;
 }
 
 static int tm_pipeline_lookup(lua_State *lua)
 {
-    const struct processor_options *options =
-        &tm_call_of(lua, "lookup")->options;
+    struct tm_call *call = tm_call_of(lua, "lookup");
+    const struct processor_options *options = &call->options;
     struct str topic = tm_pipeline_read_topic(lua, 1, "tm.lookup: topic");
     struct str key = tm_call_read_key(lua, 2, "tm.lookup: key");
     struct store_entry row;
@@ -199,11 +274,14 @@ static int tm_pipeline_lookup(lua_State *lua)
         if (str_eq(topic, options->lookups[i].topic)) {
             if (store_get(options->lookups[i].rows, key, &row)) {
                 tm_call_push_value(lua, &row);
+            } else if (!str_is_null(key)) {
+                call->notes.missed_lookups |= 1U << i;
             }
             return 1;
         }
     }
     if (options->targets_count > 0) {
+        call->notes.lacking_list = "lookup";
         return luaL_error(lua,
                           "tm.lookup: topic \"%s\" is not declared; add it to "
                           "the pipeline's `lookup`",
@@ -219,6 +297,8 @@ static int tm_pipeline_lookup(lua_State *lua)
 static const struct tm_function functions[] = {
     {"emit", tm_pipeline_emit, "(record: tidemark.Emit)",
      "Writes a record to a target of the pipeline. Only in processors."},
+    {"forward", tm_pipeline_forward, "(topic: string?)",
+     "Copies the record to a target of the pipeline. Only in on_record."},
     {"lookup", tm_pipeline_lookup,
      "(topic: string, key: string|integer|nil): string?",
      "The key's latest value in a lookup topic. Only in processors."},

@@ -43,4 +43,16 @@ struct processor_emit {
     struct batch_record record; /* with headers_encoded */
 };
 
+/* Facts about one call, whatever its outcome. */
+struct processor_notes {
+    /* A warning with its place and remedy: an emit has named a field that was
+     * nil. It has no data of the record. Null: none. */
+    struct str nil_field;
+    bool is_nil_in_record; /* that nil came from record:json() */
+    bool has_read_state;
+    unsigned missed_lookups; /* a bit for each lookup that lacked a key */
+    /* "to" or "lookup": that list lacks a topic that the script has named. */
+    const char *lacking_list;
+};
+
 #endif

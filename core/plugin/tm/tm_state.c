@@ -22,9 +22,10 @@ static struct str tm_state_read_key(lua_State *lua, const char *field)
 
 static int tm_state_get(lua_State *lua)
 {
-    const struct tm_call *call = tm_call_of(lua, "state");
+    struct tm_call *call = tm_call_of(lua, "state");
     struct store_entry entry;
 
+    call->notes.has_read_state = true;
     if (store_get(call->options.state,
                   tm_state_read_key(lua, "tm.state.get: key"), &entry)) {
         tm_call_push_value(lua, &entry);

@@ -4,6 +4,21 @@
 #include "server/workers/mirror_problems.h"
 #include "server/workers/workers.h"
 
+static void problems_add_nil_field(struct problems *problems, struct str name,
+                                   const struct why *warning)
+{
+    struct problem problem = {
+        .kind = PROBLEM_PIPELINE,
+        .cause = "nil_field",
+        .text = arena_printf(problems->arena, "pipeline \"%.*s\": %s",
+                             STR_ARG(name), warning->text),
+        .remedy =
+            STR_LIT("correct the script and run `tidemark apply`; check "
+                    "the targets for data that their readers must not see")};
+
+    problems_add(problems, &problem);
+}
+
 void problems_find_pipelines(struct problems *problems)
 {
     struct controller *controller = problems->options->controller;
@@ -15,6 +30,9 @@ void problems_find_pipelines(struct problems *problems)
             workers_find(problems->options->workers, name);
         struct problem problem = {.kind = PROBLEM_PIPELINE};
 
+        if (worker != NULL && worker->warning.text[0] != '\0') {
+            problems_add_nil_field(problems, name, &worker->warning);
+        }
         if (worker == NULL || worker->state != WORKER_FAILING) {
             continue;
         }

@@ -133,6 +133,13 @@ static void workers_status_script_error(struct workers_entry *entry,
     arena_reset(&arena);
 }
 
+static void workers_status_warning(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    (void)why_set(&entry->status.warning, ERR_INVALID, "%.*s",
+                  STR_ARG(row->first->text));
+}
+
 static void workers_status_log(struct workers_entry *entry,
                                const struct jsontree *row)
 {
@@ -172,6 +179,7 @@ static void workers_status_row(struct worker_process *process, struct str line)
         {"passed", workers_status_passed},
         {"failure", workers_status_failure},
         {"script_error", workers_status_script_error},
+        {"warning", workers_status_warning},
         {"log", workers_status_log},
         {"metrics", workers_status_metrics},
     };

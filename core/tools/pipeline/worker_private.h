@@ -39,6 +39,7 @@ struct worker_report {
     char *error_row;     /* the members of the first unreported error */
     int32_t errors;      /* that it stands for */
     bool has_called_script;
+    bool has_warned;
     int64_t next_ms;  /* for errors and metrics */
     int64_t alive_ms; /* when it last said that it is alive */
 };
@@ -141,6 +142,8 @@ void worker_report_counters(struct worker *worker);
 void worker_report_event(const char *name);
 /* A tm_log_cb. */
 void worker_report_log(void *arg, enum trace_level level, struct str text);
+/* Sends the first warning about the script, for `doctor`. text: may be null. */
+void worker_report_warning(struct worker *worker, struct str text);
 /* Notes a failed call of the script. */
 void worker_report_error(struct worker *worker, struct worker_place place,
                          struct str key, struct str reason);

@@ -87,7 +87,7 @@ FILES = [
     ("\nreturn { api = 1, name = '$0' }", "partition: is missing: the function "
      "that is called for each record", "a", "b", "c"),
     ("\nreturn { partition = print,\n> api = $0 }",
-     "api: this Tidemark knows api = 1, and no other", "0", "2", "1.5"),
+     "api: this Tidemark knows only api = 1 and api = 2", "0", "3", "1.5"),
     (MANIFEST, "$0: expected a $1, got a $2", "$0 = $3",
      ("init", "function", "string", "'x'"),
      ("close", "function", "table", "{}"),

@@ -14,7 +14,7 @@ local window -- init() sets it
 
 ---@type tidemark.Processor
 return {
-  api = 1, -- the version of this interface
+  api = 2, -- the version of this interface
   kind = "processor",
   name = "%s",
   version = "1.0.0",
@@ -31,7 +31,7 @@ return {
   end,
 
   -- Runs for each record. It may call tm.emit { ... } any number of
-  -- times; tm.emit {} copies the record.
+  -- times; tm.forward() copies the record.
   on_record = function(record)
     local start = record.timestamp // window * window
     local entry = start .. " " .. (record.key or "")

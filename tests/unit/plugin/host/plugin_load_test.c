@@ -131,8 +131,9 @@ static void manifests_are_checked(void **state)
          "\"partition\"?\n"
          "plugins/p.lua: partition: is missing: the function that is called "
          "for each record\n"},
-        {"return { api = 2, " REST, NULL,
-         "plugins/p.lua:1: api: this Tidemark knows api = 1, and no other\n"},
+        {"return { api = 3, " REST, NULL,
+         "plugins/p.lua:1: api: this Tidemark knows only api = 1 and api = "
+         "2\n"},
         {"return { " REST, NULL,
          "plugins/p.lua: api: is missing: write api = 1\n"},
         {"return { api = 1,\nkind = 'view',\nname = 'By_Region',\n"

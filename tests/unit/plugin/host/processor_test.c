@@ -155,7 +155,7 @@ static void a_mistake_is_explained_and_leaves_no_trace(void **state)
         {"return nil, 'no'", "p.lua:1: no"},
         {"tm.emit { vaule = 1 }", "p.lua:1: tm.emit: unknown field \"vaule\""},
         {"tm.emit { 'x' }", "a field has no name"},
-        {"tm.emit(record)", "tm.emit {} to copy the record"},
+        {"tm.emit(record)", "tm.forward() to copy the record"},
         {"tm.emit {}", "has several targets: a, b"},
         {"tm.emit { topic = 'c' }", "\"c\" is not in the pipeline's `to`"},
         {"tm.emit { topic = 'a', partition = 2 }", "\"a\" has 0 to 1"},

@@ -100,7 +100,7 @@ return {
     options: "",
     source: `-- Counts the records of each key and minute.
 return {
-  api = 1,
+  api = 2,
   needs = { "state" },
   on_record = function(record)
     local minute = record.timestamp // 60000 * 60000

@@ -115,7 +115,7 @@ const reference = () => card({ title: "What a plugin can do", actions: link("All
   [code("on_produce(record, ctx)"), ["Runs before a record is stored. Return nothing to keep it, or a string to replace its value."]],
   [code("on_fetch(record, ctx)"), "Does the same for each consumer, and changes nothing on disk."],
   [code("partition(key, all, available, record, ctx)"), "Returns one of all partitions, or nil to keep the producer's choice."],
-  [code("on_record(record, ctx)"), ["Runs in a pipeline, and writes to other topics with ", code("tm.emit { ... }"), "."]],
+  [code("on_record(record, ctx)"), ["Runs in a pipeline, and writes to other topics with ", code("tm.emit { value = ... }"), " or ", code("tm.forward(topic)"), "."]],
   [code("route(record, ctx)"), ["Runs in a queue. Return ", code("{ key = ..., at = ..., to = ... }"), " for the order, the time and the member."]],
   [code("record"), ["Has ", code("key"), ", ", code("value"), ", ", code("headers"), " and ", code('record:json("a.b")'), "."]],
   [code("tm.reject(why)"), ["Return it to refuse a record. There are also ", code("tm.dead_letter"), ", ", code("tm.drop"), " and ", code("tm.mark"), "."]],
