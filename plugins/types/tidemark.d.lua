@@ -111,7 +111,7 @@
 ---What the file of such a plugin returns.
 ---@class tidemark.Partitioner
 ---The version of this interface.
----@field api 1
+---@field api 1|2
 ---Without it, the plugin's functions decide.
 ---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
@@ -155,7 +155,7 @@
 ---What the file of such a plugin returns.
 ---@class tidemark.Serializer
 ---The version of this interface.
----@field api 1
+---@field api 1|2
 ---Without it, the plugin's functions decide.
 ---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
@@ -255,7 +255,7 @@
 ---What the file of such a plugin returns.
 ---@class tidemark.Assignor
 ---The version of this interface.
----@field api 1
+---@field api 1|2
 ---Without it, the plugin's functions decide.
 ---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
@@ -292,7 +292,7 @@
 ---A JSON Schema with all its references.
 ---@field form string?
 
----A new record; missing parts are the input's.
+---A new record. api = 2 needs its value; other missing parts are the input's.
 ---@class tidemark.Emit
 ---A target; needed if the pipeline has several.
 ---@field topic string?
@@ -312,7 +312,7 @@
 ---What the file of such a plugin returns.
 ---@class tidemark.Processor
 ---The version of this interface.
----@field api 1
+---@field api 1|2
 ---Without it, the plugin's functions decide.
 ---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
@@ -352,7 +352,7 @@
 ---What the file of such a plugin returns.
 ---@class tidemark.Router
 ---The version of this interface.
----@field api 1
+---@field api 1|2
 ---Without it, the plugin's functions decide.
 ---@field kind "partitioner"|"serializer"|"assignor"|"processor"|"router"|nil
 ---Small letters, digits and "-"; else the file's name.
@@ -603,6 +603,8 @@
 ---@field setup fun(work: function, ...: any): any
 ---Writes a record to a target of the pipeline. Only in processors.
 ---@field emit fun(record: tidemark.Emit)
+---Copies the record to a target of the pipeline. Only in on_record.
+---@field forward fun(topic: string?)
 ---The key's latest value in a lookup topic. Only in processors.
 ---@field lookup fun(topic: string, key: string|integer|nil): string?
 ---The state of a pipeline, committed together with its output.

@@ -133,7 +133,25 @@ struct plan_view {
     const struct plan_matches *matches; /* NULL: the source has no records */
 };
 
+/* The trial of a processor on the latest records of its source. */
+struct plan_run {
+    struct str unknown; /* why it was not tried; null: it was */
+    int32_t records;
+    int32_t withheld; /* by a plugin of the source; they get no call */
+    int32_t timers;
+    int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
+    int32_t dead_letters;
+    int32_t nil_fields; /* calls in which an emit got nil for a field */
+    int32_t failed;
+    int32_t undecided; /* other failures, perhaps for lack of state or rows */
+    struct str error;  /* the first; null: none */
+    bool has_warned;   /* of that error */
+    bool lacks_state;
+    bool lacks_rows; /* of a lookup */
+};
+
 struct plan_pipeline {
+    const struct plan_run *run; /* NULL: there is nothing to try */
     const struct settings_pipeline *wanted;
     struct str *committed; /* its topics that get tidemark.committed.only */
     int32_t committed_count;

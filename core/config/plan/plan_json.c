@@ -129,6 +129,35 @@ static void json_trials(struct json *object, const struct plan_item *item)
     jsonwrite_end(&list);
 }
 
+static void json_run(struct json *object, const struct plan_run *run,
+                     const struct pipeline *pipeline)
+{
+    struct json trial = jsonwrite_object(object, "trial");
+
+    if (str_is_null(run->unknown)) {
+        struct json emitted = jsonwrite_object(&trial, "emitted");
+
+        for (int32_t i = 0; i < pipeline->targets_count; i++) {
+            JSON_ADD(&emitted,
+                     JSON_NUMBER(pipeline->targets[i].ptr, run->emitted[i]));
+        }
+        jsonwrite_end(&emitted);
+        JSON_ADD(&trial, JSON_NUMBER("records", run->records),
+                 JSON_NUMBER("timers", run->timers),
+                 JSON_NUMBER("withheld", run->withheld),
+                 JSON_NUMBER("dead_letters", run->dead_letters),
+                 JSON_NUMBER("nil_fields", run->nil_fields),
+                 JSON_NUMBER("failed", run->failed),
+                 JSON_NUMBER("undecided", run->undecided),
+                 JSON_TEXT("error", run->error),
+                 JSON_BOOL("empty_state", run->lacks_state),
+                 JSON_BOOL("partial_lookups", run->lacks_rows));
+    } else {
+        JSON_ADD(&trial, JSON_TEXT("not_tried", run->unknown));
+    }
+    jsonwrite_end(&trial);
+}
+
 static void json_pipeline(struct json *object, const struct plan_pipeline *own)
 {
     JSON_ADD(object,
@@ -136,6 +165,9 @@ static void json_pipeline(struct json *object, const struct plan_pipeline *own)
              JSON_IF(own->committed_count > 0,
                      JSON_TEXTS("committed_only", own->committed,
                                 own->committed_count)));
+    if (own->run != NULL) {
+        json_run(object, own->run, own->wanted->pipeline);
+    }
 }
 
 static void json_matches(struct json *object,

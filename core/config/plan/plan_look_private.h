@@ -58,6 +58,8 @@ struct look_sample {
     int32_t partition; /* that is being read */
     struct peek peek;
     bool is_over;
+    bool lacks_older;         /* it has left out older records */
+    bool has_gaps;            /* it could not read all of the latest records */
     struct why why;           /* of a plugin that could not be loaded or run */
     struct look_plugin codec; /* private from here on */
     int32_t codec_place;      /* in the topic's codecs; -1: none is loaded */
@@ -113,6 +115,39 @@ void plan_keys_count(const struct plan_look *look,
 void plan_matches_count(const struct plan_look *look,
                         const struct principal *caller,
                         const struct look_topic *used, size_t views,
+                        struct plan_item *item, struct arena *arena);
+
+struct processor_input;
+
+/* Reads the latest records of a topic or view as a pipeline's worker would. */
+struct look_feed {
+    const struct plan_look *look;
+    struct str client_id;
+    struct str principal;
+    size_t shares; /* of the limits of reading */
+    /* False: that is enough. */
+    bool (*take)(struct look_feed *feed, const struct processor_input *input);
+    bool lacks_older; /* out: these three as in struct look_sample */
+    bool has_gaps;
+    struct why why;
+};
+/* name: of used->topic, or of a view of it. */
+void plan_matches_feed(struct look_feed *feed, const struct look_topic *used,
+                       struct str name);
+
+/* plan_processor.c: whether a pipeline gets another script or other topics. */
+bool plan_processor_is_tried(const struct plan_look *look,
+                             const struct plan_item *item);
+/* The stored topics that a pipeline reads; NULL: it does not exist yet. */
+struct look_inputs {
+    const struct look_topic *source;
+    const struct look_topic *lookups[PIPELINE_LOOKUPS_MAX];
+};
+/* Sets item->pipeline.run, and adds warnings. So many items share the limits of
+ * reading. */
+void plan_processor_try(const struct plan_look *look,
+                        const struct principal *caller,
+                        const struct look_inputs *inputs, size_t items,
                         struct plan_item *item, struct arena *arena);
 
 /* plan_trial.c: sets item->topic.trials of the serializers of used->topic. So

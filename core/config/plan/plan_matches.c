@@ -1,10 +1,14 @@
 /* plan_matches.c - how many of the latest records a declared view would show.
  *
  * They pass the filter of a fetch, with plugins that are loaded here. These see
- * a reader without a login. */
+ * a reader without a login. A pipeline's trial gets its records the same way,
+ * as the pipeline's user. */
 #include "config/plan/plan_look_private.h"
 
+#include "plugin/attach/policy.h"
+#include "plugin/host/processor.h"
 #include "plugin/render/render_filter.h"
+#include "plugin/view/view_read.h"
 
 /* The plugins with on_fetch() of the source, or of the view. */
 struct matches_chain {
@@ -21,6 +25,7 @@ struct matches_job {
     struct matches_chain own;
     struct look_paths paths;
     struct plan_matches *out;
+    struct look_feed *feed; /* in place of `paths` and `out` */
 };
 
 static bool matches_open_plugin(struct matches_job *job,
@@ -46,27 +51,35 @@ static bool matches_open_declared(struct matches_job *job,
     return is_open;
 }
 
+static bool matches_open_stored(struct matches_job *job,
+                                struct matches_chain *chain,
+                                const struct lineup *lineup,
+                                struct arena *arena)
+{
+    bool is_open = true;
+
+    for (int32_t i = 0; is_open && i < lineup_count(lineup); i++) {
+        struct settings_plugin stored;
+
+        is_open = plan_sample_declare(&job->sample, &lineup->items[i], arena,
+                                      &stored) &&
+                  matches_open_plugin(job, chain, &stored);
+    }
+    return is_open;
+}
+
 /* Loads the plugins that the source has after the plan. */
 static bool matches_open_source(struct matches_job *job, struct arena *arena)
 {
     const struct topic *source = job->sample.used->topic;
     const struct settings_topic *wanted =
         settings_find_topic(job->sample.look->settings, source->name);
-    bool is_open = true;
 
     job->source.context = job->sample.context;
     if (wanted != NULL && wanted->serializers != NULL) {
         return matches_open_declared(job, &job->source, wanted->serializers);
     }
-    for (int32_t i = 0; is_open && i < lineup_count(source->serializers); i++) {
-        struct settings_plugin stored;
-
-        is_open =
-            plan_sample_declare(&job->sample, &source->serializers->items[i],
-                                arena, &stored) &&
-            matches_open_plugin(job, &job->source, &stored);
-    }
-    return is_open;
+    return matches_open_stored(job, &job->source, source->serializers, arena);
 }
 
 static bool matches_open_own(struct matches_job *job,
@@ -231,4 +244,113 @@ void plan_matches_count(const struct plan_look *look,
     matches_close(&job.source);
     matches_close(&job.own);
     plan_sample_end(&job.sample);
+}
+
+/* Loads a view as it is after the plan. */
+static bool matches_open_view(struct matches_job *job, struct str name,
+                              struct arena *arena)
+{
+    const struct plan_look *look = job->sample.look;
+    const struct settings_view *wanted =
+        settings_find_view(look->settings, name);
+    const struct topic *now = topics_find(&look->state.topics, name);
+    bool is_open = false;
+
+    job->sample.context.topic = name;
+    job->own.context = job->sample.context;
+    if (wanted != NULL && wanted->serializers != NULL) {
+        job->view = *wanted->view;
+        is_open = matches_open_declared(job, &job->own, wanted->serializers);
+    } else if (now != NULL && view_read_topic(now) != NULL) {
+        job->view = *view_read_topic(now);
+        is_open = matches_open_stored(job, &job->own, now->serializers, arena);
+    }
+    job->sample.context = job->source.context;
+    return is_open;
+}
+
+static void matches_feed_records(struct matches_job *job,
+                                 const struct render_filtered *shown)
+{
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, &shown->header, shown->payload);
+    while (plan_sample_goes_on(&job->sample) &&
+           record_iter_next(&iter, &record)) {
+        struct processor_input input = {
+            .record = &record,
+            .partition = job->sample.partition,
+            .offset = shown->header.base_offset + record.offset_delta,
+            .timestamp_ms = record_timestamp(&shown->header, &record)};
+
+        job->sample.is_over = !job->feed->take(job->feed, &input);
+    }
+}
+
+/* peek's each_batch */
+static bool matches_feed_batch(void *arg, const struct batch_header *stored,
+                               struct str payload)
+{
+    struct matches_job *job = arg;
+    struct render_filter filter = {
+        .view = &job->view,
+        .reader = condition_reader_of(job->feed->principal, NULL, 0),
+        .decoder = job->sample.context.decoder,
+        .source = matches_input(job, &job->source),
+        .own = matches_input(job, &job->own),
+        .keeps_failures = str_is_null(job->view.from),
+        .form = RENDER_VERDICTS,
+        .last_try_offset = -1};
+    struct batch_header header = *stored;
+    struct render_filtered shown;
+    struct arena arena = {0};
+    struct str batch;
+
+    for (int32_t i = 0; i < job->source.count; i++) {
+        struct attachment settings = {.stage = ATTACHMENT_SERIALIZER};
+
+        if (!attachment_read_words(&job->source.plugins[i].words, &settings,
+                                   NULL)) {
+            job->source.members[i].on_error =
+                policy_member(&settings, true).on_error;
+        }
+    }
+    if (plan_sample_add_codec(&job->sample, stored, &filter.source) &&
+        plan_sample_cut(&job->sample, &header, payload, &arena, &batch)) {
+        enum err err = render_filter(&filter, batch, &header, &arena, &shown);
+
+        if (!err && shown.shown_count > 0) {
+            matches_feed_records(job, &shown);
+        }
+        job->sample.is_over |= err || shown.halt != CHAIN_HALT_NONE;
+    }
+    arena_reset(&arena);
+    return plan_sample_goes_on(&job->sample);
+}
+
+void plan_matches_feed(struct look_feed *feed, const struct look_topic *used,
+                       struct str name)
+{
+    struct matches_job job = {.sample = plan_sample_begin(feed->look, used),
+                              .view = {.has_tombstones = true},
+                              .feed = feed};
+    struct arena arena = {0};
+    bool is_open;
+
+    job.sample.context.client_id = feed->client_id;
+    job.sample.context.principal = feed->principal;
+    is_open = matches_open_source(&job, &arena) &&
+              (str_eq(name, used->topic->name) ||
+               matches_open_view(&job, name, &arena));
+    if (is_open) {
+        plan_sample_read(&job.sample, feed->shares, matches_feed_batch, &job);
+    }
+    feed->lacks_older = job.sample.lacks_older;
+    feed->has_gaps = !is_open || job.sample.has_gaps;
+    feed->why = job.sample.why;
+    matches_close(&job.source);
+    matches_close(&job.own);
+    plan_sample_end(&job.sample);
+    arena_reset(&arena);
 }

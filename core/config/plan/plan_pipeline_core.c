@@ -47,6 +47,76 @@ static void plan_refuse(const struct plan_work *work, struct plan_item *item,
     item->why = arena_str(work->arena, str_of(why->text));
 }
 
+static bool plan_has_same_route(const struct pipeline *a,
+                                const struct pipeline *b)
+{
+    for (int32_t i = 0; str_eq(a->from, b->from) && i < a->targets_count; i++) {
+        if (pipeline_writes(b, a->targets[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct str plan_rename_steps(const struct pipeline *old,
+                                    const struct pipeline *wanted,
+                                    struct arena *arena)
+{
+    const char *from = old->name.ptr;
+    const char *to = wanted->name.ptr;
+    struct str state = STR_LIT("");
+
+    if (pipeline_has_state(old) && pipeline_has_state(wanted)) {
+        state = arena_printf(arena,
+                             " and `tidemark consume %s.state --to end --json "
+                             "| tidemark produce %s.state --records`",
+                             from, to);
+    }
+    return arena_printf(arena,
+                        "(1) give %s state = \"absent\" and %s paused = true, "
+                        "and apply with --allow-delete; "
+                        "(2) run `tidemark group reset --yes --from-sql "
+                        "\"select '" PIPELINE_ID_PREFIX
+                        "%s' as group_id, topic, partition, offset from "
+                        "offsets where group_id = '" PIPELINE_ID_PREFIX
+                        "%s'\"`%s; (3) remove `paused`, and apply",
+                        from, to, to, from, state.ptr);
+}
+
+/* Warns if a new pipeline takes the place of a pipeline that has left the file.
+ * Offsets and state belong to the name. */
+static void plan_warn_of_rename(const struct plan_work *work,
+                                struct plan_item *item)
+{
+    const struct pipelines *stored = work->input->state->topics.pipelines;
+    const struct pipeline *wanted = item->pipeline.wanted->pipeline;
+
+    for (int32_t i = 0; i < pipelines_count(stored); i++) {
+        const struct pipeline *old = stored->items[i];
+        const struct settings_pipeline *declared =
+            settings_find_pipeline(work->input->settings, old->name);
+
+        if (!plan_has_same_route(wanted, old) ||
+            (declared != NULL && (!declared->absent || wanted->is_paused))) {
+            continue;
+        }
+        plan_warn(
+            work->arena, item,
+            arena_printf(
+                work->arena,
+                "pipeline %s has the same source and target, %s. To rename it: "
+                "%s",
+                old->name.ptr,
+                declared == NULL
+                    ? "and stays although it has left the file, so records "
+                      "would be processed twice. To keep both, declare it again"
+                    : "but its offsets do not move to the new name, so records "
+                      "would be repeated or skipped. To start anew, delete it "
+                      "in an earlier apply",
+                plan_rename_steps(old, wanted, work->arena).ptr));
+    }
+}
+
 /* Completes the item of a declared pipeline. False: nothing differs. */
 static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
 {
@@ -77,6 +147,9 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
         return false;
     }
     plan_fill_lineup(work, item, wanted->processor, now);
+    if (now == NULL) {
+        plan_warn_of_rename(work, item);
+    }
     for (int32_t i = 0; i < pipeline->targets_count; i++) {
         plan_list_committed(work, item, pipeline->targets[i]);
     }

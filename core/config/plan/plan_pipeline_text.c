@@ -3,6 +3,7 @@
 
 #include "base/units.h"
 #include "config/plan/plan_private.h"
+#include "plugin/lua/value.h"
 
 #include <inttypes.h>
 
@@ -67,6 +68,46 @@ struct str plan_pipeline_text(struct str before, struct str after,
     return text;
 }
 
+/* Appends ", 3 LABEL", unless the count is 0. */
+static struct str plan_append_count(struct str text, int32_t count,
+                                    const char *label, struct arena *arena)
+{
+    return count == 0
+               ? text
+               : arena_printf(arena, "%s, %d %s", text.ptr, count, label);
+}
+
+/* "tried on the last 3 records: 2 to items, 0 to large, 1 failed" */
+static struct str plan_run_text(const struct plan_run *run,
+                                const struct pipeline *pipeline,
+                                struct arena *arena)
+{
+    struct str text;
+
+    if (!str_is_null(run->unknown)) {
+        return arena_printf(arena, "not tried: %s",
+                            value_escape(arena, run->unknown).ptr);
+    }
+    text = arena_printf(arena, "tried on the last %d record%s%s%s",
+                        run->records, run->records == 1 ? "" : "s",
+                        run->lacks_state ? ", from an empty state" : "",
+                        run->lacks_rows ? ", with incomplete lookups" : "");
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        text = arena_printf(arena, "%s%s %" PRId64 " to %s", text.ptr,
+                            i == 0 ? ":" : ",", run->emitted[i],
+                            pipeline->targets[i].ptr);
+    }
+    text = plan_append_count(text, run->dead_letters, "to its dead letters",
+                             arena);
+    text = plan_append_count(text, run->withheld, "withheld", arena);
+    text = plan_append_count(text, run->undecided, "undecided", arena);
+    text = plan_append_count(text, run->failed, "failed", arena);
+    return run->failed == 0 || run->has_warned
+               ? text
+               : arena_printf(arena, "%s, first at %s", text.ptr,
+                              value_escape(arena, run->error).ptr);
+}
+
 struct str plan_pipeline_item_text(const struct plan_item *item,
                                    struct arena *arena)
 {
@@ -97,6 +138,11 @@ struct str plan_pipeline_item_text(const struct plan_item *item,
                          plan_names_text(item->pipeline.committed,
                                          item->pipeline.committed_count, arena)
                              .ptr);
+    }
+    if (item->pipeline.run != NULL) {
+        text =
+            arena_printf(arena, "%s; %s", text.ptr,
+                         plan_run_text(item->pipeline.run, wanted, arena).ptr);
     }
     return text;
 }

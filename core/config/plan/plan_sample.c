@@ -209,9 +209,13 @@ void plan_sample_read(struct look_sample *sample, size_t samples,
             .bytes_max = (uint64_t)(part * (double)bytes),
             .each_batch = each_batch,
             .arg = arg};
+        sample->lacks_older |= sample->peek.from > p->start;
+        sample->has_gaps |= p->disk == NULL;
         if (sample->peek.from < sample->peek.to) {
             /* Records that cannot be read do not count. */
-            (void)!peek_records(p->nearest, &sample->peek, NULL);
+            sample->has_gaps |=
+                peek_records(p->nearest, &sample->peek, NULL) != ERR_NONE ||
+                sample->peek.is_cut || sample->peek.has_skipped;
         }
         arena_reset(&arena);
     }

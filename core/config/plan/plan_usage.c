@@ -124,28 +124,49 @@ static bool usage_is_tried(const struct plan_item *item)
             item->plugins_count > 0);
 }
 
+/* The existing topic that holds the records of a topic or view; or NULL. */
+static const struct topic *usage_find_stored(const struct usage *usage,
+                                             struct str name)
+{
+    const struct topics *topics = &usage->look->state.topics;
+    const struct settings_view *view =
+        settings_find_view(usage->look->settings, name);
+    const struct topic *topic = topics_find(topics, name);
+
+    return topic == NULL && view != NULL ? topics_find(topics, view->view->from)
+                                         : topics_resolve(topics, topic);
+}
+
 /* The existing topic that a pipeline begins to read, also through a view. */
 static const struct topic *usage_new_source(const struct usage *usage,
                                             const struct plan_item *item)
 {
-    const struct topics *topics = &usage->look->state.topics;
     const struct pipeline *now;
-    const struct settings_view *view;
-    const struct topic *topic;
     struct str from;
 
     if (item->kind != PLAN_PIPELINE) {
         return NULL;
     }
     from = item->pipeline.wanted->pipeline->from;
-    now = pipelines_find(topics->pipelines, item->name);
-    if (now != NULL && str_eq(now->from, from)) {
-        return NULL;
+    now = pipelines_find(usage->look->state.topics.pipelines, item->name);
+    return now != NULL && str_eq(now->from, from)
+               ? NULL
+               : usage_find_stored(usage, from);
+}
+
+static struct look_inputs usage_add_inputs(struct usage *usage,
+                                           const struct plan_item *item)
+{
+    const struct pipeline *pipeline = item->pipeline.wanted->pipeline;
+    const struct topic *topic = usage_find_stored(usage, pipeline->from);
+    struct look_inputs inputs = {
+        .source = topic == NULL ? NULL : usage_add(usage, topic)};
+
+    for (int32_t i = 0; i < pipeline->lookups_count; i++) {
+        topic = usage_find_stored(usage, pipeline->lookups[i]);
+        inputs.lookups[i] = topic == NULL ? NULL : usage_add(usage, topic);
     }
-    view = settings_find_view(usage->look->settings, from);
-    topic = topics_find(topics, from);
-    return topic == NULL && view != NULL ? topics_find(topics, view->view->from)
-                                         : topics_resolve(topics, topic);
+    return inputs;
 }
 
 /* Counts offsets, so hidden and compacted records count too. A deleted
@@ -184,6 +205,10 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
 
     if (source != NULL) {
         (void)usage_add(usage, source);
+    }
+    if (plan_processor_is_tried(usage->look, item)) {
+        (void)usage_add_inputs(usage, item);
+        usage->trials++;
     }
     if (topic == NULL) {
         return;
@@ -416,6 +441,12 @@ static void usage_try(struct usage *usage, struct plan_item *items,
         const struct look_topic *used =
             map_find(&usage->topics, plan_item_stored_topic(item));
 
+        if (plan_processor_is_tried(usage->look, item)) {
+            struct look_inputs inputs = usage_add_inputs(usage, item);
+
+            plan_processor_try(usage->look, &caller, &inputs, usage->trials,
+                               item, arena);
+        }
         if (used != NULL && usage_is_tried(item)) {
             (is_view ? plan_matches_count : plan_trial_run)(
                 usage->look, &caller, used, usage->trials, item, arena);

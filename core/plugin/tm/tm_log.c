@@ -8,6 +8,7 @@
 #include "plugin/lua/vm.h"
 #include "plugin/tm/show.h"
 #include "plugin/tm/tm.h"
+#include "plugin/tm/tm_shared.h"
 #include <lauxlib.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,6 +31,10 @@ static void tm_log_emit(const struct tm_host *host, enum trace_level level,
     struct str begin =
         str_sub(text.ptr, MIN(text.len, (size_t)TM_LOG_BYTES_MAX));
 
+    /* A plan's trial reads stored records, which a line could quote. */
+    if (host->shared != NULL && host->shared->asked != NULL) {
+        return;
+    }
     if (tm_log_take != NULL) {
         tm_log_take(tm_log_take_arg, level, begin);
     } else {

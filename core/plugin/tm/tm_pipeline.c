@@ -230,10 +230,14 @@ static int tm_pipeline_emit(lua_State *lua)
         given |= emit_read_field(lua, call, &emit);
     }
     if (call->needs_value && (given & SITE_VALUE) == 0) {
-        return luaL_error(
-            lua, "tm.emit: value is missing or nil; write tm.NULL for none%s",
+        luaL_where(lua, 1);
+        lua_pushfstring(
+            lua, "%stm.emit: value is missing or nil; write tm.NULL for none%s",
+            lua_tostring(lua, -1),
             str_is_null(call->due.key) ? ", or tm.forward() to copy the record"
                                        : "");
+        call->notes.missing_value = emit_copy(lua, call, tm_check_str(lua, -1));
+        return lua_error(lua);
     }
     emit_check_nil(lua, call, given, emit.topic);
     call->emitted_bytes = before_bytes; /* emit_add() counts the copies too */

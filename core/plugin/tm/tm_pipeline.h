@@ -48,7 +48,8 @@ struct processor_notes {
     /* A warning with its place and remedy: an emit has named a field that was
      * nil. It has no data of the record. Null: none. */
     struct str nil_field;
-    bool is_nil_in_record; /* that nil came from record:json() */
+    bool is_nil_in_record;    /* that nil came from record:json() */
+    struct str missing_value; /* the error of api = 2, also without data */
     bool has_read_state;
     unsigned missed_lookups; /* a bit for each lookup that lacked a key */
     /* "to" or "lookup": that list lacks a topic that the script has named. */

@@ -22,7 +22,7 @@ struct kit_chain {
     bool wants_checks; /* decide makes the checks of a declared topic too */
     struct kit kits[KIT_CHAIN_MAX]; /* out: at least one */
     int32_t count;                  /* out */
-    struct settings *settings;      /* private; NULL: not read */
+    struct settings *settings;      /* out; NULL: not read */
     struct topic_checks checks;     /* private */
 };
 

@@ -13,6 +13,7 @@
 #include "tools/plugin/kit_chain.h"
 #include "tools/plugin/latest.h"
 #include "tools/plugin/plugin_verb.h"
+#include "tools/plugin/replay_lookups.h"
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/receiver.h"
@@ -246,6 +247,9 @@ static void replay_topic(struct replay_job *job, int64_t last)
                              &cli->why);
     job->schemas = cli_schemas_begin(cli, job->receiver.topic);
     job->decide.context.decoder = schema_lookup_decoder(&job->schemas);
+    if (!err && job->decide.processor != NULL) {
+        err = replay_lookups_load(cli, &job->chain, &job->decide, &job->arena);
+    }
     err = err ? err : replay_read(job, &cli->why);
     emits_flush(&job->emits);
     if (!client_stop && !cli_check(cli, err)) {

@@ -81,8 +81,8 @@ def test_the_life_of_a_pipeline(site, start_broker):
     first = "strict = true\n" + TOPICS + pipeline()
     created, total = site.plan(first)
     assert created.startswith("+ pipeline p  from a, to b, processor count@")
-    assert created.endswith("; reads a backlog of 1 record; sets "
-                            "tidemark.committed.only on b + p.dlq")
+    assert ("; reads a backlog of 1 record; sets tidemark.committed.only on "
+            "b + p.dlq; tried on the last 1 record: ") in created
     assert total == "Plan: 1 to create."
     item = json.loads(site.run("plan", "--json", code=2))
     assert (item["kind"], item["after"], item["backlog"]) == (

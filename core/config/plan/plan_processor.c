@@ -1,0 +1,476 @@
+/* plan_processor.c - tries a pipeline's processor on the latest records.
+ *
+ * The trial has an empty state, and perhaps only a part of a lookup. A call
+ * that depends on either may go better in the worker, so its failure gives no
+ * warning. */
+#include "config/plan/plan_look_private.h"
+
+#include "config/plan/plan_private.h"
+#include "plugin/host/processor.h"
+#include "plugin/lua/watchdog.h"
+#include "plugin/tm/sites.h"
+
+enum {
+    PROBE_STATE_BYTES = 16 << 20,
+    PROBE_LOOKUPS_BYTES = 32 << 20,
+    PROBE_TIMERS_NS = 500 * 1000 * 1000, /* of all pipelines */
+};
+
+/* The faults of some calls. Each text is of the first call that had one. */
+struct probe_faults {
+    int32_t failed;
+    int32_t failed_timers;
+    int32_t nil_fields;
+    bool is_over_limit;
+    bool is_quotable; /* the error is a fixed text of tm.emit */
+    const char *lacking_list;
+    struct str error;
+    struct str nil_field;
+};
+
+struct probe {
+    const struct pipeline *pipeline;
+    struct look_feed feed;
+    struct look_plugin plugin;
+    struct processor *processor;
+    struct processor_target targets[PIPELINE_TARGETS_MAX];
+    struct processor_lookup lookups[PIPELINE_LOOKUPS_MAX];
+    struct store *loading;    /* the rows of the lookup that is being read */
+    unsigned partial_lookups; /* a bit for each */
+    struct store *state;
+    struct probe_faults certain;
+    struct probe_faults if_whole; /* these count if the state is the worker's */
+    int32_t failures;             /* of all calls */
+    bool may_quote;
+    struct plan_run *out;
+    struct arena *arena;
+};
+
+static bool probe_is_target(const struct pipeline *pipeline, struct str topic)
+{
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        if (str_eq(pipeline->targets[i], topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool plan_processor_is_tried(const struct plan_look *look,
+                             const struct plan_item *item)
+{
+    const struct pipeline *wanted;
+    const struct pipeline *now;
+    bool differs;
+
+    if (item->kind != PLAN_PIPELINE ||
+        item->pipeline.wanted->processor->count == 0) {
+        return false;
+    }
+    wanted = item->pipeline.wanted->pipeline;
+    now = pipelines_find(look->state.topics.pipelines, item->name);
+    differs = now == NULL || item->plugins_count > 0 ||
+              now->targets_count != wanted->targets_count ||
+              now->lookups_count != wanted->lookups_count;
+    for (int32_t i = 0; !differs && !str_is_null(pipeline_topic_at(now, i));
+         i++) {
+        differs =
+            !str_eq(pipeline_topic_at(now, i), pipeline_topic_at(wanted, i));
+    }
+    return differs;
+}
+
+/* Warns of removed topics that the script's text names, because no sampled
+ * record may reach that call. Returns whether it has warned. */
+static bool probe_warn_of_removed(const struct pipeline *now, bool is_lookup,
+                                  struct plan_item *item, struct arena *arena)
+{
+    const struct settings_pipeline *wanted = item->pipeline.wanted;
+    const struct settings_plugin *plugin = wanted->processor->items;
+    int32_t count = is_lookup ? now->lookups_count : now->targets_count;
+    size_t before = item->warnings_count;
+    struct sites sites = {0};
+    struct map named = {0};
+
+    for (int32_t i = 0; i < plugin->spec.files_count; i++) {
+        sites_add(&sites, plugin->files[i].name, plugin->files[i].text, arena);
+    }
+    sites_list_topics(&sites, is_lookup, plugin->spec.options, &named);
+    for (int32_t i = 0; i < count; i++) {
+        struct str topic = is_lookup ? now->lookups[i] : now->targets[i];
+        bool stays = is_lookup ? pipeline_looks_up(wanted->pipeline, topic)
+                               : probe_is_target(wanted->pipeline, topic);
+
+        if (!stays && map_find(&named, topic) != NULL) {
+            plan_warn(arena, item,
+                      arena_printf(arena,
+                                   "the script still uses \"%s\": keep it in "
+                                   "`%s`, or remove it from the script",
+                                   topic.ptr, is_lookup ? "lookup" : "to"));
+        }
+    }
+    map_fini(&named);
+    return item->warnings_count > before;
+}
+
+static void probe_add_faults(struct probe *probe, struct probe_faults *faults,
+                             const struct processor_result *result,
+                             bool is_timer, bool is_in_doubt)
+{
+    const struct processor_notes *notes = &result->notes;
+
+    if (result->outcome == PROCESSOR_DONE) {
+        if (!str_is_null(notes->nil_field) &&
+            (!is_in_doubt || notes->is_nil_in_record) &&
+            faults->nil_fields++ == 0) {
+            faults->nil_field = arena_str(probe->arena, notes->nil_field);
+        }
+    } else if (!is_in_doubt || notes->lacking_list != NULL) {
+        if (faults->failed++ == 0) {
+            faults->error = arena_str(probe->arena, result->reason);
+            faults->is_quotable = str_eq(result->reason, notes->missing_value);
+        }
+        if (faults->lacking_list == NULL) {
+            faults->lacking_list = notes->lacking_list;
+        }
+        faults->failed_timers += is_timer;
+        faults->is_over_limit |= result->outcome == PROCESSOR_OVER_LIMIT;
+    }
+}
+
+/* Counts one call. False: the trial must end. */
+static bool probe_count(struct probe *probe,
+                        const struct processor_result *result, bool is_timer)
+{
+    bool lacks_row =
+        (result->notes.missed_lookups & probe->partial_lookups) != 0;
+    struct store_entry change;
+
+    if (result->outcome == PROCESSOR_DEAD_LETTER) {
+        probe->out->dead_letters++;
+    } else {
+        probe->failures += result->outcome != PROCESSOR_DONE;
+        probe_add_faults(probe, &probe->if_whole, result, is_timer, lacks_row);
+        probe_add_faults(probe, &probe->certain, result, is_timer,
+                         lacks_row || is_timer || result->notes.has_read_state);
+    }
+    for (int32_t i = 0; i < result->emits_count; i++) {
+        probe->out->emitted[result->emits[i].target]++;
+    }
+    while (store_take_change(probe->state, &change)) {
+        /* This frees the deleted keys. */
+    }
+    return store_bytes(probe->state) <= PROBE_STATE_BYTES &&
+           result->outcome != PROCESSOR_OVER_LIMIT &&
+           (result->timeouts == 0 || result->outcome != PROCESSOR_FAILED);
+}
+
+static bool probe_is_withheld(const struct record *record)
+{
+    struct record_header last = {0};
+    int32_t left = record->headers_count;
+    struct reader in;
+
+    reader_init(&in, record->headers.ptr, record->headers.len);
+    while (left > 0 && record_header_next(&in, &last)) {
+        left--;
+    }
+    return str_is_null(record->value) &&
+           str_eq(last.key, STR_LIT("tidemark.mark"));
+}
+
+static bool probe_take_record(struct look_feed *feed,
+                              const struct processor_input *input)
+{
+    struct probe *probe = container_of(feed, struct probe, feed);
+    struct processor_result result;
+
+    probe->out->records++;
+    if (probe_is_withheld(input->record)) {
+        probe->out->withheld++;
+        return true;
+    }
+    result = processor_on_record(probe->processor, input);
+    return probe_count(probe, &result, false);
+}
+
+/* Runs one timer for each entry at most, because on_due may set new ones. */
+static void probe_run_timers(struct probe *probe)
+{
+    int64_t end_ns =
+        watchdog_cpu_ns() + PROBE_TIMERS_NS / (int64_t)probe->feed.shares;
+    size_t left = store_count(probe->state);
+    bool goes_on = (plugin_program_manifest(probe->plugin.program)->hooks &
+                    PLUGIN_BIT(PLUGIN_ON_DUE)) != 0;
+    struct store_entry due;
+
+    while (goes_on && left-- > 0 && watchdog_cpu_ns() < end_ns &&
+           store_first_due(probe->state, &due)) {
+        struct arena arena = {0};
+        struct store_entry deleted = {.key = arena_str(&arena, due.key)};
+        struct processor_result result =
+            processor_on_due(probe->processor, due.due_ms);
+
+        probe->out->timers++;
+        goes_on = probe_count(probe, &result, true);
+        if (result.outcome != PROCESSOR_DONE) {
+            store_load(probe->state, &deleted);
+        }
+        arena_reset(&arena);
+    }
+}
+
+static bool probe_take_row(struct look_feed *feed,
+                           const struct processor_input *input)
+{
+    struct probe *probe = container_of(feed, struct probe, feed);
+
+    if (!str_is_null(input->record->key)) {
+        store_load(probe->loading,
+                   &(struct store_entry){.key = input->record->key,
+                                         .value = input->record->value,
+                                         .due_ms = STORE_NEVER});
+    }
+    return store_bytes(probe->loading) <=
+           (size_t)(PROBE_LOOKUPS_BYTES / probe->pipeline->lookups_count);
+}
+
+/* used: NULL if the topic does not exist yet. */
+static void probe_load_lookup(struct probe *probe, int32_t place,
+                              const struct look_topic *used)
+{
+    struct str name = probe->pipeline->lookups[place];
+    struct look_feed *feed = &probe->feed;
+    bool is_partial = false;
+
+    probe->loading = store_new();
+    if (used != NULL) {
+        feed->take = probe_take_row;
+        plan_matches_feed(feed, used, name);
+        is_partial = feed->lacks_older || feed->has_gaps;
+        if (feed->has_gaps) { /* its rows may be outdated */
+            store_free(probe->loading);
+            probe->loading = store_new();
+        }
+    }
+    /* People fill a new lookup before the records come that need it. */
+    if (store_count(probe->loading) == 0) {
+        is_partial |=
+            probe->pipeline->starts_at_end || probe->pipeline->is_paused;
+    }
+    probe->partial_lookups |= (unsigned)is_partial << place;
+    probe->lookups[place] = (struct processor_lookup){name, probe->loading};
+}
+
+/* The partitions of a topic after the plan; 0: unknown. */
+static int32_t probe_count_partitions(const struct plan_look *look,
+                                      struct str name)
+{
+    const struct settings_topic *wanted =
+        settings_find_topic(look->settings, name);
+    const struct topic *now = topics_find(&look->state.topics, name);
+    int32_t count = now == NULL ? 0 : now->partitions_count;
+
+    return wanted == NULL ? count : MAX(count, wanted->partitions);
+}
+
+/* False: see sample->why. */
+static bool probe_open(struct probe *probe, struct look_sample *sample,
+                       const struct settings_plugin *plugin)
+{
+    const struct pipeline *pipeline = probe->pipeline;
+    struct processor_options options = {
+        .context = &sample->context,
+        .targets = probe->targets,
+        .lookups = probe->lookups,
+        .targets_count = pipeline->targets_count,
+        .lookups_count = pipeline->lookups_count,
+        .state = probe->state,
+        .memory_bytes = (size_t)2 * (PROBE_STATE_BYTES + PROBE_LOOKUPS_BYTES)};
+
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        probe->targets[i] = (struct processor_target){
+            pipeline->targets[i],
+            probe_count_partitions(sample->look, pipeline->targets[i])};
+    }
+    sample->context.topic = pipeline->from;
+    sample->context.principal = probe->feed.principal;
+    if (!plan_sample_open(
+            sample, plugin,
+            probe_count_partitions(sample->look, sample->used->topic->name),
+            &probe->plugin)) {
+        return false;
+    }
+    options.program = probe->plugin.program;
+    return processor_open(&options, &probe->processor, &sample->why) ==
+           ERR_NONE;
+}
+
+/* Whether the worker would build its state from just the sampled records. */
+static bool probe_has_whole_state(const struct probe *probe)
+{
+    const struct state *state = &probe->feed.look->state;
+    struct str topic = arena_printf(probe->arena, "%s" PIPELINE_STATE_SUFFIX,
+                                    probe->pipeline->name.ptr);
+
+    return !probe->feed.lacks_older && !probe->feed.has_gaps &&
+           probe->partial_lookups == 0 && !probe->pipeline->starts_at_end &&
+           !probe->pipeline->is_paused &&
+           topics_find(&state->topics, topic) == NULL &&
+           offsets_find_group(&state->offsets, probe->feed.client_id) == NULL;
+}
+
+/* NULL: there are no failures, or on_error is meant for them. */
+static const char *probe_find_remedy(const struct probe *probe,
+                                     const struct probe_faults *faults,
+                                     bool stops)
+{
+    if (faults->lacking_list != NULL) {
+        return arena_printf(probe->arena,
+                            "the script names a topic that is not in `%s`: add "
+                            "it, or correct the script",
+                            faults->lacking_list)
+            .ptr;
+    }
+    if (faults->is_over_limit) {
+        return "the pipeline would stop: correct the script";
+    }
+    if (faults->failed - faults->failed_timers == probe->out->records) {
+        return "check `from`, or correct the script";
+    }
+    return stops && faults->failed > 0
+               ? "the pipeline would stop: correct the script, or set on_error "
+                 "= \"dead_letter\" beside its name"
+               : NULL;
+}
+
+static void probe_report(struct probe *probe, struct plan_item *item,
+                         bool has_named_topic)
+{
+    bool is_whole = probe_has_whole_state(probe);
+    const struct probe_faults *faults =
+        is_whole ? &probe->if_whole : &probe->certain;
+    struct str on_error = probe->plugin.words.on_error;
+    bool stops = !str_eq(on_error, STR_LIT("skip")) &&
+                 !str_eq(on_error, STR_LIT("dead_letter"));
+    const char *remedy = probe_find_remedy(probe, faults, stops);
+    struct plan_run *out = probe->out;
+    struct arena *arena = probe->arena;
+    int32_t calls = out->records - out->withheld + out->timers;
+
+    plan_errors_note(&probe->plugin, faults->error);
+    out->error = plan_errors_text(
+        &probe->plugin, probe->may_quote || faults->is_quotable, arena);
+    out->failed = faults->failed;
+    out->undecided = probe->failures - faults->failed;
+    out->nil_fields = faults->nil_fields;
+    out->lacks_state = !is_whole && pipeline_has_state(probe->pipeline);
+    out->lacks_rows = probe->partial_lookups != 0;
+    if (remedy != NULL && !(has_named_topic && faults->lacking_list != NULL)) {
+        out->has_warned = true;
+        plan_warn(arena, item,
+                  arena_printf(
+                      arena,
+                      "the processor fails in %d of %d calls, first at %s; %s",
+                      out->failed, calls, out->error.ptr, remedy));
+    }
+    if (out->nil_fields > 0) {
+        plan_warn(arena, item,
+                  arena_printf(arena, "in %d of %d calls, %s", out->nil_fields,
+                               calls, faults->nil_field.ptr));
+    }
+    if (out->withheld > 0 && stops) {
+        plan_warn(arena, item,
+                  STR_LIT("the pipeline would stop at a value that a plugin of "
+                          "the source withholds: correct that plugin, or read "
+                          "through a view"));
+    }
+    plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
+}
+
+static void probe_run(struct probe *probe, const struct look_inputs *inputs,
+                      struct plan_item *item, bool has_named_topic)
+{
+    struct look_sample sample;
+
+    for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
+        probe_load_lookup(probe, i, inputs->lookups[i]);
+    }
+    sample = plan_sample_begin(probe->feed.look, inputs->source);
+    probe->state = store_new();
+    probe->feed.take = probe_take_record;
+    if (probe_open(probe, &sample, item->pipeline.wanted->processor->items)) {
+        plan_matches_feed(&probe->feed, inputs->source, probe->pipeline->from);
+        probe_run_timers(probe);
+        sample.why = probe->feed.why;
+    }
+    if (probe->out->records > 0) {
+        probe_report(probe, item, has_named_topic);
+    } else if (sample.why.text[0] != '\0') {
+        probe->out->unknown = arena_printf(
+            probe->arena, "a plugin does not run here: %s", sample.why.text);
+    }
+    processor_close(probe->processor);
+    plan_sample_close(&probe->plugin);
+    plan_sample_end(&sample);
+    store_free(probe->state);
+    for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
+        store_free(probe->lookups[i].rows);
+    }
+}
+
+/* used: may be NULL. */
+static void probe_check_rights(struct probe *probe,
+                               const struct principal *caller,
+                               const struct look_topic *used)
+{
+    if (used == NULL) {
+        return;
+    }
+    probe->may_quote &=
+        plan_errors_may_quote(probe->feed.look, caller, used->topic);
+    if (!plan_look_may_read(probe->feed.look, caller, used->topic->name)) {
+        probe->out->unknown =
+            arena_printf(probe->arena, "you may not read the topic %.*s",
+                         STR_ARG(used->topic->name));
+    }
+}
+
+void plan_processor_try(const struct plan_look *look,
+                        const struct principal *caller,
+                        const struct look_inputs *inputs, size_t items,
+                        struct plan_item *item, struct arena *arena)
+{
+    const struct pipeline *wanted = item->pipeline.wanted->pipeline;
+    const struct pipeline *now =
+        pipelines_find(look->state.topics.pipelines, item->name);
+    struct str id =
+        arena_printf(arena, PIPELINE_ID_PREFIX "%s", item->name.ptr);
+    struct probe probe = {
+        .pipeline = wanted,
+        .feed = {.look = look,
+                 .client_id = id,
+                 .principal = arena_printf(arena, "User:%s", id.ptr),
+                 .shares = items * (size_t)(1 + wanted->lookups_count)},
+        .may_quote = true,
+        .out = ARENA_NEW(arena, struct plan_run),
+        .arena = arena};
+    bool has_named_topic =
+        now != NULL && probe_warn_of_removed(now, false, item, arena);
+
+    has_named_topic |=
+        now != NULL && probe_warn_of_removed(now, true, item, arena);
+    if (inputs->source == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < wanted->lookups_count; i++) {
+        probe_check_rights(&probe, caller, inputs->lookups[i]);
+    }
+    probe_check_rights(&probe, caller, inputs->source);
+    if (str_is_null(probe.out->unknown)) {
+        probe_run(&probe, inputs, item, has_named_topic);
+    }
+    if (probe.out->records > 0 || !str_is_null(probe.out->unknown)) {
+        item->pipeline.run = probe.out;
+    }
+}
