@@ -211,8 +211,7 @@ static void reconcile_note_unapplied(struct reconcile *reconcile,
 
         if ((item->resource == RESOURCE_VIEW && !plan_item_is_new(item)) ||
             (item->kind == PLAN_LINEUP && phases[i] != reconcile->phase)) {
-            plan_unapplied_add(&reconcile->unapplied,
-                               plan_change_of(item, NULL).node);
+            plan_unapplied_add_item(&reconcile->unapplied, item);
         }
     }
 }
@@ -620,6 +619,9 @@ void reconcile_start(const struct reconcile_options *options)
     int level = (int)controller_state(options->controller)->schema_version;
 
     reconcile->options = *options;
+    if (options->occasion != RECONCILE_AUTO_CREATE) {
+        reconcile_watch_exposure(&reconcile->options);
+    }
     reconcile->env = loop_env(controller_loop(options->controller));
     reconcile->unapplied.cause = PLAN_NOT_SELECTED;
     reconcile->retry.fire = reconcile_retry;

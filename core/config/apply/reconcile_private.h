@@ -85,6 +85,10 @@ void reconcile_policy_start(const struct reconcile_options *options,
 void reconcile_policy_start_early(const struct reconcile_options *options,
                                   const struct map *changed);
 
+/* reconcile_exposure.c: makes options->done first log the new readers of hidden
+ * data. Call it before the first change. */
+void reconcile_watch_exposure(struct reconcile_options *options);
+
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */
 void reconcile_log_change(const struct reconcile_change *change);
 /* Logs why the plugins of a step could not be attached. */

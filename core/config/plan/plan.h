@@ -200,6 +200,12 @@ struct plan_item {
      */
     const struct plan_plugin *chain;
     size_t chain_count;
+    /* The topics and views that may show more than the file declares until the
+     * item is applied. */
+    struct str *protects;
+    size_t protects_count;
+    struct str *reading_roles; /* whose stored ACLs cover one of them */
+    size_t reading_roles_count;
     /* Which attached plugins are not loaded on which broker; null: all are. */
     struct str failure;
 

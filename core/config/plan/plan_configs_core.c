@@ -143,6 +143,31 @@ static bool plan_is_copied_default(struct plan_work *work,
                                                 &work->defaults, work->arena));
 }
 
+/* The broker gives these configs to the dead letters that it creates. A file
+ * that declares them only for a mask need not repeat the configs. */
+static bool plan_is_set_for_letters(const struct plan_work *work,
+                                    const struct topic *topic,
+                                    const struct topic_override *has)
+{
+    struct str name = topic_name_without_dlq(topic->name);
+    const struct topic *owner;
+    int64_t value;
+
+    if (str_is_null(name) || !str_eq(topic->source, STR_LIT("plugin"))) {
+        return false;
+    }
+    if (str_eq(has->name, STR_LIT("cleanup.policy"))) {
+        return str_eq(has->value, STR_LIT("delete"));
+    }
+    owner = topics_find(&work->input->state->topics, name);
+    if (owner != NULL && str_eq(has->name, STR_LIT("retention.ms"))) {
+        return owner->serializers != NULL && str_to_i64(has->value, &value) &&
+               value == owner->serializers->dead_letter_retention_ms;
+    }
+    return owner != NULL &&
+           str_eq(has->value, topic_find_override(owner, has->name));
+}
+
 static void plan_find_undeclared(struct plan_work *work,
                                  const struct settings_topic *wanted,
                                  const struct topic *topic)
@@ -157,7 +182,8 @@ static void plan_find_undeclared(struct plan_work *work,
         if (settings_mentions_config(wanted, has->name) ||
             plan_is_set_by_pipeline(work, topic->name, has->name) ||
             plan_is_set_by_mirror(topic, has->name) ||
-            plan_is_copied_default(work, topic, has)) {
+            plan_is_copied_default(work, topic, has) ||
+            plan_is_set_for_letters(work, topic, has)) {
             continue;
         }
         if (configs == NULL) {

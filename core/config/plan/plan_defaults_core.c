@@ -6,8 +6,6 @@
 #include "base/array.h"
 #include "metadata/model/defaults_core.h"
 
-#include <stdlib.h>
-
 struct config_list {
     struct plan_config *items;
     size_t count;
@@ -96,11 +94,6 @@ static bool plan_reaches(const struct plan_work *work,
     return false;
 }
 
-static int plan_order_names(const void *a, const void *b)
-{
-    return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 static void plan_list_reached(struct plan_work *work, struct plan_item *item)
 {
     struct topic *topic;
@@ -112,10 +105,7 @@ static void plan_list_reached(struct plan_work *work, struct plan_item *item)
                              item->defaults.reached_count) = topic->name;
         }
     }
-    if (item->defaults.reached_count > 1) {
-        qsort(item->defaults.reached, item->defaults.reached_count,
-              sizeof(*item->defaults.reached), plan_order_names);
-    }
+    plan_sort_names(item->defaults.reached, item->defaults.reached_count);
 }
 
 /* Sets the defaults under which the topics are compared. */

@@ -12,6 +12,7 @@
  */
 #include "config/plan/plan_file.h"
 
+#include "base/array.h"
 #include "base/digest.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
@@ -233,19 +234,25 @@ static void file_write_steps(struct json *body, const struct plan *plan)
             jsonwrite_new_line(&steps);
             JSON_ADD(
                 &steps,
-                JSON_OBJECT(NULL, JSON_NUMBER("kind", item->kind),
-                            JSON_TEXT("topic", item->name),
-                            JSON_TEXT("view_of", item->view.source),
-                            JSON_BOOL("is_pipeline",
-                                      item->resource == RESOURCE_PIPELINE),
-                            JSON_WORD("part", item->part),
-                            JSON_WORD("file", item->file),
-                            JSON_NUMBER("line", item->line),
-                            JSON_IF(item->loss != NULL,
-                                    JSON_NUMBER("deletes", item->loss->records),
-                                    JSON_OPTIONAL(JSON_TEXT(
-                                        "deletes_in", item->loss->part_names))),
-                            JSON_TEXT("step", memtext_get(&step))));
+                JSON_OBJECT(
+                    NULL, JSON_NUMBER("kind", item->kind),
+                    JSON_TEXT("topic", item->name),
+                    JSON_TEXT("view_of", item->view.source),
+                    JSON_BOOL("is_pipeline",
+                              item->resource == RESOURCE_PIPELINE),
+                    JSON_WORD("part", item->part),
+                    JSON_IF(item->protects_count > 0,
+                            JSON_TEXTS("protects", item->protects,
+                                       item->protects_count),
+                            JSON_TEXTS("reading_roles", item->reading_roles,
+                                       item->reading_roles_count)),
+                    JSON_WORD("file", item->file),
+                    JSON_NUMBER("line", item->line),
+                    JSON_IF(item->loss != NULL,
+                            JSON_NUMBER("deletes", item->loss->records),
+                            JSON_OPTIONAL(JSON_TEXT("deletes_in",
+                                                    item->loss->part_names))),
+                    JSON_TEXT("step", memtext_get(&step))));
         }
         memtext_free(&step);
     }
@@ -426,6 +433,21 @@ static enum resource file_find_resource(const struct jsontree *step,
     return item->kind == PLAN_CONFIGS ? RESOURCE_DEFAULTS : RESOURCE_GROUPS;
 }
 
+static struct str *file_read_names(const struct jsontree *list,
+                                   struct arena *arena, size_t *out_count)
+{
+    struct str *names = NULL;
+    size_t count = 0;
+
+    for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
+        if (at->kind == JSONTREE_TEXT) {
+            *ARRAY_PUSH_LEAN(arena, names, count) = at->text;
+        }
+    }
+    *out_count = count;
+    return names;
+}
+
 /* False: the object is not a step. */
 static bool file_read_step(const struct jsontree *step, struct arena *arena,
                            struct plan_item *out)
@@ -441,6 +463,10 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
         .line = (int)jsontree_number(step, "line"),
         .saved_step = jsontree_member(step, "step")->text};
     out->resource = file_find_resource(step, out);
+    out->protects = file_read_names(jsontree_member(step, "protects"), arena,
+                                    &out->protects_count);
+    out->reading_roles = file_read_names(jsontree_member(step, "reading_roles"),
+                                         arena, &out->reading_roles_count);
     if (jsontree_number(step, "deletes") >= 0) {
         struct plan_loss *loss = ARENA_NEW(arena, struct plan_loss);
 

@@ -80,3 +80,15 @@ void plan_sort(struct plan_item *items, size_t count)
         qsort(items, count, sizeof(*items), order_compare);
     }
 }
+
+static int plan_order_names(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+void plan_sort_names(struct str *names, size_t count)
+{
+    if (count > 0) {
+        qsort(names, count, sizeof(*names), plan_order_names);
+    }
+}

@@ -30,14 +30,43 @@ struct str plan_member(struct str object, struct str name)
     return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
 }
 
-struct str plan_find_missing(struct str list, struct str others)
+struct jsonscan plan_texts(struct str list)
 {
-    struct jsonscan scan = {.at = list.ptr, .end = list.ptr + list.len};
+    list = list.len > 0 && list.ptr[0] == '[' ? list : STR_LIT("[]");
+    return (struct jsonscan){.at = list.ptr, .end = list.ptr + list.len};
+}
+
+bool plan_next_text(struct jsonscan *texts, struct str *out)
+{
     struct jsonscan_value value;
 
-    while (list.len > 0 && list.ptr[0] == '[' &&
-           jsonscan_next(&scan, NULL, &value) && value.kind == JSONSCAN_TEXT) {
-        struct str quoted = str_sub(value.text.ptr - 1, value.text.len + 2);
+    if (!jsonscan_next(texts, NULL, &value) || value.kind != JSONSCAN_TEXT) {
+        return false;
+    }
+    *out = value.text;
+    return true;
+}
+
+bool plan_lists(struct str list, struct str text)
+{
+    struct jsonscan texts = plan_texts(list);
+    struct str at;
+
+    while (plan_next_text(&texts, &at)) {
+        if (str_eq(at, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct str plan_find_missing(struct str list, struct str others)
+{
+    struct jsonscan texts = plan_texts(list);
+    struct str text;
+
+    while (plan_next_text(&texts, &text)) {
+        struct str quoted = str_sub(text.ptr - 1, text.len + 2);
 
         if (memmem(others.ptr, others.len, quoted.ptr, quoted.len) == NULL) {
             return quoted;

@@ -3,6 +3,7 @@
  */
 #include "config/plan/plan_look_private.h"
 
+#include "config/plan/exposure_core.h"
 #include "config/plan/plan_private.h"
 #include "config/plan/policy_loss_core.h"
 #include "config/plan/policy_order_core.h"
@@ -318,6 +319,25 @@ static void policy_warn_of_roles(struct policy_look *own,
     map_fini(&roles);
 }
 
+static void policy_warn_of_exposure(struct policy_look *own,
+                                    const struct state *state)
+{
+    struct plan *plan = own->plan;
+    struct policy_loss rights = policy_loss_open(state->auth, &plan->policy);
+    struct exposure_side before = {dataflow_of(state, NULL, 0), rights.before};
+    struct exposure_side after = {dataflow_of(state, plan->items, plan->count),
+                                  rights.after};
+    struct plan_warnings found =
+        exposure_compare(&before, &after, &plan->arena);
+
+    for (size_t i = 0; i < found.count; i++) {
+        (void)policy_warn(own, found.texts[i]);
+    }
+    dataflow_fini(&before.flow);
+    dataflow_fini(&after.flow);
+    policy_loss_close(&rights);
+}
+
 void plan_policy_warn(const struct plan_look *look, struct plan *plan)
 {
     struct policy_look own = {.plan = plan, .end = &plan->policy.warnings};
@@ -330,6 +350,9 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan)
     }
     policy_warn_of_views(&own, look);
     policy_warn_of_roles(&own, &look->state);
+    if (plan_has_changes(plan)) {
+        policy_warn_of_exposure(&own, &look->state);
+    }
 }
 
 /* Whether the plan adds an ACL that no broker would look at. */

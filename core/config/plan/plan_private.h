@@ -88,6 +88,10 @@ void plan_compare_views(struct plan_work *work);
 
 /* plan_order_core.c: puts the items into the order of an apply. */
 void plan_sort(struct plan_item *items, size_t count);
+void plan_sort_names(struct str *names, size_t count);
+
+/* plan_protects_core.c: sets `protects` and `reading_roles` of the items. */
+void plan_list_protected(struct plan_work *work);
 
 /* plan_masks_core.c: warns of serializers that would hide less. */
 void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
@@ -131,6 +135,11 @@ bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out);
 /* The text of a member of a JSON object; empty: there is none. */
 struct str plan_member(struct str object, struct str name);
+/* Walks the texts of a JSON array. Any other value counts as an empty array. */
+struct jsonscan plan_texts(struct str list);
+bool plan_next_text(struct jsonscan *texts, struct str *out);
+/* Whether a JSON array has the text. */
+bool plan_lists(struct str list, struct str text);
 /* The first text of a JSON array that `others` lacks, with its quotes; null:
  * there is none. */
 struct str plan_find_missing(struct str list, struct str others);

@@ -107,12 +107,27 @@ static bool plan_may_match_pattern(const struct plan_work *work,
                                      sizeof(source->id.bytes))) != NULL;
 }
 
+/* Whether the view shows dead letters as they are. If it or its source hides
+ * something, exposure_core.c checks whether that is enough. */
+static bool plan_shows_whole_letters(const struct plan_work *work,
+                                     const struct plan_item *item)
+{
+    const struct settings_topic *source =
+        settings_find_topic(work->input->settings, item->view.source);
+
+    return !str_is_null(topic_name_without_dlq(item->view.source)) &&
+           item->lineup->count == 0 &&
+           item->view.wanted->view->select.count == 0 &&
+           (source == NULL || source->serializers == NULL ||
+            source->serializers->count == 0);
+}
+
 static void plan_warn_of_view(const struct plan_work *work,
                               const struct map *readers, struct plan_item *item)
 {
     bool is_new = str_is_null(item->definition_now);
 
-    if (is_new && !str_is_null(topic_name_without_dlq(item->view.source))) {
+    if (is_new && plan_shows_whole_letters(work, item)) {
         plan_warn(work->arena, item,
                   STR_LIT("dead letters are not masked, and an ACL with a "
                           "prefix or \"*\" allows reading this view of them"));

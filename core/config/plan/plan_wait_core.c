@@ -17,11 +17,25 @@ void plan_unapplied_add(struct plan_unapplied *set, struct lineage_node node)
     }
 }
 
+void plan_unapplied_add_item(struct plan_unapplied *set,
+                             const struct plan_item *item)
+{
+    plan_unapplied_add(set, plan_change_of(item, NULL).node);
+    for (size_t i = 0; i < item->protects_count; i++) {
+        (void)map_put(&set->exposed, item->protects[i], set);
+    }
+    for (size_t i = 0; i < item->reading_roles_count; i++) {
+        (void)map_put(&set->roles, item->reading_roles[i], set);
+    }
+}
+
 void plan_unapplied_clear(struct plan_unapplied *set)
 {
     map_fini(&set->views);
     map_fini(&set->sources);
     map_fini(&set->others);
+    map_fini(&set->exposed);
+    map_fini(&set->roles);
     arena_reset(&set->arena);
 }
 
@@ -202,16 +216,24 @@ static enum err wait_check_pipeline(const struct plan_change *change,
                          now == NULL ? "created" : "changed", name->ptr);
 }
 
-/* The stored view may show more than the new reader is meant to see. */
+/* The topic or view may show more than the new reader is meant to see. */
 static enum err wait_check_security(const struct policy_item *item,
                                     const struct plan_unapplied *set,
                                     struct why *why)
 {
-    return policy_views_grants_read(item, &set->views)
-               ? why_set(why, ERR_INVALID,
-                         "left out, because the step of a view that it covers "
-                         "failed")
-               : ERR_NONE;
+    if (policy_views_grants_read(item, &set->views)) {
+        return why_set(
+            why, ERR_INVALID,
+            "left out, because the step of a view that it covers failed");
+    }
+    if (policy_views_grants_read(item, &set->exposed) ||
+        (item->action == POLICY_ADD && item->change.kind == AUTH_ADD_ROLE &&
+         map_find(&set->roles, item->change.role) != NULL)) {
+        return why_set(
+            why, ERR_INVALID,
+            "left out, because a failed step may leave its records unmasked");
+    }
+    return ERR_NONE;
 }
 
 bool plan_must_wait(struct plan_change change,

@@ -26,11 +26,16 @@ struct plan_unapplied {
     struct map views;   /* private from here on */
     struct map sources; /* the name of one of these views, by its source */
     struct map others;  /* the remaining resources */
+    struct map exposed; /* the topics and views that they should protect */
+    struct map roles;   /* that may read these */
     struct arena arena;
 };
 
 /* Copies the names. */
 void plan_unapplied_add(struct plan_unapplied *set, struct lineage_node node);
+/* The same for the resource of an item, with the topics that it protects. */
+void plan_unapplied_add_item(struct plan_unapplied *set,
+                             const struct plan_item *item);
 /* Empties the set, and keeps its cause. */
 void plan_unapplied_clear(struct plan_unapplied *set);
 

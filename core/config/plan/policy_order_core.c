@@ -1,6 +1,7 @@
 /* policy_order_core.c - see policy_order_core.h. */
 #include "config/plan/policy_order_core.h"
 
+#include "config/plan/dataflow_core.h"
 #include "config/plan/policy_loss_core.h"
 #include "config/plan/policy_views_core.h"
 #include "security/acl/authorizer_core.h"
@@ -15,29 +16,30 @@ struct order {
     struct arena arena;
 };
 
+/* Whether the item may let its resource show or pass on more than it does. */
+static bool order_may_show_more(const struct plan_item *item,
+                                const struct state *state)
+{
+    if (plan_item_has_definition(item)) {
+        /* Otherwise each of its readers may read its source anyway. */
+        return authorizer_mode(state->auth) == AUTH_MODE_ENFORCE;
+    }
+    return item->kind == PLAN_LINEUP && !uuid_is_zero(item->topic_id) &&
+           lineup_count(item->lineup_now) > 0;
+}
+
 struct map policy_order_find_changed(const struct plan *plan,
                                      const struct state *state)
 {
-    /* Otherwise every reader of a view may read its source anyway. */
-    bool views_hide = authorizer_mode(state->auth) == AUTH_MODE_ENFORCE;
-    void *present = (void *)(uintptr_t)state; /* any value but NULL */
+    struct dataflow after = dataflow_of(state, plan->items, plan->count);
     struct map changed = {0};
-    struct topic *view;
 
     for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_item *item = &plan->items[i];
-
-        if ((item->kind == PLAN_VIEW && views_hide) ||
-            (item->kind == PLAN_LINEUP && !uuid_is_zero(item->topic_id) &&
-             lineup_count(item->lineup_now) > 0)) {
-            (void)map_put(&changed, item->name, present);
+        if (order_may_show_more(&plan->items[i], state)) {
+            dataflow_add_downstream(&after, plan->items[i].name, &changed);
         }
     }
-    for (size_t at = 0; topics_next_view(&state->topics, &at, &view);) {
-        if (map_find(&changed, view->view_of) != NULL) {
-            (void)map_put(&changed, view->name, present);
-        }
-    }
+    dataflow_fini(&after);
     return changed;
 }
 

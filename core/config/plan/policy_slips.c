@@ -90,6 +90,25 @@ static struct str slips_check_denial(const struct state *state,
                      STR_ARG(acl_name_text(acl, arena)));
 }
 
+/* SQL shows the stored bytes to a reader that may alter the cluster. */
+static struct str slips_check_alter(const struct topics *topics,
+                                    const struct acl *acl, struct arena *arena)
+{
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        if (topic->serializers != NULL &&
+            (topic->serializers->flags & ATTACHMENT_HAS_ON_FETCH) != 0) {
+            return arena_printf(
+                arena,
+                "with alter on the cluster, %.*s can read past masks, such as "
+                "that of %s: give this right only to administrators",
+                STR_ARG(acl->principal), topic->name.ptr);
+        }
+    }
+    return STR_NULL;
+}
+
 struct str policy_slips_check(const struct state *state, const struct acl *acl,
                               struct arena *arena)
 {
@@ -99,6 +118,10 @@ struct str policy_slips_check(const struct state *state, const struct acl *acl,
 
     if (acl->permission == ACL_DENY) {
         return slips_check_denial(state, acl, arena);
+    }
+    if (acl->resource == ACL_CLUSTER &&
+        (acl->operation == ACL_ALTER || acl->operation == ACL_ALL)) {
+        return slips_check_alter(&state->topics, acl, arena);
     }
     if (acl->resource != ACL_TOPIC ||
         (acl->operation != ACL_READ && acl->operation != ACL_ALL)) {

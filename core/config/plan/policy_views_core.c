@@ -1,6 +1,7 @@
 /* policy_views_core.c - see policy_views_core.h. */
 #include "config/plan/policy_views_core.h"
 
+#include "metadata/model/topic_config_core.h"
 #include "security/acl/authorizer_core.h"
 
 enum { VIEWS_NAMES_SHOWN = 3 };
@@ -106,14 +107,20 @@ struct policy_readers policy_views_readers(const struct auth *auth,
                              (size_t)auth_count(auth, AUTH_ACLS) +
                                  (size_t)auth_count(auth, AUTH_USERS),
                              sizeof(*readers.items))};
+    struct map seen = {0};
 
     for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
         const struct acl *acl = auth_acl_at(auth, i);
 
-        if (acl->resource == ACL_TOPIC && acl->permission == ACL_ALLOW) {
+        if (acl->resource == ACL_TOPIC && acl->permission == ACL_ALLOW &&
+            map_put(&seen,
+                    arena_printf(arena, "%.*s %.*s", STR_ARG(acl->host),
+                                 STR_ARG(acl->principal)),
+                    &seen) == NULL) {
             readers_add(&readers, acl, only, arena);
         }
     }
+    map_fini(&seen);
     /* A user may have one right by each of two roles. */
     for (int32_t i = 0; i < auth_count(auth, AUTH_USERS); i++) {
         struct acl user = {
@@ -123,6 +130,17 @@ struct policy_readers policy_views_readers(const struct auth *auth,
         readers_add(&readers, &user, only, arena);
     }
     return readers;
+}
+
+bool policy_views_may_have_readers(const struct auth *auth, struct str topic)
+{
+    struct acl key = {
+        .resource = ACL_TOPIC, .pattern = ACL_LITERAL, .name = topic};
+    const struct acl *first = auth_acl_at(auth, auth_seek_acl(auth, &key));
+
+    /* Dead letters need an ACL with their exact name. */
+    return str_is_null(topic_name_without_dlq(topic)) ||
+           (first != NULL && str_eq(first->name, topic));
 }
 
 struct str policy_views_bypassers(const struct policy_readers *readers,
@@ -175,8 +193,10 @@ bool policy_views_covers_read(const struct acl *acl, const struct map *views)
 bool policy_views_grants_read(const struct policy_item *item,
                               const struct map *views)
 {
-    return item->action == POLICY_ADD && item->change.kind == AUTH_ADD_ACL &&
-           item->change.acl.permission == ACL_ALLOW &&
+    bool allows = item->change.acl.permission == ACL_ALLOW;
+
+    return item->action == (allows ? POLICY_ADD : POLICY_REMOVE) &&
+           item->change.kind == (allows ? AUTH_ADD_ACL : AUTH_REMOVE_ACL) &&
            policy_views_covers_read(&item->change.acl, views);
 }
 

@@ -24,6 +24,8 @@ struct policy_readers {
 struct policy_readers policy_views_readers(const struct auth *auth,
                                            const struct policy_plan *plan,
                                            struct arena *arena);
+/* A quick test. False: only superusers may read the topic. */
+bool policy_views_may_have_readers(const struct auth *auth, struct str topic);
 /* Those of them that may read both, without superusers: "Role:eu, User:ann and
  * 2 more", in the arena; empty: there is none. before: leaves out those that
  * could read both then; may be NULL. */
@@ -43,8 +45,8 @@ struct principal policy_views_reader_of(const struct acl *acl,
                                         struct str *role);
 /* Whether the ACL allows or denies reading one of the views, a set of names. */
 bool policy_views_covers_read(const struct acl *acl, const struct map *views);
-/* Whether the item adds an ACL that allows reading one of the views. views: a
- * set of names. */
+/* Whether the item allows reading one of the views, or lifts such a denial.
+ * views: a set of names. */
 bool policy_views_grants_read(const struct policy_item *item,
                               const struct map *views);
 

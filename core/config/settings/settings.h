@@ -267,8 +267,7 @@ struct settings {
     bool is_temporary;       /* as in the input */
     const char *config_path; /* NULL: no file was read */
     bool is_received;        /* from another machine, where all its paths are */
-    bool has_queues;        /* among the assignors, even if these are skipped */
-    bool has_queue_letters; /* some queue has dead_letter = true */
+    bool has_queues; /* among the assignors, even if these are skipped */
 
     struct {
         int32_t id;           /* 0 or above */

@@ -357,7 +357,6 @@ static struct str lineups_queue_value(struct lineups_taken *l, int at,
     field.initial = NULL;
     l->is_wrong |= !settings_store(l->work, &field, given, &n);
     if (field.type == SETTING_FLAG) {
-        l->work->out->has_queue_letters |= n != 0;
         return str_of(n != 0 ? "true" : "false");
     }
     return field.type == SETTING_INT

@@ -37,18 +37,47 @@ warnings_find(const struct settings_topic *topic,
     return NULL;
 }
 
+static bool warnings_masks_writes(const struct settings_plugin *plugin)
+{
+    return !warnings_masks_reads(plugin) && warnings_masks(plugin);
+}
+
+/* A mask of the topic that its dead letters get around; NULL: there is none.
+ * With ACLs, a plan names each reader of the letters instead, so only a field
+ * that should never reach the disk matters here. */
+static const struct settings_plugin *
+warnings_find_bypassed(const struct settings *settings,
+                       const struct state *state,
+                       const struct settings_topic *topic)
+{
+    bool has_acls = state == NULL ? settings_has_login(settings)
+                                  : state->auth->mode == AUTH_MODE_ENFORCE;
+    char room[TOPIC_NAME_BYTES_MAX];
+    struct str dlq = topic_name_of_dead_letters(str_of(topic->name), room);
+
+    if (settings_has_dead_letters(topic)) {
+        return warnings_find(topic,
+                             has_acls ? warnings_masks_writes : warnings_masks);
+    }
+    /* A queue gets that topic as soon as it reads this one. */
+    return !has_acls && state != NULL && !str_is_null(dlq) &&
+                   topics_find(&state->topics, dlq) != NULL
+               ? warnings_find(topic, warnings_masks_reads)
+               : NULL;
+}
+
 static void warnings_check_dead_letters(const struct settings *settings,
+                                        const struct state *state,
                                         const struct settings_topic *topic,
                                         FILE *out)
 {
     bool diverts = settings_has_dead_letters(topic);
     const struct settings_plugin *mask =
-        warnings_find(topic, diverts ? warnings_masks : warnings_masks_reads);
+        warnings_find_bypassed(settings, state, topic);
     char room[TOPIC_NAME_BYTES_MAX];
     struct str dlq = topic_name_of_dead_letters(str_of(topic->name), room);
 
-    if (mask == NULL || (!diverts && !settings->has_queue_letters) ||
-        str_is_null(dlq) ||
+    if (mask == NULL || str_is_null(dlq) ||
         warnings_find(settings_find_topic(settings, dlq),
                       warnings_masks_reads) != NULL) {
         return;
@@ -65,7 +94,8 @@ static void warnings_check_dead_letters(const struct settings *settings,
             "use %s\n",
             topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq),
             diverts ? "on_error = \"reject\" or \"drop\""
-                    : "dead_letter = false in the queues that read it");
+                    : "dead_letter = false in its queues, and delete the "
+                      "letters' topic");
 }
 
 /* Each change of the serializers sets the retention of NAME.dlq again. */
@@ -216,7 +246,7 @@ void settings_warn(const struct settings *settings, const struct state *state,
         }
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
-        warnings_check_dead_letters(settings, &settings->topics[i], out);
+        warnings_check_dead_letters(settings, state, &settings->topics[i], out);
         warnings_check_dlq_retention(settings, &settings->topics[i], out);
         warnings_check_min_insync(settings, state, &settings->topics[i], out);
     }

@@ -4,8 +4,9 @@
  *   source --> view
  *   source, lookups --> pipeline --> targets, its dead letters, its state
  *
- * The search for cycles and the guards of an apply follow these links, so a
- * new way to pass records on must be added here. Pure; any thread. */
+ * The search for cycles, the guards of an apply and the warnings about masks
+ * follow these links, so a new way to pass records on must be added here.
+ * Pure; any thread. */
 #ifndef METADATA_LINEAGE_CORE_H
 #define METADATA_LINEAGE_CORE_H
 

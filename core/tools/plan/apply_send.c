@@ -40,7 +40,7 @@ static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
                        struct str error)
 {
     if (!str_is_null(error)) {
-        plan_unapplied_add(&batch->failed, plan_change_of(item, NULL).node);
+        plan_unapplied_add_item(&batch->failed, item);
     }
     batch->send->told(batch->send->arg, item, error);
 }

@@ -113,7 +113,7 @@ static void apply_told(void *arg, const struct plan_item *item,
         apply_print_result(item, error);
     }
     if (!str_is_null(error)) {
-        plan_unapplied_add(&apply->unapplied, plan_change_of(item, NULL).node);
+        plan_unapplied_add_item(&apply->unapplied, item);
     }
     if (str_is_null(error)) {
         apply->done++;
@@ -215,7 +215,7 @@ static struct policy_plan apply_withhold(const struct apply *apply,
             rest.items[rest.count++] = *item;
             continue;
         }
-        rest.counts[POLICY_ADD]--;
+        rest.counts[item->action]--;
         if (apply->is_json) {
             apply_print_policy_result(item, str_of(why.text));
         }

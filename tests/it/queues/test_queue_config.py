@@ -231,7 +231,8 @@ def test_the_dead_letter_topic_is_kept(site):
     assert "jobs.dlq" not in site.run("plan")[0] + site.run("export")[0]
     site.config(config.replace("other = {}", "other = { serializers = { { "
                                "'redact', mask = { 'a' }, on = 'fetch' } } }"))
-    assert "readable in other.dlq" in run(site.path, "config", "check").stderr
+    assert run(site.path, "config", "check").stderr == ""
+    assert "reads a masked topic (other)" in site.run("plan", code=2)[0]
 
 
 @pytest.mark.ours

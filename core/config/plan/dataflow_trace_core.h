@@ -1,0 +1,41 @@
+/* dataflow_trace_core.h - follows hidden data to the topics and views that show
+ * it unmasked.
+ *
+ * A mask ends the trail even if it exempts some users, because somebody chose
+ * them. Only a pipeline that is exempt takes the data further. Pure. */
+#ifndef PLAN_DATAFLOW_TRACE_CORE_H
+#define PLAN_DATAFLOW_TRACE_CORE_H
+
+#include "config/plan/dataflow_core.h"
+
+enum hidden_kind {
+    HIDDEN_FIELD,     /* that a mask lists */
+    HIDDEN_BY_MASK,   /* the unknown fields of a mask of the origin */
+    HIDDEN_BY_VIEW,   /* the fields that a view leaves out */
+    HIDDEN_BY_FILTER, /* the records that a view leaves out */
+};
+
+struct hidden {
+    enum hidden_kind kind;
+    struct str field;
+    struct str origin; /* the topic to which producers send it */
+};
+
+/* A place that the data reaches. */
+struct trail {
+    const struct dataflow_node *node;
+    const struct trail *from; /* NULL: the node is the origin */
+    bool is_certain; /* otherwise a processor or a queue's workers decide */
+    const struct trail *next;
+};
+
+/* Lists the topics and views whose readers get the data, in the arena. */
+const struct trail *dataflow_trace(const struct dataflow *flow,
+                                   const struct hidden *hidden,
+                                   struct arena *arena);
+
+/* Whether the node masks the data, at a fetch or else before it is stored. */
+bool dataflow_masks(const struct dataflow_node *node,
+                    const struct hidden *hidden, bool at_fetch);
+
+#endif

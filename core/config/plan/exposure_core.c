@@ -1,0 +1,499 @@
+/* exposure_core.c - lists each reader of each trail, first before the change
+ * and then after it, and warns of the new ones. */
+#include "config/plan/exposure_core.h"
+
+#include "base/array.h"
+#include "config/plan/dataflow_trace_core.h"
+#include "config/plan/plan_private.h"
+#include "config/plan/policy_views_core.h"
+#include "security/acl/authorizer_core.h"
+
+enum {
+    EXPOSURE_CHECKS_MAX = 5000000, /* of rights, on each side */
+    EXPOSURE_KNOWN_MAX = 200000,   /* further old readers count as new */
+    EXPOSURE_WARNINGS_MAX = 20,
+    EXPOSURE_NAMES_SHOWN = 3,
+};
+
+/* Hidden data, and the topic or view that hides it. */
+struct secret {
+    struct hidden hidden;
+    const struct dataflow_node *guard;
+    struct str except;
+};
+
+struct names {
+    struct map all;
+    const char *text; /* the first few */
+};
+
+/* One warning: all fields of one guard that reach one place. */
+struct finding {
+    struct secret secret;
+    const struct trail *trail;
+    struct names readers; /* none: the place only keeps old records */
+    struct names fields;
+};
+
+struct survey {
+    const struct exposure_side *side;
+    const struct exposure_side *before; /* NULL while `side` is that one */
+    struct policy_readers principals;
+    struct map readers; /* struct policy_readers, by topic */
+    struct map trails;  /* by hidden data, which many views may share */
+    int64_t checks;
+    struct map known; /* the trails before the change, by data and reader */
+    struct map found; /* the findings, by guard and place */
+    struct finding findings[EXPOSURE_WARNINGS_MAX];
+    bool has_more;
+    struct names queued; /* masked topics whose letters a queue may expose */
+    struct arena arena;
+};
+
+static void names_add(struct names *names, struct str name, struct arena *arena)
+{
+    if (map_put(&names->all, name, names) == NULL &&
+        map_count(&names->all) <= EXPOSURE_NAMES_SHOWN) {
+        names->text =
+            names->text == NULL
+                ? arena_str(arena, name).ptr
+                : arena_printf(arena, "%s, %.*s", names->text, STR_ARG(name))
+                      .ptr;
+    }
+}
+
+static const char *names_text(const struct names *names, struct arena *arena)
+{
+    size_t count = map_count(&names->all);
+
+    return count <= EXPOSURE_NAMES_SHOWN
+               ? names->text
+               : arena_printf(arena, "%s and %zu more", names->text,
+                              count - EXPOSURE_NAMES_SHOWN)
+                     .ptr;
+}
+
+/* --- readers --- */
+
+static bool survey_enforces(const struct survey *s)
+{
+    return authorizer_mode(s->side->auth) == AUTH_MODE_ENFORCE;
+}
+
+/* Superusers do not count: they can read the stored bytes anyway. */
+static bool survey_may_read(struct survey *s,
+                            const struct policy_reader *reader,
+                            struct str topic)
+{
+    struct access read = {ACL_READ, ACL_TOPIC, topic};
+
+    s->checks++;
+    return authorizer_decide(s->side->auth, &reader->principal, &read).reason ==
+           VERDICT_ALLOWED;
+}
+
+static const struct policy_readers *survey_readers(struct survey *s,
+                                                   struct str topic)
+{
+    struct policy_readers *list = map_find(&s->readers, topic);
+
+    if (list == NULL) {
+        list = ARENA_NEW(&s->arena, struct policy_readers);
+        (void)map_put(&s->readers, topic, list);
+        if (!policy_views_may_have_readers(s->side->auth, topic)) {
+            return list;
+        }
+        for (size_t i = 0; i < s->principals.count; i++) {
+            if (survey_may_read(s, &s->principals.items[i], topic)) {
+                *ARRAY_PUSH_LEAN(&s->arena, list->items, list->count) =
+                    s->principals.items[i];
+            }
+        }
+    }
+    return list;
+}
+
+static bool survey_is_exempt(const struct survey *s,
+                             const struct policy_reader *reader,
+                             struct str except)
+{
+    struct arena arena = {0};
+    const struct str *roles;
+    int32_t count =
+        authorizer_roles(s->side->auth, &reader->principal, &arena, &roles);
+    bool is_exempt = plan_lists(except, reader->name);
+
+    for (int32_t i = 0; i < count && !is_exempt; i++) {
+        is_exempt = plan_lists(
+            except, arena_printf(&arena, "Role:%.*s", STR_ARG(roles[i])));
+    }
+    arena_reset(&arena);
+    return is_exempt;
+}
+
+/* Whether the guard is the topic to which producers send the data. Other guards
+ * hide it only from their own readers. */
+static bool secret_binds_all(const struct secret *secret)
+{
+    return str_eq(secret->guard->name, secret->hidden.origin);
+}
+
+/* Readers of both a view and its source get a warning from plan_policy.c. */
+static bool survey_hides_from(struct survey *s, const struct secret *secret,
+                              const struct policy_reader *reader)
+{
+    const struct dataflow_node *guard = secret->guard;
+
+    s->checks++;
+    return (secret_binds_all(secret) ||
+            survey_may_read(s, reader, guard->name)) &&
+           (guard->source == NULL ||
+            !survey_may_read(s, reader, guard->source->name)) &&
+           !survey_is_exempt(s, reader, secret->except);
+}
+
+/* --- findings --- */
+
+/* Whether the trail ends in the dead letters of the origin. */
+static bool trail_is_own_letters(const struct trail *trail)
+{
+    return trail->from != NULL && trail->from->from == NULL &&
+           trail->node->resource == RESOURCE_TOPIC;
+}
+
+/* Whether the trail ends in dead letters that only a queue would create. */
+static bool trail_needs_queue(const struct trail *trail)
+{
+    return trail->from != NULL &&
+           trail->from->node->resource == RESOURCE_TOPIC &&
+           !dataflow_diverts(trail->from->node) &&
+           trail->node->resource == RESOURCE_TOPIC && !trail->node->is_stored;
+}
+
+/* reader: null if the place only keeps old records. */
+static void survey_report(struct survey *s, const struct secret *secret,
+                          const struct trail *trail, struct str reader)
+{
+    struct arena arena = {0};
+    struct str key = arena_printf(&arena, "%s %s %d", secret->guard->name.ptr,
+                                  trail->node->name.ptr, str_is_null(reader));
+    struct finding *finding = map_find(&s->found, key);
+
+    if (finding == NULL && map_count(&s->found) < EXPOSURE_WARNINGS_MAX) {
+        finding = &s->findings[map_count(&s->found)];
+        *finding = (struct finding){.secret = *secret, .trail = trail};
+        (void)map_put(&s->found, key, finding);
+    }
+    s->has_more |= finding == NULL;
+    if (finding != NULL && !str_is_null(reader)) {
+        names_add(&finding->readers, reader, &s->arena);
+    }
+    if (finding != NULL && secret->hidden.kind == HIDDEN_FIELD) {
+        names_add(&finding->fields,
+                  arena_printf(&arena, "\"%s\"", secret->hidden.field.ptr),
+                  &s->arena);
+    }
+    arena_reset(&arena);
+}
+
+static struct str hidden_key(const struct hidden *hidden, struct arena *arena)
+{
+    return arena_printf(arena, "%d %s %s", hidden->kind, hidden->origin.ptr,
+                        hidden->kind == HIDDEN_FIELD ? hidden->field.ptr : "");
+}
+
+/* Before the change, it notes that the reader gets the data. Afterwards, it
+ * tells whether that is new, or has become certain. */
+static bool survey_is_new(struct survey *s, const struct secret *secret,
+                          const struct trail *trail, struct str reader)
+{
+    struct arena arena = {0};
+    struct str key =
+        arena_printf(&arena, "%s %s\n%.*s", trail->node->name.ptr,
+                     hidden_key(&secret->hidden, &arena).ptr, STR_ARG(reader));
+    const struct trail *known = map_find(&s->known, key);
+
+    if (s->before == NULL && map_count(&s->known) < EXPOSURE_KNOWN_MAX) {
+        (void)map_put(&s->known, key, (void *)(uintptr_t)trail);
+    }
+    arena_reset(&arena);
+    return s->before != NULL &&
+           (known == NULL || (trail->is_certain && !known->is_certain));
+}
+
+/* Without ACLs, every client reads every topic. */
+static void survey_open_trail(struct survey *s, const struct secret *secret,
+                              const struct trail *trail)
+{
+    struct str all = STR_LIT("ACLs are not enforced, so every client");
+
+    if (!survey_is_new(s, secret, trail, all)) {
+        return;
+    }
+    if (trail_is_own_letters(trail) && trail->node->masks_count == 0) {
+        /* settings_warnings.c names the letters that are certain. */
+        if (!trail->is_certain) {
+            names_add(&s->queued, secret->guard->name, &s->arena);
+        }
+    } else if (!trail_needs_queue(trail) || trail->node->masks_count > 0) {
+        survey_report(s, secret, trail, all);
+    }
+}
+
+static void survey_trail(struct survey *s, const struct secret *secret,
+                         const struct trail *trail)
+{
+    const struct policy_readers *readers = survey_readers(s, trail->node->name);
+
+    for (size_t i = 0; i < readers->count; i++) {
+        const struct policy_reader *reader = &readers->items[i];
+
+        if (survey_hides_from(s, secret, reader) &&
+            survey_is_new(s, secret, trail, reader->name)) {
+            survey_report(s, secret, trail, reader->name);
+        }
+    }
+}
+
+static bool trail_reaches(const struct trail *list, struct str name)
+{
+    while (list != NULL && !str_eq(list->node->name, name)) {
+        list = list->next;
+    }
+    return list != NULL;
+}
+
+/* A topic keeps its unmasked records when it gets no more of them. No later
+ * plan or grant can know that, so this is the last chance to say it. */
+static void survey_old_copies(struct survey *s, const struct secret *secret,
+                              const struct trail *trails)
+{
+    const struct hidden *hidden = &secret->hidden;
+    const struct dataflow_node *guard =
+        dataflow_find(&s->before->flow, hidden->origin);
+    bool was_masked = guard != NULL && dataflow_masks(guard, hidden, true);
+
+    for (const struct trail *old =
+             dataflow_trace(&s->before->flow, hidden, &s->arena);
+         old != NULL; old = old->next) {
+        const struct dataflow_node *now =
+            dataflow_find(&s->side->flow, old->node->name);
+
+        if (old->from != NULL && old->node->resource == RESOURCE_TOPIC &&
+            old->node->is_stored && (old->is_certain || was_masked) &&
+            (now == NULL ||
+             (now->is_stored && !dataflow_masks(now, hidden, true))) &&
+            !trail_reaches(trails, old->node->name)) {
+            survey_report(s, secret, old, STR_NULL);
+        }
+    }
+}
+
+static void survey_secret(struct survey *s, struct secret secret)
+{
+    struct str key = hidden_key(&secret.hidden, &s->arena);
+    struct trail *head = map_find(&s->trails, key);
+
+    if (head == NULL) {
+        head = ARENA_NEW(&s->arena, struct trail);
+        head->next = dataflow_trace(&s->side->flow, &secret.hidden, &s->arena);
+        (void)map_put(&s->trails, key, head);
+    }
+    for (const struct trail *at = head->next;
+         at != NULL && ++s->checks <= EXPOSURE_CHECKS_MAX; at = at->next) {
+        if (survey_enforces(s) && at->node != secret.guard->source) {
+            survey_trail(s, &secret, at);
+        } else if (secret_binds_all(&secret)) {
+            survey_open_trail(s, &secret, at);
+        }
+    }
+    if (s->before != NULL && secret_binds_all(&secret)) {
+        survey_old_copies(s, &secret, head->next);
+    }
+}
+
+/* --- the data that each node hides --- */
+
+/* origin: the guard itself, or the topic from which it gets its records. */
+static void survey_masks(struct survey *s, const struct dataflow_node *guard,
+                         const struct dataflow_node *origin)
+{
+    for (size_t i = 0; i < guard->masks_count; i++) {
+        const struct dataflow_mask *mask = &guard->masks[i];
+        struct hidden hidden = {HIDDEN_FIELD, mask->field, origin->name};
+
+        if (str_is_null(mask->field)) {
+            hidden.kind = guard == origin ? HIDDEN_BY_MASK : HIDDEN_BY_VIEW;
+        }
+        /* If the origin masks it too, its exceptions decide. */
+        if (guard == origin || !dataflow_masks(origin, &hidden, true)) {
+            survey_secret(s, (struct secret){hidden, guard, mask->except});
+        }
+    }
+}
+
+static void survey_view(struct survey *s, const struct dataflow_node *view)
+{
+    struct secret secret = {.hidden.origin = view->source->name, .guard = view};
+
+    survey_masks(s, view, view->source);
+    if (view->select.len > 0) {
+        secret.hidden.kind = HIDDEN_BY_VIEW;
+        survey_secret(s, secret);
+    }
+    if (view->filters) {
+        secret.hidden.kind = HIDDEN_BY_FILTER;
+        survey_secret(s, secret);
+    }
+}
+
+static void survey_node(struct survey *s, const struct dataflow_node *node)
+{
+    if (node->resource == RESOURCE_TOPIC) {
+        survey_masks(s, node, node);
+    } else if (node->source == NULL || !survey_enforces(s)) {
+        return; /* it is deleted, or everybody may read its source */
+    } else if (node->resource == RESOURCE_VIEW) {
+        survey_view(s, node);
+    } else if (!node->has_processor &&
+               node->source->resource == RESOURCE_TOPIC) {
+        /* A masked copy is like a view of its source. */
+        for (size_t i = 0; i < node->edges_count; i++) {
+            survey_masks(s, node->edges[i].to, node->source);
+        }
+    }
+}
+
+static void survey_side(struct survey *s, const struct exposure_side *side)
+{
+    s->side = side;
+    s->checks = 0;
+    s->principals = policy_views_readers(side->auth, NULL, &s->arena);
+    for (size_t i = 0; i < side->flow.count && s->checks <= EXPOSURE_CHECKS_MAX;
+         i++) {
+        survey_node(s, side->flow.nodes[i]);
+    }
+    map_fini(&s->readers);
+    map_fini(&s->trails);
+}
+
+/* --- the warnings --- */
+
+/* "mails -> mails.dlq -> pipeline again -> mails.retry" */
+static const char *trail_text(const struct trail *trail, struct arena *arena)
+{
+    const char *text = trail->node->name.ptr;
+
+    for (const struct trail *at = trail->from; at != NULL; at = at->from) {
+        text = arena_printf(
+                   arena, "%s%s -> %s",
+                   at->node->resource == RESOURCE_PIPELINE ? "pipeline " : "",
+                   at->node->name.ptr, text)
+                   .ptr;
+    }
+    return text;
+}
+
+static const char *finding_remedy(const struct survey *s,
+                                  const struct finding *f, struct arena *arena)
+{
+    const struct trail *trail = f->trail;
+    const char *place = trail->node->name.ptr;
+    bool is_output =
+        trail->from != NULL && trail->from->node->resource == RESOURCE_PIPELINE;
+    bool is_state =
+        is_output && str_eq(trail->node->name,
+                            arena_printf(arena, "%s" PIPELINE_STATE_SUFFIX,
+                                         trail->from->node->name.ptr));
+    const char *first =
+        f->readers.text == NULL ? "delete its records"
+        : survey_enforces(s)
+            ? arena_printf(arena, "deny them read on %s", place).ptr
+            : "turn security on";
+
+    if (is_output && f->secret.guard->resource == RESOURCE_VIEW) {
+        return arena_printf(arena, "%s, or let the pipeline read a view", first)
+            .ptr;
+    }
+    if (is_state || f->secret.hidden.kind == HIDDEN_BY_FILTER) {
+        return first; /* a state takes no mask, and no mask hides records */
+    }
+    return arena_printf(arena, "%s, or give %s a mask with on = \"fetch\"%s",
+                        first, place,
+                        survey_enforces(s) && f->readers.text != NULL
+                            ? ", whose `except` lists the intended readers"
+                            : "")
+        .ptr;
+}
+
+static struct str finding_text(const struct survey *s, const struct finding *f,
+                               struct arena *arena)
+{
+    const struct dataflow_node *guard = f->secret.guard;
+    const struct trail *trail = f->trail;
+    const char *unnamed =
+        f->secret.hidden.kind == HIDDEN_BY_FILTER ? "records" : "fields";
+    const char *data =
+        f->fields.text == NULL
+            ? arena_printf(arena, "%s that %s hides", unnamed, guard->name.ptr)
+                  .ptr
+            : arena_printf(arena, "the masked %s of %s",
+                           names_text(&f->fields, arena), guard->name.ptr)
+                  .ptr;
+    const char *path =
+        trail->from == NULL ? "its source" : trail_text(trail, arena);
+
+    if (f->readers.text == NULL) {
+        return arena_printf(
+            arena,
+            "old records in %s %s %s (%s), and later grants get no warning: %s",
+            trail->node->name.ptr,
+            trail->is_certain ? "still show" : "may still show", data, path,
+            finding_remedy(s, f, arena));
+    }
+    return arena_printf(
+        arena, "%s %s %s in %s (%s): %s", names_text(&f->readers, arena),
+        trail->is_certain ? "can read" : "may find", data,
+        trail->node->name.ptr, path, finding_remedy(s, f, arena));
+}
+
+struct plan_warnings exposure_compare(const struct exposure_side *before,
+                                      const struct exposure_side *after,
+                                      struct arena *arena)
+{
+    struct plan_warnings list = {0};
+    struct survey s = {0};
+
+    survey_side(&s, before);
+    s.before = before;
+    survey_side(&s, after);
+    for (size_t i = 0; i < map_count(&s.found); i++) {
+        *ARRAY_PUSH_LEAN(arena, list.texts, list.count) =
+            finding_text(&s, &s.findings[i], arena);
+        map_fini(&s.findings[i].readers.all);
+        map_fini(&s.findings[i].fields.all);
+    }
+    if (s.queued.text != NULL) {
+        *ARRAY_PUSH_LEAN(arena, list.texts, list.count) = arena_printf(
+            arena,
+            "if a queue with dead letters reads a masked topic (%s), every "
+            "client can read the unmasked records in TOPIC.dlq: turn security "
+            "on, or give those dead letters a mask with on = \"fetch\"",
+            names_text(&s.queued, arena));
+    }
+    if (s.has_more) {
+        *ARRAY_PUSH_LEAN(arena, list.texts, list.count) =
+            STR_LIT("hidden data reaches further topics: correct these first, "
+                    "and plan again");
+    }
+    if (s.checks > EXPOSURE_CHECKS_MAX) {
+        *ARRAY_PUSH_LEAN(arena, list.texts, list.count) =
+            STR_LIT("not all readers of hidden data were checked, because "
+                    "there are too many: grant rights to roles");
+    }
+    map_fini(&s.queued.all);
+    map_fini(&s.known);
+    map_fini(&s.found);
+    arena_reset(&s.arena);
+    return list;
+}
