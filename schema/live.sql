@@ -191,7 +191,8 @@ cross join json_each(live_history(s.metric, s.topic, s.group_id)) p;
 --         + ifnull(excluded.split_records, 0),
 --     parts = ifnull(parts, 0) + ifnull(excluded.parts, 0),
 --     disagreed = ifnull(disagreed, 0) + ifnull(excluded.disagreed, 0),
---     skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0)
+--     skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0),
+--     withheld = ifnull(withheld, 0) + ifnull(excluded.withheld, 0)
 create temp table plugin_stats (
     topic text,
     plugin text,
@@ -210,7 +211,8 @@ create temp table plugin_stats (
     skipped integer,
     stage text,
     groups text,
-    place integer
+    place integer,
+    withheld integer
 );
 
 create unique index temp.plugin_stats_key on plugin_stats (

@@ -57,6 +57,22 @@ def test_letters_are_grouped_fixed_and_replayed(broker, raw, console):
 
 
 @pytest.mark.slow
+def test_a_masked_letter_needs_a_choice(broker, raw, console):
+    topic = declare(broker)
+    broker.apply(f"""topics = {{ ["{topic}.dlq"] = {{ serializers = {{
+      {{ "redact", mask = {{ "id" }}, on = "fetch" }} }} }} }}""")
+    calls.append(raw, topic, batch([b'{"id":1}']))
+    page = console(broker, route("topics", topic, "dead-letters"))
+    page.get_by_role("button", name="Replay…").click()
+    expect(page.locator("dialog")).to_contain_text("mask redact of")
+    replay = page.get_by_role("button", name="Replay", exact=True)
+    expect(replay).to_be_disabled()
+    page.get_by_label("Masked letters").select_option(label="Send them masked")
+    expect(tile(page, "Masked")).to_have_text("1")
+    expect(page.locator("dialog .command")).to_contain_text("--force")
+    expect(replay).to_be_enabled()
+
+
 def test_a_held_letter_can_be_discarded(broker, raw, console):
     topic = declare(broker, 'config = { ["cleanup.policy"] = "compact" },')
     page = console(broker, route("topics", topic, "dead-letters"))

@@ -8,7 +8,8 @@ struct trial_plugin {
     struct look_plugin loaded;
     const struct attachment_spec *spec;
     int32_t fates[CHAIN_FATES]; /* of produced records */
-    int32_t fetch_failures;
+    int32_t fetch_failures;     /* that withhold no value */
+    int32_t withheld;
     int32_t changed[2]; /* by is_fetch */
 };
 
@@ -35,6 +36,13 @@ static struct chain_member trial_member(const struct trial_plugin *plugin,
         .allows_key_change = (flags & ATTACHMENT_ALLOWS_KEY_CHANGE) != 0,
         .is_shadow = str_eq(plugin->spec->words.mode, STR_LIT("shadow"))};
 
+    for (size_t i = CHAIN_ON_ERROR_DEAD_LETTER; i < ARRAY_COUNT(words); i++) {
+        if (str_eq(is_fetch ? plugin->spec->words.on_fetch_error
+                            : plugin->spec->words.on_error,
+                   str_of(words[i]))) {
+            member.on_error = (enum chain_on_error)i;
+        }
+    }
     if (is_fetch) {
         member.hooks =
             flags & ATTACHMENT_HAS_ON_FETCH ? PLUGIN_BIT(PLUGIN_ON_FETCH) : 0;
@@ -44,11 +52,6 @@ static struct chain_member trial_member(const struct trial_plugin *plugin,
         (flags & ATTACHMENT_HAS_ON_PRODUCE ? PLUGIN_BIT(PLUGIN_ON_PRODUCE)
                                            : 0) |
         (flags & ATTACHMENT_HAS_CODEC ? PLUGIN_BIT(PLUGIN_ENCODE) : 0);
-    for (size_t i = CHAIN_ON_ERROR_DEAD_LETTER; i < ARRAY_COUNT(words); i++) {
-        if (str_eq(plugin->spec->words.on_error, str_of(words[i]))) {
-            member.on_error = (enum chain_on_error)i;
-        }
-    }
     return member;
 }
 
@@ -76,7 +79,9 @@ static void trial_pass(struct trial_job *job, const struct chain_result *plain,
 
         plugin->changed[is_fetch] +=
             MIN(tally->changed, plain->header.record_count);
-        plugin->fetch_failures += is_fetch ? tally->failures : 0;
+        plugin->withheld += tally->withheld;
+        plugin->fetch_failures +=
+            is_fetch ? MAX(tally->failures - tally->withheld, 0) : 0;
         for (int fate = 0; !is_fetch && fate < CHAIN_FATES; fate++) {
             plugin->fates[fate] += tally->fates[fate];
         }
@@ -134,6 +139,23 @@ static void trial_warn(const struct trial_job *job,
     }
 }
 
+static void trial_warn_of_withheld(const struct trial_job *job,
+                                   const struct trial_plugin *plugin,
+                                   struct plan_item *item)
+{
+    if (plugin->withheld > 0) {
+        plan_warn(
+            job->arena, item,
+            arena_printf(
+                job->arena,
+                "%s would withhold %d of the last %d value%s, so consumers "
+                "would get null: `tidemark plugin replay` shows why. Correct "
+                "the plugin, or hide the fields with a view's `select` instead",
+                plugin->spec->plugin.ptr, plugin->withheld, job->records,
+                job->records == 1 ? "" : "s"));
+    }
+}
+
 static void trial_report(const struct trial_job *job, struct plan_item *item)
 {
     static const char *const actions[CHAIN_FATES] = {[CHAIN_MARKED] = "mark",
@@ -159,6 +181,7 @@ static void trial_report(const struct trial_job *job, struct plan_item *item)
             trial->refused += plugin->fates[fate];
             trial_warn(job, plugin, actions[fate], plugin->fates[fate], item);
         }
+        trial_warn_of_withheld(job, plugin, item);
         trial_warn(job, plugin, "fail at a fetch for", plugin->fetch_failures,
                    item);
     }

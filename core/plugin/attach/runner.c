@@ -35,6 +35,7 @@ struct runner {
     struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
     _Atomic uint64_t counters[RUNNER_COUNTERS];
     _Atomic int32_t runaways; /* of a router, since its last good record */
+    _Atomic int64_t withheld_at_ms;
     atomic_bool uses_client_choice;
     struct work work;     /* the end */
     pthread_mutex_t lock; /* guards all below */
@@ -359,10 +360,19 @@ static void runner_charge(struct runner *runner, const struct runner_call *call)
                        spent_ns / RUNNER_SHARES_OF_THREAD);
 }
 
+int64_t runner_withheld_at_ms(const struct runner *runner)
+{
+    return atomic_load(&runner->withheld_at_ms);
+}
+
 void runner_leave(struct runner *runner, const struct runner_call *call)
 {
+    runner_add(runner, RUNNER_WITHHELD, call->withheld);
     if (!call->is_admitted) {
         return;
+    }
+    if (call->withheld > 0) {
+        atomic_store(&runner->withheld_at_ms, call->now_ms);
     }
     runner_add(runner, RUNNER_FAILED, call->failures);
     runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);

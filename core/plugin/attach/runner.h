@@ -62,6 +62,7 @@ struct runner_call {
     int32_t records;                      /* 1 for a rebalance */
     int64_t cpu_ns;   /* serializers only: its part of its chain's time */
     int32_t failures; /* errors; a verdict is not one */
+    int32_t withheld; /* values; they do not count for the breaker */
     bool timed_out;   /* or ran out of memory */
     bool ran_away;    /* it counts for the breaker (struct plugin_overruns) */
     const char *message;                 /* of the first failure */
@@ -76,7 +77,7 @@ struct runner_call {
  * not be loaded, and why says so. runner_leave() must follow in both cases. */
 struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                             struct why *why);
-/* Counts RUNNER_FAILED, RUNNER_TIMEOUTS and RUNNER_TRIPS, and reports. */
+/* Counts failures, withheld values, timeouts and trips, and reports. */
 void runner_leave(struct runner *runner, const struct runner_call *call);
 /* A view thread. Calls router_run(), counts and reports. If the router is
  * disabled or not loaded, the batch halts at its start with CHAIN_HALT_ABSENT.
@@ -90,6 +91,8 @@ void runner_report(struct runner *runner, const struct runner_call *call);
 bool runner_may_log(struct runner *runner, int64_t now_ms);
 /* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
 int64_t runner_tries_at_ms(struct runner *runner);
+/* Any thread. When the running plugin last withheld a value; 0: never. */
+int64_t runner_withheld_at_ms(const struct runner *runner);
 /* A plugin thread. Whether the plugin is a shadow that must skip this batch,
  * because it has used up its share of time (see breaker_core.h), or the shadows
  * of this thread together have used two shares. Counts the skipped records. */
@@ -124,6 +127,7 @@ enum runner_counter {
     RUNNER_DISAGREED,     /* records that a shadow would treat differently */
     RUNNER_SKIPPED,       /* records that a shadow had no time for */
     RUNNER_ZERO_INDEX,    /* records for which a partitioner read all[0] */
+    RUNNER_WITHHELD,      /* values; see plugin/host/withheld_core.h */
     RUNNER_COUNTERS,
 };
 

@@ -4,6 +4,8 @@
  * and changes. The new batch is built once, at the end. */
 #include "plugin/host/chain_private.h"
 
+#include "plugin/host/withheld_core.h"
+
 const char *chain_fate_name(enum chain_fate fate)
 {
     static const char *const names[CHAIN_FATES] = {[CHAIN_KEEP] = "keep",
@@ -78,6 +80,9 @@ static void chain_add_records(const struct chain_run *run,
         const struct record *record =
             run->changes[i] == NULL ? &sent : run->changes[i];
 
+        if (run->input->is_for_copy && run->changes[i] != NULL) {
+            withheld_clarify(&sent, run->changes[i], run->arena);
+        }
         chain_add_record(builder, header, record,
                          keeps_offsets ? sent.offset_delta : i);
     }

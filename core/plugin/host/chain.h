@@ -41,6 +41,7 @@ enum chain_on_error {
 struct chain_tally {
     int32_t records; /* calls of its hooks */
     int32_t changed;
+    int32_t withheld;           /* see withheld_core.h; not in `changed` */
     int32_t fates[CHAIN_FATES]; /* after on_error */
     int32_t failures;           /* errors of the script; verdicts are not */
     struct plugin_overruns overruns;
@@ -109,6 +110,7 @@ struct chain_input {
     size_t record_bytes_max; /* a hook cannot grow a record beyond this */
     size_t bytes_max;        /* of all records that one hook rewrites */
     bool wants_plain_values; /* see struct chain_result */
+    bool is_for_copy;        /* the reader needs withheld_clarify() */
     struct chain_view *view; /* in and out; NULL: the reader reads a topic */
 };
 

@@ -2,7 +2,8 @@
 #include "plugin/host/chain_private.h"
 
 #include "plugin/host/plugin_private.h"
-#include "plugin/tm/tm_headers.h"
+#include "plugin/host/withheld_core.h"
+#include "wire/record_edit.h"
 
 static bool chain_verdict_hides_failures(const struct chain_pass *pass)
 {
@@ -64,20 +65,10 @@ static void chain_verdict_save(struct chain_pass *pass)
 
 static void chain_verdict_mark(struct chain_pass *pass, struct str text)
 {
-    struct record *record = &pass->record;
-    struct record_header mark = {STR_LIT(CHAIN_MARK), text};
-    struct writer out;
-
     if (pass->bytes > pass->run->input->bytes_max) {
-        mark.value.len = 0;
+        text.len = 0;
     }
-    /* The two lengths take at most 3 bytes. */
-    writer_init(&out, pass->run->arena,
-                record->headers.len + mark.key.len + mark.value.len + 3);
-    writer_raw(&out, record->headers.ptr, record->headers.len);
-    tm_headers_add(&out, &mark);
-    record->headers = writer_output(&out);
-    record->headers_count++;
+    record_edit_add_header(&pass->record, CHAIN_MARK, text, pass->run->arena);
     chain_verdict_save(pass);
 }
 
@@ -89,9 +80,8 @@ static struct str chain_verdict_mark_text(const struct chain_pass *pass,
     if (!is_failure || !pass->run->is_fetch) {
         return reason;
     }
-    return pass->hook == PLUGIN_DECODE
-               ? STR_LIT("decode failed: see `tidemark plugin errors`")
-               : STR_LIT("on_fetch failed: see `tidemark plugin errors`");
+    return pass->hook == PLUGIN_DECODE ? STR_LIT(WITHHELD_BY_DECODE)
+                                       : STR_LIT(WITHHELD_BY_ON_FETCH);
 }
 
 static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
@@ -166,6 +156,7 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
     }
     pass->is_pending = false;
     if (policy == CHAIN_ON_ERROR_NULL) {
+        tally->withheld += !str_is_null(pass->record.value);
         pass->record.value = STR_NULL;
         pass->record.headers.len = 0; /* the plugin may have to mask them */
         pass->record.headers_count = 0;
@@ -239,7 +230,12 @@ static void chain_verdict_replace(struct chain_pass *pass,
             "changed the key: attach the plugin with allow_key_change = true");
     }
     chain_verdict_check_size(pass, plugin_record_size(next));
-    pass->member->tally.changed++;
+    if (pass->run->is_fetch &&
+        !str_is_null(withheld_find_reason(record, next))) {
+        pass->member->tally.withheld++;
+    } else {
+        pass->member->tally.changed++;
+    }
     if (pass->member->is_shadow) {
         return;
     }
@@ -259,22 +255,12 @@ static void chain_verdict_check_withheld(const struct chain_pass *pass,
                                          const struct record *next)
 {
     struct plugin *plugin = pass->member->plugin;
-    struct record_header header = {0};
-    struct reader headers;
+    struct str reason = withheld_find_reason(&pass->record, next);
 
-    if (!str_is_null(next->value) || str_is_null(pass->record.value) ||
-        chain_verdict_is_same(pass->record.headers, next->headers) ||
-        next->headers_count == 0) {
-        return;
-    }
-    reader_init(&headers, next->headers.ptr, next->headers.len);
-    for (int32_t i = 0; i < next->headers_count; i++) {
-        if (record_header_next(&headers, &header) &&
-            str_eq(header.key, STR_LIT(CHAIN_MARK))) {
-            plugin_refuse(plugin, pass->hook,
-                          lua_pushlstring(plugin->vm.lua, header.value.ptr,
-                                          header.value.len));
-        }
+    if (!str_is_null(reason)) {
+        pass->member->tally.withheld++;
+        plugin_refuse(plugin, pass->hook,
+                      lua_pushlstring(plugin->vm.lua, reason.ptr, reason.len));
     }
 }
 

@@ -4,6 +4,7 @@
 #include "storage/producer/aborted_set_core.h"
 #include "plugin/render/render_batch.h"
 #include "plugin/render/render_chain.h"
+#include "plugin/render/render_replay.h"
 #include "plugin/lua/watchdog.h"
 
 enum {
@@ -24,7 +25,8 @@ static enum err render_one(struct render *render, struct str stored,
     struct chain_input input = {.members = chain.members,
                                 .header = header,
                                 .context = &render->context,
-                                .partition = render->partition};
+                                .partition = render->partition,
+                                .is_for_copy = render->is_for_mirror};
     enum err err;
 
     if ((header->attributes & BATCH_CONTROL) != 0 ||
@@ -41,7 +43,10 @@ static enum err render_one(struct render *render, struct str stored,
         render->absent = chain.absent;
     }
     input.members_count = chain.count;
-    err = render_batch(stored, &input, arena, out);
+    err =
+        str_is_null(render->replay.mask)
+            ? render_batch(stored, &input, arena, out)
+            : render_replay_batch(&render->replay, stored, &input, arena, out);
     for (int32_t i = 0; render->is_for_mirror && i < chain.count; i++) {
         struct chain_member *member = &chain.members[i];
 

@@ -11,6 +11,13 @@
 #include "plugin/attach/plugin_set.h"
 #include "storage/log/log.h"
 
+/* A fetch of masked dead letters by `dlq replay`: see replay_core.h. */
+struct render_replay {
+    struct str mask; /* the plugin to name; null: this is another fetch */
+    bool may_read_stored;
+    bool is_covered;
+};
+
 struct render {
     struct plugin_set *plugins; /* fits the topic; borrowed */
     struct plugin_context context;
@@ -19,6 +26,7 @@ struct render {
     /* Borrowed and sorted: transactions whose records the reader will skip.
      * Plugins do not see these, and the reader gets placeholders. */
     struct aborted_list aborted;
+    struct render_replay replay;
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
     bool is_for_mirror;  /* a mirror would keep a null value for good */

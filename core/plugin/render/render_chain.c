@@ -61,6 +61,7 @@ static void render_chain_report(struct render_chain *chain, int32_t at)
     call->records = tally->records;
     call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
+    call->withheld = tally->withheld;
     call->reasons = tally->reasons;
     call->timed_out = tally->overruns.count > 0;
     /* One slow record is read again and again. It must not disable the plugin,

@@ -6,7 +6,8 @@
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm.h"
 
-void tm_headers_add(struct writer *out, const struct record_header *header)
+static void tm_headers_add(struct writer *out,
+                           const struct record_header *header)
 {
     writer_varint(out, (int32_t)header->key.len);
     writer_raw(out, header->key.ptr, header->key.len);

@@ -6,9 +6,6 @@
 #include "wire/batch.h"
 #include <lua.h>
 
-/* Appends one header as a record has it. */
-void tm_headers_add(struct writer *out, const struct record_header *header);
-
 /* Sets the record's headers from the table at the top: values by name, or a
  * list of { name, value }. They are in the scratch arena of tm, which is reset.
  * Returns NULL, or the mistake, such as "headers that are not a table"; then

@@ -187,12 +187,14 @@ static void plugins_state(struct admin_call *call, struct json *row,
         state = "left alone";
         until_ms = tries_at_ms - env_now_ms(env) + env_wall_ms(env);
     }
-    JSON_ADD(row,
-             JSON_NUMBER("failed", runner == NULL
-                                       ? 0
-                                       : runner_count(runner, RUNNER_FAILED)),
-             JSON_TEXT_OR_NULL("last_error", str_of(last.text)),
-             JSON_WORD("state", state), JSON_NUMBER_OR_NULL("until", until_ms));
+    JSON_ADD(
+        row,
+        JSON_NUMBER("failed",
+                    runner == NULL ? 0 : runner_count(runner, RUNNER_FAILED)),
+        JSON_NUMBER("withheld",
+                    runner == NULL ? 0 : runner_count(runner, RUNNER_WITHHELD)),
+        JSON_TEXT_OR_NULL("last_error", str_of(last.text)),
+        JSON_WORD("state", state), JSON_NUMBER_OR_NULL("until", until_ms));
 }
 
 struct plugins_last_error {
@@ -396,7 +398,7 @@ static void plugins_stats_one(struct admin_call *call,
         "timeouts",      "left_alone", "changed",      "marked",
         "dropped",       "rejected",   "dead_letters", "split_batches",
         "split_records", "parts",      "disagreed",    "skipped",
-        "zero_index"};
+        "zero_index",    "withheld"};
     const struct worker_status *worker = plugins_worker(call, use);
     const struct attachment *a = use->attachment;
     struct json row =

@@ -7,9 +7,11 @@
 #include "server/api/fetch_private.h"
 
 #include "metadata/model/pipeline_core.h"
+#include "server/api/authorize.h"
 #include "server/api/session.h"
 #include "plugin/attach/plugin_manager.h"
 #include "plugin/render/render.h"
+#include "plugin/render/replay_core.h"
 #include "plugin/route/route.h"
 
 enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
@@ -107,6 +109,42 @@ static struct fetch_render *fetch_read_new_render(struct fetch *f)
     return state;
 }
 
+/* letters: the serializers of the fetched topic; the result borrows a name. */
+static struct render_replay fetch_read_replay(const struct api_request *r,
+                                              const struct lineup *letters)
+{
+    const struct image *image = controller_image(r->api->options.controller);
+    struct str name = topic_name_without_dlq(letters->topic);
+    struct access alter = access_to_cluster(ACL_ALTER);
+    struct access read = {ACL_READ, ACL_TOPIC, letters->topic};
+    struct render_replay replay = {.is_covered = true};
+    const struct topic *target;
+
+    if (str_is_null(name) ||
+        !attachment_matches(STR_LIT(REPLAY_CLIENT "*"), r->client_id)) {
+        return replay;
+    }
+    target = image_find_topic(image, name);
+    /* Masks hold in every mode of security, so the mode is ignored here. */
+    replay.may_read_stored =
+        authorizer_decide(authorize_auth(r), api_principal(r), &alter)
+            .is_allowed &&
+        authorizer_decide(authorize_auth(r), api_principal(r), &read)
+            .is_allowed;
+    for (int32_t i = 0; replay.is_covered && i < letters->count; i++) {
+        const struct attachment *mask = &letters->items[i];
+
+        if (mask->mode == ATTACHMENT_LIVE &&
+            (mask->flags & ATTACHMENT_HAS_ON_FETCH) != 0) {
+            replay.mask = mask->plugin;
+            replay.is_covered =
+                target != NULL &&
+                replay_covers(target->serializers, mask, image->plugins);
+        }
+    }
+    return replay;
+}
+
 /* plugins: a reference, which is taken. */
 static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
                                     struct plugin_set *plugins)
@@ -119,6 +157,7 @@ static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
         .partition = item->wish->partition,
         .range = &item->range,
         .aborted = item->aborted,
+        .replay = fetch_read_replay(f->r, plugins->lineup),
         .max_bytes = MIN(fetch_read_room(f, item),
                          (uint32_t)(FETCH_RENDER_BYTES_MAX - state->bytes)),
         .whole_first = f->read_bytes == 0,

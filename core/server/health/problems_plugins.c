@@ -1,7 +1,37 @@
-/* problems_plugins.c - attached plugins that do not run on this broker. */
+/* problems_plugins.c - attached plugins that do not run on this broker, or
+ * that withhold values. */
 #include "server/health/problems.h"
 
 #include "plugin/attach/plugin_manager.h"
+
+enum { PROBLEMS_WITHHELD_MS = 3600 * 1000 };
+
+/* The text has no reason, because a reason may quote the value. */
+static void problems_check_withheld(struct problems *problems,
+                                    const struct runner *runner)
+{
+    struct controller *controller = problems->options->controller;
+    int64_t now_ms = env_now_ms(loop_env(controller_loop(controller)));
+    int64_t last_ms = runner_withheld_at_ms(runner);
+    const struct attachment *a = runner_attachment(runner);
+    struct problem problem = {.kind = PROBLEM_PLUGIN, .cause = "withheld"};
+
+    if (last_ms == 0 || now_ms - last_ms > PROBLEMS_WITHHELD_MS ||
+        a->mode == ATTACHMENT_SHADOW) {
+        return;
+    }
+    problem.text =
+        arena_printf(problems->arena,
+                     "topic \"%s\": in the last hour, the %s %s has withheld "
+                     "values that it cannot handle from their readers",
+                     runner_subject(runner).ptr,
+                     attachment_stage_name(a->stage), a->plugin.ptr);
+    problem.remedy =
+        STR_LIT("`tidemark consume --headers` or `tidemark plugin errors` "
+                "shows why; correct the plugin, or hide the fields with a "
+                "view's `select` instead, and run `tidemark apply`");
+    problems_add(problems, &problem);
+}
 
 /* plugin_manager_each()'s each */
 static void problems_check_plugin(void *arg, struct runner *runner)
@@ -12,6 +42,7 @@ static void problems_check_plugin(void *arg, struct runner *runner)
     struct str name;
 
     if (runner_program(runner) != NULL && runner_tries_at_ms(runner) == 0) {
+        problems_check_withheld(problems, runner);
         return;
     }
     name = arena_printf(problems->arena, "%s \"%s\": the %s %s",

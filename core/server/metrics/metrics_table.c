@@ -295,6 +295,9 @@ static const struct metric plugins[] = {
      "Records for which a partitioner read all[0] or available[0], which is "
      "nil.",
      NULL},
+    {"tidemark_plugin_withheld_records_total", "counter",
+     "Fetched records whose value a serializer could not handle, and withheld.",
+     NULL},
     {"tidemark_plugin_loaded", "gauge",
      "1 if this broker could load the plugin, else 0.", NULL},
 };

@@ -64,6 +64,30 @@ void mirror_problems_add(struct mirror_problems *all,
     arena_reset(&scratch);
 }
 
+void mirror_problems_add_withheld(struct mirror_problems *all,
+                                  const struct mirror_status *status)
+{
+    struct mirror_problem *problem;
+
+    /* The remedy would destroy a promoted topic. */
+    if (status->withheld == 0 || status->state == MIRROR_IS_PROMOTED) {
+        return;
+    }
+    problem = ARENA_NEW(&all->arena, struct mirror_problem);
+    problem->key = arena_printf(&all->arena, "%s withheld %s",
+                                status->mirror.ptr, status->topic.ptr);
+    problem->text =
+        arena_printf(&all->arena,
+                     "mirror \"%s\": the copy of \"%s\" lacks records, because "
+                     "a mask at the source has withheld their values",
+                     status->mirror.ptr, status->topic.ptr);
+    problem->remedy =
+        STR_LIT("exempt the mirror's user from that mask, or correct the mask; "
+                "then delete the topic here to copy it anew");
+    problem->next = all->first;
+    (void)map_put(&all->by_key, problem->key, all->first = problem);
+}
+
 /* Logs the problems that `others` lacks, and further stops. */
 static void mirror_problems_log(const struct mirror_problems *these,
                                 const struct mirror_problems *others,
@@ -133,6 +157,7 @@ void mirror_problems_review(struct workers *workers)
         if (status->problem != NULL) {
             mirror_problems_note(review, status, now_ms);
         }
+        mirror_problems_add_withheld(&review->next, status);
         if (++review->topics % MIRROR_TOPICS_A_TURN == 0) {
             return;
         }

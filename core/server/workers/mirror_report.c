@@ -10,7 +10,7 @@ struct mirror_finding mirror_report_find(const struct mirror_report *report,
 {
     const struct mirror_finding *found = map_find(&report->last.topics, topic);
     struct mirror_finding it =
-        found == NULL ? (struct mirror_finding){NULL, -1, -1, -1} : *found;
+        found == NULL ? (struct mirror_finding){NULL, -1, -1, -1, 0} : *found;
 
     it.seen_at_ms = it.seen_at_ms == 0 ? report->last.wall_ms : it.seen_at_ms;
     return it;
@@ -20,6 +20,8 @@ static void report_add(struct mirror_report *report, struct str topic,
                        const struct jsontree *object,
                        const struct mirror_fault *problem)
 {
+    const struct mirror_finding *earlier =
+        map_find(&report->next.topics, topic);
     struct mirror_finding *it =
         ARENA_NEW(&report->next.arena, struct mirror_finding);
 
@@ -30,6 +32,11 @@ static void report_add(struct mirror_report *report, struct str topic,
         *it = mirror_report_find(report, topic);
     }
     it->problem = problem;
+    it->withheld = MAX(jsontree_number(object, "withheld"), (int64_t)0);
+    if (earlier != NULL && earlier->withheld + it->withheld > 0) {
+        it->problem = problem == NULL ? earlier->problem : problem;
+        it->withheld += earlier->withheld;
+    }
     (void)map_put(&report->next.topics, topic, it);
 }
 

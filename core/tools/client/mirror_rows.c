@@ -14,6 +14,7 @@ void mirror_rows_take(void *arg, const struct jsontree *row)
         .has_copy = jsontree_member(row, "has_copy")->whole != 0,
         .problem = mirror_fault_read(rows->arena, row),
         .lag = jsontree_number(row, "last_lag"),
+        .withheld = MAX(jsontree_number(row, "withheld"), (int64_t)0),
         .offsets = jsontree_number(row, "offsets"),
         .seen_at_ms = jsontree_number(row, "seen_at")};
 
@@ -53,10 +54,13 @@ struct mirror_status *mirror_rows_merge(struct mirror_rows *rows)
             (at->topic.len > 0 && !str_eq(at->topic, first->topic))) {
             at->next = first;
             first = at;
-        } else if (str_eq(at->topic, first->topic) && first->problem == NULL &&
-                   (at->problem != NULL || at->state == MIRROR_IS_COPYING)) {
-            first->state = at->state;
-            first->problem = at->problem;
+        } else if (str_eq(at->topic, first->topic)) {
+            first->withheld += at->withheld;
+            if (first->problem == NULL &&
+                (at->problem != NULL || at->state == MIRROR_IS_COPYING)) {
+                first->state = at->state;
+                first->problem = at->problem;
+            }
         }
     }
     /* Only the controller knows the lag. On another broker, a sound copy is

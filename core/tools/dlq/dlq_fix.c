@@ -163,15 +163,15 @@ struct dlq_fixed dlq_fix_apply(struct dlq_fix *fix,
     return dlq_fix_with(fix->kit.plugin, fix, in, arena);
 }
 
-struct str dlq_fix_predict_key(struct dlq_fix *fix,
-                               const struct receiver_record *in,
-                               struct arena *arena)
+struct dlq_fixed dlq_fix_predict(struct dlq_fix *fix,
+                                 const struct receiver_record *in,
+                                 struct arena *arena)
 {
     struct why why;
 
     if (fix->predictor == NULL && fix->kit.program != NULL &&
         plugin_open(fix->kit.program, &fix->predictor, &why)) {
-        return in->record->key;
+        return dlq_fix_with(NULL, fix, in, arena);
     }
-    return dlq_fix_with(fix->predictor, fix, in, arena).record.key;
+    return dlq_fix_with(fix->predictor, fix, in, arena);
 }

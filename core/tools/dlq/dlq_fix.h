@@ -12,7 +12,7 @@
 /* Zero changes no record. */
 struct dlq_fix {
     struct kit kit;
-    struct plugin *predictor; /* a second instance, for dlq_fix_predict_key() */
+    struct plugin *predictor; /* a second instance, for dlq_fix_predict() */
     struct str topic;
     struct schema_lookup schemas; /* the verb begins and ends it */
 };
@@ -60,10 +60,10 @@ void dlq_fix_close(struct dlq_fix *fix);
 struct dlq_fixed dlq_fix_apply(struct dlq_fix *fix,
                                const struct receiver_record *in,
                                struct arena *arena);
-/* The key that dlq_fix_apply() will probably give the record. It leaves the
- * variables of that instance of the plugin untouched. */
-struct str dlq_fix_predict_key(struct dlq_fix *fix,
-                               const struct receiver_record *in,
-                               struct arena *arena);
+/* dlq_fix_apply() that leaves the variables of that instance of the plugin
+ * untouched. */
+struct dlq_fixed dlq_fix_predict(struct dlq_fix *fix,
+                                 const struct receiver_record *in,
+                                 struct arena *arena);
 
 #endif

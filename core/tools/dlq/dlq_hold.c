@@ -121,9 +121,10 @@ static bool dlq_hold_watch_letter(void *arg, const struct receiver_record *in)
 {
     struct dlq_hold *hold = arg;
     struct arena arena = {0};
-    struct str key = hold->fix_changes_keys
-                         ? dlq_fix_predict_key(hold->options.fix, in, &arena)
-                         : in->record->key;
+    struct str key =
+        hold->fix_changes_keys
+            ? dlq_fix_predict(hold->options.fix, in, &arena).record.key
+            : in->record->key;
     bool has_room = dlq_hold_watch(hold, key, in->partition);
 
     arena_reset(&arena);

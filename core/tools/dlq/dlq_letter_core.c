@@ -71,6 +71,12 @@ int64_t dlq_letter_timestamp(const struct record *record, int64_t stored)
     return dlq_letter_number(record, "timestamp", stored);
 }
 
+/* Whether it is a note of replay_core.h. These are never stored. */
+static bool dlq_letter_is_about_mask(struct str name)
+{
+    return !str_is_null(dlq_letter_behind(name, STR_LIT("mask.")));
+}
+
 bool dlq_letter_is_withheld(const struct record *record)
 {
     struct str last = STR_NULL;
@@ -80,7 +86,9 @@ bool dlq_letter_is_withheld(const struct record *record)
     reader_init(&in, record->headers.ptr, record->headers.len);
     for (int32_t i = 0;
          i < record->headers_count && record_header_next(&in, &header); i++) {
-        last = header.key;
+        if (!dlq_letter_is_about_mask(dlq_letter_name(header.key, STR_NULL))) {
+            last = header.key;
+        }
     }
     return str_is_null(record->value) && str_eq(last, STR_LIT("tidemark.mark"));
 }
@@ -123,7 +131,8 @@ static bool dlq_letter_is_note(struct str name)
 static bool dlq_letter_is_renewed(struct str name)
 {
     return str_eq(name, STR_LIT("at")) || str_eq(name, STR_LIT("first_at")) ||
-           str_eq(name, STR_LIT("timestamp")) || str_eq(name, STR_LIT("held"));
+           str_eq(name, STR_LIT("timestamp")) ||
+           str_eq(name, STR_LIT("held")) || dlq_letter_is_about_mask(name);
 }
 
 static bool dlq_letter_is_verdict(struct str name)

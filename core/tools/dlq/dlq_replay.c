@@ -10,6 +10,7 @@
 #include "tools/cli/cli_private.h"
 #include "tools/dlq/dlq_hold.h"
 #include "tools/dlq/dlq_letter_core.h"
+#include "tools/dlq/dlq_mask.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
 #include "tools/client/sender.h"
@@ -30,7 +31,8 @@ struct dlq_run {
     int32_t partition;
     struct dlq_ledger ledger;
     bool is_uncommitted;
-    enum err err; /* of a round that ended the reading */
+    bool must_reread; /* from the end of the last round, with another client */
+    enum err err;     /* of a round that ended the reading */
     struct why *why;
     /* The current round. */
     int64_t from;
@@ -228,6 +230,7 @@ static enum err dlq_replay_preview_round(struct dlq_run *run)
     for (int32_t i = 0; i < run->count; i++) {
         const struct dlq_item *item = &run->items[i];
 
+        run->from = item->offset + 1;
         dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
         if (!run->replay->preview(run->replay, item)) {
             return why_set(run->why, ERR_CANCELLED, "the output was closed");
@@ -308,31 +311,31 @@ static enum err dlq_replay_finish_round(struct dlq_run *run)
     return err;
 }
 
-/* Ends the replay before the last gathered letter. Its withheld value is null,
- * and would be sent as a tombstone. */
-static enum err dlq_replay_refuse_withheld(struct dlq_run *run)
+/* Ends the replay before the last gathered letter. */
+static enum err dlq_replay_refuse(struct dlq_run *run, const struct why *reason)
 {
-    const struct dlq_item *item = &run->items[--run->count];
-    enum err err = dlq_replay_finish_round(run);
+    enum err err;
 
-    if (err) {
-        return err;
-    }
-    return why_set(run->why, ERR_INVALID,
-                   "a serializer of \"%.*s\" hides the value at partition "
-                   "%" PRId32 ", offset %" PRId64 ": detach it for the replay, "
-                   "or drop that record with --fix (also if it was too large "
-                   "for its letter)",
-                   STR_ARG(run->dlq->name), item->partition, item->offset);
+    run->count--;
+    err = dlq_replay_finish_round(run);
+    return err ? err : why_set(run->why, ERR_INVALID, "%s", reason->text);
 }
 
 /* receiver_cb */
 static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
 {
     struct dlq_run *run = arg;
-    struct dlq_item *item = &run->items[run->count++];
+    struct dlq_item *item = &run->items[run->count];
     struct arena *arena = &run->arena;
+    struct why reason;
+    enum err refusal;
 
+    if (dlq_mask_verdict(in->record) == REPLAY_DENIED &&
+        dlq_mask_use_socket(run->replay)) {
+        run->must_reread = true;
+        return false;
+    }
+    run->count++;
     *item = (struct dlq_item){
         .partition = in->partition,
         .offset = in->offset,
@@ -342,12 +345,15 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
                    .headers = arena_str(arena, in->record->headers),
                    .headers_count = in->record->headers_count},
         .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
+    refusal = item->fixed.fate == DLQ_DROP
+                  ? ERR_NONE
+                  : dlq_mask_check(run->replay, item, arena, &reason);
     item->is_finished = item->fixed.fate == DLQ_DROP;
     if (run->replay->fix.schemas.err) {
         run->count--;
         run->err = schema_lookup_check(&run->replay->fix.schemas, run->why);
-    } else if (!item->is_finished && dlq_letter_is_withheld(in->record)) {
-        run->err = dlq_replay_refuse_withheld(run);
+    } else if (refusal) {
+        run->err = dlq_replay_refuse(run, &reason);
     } else if (run->count == DLQ_ROUND_RECORDS ||
                arena_used_bytes(arena) >= DLQ_ROUND_BYTES) {
         run->err = dlq_replay_finish_round(run);
@@ -385,10 +391,11 @@ static enum err dlq_replay_partition(struct dlq_run *run, int32_t partition)
     err = run->replay->preview != NULL ? ERR_NONE : dlq_replay_check_room(run);
     while (!err && dlq_ledger_find_gap(&run->ledger, rest, &gap)) {
         run->from = gap.from;
+        run->must_reread = false;
         err = dlq_topic_read(dlq, partition, gap, &visitor, run->why);
         err = err ? err : run->err;
         err = err ? err : dlq_replay_finish_round(run);
-        rest.from = gap.end;
+        rest.from = run->must_reread ? run->from : gap.end;
     }
     dlq_replay_clear(run);
     return err;
@@ -527,10 +534,6 @@ static enum err dlq_replay_deliver(struct dlq_run *run)
     enum err count_err = ERR_NONE;
     enum err err;
 
-    run->client_id =
-        arena_printf(&dlq->arena, DLQ_REPLAY_CLIENT "%" PRIx64 "-%d",
-                     (uint64_t)dlq_replay_now_ms(), (int)getpid());
-    client_set_id(dlq->client, run->client_id);
     err = dlq_replay_open_senders(run);
     err = err ? err : dlq_replay_open_hold(run);
     err = err ? err : dlq_replay_all(run);
@@ -549,6 +552,10 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     run->replay = replay;
     run->dlq = &replay->dlq;
     run->why = why;
+    run->client_id =
+        arena_printf(&replay->dlq.arena, REPLAY_CLIENT "%" PRIx64 "-%d",
+                     (uint64_t)dlq_replay_now_ms(), (int)getpid());
+    client_set_id(replay->dlq.client, run->client_id);
     err = replay->preview != NULL ? dlq_replay_preview(run)
                                   : dlq_replay_deliver(run);
     dlq_hold_close(run->hold);

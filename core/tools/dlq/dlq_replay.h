@@ -11,12 +11,15 @@
 #include "tools/dlq/dlq_topic.h"
 
 struct dlq_replay {
+    struct cli *cli;      /* that has opened the client */
     struct dlq_topic dlq; /* open */
     struct dlq_fix fix;
     int codec; /* enum codec */
     /* Of letters that could overwrite a later record of a compacted topic:
      * DLQ_HOLD, DLQ_DISCARD or DLQ_SEND. */
     enum dlq_fate superseded;
+    bool sends_masked;     /* letters that it may not send as they are stored */
+    bool has_tried_socket; /* see dlq_mask_use_socket() */
     /* Not NULL: a dry run. It gets each letter, and nothing is changed. False
      * ends the run. */
     bool (*preview)(struct dlq_replay *replay, const struct dlq_item *item);
@@ -27,6 +30,8 @@ struct dlq_replay {
     int64_t search_total;
     /* Out, also after an error. */
     int64_t counts[DLQ_FATES];
+    int64_t masked;   /* letters that it has taken in their masked form */
+    bool needs_force; /* it has stopped at a letter that it could send masked */
     struct why first_failure;
     struct why first_hold;
 };

@@ -111,6 +111,8 @@ static void dlq_job_print_json(const struct dlq_job *job)
              JSON_NUMBER("failed", replay->counts[DLQ_FAIL]),
              JSON_NUMBER("held", replay->counts[DLQ_HOLD]),
              JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
+             JSON_IF(replay->masked > 0, JSON_NUMBER("masked", replay->masked)),
+             JSON_IF(replay->needs_force, JSON_BOOL("needs_force", true)),
              JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
                                      ? NULL
                                      : replay->first_failure.text));
@@ -163,6 +165,11 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
             job->is_dry ? "in the fix" : "again");
         print_field(stdout, str_of(replay->first_failure.text));
         fputc('\n', stdout);
+    }
+    if (replay->masked > 0) {
+        printf("Because of --force, %s %s the data that a mask hides.\n",
+               print_number(arena, replay->masked).ptr,
+               job->is_dry ? "would lose" : "lost");
     }
     dlq_job_print_held(job);
     if (job->is_dry) {
@@ -258,6 +265,8 @@ int dlq_verb_replay_sent(const struct args *args,
         cli_misuse(cli, "--force sends the letters that --drop-held "
                         "discards: give only one of them");
     }
+    job.replay.cli = cli;
+    job.replay.sends_masked = args_has(args, "force");
     job.replay.superseded = args_has(args, "force")       ? DLQ_SEND
                             : args_has(args, "drop-held") ? DLQ_DISCARD
                                                           : DLQ_HOLD;

@@ -52,7 +52,8 @@ enum err dlq_topic_read(struct dlq_topic *dlq, int32_t partition,
                                       .leader = *leader,
                                       .position = range.from,
                                       .end = range.end};
-    struct receiver receiver = {.client = dlq->client,
+    struct receiver receiver = {.client = dlq->reader != NULL ? dlq->reader
+                                                              : dlq->client,
                                 .topic = dlq->name,
                                 .partitions = &part,
                                 .partition_count = 1,
@@ -160,6 +161,7 @@ enum err dlq_topic_open(struct dlq_topic *dlq, struct str name, struct why *why)
 void dlq_topic_close(struct dlq_topic *dlq)
 {
     member_close(dlq->member);
+    client_close(dlq->reader);
     arena_reset(&dlq->arena);
 }
 

@@ -27,6 +27,8 @@ struct dlq_topic {
     int64_t *from;  /* the first dead letter since since_ms */
     int64_t *end;
     int64_t *markers_end; /* from here on, each offset has a dead letter */
+    struct client
+        *reader; /* fetches in place of `client`; owned; may be NULL */
     struct member *member;
     struct member_offset *commits;
     struct arena arena;

@@ -3,6 +3,7 @@
 
 #include "base/fingerprint.h"
 #include "metadata/model/mirror_core.h"
+#include "plugin/host/withheld_core.h"
 #include "storage/log/compact_batch_core.h"
 #include "wire/marker.h"
 
@@ -146,6 +147,38 @@ static enum err convert_fill(struct convert *convert, int64_t gap_end,
     return err;
 }
 
+/* Outputs the batch without its withheld records. False: it has none. A batch
+ * that cannot be read has none, because no mask has written it. */
+static bool convert_omit_withheld(struct convert *convert, const uint8_t *batch,
+                                  const struct batch_header *h,
+                                  struct convert_output *output)
+{
+    struct batch_header ours = *h;
+    struct arena arena = {0};
+    struct str payload;
+    struct str rest = STR_NULL;
+    int32_t omitted = 0;
+    bool has_withheld;
+
+    ours.producer_id = convert_producer_id(h->producer_id);
+    has_withheld =
+        !batch_payload(batch, h, CONVERT_PAYLOAD_BYTES_MAX, &arena, &payload) &&
+        payload.len > 0 &&
+        memmem(payload.ptr, payload.len, CHAIN_MARK, strlen(CHAIN_MARK)) !=
+            NULL &&
+        !compact_omit(&ours, payload, withheld_is_evident, &arena, &omitted,
+                      &rest) &&
+        omitted > 0;
+    if (has_withheld) {
+        writer_raw(&output->writer, output->run.ptr, output->run.len);
+        writer_raw(&output->writer, rest.ptr, rest.len);
+        output->run.len = 0;
+        convert->withheld += omitted;
+    }
+    arena_reset(&arena);
+    return has_withheld;
+}
+
 static enum err convert_batch(struct convert *convert, uint8_t *batch,
                               const struct batch_header *h,
                               struct convert_output *output, struct why *why)
@@ -163,8 +196,10 @@ static enum err convert_batch(struct convert *convert, uint8_t *batch,
                           convert_producer_id(h->producer_id));
             batch_seal(batch);
         }
-        output->run = str_sub(batch - output->run.len,
-                              output->run.len + (size_t)h->bytes);
+        if (!convert_omit_withheld(convert, batch, h, output)) {
+            output->run = str_sub(batch - output->run.len,
+                                  output->run.len + (size_t)h->bytes);
+        }
     }
     convert->end = next;
     convert->fetch_offset = next;
@@ -209,6 +244,7 @@ enum err convert_answer(struct convert *convert, struct str fetched,
     if (bad && fetched.len > 0 && (bad != ERR_TORN || convert->was_cut)) {
         return convert_refuse(convert, bad, why);
     }
+    convert->withheld = 0;
     convert->was_cut = bad && fetched.len > 0;
     writer_init(&output.writer, arena, MARKER_BYTES);
     if (high_watermark == convert->fetch_offset) {

@@ -1,7 +1,8 @@
 /* convert_core.h - turns the batches of a source into those of its copy.
  *
  * The result begins at the copy's end and has no gap, and each record keeps its
- * offset. Pure. */
+ * offset. A record whose value the source has withheld is left out, because it
+ * would delete its key. Pure. */
 #ifndef MIRROR_CONVERT_CORE_H
 #define MIRROR_CONVERT_CORE_H
 
@@ -27,7 +28,8 @@ struct convert {
     /* The copy's producers; needed only for such deleted offsets. */
     const struct describe_producers_response_producer_state *producers;
     int32_t producers_count;
-    bool was_cut; /* the last answer had only a part of a batch */
+    int64_t withheld; /* out: the withheld values of the last answer */
+    bool was_cut;     /* the last answer had only a part of a batch */
 };
 
 /* Notes the copy's last batch, which the source must then confirm.

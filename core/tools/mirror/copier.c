@@ -83,6 +83,14 @@ void copier_stop(struct copier *copier, struct copied_partition *partition,
     }
 }
 
+void copier_count_withheld(struct copier *copier,
+                           struct copied_partition *partition)
+{
+    pthread_mutex_lock(&copier->lock);
+    partition->withheld += partition->convert.withheld;
+    pthread_mutex_unlock(&copier->lock);
+}
+
 void copier_report(struct copier *copier)
 {
     int64_t before_ms = client_now_ms() - COPIER_PATIENCE_MS;
@@ -101,6 +109,10 @@ void copier_report(struct copier *copier)
             p->problem_since_ms < before_ms &&
             map_put(&named, p->topic, value) == NULL) {
             JSON_ADD(&list, JSON_SPLICE(str_of(p->problem)));
+        }
+        if (p->withheld > 0) {
+            JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("topic", p->topic),
+                                        JSON_NUMBER("withheld", p->withheld)));
         }
     }
     pthread_mutex_unlock(&copier->lock);

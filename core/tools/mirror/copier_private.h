@@ -30,6 +30,7 @@ struct copied_partition {
                       copied */
     int64_t problem_since_ms;
     int64_t retry_ms;
+    int64_t withheld; /* offsets that this worker has left empty */
 
     /* The rest belongs to its reader, or else to the copier's thread. */
     struct uuid source_id; /* zero: the source has no topic ids */
@@ -72,7 +73,8 @@ void *source_reader_main(void *arg);
 struct str copier_key(struct str topic, struct uuid id, int32_t index,
                       struct arena *arena);
 
-/* Prints the topics that have had a problem for longer than a failover. */
+/* Prints the topics that have had a problem for longer than a failover, and the
+ * counts of withheld values. */
 void copier_report(struct copier *copier);
 /* Takes the lock. problem: copied; NULL if the partition is being copied. */
 void copier_note(struct copier *copier, struct copied_partition *partition,
@@ -83,6 +85,10 @@ void copier_fail(struct copier *copier, struct copied_partition *partition,
 /* The same, and stops the whole topic for good. */
 void copier_stop(struct copier *copier, struct copied_partition *partition,
                  struct why *reason);
+
+/* Takes the lock. Counts the withheld values of the batches just appended. */
+void copier_count_withheld(struct copier *copier,
+                           struct copied_partition *partition);
 
 /* Sets a new partition's position from our log, or ends its attempt. */
 void local_log_begin(struct source_reader *reader,

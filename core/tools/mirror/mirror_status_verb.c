@@ -73,6 +73,7 @@ static void status_print(struct mirror_status *first, struct arena *arena)
         if (at->problem != NULL) {
             mirror_problems_add(&problems, at);
         }
+        mirror_problems_add_withheld(&problems, at);
         print_table_add(&table, cells);
     }
     print_table_out(&table, stdout);

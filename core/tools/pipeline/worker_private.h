@@ -30,6 +30,7 @@ struct worker_table {
     struct worker *worker;
     struct receiver receiver;
     struct store *store;
+    bool has_logged_withheld;
 };
 
 /* The facts that the broker has not heard yet. */

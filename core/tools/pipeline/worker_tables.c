@@ -2,8 +2,10 @@
 #include "tools/pipeline/worker_private.h"
 
 #include "base/units.h"
+#include "plugin/host/withheld_core.h"
 #include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
+#include <inttypes.h>
 
 /* A topic's history may hold keys that its later records delete. So the limit
  * is exact only at the end, and until then this much more is allowed. */
@@ -26,8 +28,32 @@ static bool worker_take_state(void *arg, const struct receiver_record *record)
     return worker_table_load(arg, &entry);
 }
 
+static void worker_table_log_withheld(struct worker_table *table,
+                                      const struct receiver_record *record)
+{
+    struct arena arena = {0};
+
+    table->has_logged_withheld = true;
+    worker_report_log(
+        NULL, TRACE_WARN,
+        arena_printf(&arena,
+                     "a plugin of the lookup \"%.*s\" has withheld the value "
+                     "at partition %d, offset %" PRId64
+                     ", so tm.lookup gives nil for such keys; correct that "
+                     "plugin, then pause and resume the pipeline",
+                     STR_ARG(table->receiver.topic), record->partition,
+                     record->offset));
+    arena_reset(&arena);
+}
+
+/* A withheld value removes its key, because the earlier value is outdated. */
 static bool worker_take_row(void *arg, const struct receiver_record *record)
 {
+    struct worker_table *table = arg;
+
+    if (!table->has_logged_withheld && withheld_is_evident(record->record)) {
+        worker_table_log_withheld(table, record);
+    }
     return worker_table_load(
         arg, &(struct store_entry){.key = record->record->key,
                                    .value = record->record->value,

@@ -97,6 +97,7 @@ static void state_list_cells(struct arena *arena, const struct plugin_row *from,
                              struct str *cells)
 {
     const struct jsontree *row = from->tree;
+    int64_t withheld = jsontree_number(row, "withheld");
 
     cells[0] = state_cell(arena, row, "plugin");
     cells[1] = state_cell(arena, row, "version");
@@ -105,6 +106,11 @@ static void state_list_cells(struct arena *arena, const struct plugin_row *from,
     cells[4] = state_cell(arena, row, "stage");
     cells[5] = state_cell(arena, row, "mode");
     cells[6] = state_of_plugin(arena, from);
+    if (withheld > 0) {
+        cells[6] = arena_printf(arena, "%s; has withheld %s value%s",
+                                cells[6].ptr, print_number(arena, withheld).ptr,
+                                withheld == 1 ? "" : "s");
+    }
 }
 
 /* The counter's share of the records: "12.5 %" */
@@ -123,9 +129,9 @@ static struct str state_share(struct arena *arena, const struct jsontree *row,
 static struct str state_verdicts(struct arena *arena,
                                  const struct jsontree *row)
 {
-    static const char *const names[] = {"emitted", "changed",   "marked",
-                                        "dropped", "rejected",  "dead_letters",
-                                        "skipped", "zero_index"};
+    static const char *const names[] = {"emitted", "changed",    "marked",
+                                        "dropped", "rejected",   "dead_letters",
+                                        "skipped", "zero_index", "withheld"};
     struct str text = STR_LIT("");
 
     if (str_eq(jsontree_member(row, "stage")->text,

@@ -308,7 +308,9 @@ def test_the_remedy_of_the_warning_masks_dead_letters(shared, topic):
     shared.run("apply", "--yes")
     send(shared, topic, 'a:{"email":"ada"}', "b:ada", partition=1)
     assert waiting(shared, topic) == ['{"email":"***"}', None]
-    assert "hides the value at partition 1, offset 1" in shared.run(
-        "dlq", "replay", topic, code=1)[1]
-    assert waiting(shared, topic) == [None, '{"email":"***"}']
+    assert "2 failed again" in shared.run("dlq", "replay", topic, code=1)[0]
+    assert waiting(shared, topic) == ['{"email":"***"}', None]
+    assert [row["value"] for row in shared.rows(
+        "sql", f"select value from records where topic = '{topic}.dlq'")] == [
+            '{"email":"ada"}', "ada"] * 2
     assert delivered(shared, topic) == []

@@ -47,7 +47,7 @@ function dryRunOf(topic, summary, previews) {
   return [
     tiles(tile({ label: "Would be sent", value: format.count(summary.delivered), hint: `of ${format.plural(summary.waiting, "waiting letter")}` }),
       ifAny("Dropped by the fix", "dropped", "warn"), ifAny("The fix fails", "failed", "bad"),
-      ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn")),
+      ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn"), ifAny("Masked", "masked", "warn")),
     problems.length > 0 && h("ul.changes.card", problems.map((row) => letterChange(topic, row, row))),
     h("p.hint", "This was a dry run. The topic's own plugins run only in the replay, and a letter that fails again keeps waiting."),
   ];
@@ -75,6 +75,10 @@ export function replayDialog(topic, fix, onDone) {
   const since = select([["", "All waiting letters"], ["1h", "Of the last hour"], ["24h", "Of the last day"], ["7d", "Of the last week"]]);
   const held = select([["", "Hold them back"], ["force", "Send them anyway"], ["drop_held", "Discard them"]]);
   const heldField = Object.assign(field("Letters that could overwrite a later record", held, "The topic is compacted."), { hidden: true });
+  const masked = select([["", "Stop at the first"], ["force", "Send them masked"]]);
+  const maskedField = Object.assign(
+    field("Masked letters", masked, "They lose the hidden data, and no letter is held back."), { hidden: true });
+  const choice = () => masked.value || held.value;
   let isReady = false;
 
   /** @param {boolean} isDry @param {AbortSignal} signal */
@@ -84,8 +88,12 @@ export function replayDialog(topic, fix, onDone) {
     isReady = false;
     opened.update();
     patch(state, h("div.replay-progress", { role: "status" }, meter(0), h("div.hint", isDry ? "The dry run is starting…" : "The replay is starting…")));
-    const members = { topic, ...fix, since: since.value || null, force: held.value === "force", drop_held: held.value === "drop_held", dry_run: isDry };
-    await call("dlq.replay", members, { signal, onRow: (row) => ("progress" in row ? patch(state, progressOf(row)) : rows.push(row)) });
+    const members = { topic, ...fix, since: since.value || null, force: choice() === "force", drop_held: choice() === "drop_held", dry_run: isDry };
+    try {
+      await call("dlq.replay", members, { signal, onRow: (row) => ("progress" in row ? patch(state, progressOf(row)) : rows.push(row)) });
+    } finally {
+      maskedField.hidden &&= !rows.some((row) => row.needs_force);
+    }
     return { summary: /** @type {Row} */ (rows.find((row) => "delivered" in row)), previews: rows.filter((row) => row.action) };
   };
   /** @param {AbortSignal} signal */
@@ -103,7 +111,7 @@ export function replayDialog(topic, fix, onDone) {
     opened.update();
   };
   const onSubmit = async () => {
-    since.disabled = held.disabled = true;
+    since.disabled = held.disabled = masked.disabled = true;
     try {
       onDone(outcomeOf((await send(false, opened.signal)).summary));
     } catch (error) {
@@ -117,15 +125,15 @@ export function replayDialog(topic, fix, onDone) {
     title: `Replay the dead letters of ${topic}`,
     body: [
       h("p.muted", "Letters of all reasons go to the topic again, ", fix ? "through your fix." : "as they are.", " Cancel stops the replay."),
-      field("Letters", since), heldField, state,
+      field("Letters", since), heldField, maskedField, state,
     ],
     action: "Replay",
     isReady: () => isReady,
     command: () => topicCommand(["dlq", "replay"], topic, [fix && ["--fix", `plugins/${fix.name}.lua`, optionWords(fix)],
-      since.value ? ["--since", since.value] : null, held.value ? `--${held.value.replace("_", "-")}` : null]),
+      since.value ? ["--since", since.value] : null, choice() ? `--${choice().replace("_", "-")}` : null]),
     onSubmit,
   });
   const runs = latestRun(opened.signal, dryRun);
-  since.onchange = held.onchange = runs.now;
+  since.onchange = held.onchange = masked.onchange = runs.now;
   runs.now();
 }

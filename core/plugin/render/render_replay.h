@@ -1,0 +1,16 @@
+/* render_replay.h - a batch of dead letters as `dlq replay` gets it: see
+ * replay_core.h. On a plugin thread. */
+#ifndef RENDER_RENDER_REPLAY_H
+#define RENDER_RENDER_REPLAY_H
+
+#include "plugin/host/chain.h"
+#include "plugin/render/render.h"
+
+/* As render_batch(). No value counts as withheld: the replay either gets it, or
+ * stops and names the mask. */
+MUST_USE enum err render_replay_batch(const struct render_replay *replay,
+                                      struct str stored,
+                                      struct chain_input *input,
+                                      struct arena *arena, struct str *out);
+
+#endif

@@ -1,0 +1,243 @@
+/* replay_core.c - see replay_core.h. */
+#include "plugin/render/replay_core.h"
+
+#include "base/jsonscan.h"
+#include "base/registry.h"
+#include "plugin/host/traits_core.h"
+
+const char *const replay_verdict_names[REPLAY_VERDICTS] = {"plain", "stored",
+                                                           "denied", "exposed"};
+
+enum replay_verdict replay_decide(struct replay_facts facts)
+{
+    if (!facts.is_masked_for_caller && !facts.is_masked_for_others) {
+        return REPLAY_PLAIN;
+    }
+    if (!facts.is_covered) {
+        return REPLAY_EXPOSED;
+    }
+    return facts.may_read_stored || !facts.is_masked_for_caller ? REPLAY_STORED
+                                                                : REPLAY_DENIED;
+}
+
+/* --- JSON; a missing value has a null text --- */
+
+static struct jsonscan replay_scan(struct str text)
+{
+    text = str_is_null(text) ? STR_LIT("") : text;
+    return (struct jsonscan){.at = text.ptr, .end = text.ptr + text.len};
+}
+
+static struct jsonscan_value replay_member(struct str object, struct str name)
+{
+    struct jsonscan scan = replay_scan(object);
+    struct jsonscan_value key, value;
+
+    while (object.len > 0 && jsonscan_next(&scan, &key, &value)) {
+        if (str_eq(key.text, name)) {
+            return value;
+        }
+    }
+    return (struct jsonscan_value){0};
+}
+
+static struct jsonscan_value replay_next_item(struct jsonscan *array)
+{
+    struct jsonscan_value item;
+
+    return array->at < array->end && jsonscan_next(array, NULL, &item)
+               ? item
+               : (struct jsonscan_value){0};
+}
+
+static bool replay_is_same(struct jsonscan_value a, struct jsonscan_value b)
+{
+    return a.kind == b.kind && str_eq(a.text, b.text);
+}
+
+/* --- masks --- */
+
+static struct traits replay_traits(const struct attachment *a,
+                                   const struct plugin_sources *sources)
+{
+    const struct plugin_source *source =
+        plugin_sources_find(sources, a->plugin, a->generation);
+
+    return source == NULL
+               ? traits_of_name(a->plugin)
+               : traits_of(a->plugin, source->files, source->files_count);
+}
+
+static bool replay_passes(enum attachment_on_error policy)
+{
+    return policy == ATTACHMENT_MARK || policy == ATTACHMENT_PASS;
+}
+
+/* Whether the serializer is live, and shows no record that it fails for, unless
+ * the mask does so too. */
+static bool replay_is_strict(const struct attachment *a,
+                             const struct attachment *mask)
+{
+    bool is_on_fetch = (a->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+
+    return a->mode == ATTACHMENT_LIVE &&
+           (is_on_fetch ? !replay_passes(a->on_fetch_error) ||
+                              replay_passes(mask->on_fetch_error)
+                        : !replay_passes(a->on_error));
+}
+
+/* Whether `others` has each of these options, apart from `except`. */
+static bool replay_has_options(struct str options, struct str others)
+{
+    struct jsonscan scan = replay_scan(options);
+    struct jsonscan_value name, value;
+
+    while (options.len > 0 && jsonscan_next(&scan, &name, &value)) {
+        if (!str_eq(name.text, STR_LIT("except")) &&
+            !replay_is_same(value, replay_member(others, name.text))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether an option of the serializer lists the field, or a parent of it. */
+static bool replay_lists(const struct attachment *a,
+                         const struct traits *traits, struct str field)
+{
+    for (int32_t i = 0; traits->lists_all && i < traits->options_count; i++) {
+        struct jsonscan_value list =
+            replay_member(a->options, traits->options[i]);
+        struct jsonscan scan = replay_scan(list.text);
+        struct jsonscan_value path;
+
+        while (list.kind == JSONSCAN_ARRAY &&
+               jsonscan_next(&scan, NULL, &path)) {
+            size_t len = path.text.len;
+            bool is_below = len < field.len && field.ptr[len] == '.';
+
+            if (str_eq(path.text, is_below ? str_sub(field.ptr, len) : field)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool replay_covers_fields(const struct lineup *serializers,
+                                 const struct attachment *mask,
+                                 const struct plugin_sources *sources)
+{
+    struct traits theirs[LINEUP_SERIALIZERS_MAX] = {0};
+    struct traits own = replay_traits(mask, sources);
+    bool is_covered = own.lists_all;
+
+    for (int32_t s = 0; s < lineup_count(serializers); s++) {
+        if (replay_is_strict(&serializers->items[s], mask)) {
+            theirs[s] = replay_traits(&serializers->items[s], sources);
+        }
+    }
+    for (int32_t i = 0; is_covered && i < own.options_count; i++) {
+        struct jsonscan_value list =
+            replay_member(mask->options, own.options[i]);
+        struct jsonscan scan = replay_scan(list.text);
+        struct jsonscan_value field;
+
+        if (str_is_null(list.text) || str_eq(list.text, STR_LIT("{}"))) {
+            continue;
+        }
+        is_covered = list.kind == JSONSCAN_ARRAY;
+        while (is_covered && jsonscan_next(&scan, NULL, &field)) {
+            is_covered = false;
+            for (int32_t s = 0; s < lineup_count(serializers); s++) {
+                is_covered |= replay_lists(&serializers->items[s], &theirs[s],
+                                           field.text);
+            }
+        }
+    }
+    return is_covered;
+}
+
+bool replay_covers(const struct lineup *serializers,
+                   const struct attachment *mask,
+                   const struct plugin_sources *sources)
+{
+    for (int32_t i = 0; i < lineup_count(serializers); i++) {
+        const struct attachment *a = &serializers->items[i];
+
+        if (replay_is_strict(a, mask) && str_eq(a->plugin, mask->plugin) &&
+            a->generation == mask->generation &&
+            replay_has_options(a->options, mask->options) &&
+            replay_has_options(mask->options, a->options)) {
+            return true;
+        }
+    }
+    return replay_covers_fields(serializers, mask, sources);
+}
+
+/* --- fixes --- */
+
+/* The four forms of one field. */
+enum {
+    REPLAY_OUT,
+    REPLAY_OUT_MASKED,
+    REPLAY_IN,
+    REPLAY_IN_MASKED,
+    REPLAY_FORMS
+};
+
+/* jsonscan_read() has bounded the depth. */
+static bool replay_field_is_confined(const struct jsonscan_value *forms)
+{
+    enum jsonscan_kind kind = forms[REPLAY_IN].kind;
+    bool is_object = kind == JSONSCAN_OBJECT;
+    struct jsonscan_value inner[REPLAY_FORMS], name = {0};
+    struct jsonscan scans[REPLAY_FORMS];
+
+    if (replay_is_same(forms[REPLAY_OUT], forms[REPLAY_OUT_MASKED])) {
+        return true;
+    }
+    if (forms[REPLAY_IN_MASKED].kind != kind ||
+        (!is_object && kind != JSONSCAN_ARRAY)) {
+        return !replay_is_same(forms[REPLAY_IN], forms[REPLAY_IN_MASKED]);
+    }
+    for (int i = 0; i < REPLAY_FORMS; i++) {
+        if (forms[i].kind != kind) {
+            return false;
+        }
+        scans[i] = replay_scan(forms[i].text);
+    }
+    while (jsonscan_next(&scans[REPLAY_OUT], is_object ? &name : NULL,
+                         &inner[REPLAY_OUT])) {
+        for (int i = REPLAY_OUT + 1; i < REPLAY_FORMS; i++) {
+            inner[i] = is_object ? replay_member(forms[i].text, name.text)
+                                 : replay_next_item(&scans[i]);
+        }
+        if (!replay_field_is_confined(inner)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool replay_fix_is_confined(struct replay_pair input, struct replay_pair output)
+{
+    const struct str texts[REPLAY_FORMS] = {output.stored, output.masked,
+                                            input.stored, input.masked};
+    struct jsonscan_value forms[REPLAY_FORMS];
+
+    if (str_eq(output.stored, input.stored) ||
+        str_eq(output.stored, output.masked)) {
+        return true;
+    }
+    for (int i = 0; i < REPLAY_FORMS; i++) {
+        struct jsonscan scan = replay_scan(registry_has_prefix(texts[i])
+                                               ? registry_payload(texts[i])
+                                               : texts[i]);
+
+        if (!jsonscan_read(&scan, &forms[i]) || !jsonscan_ends(&scan)) {
+            return false;
+        }
+    }
+    return replay_field_is_confined(forms);
+}

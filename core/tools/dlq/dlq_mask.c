@@ -1,0 +1,140 @@
+/* dlq_mask.c - see dlq_mask.h. */
+#include "tools/dlq/dlq_mask.h"
+
+#include "tools/cli/folder.h"
+#include "tools/client/ask.h"
+#include "tools/dlq/dlq_letter_core.h"
+#include <inttypes.h>
+
+enum replay_verdict dlq_mask_verdict(const struct record *letter)
+{
+    struct str word = dlq_letter_note(letter, REPLAY_NOTE_VERDICT);
+
+    for (enum replay_verdict i = 0; i < REPLAY_VERDICTS; i++) {
+        if (str_eq(word, str_of(replay_verdict_names[i]))) {
+            return i;
+        }
+    }
+    return str_is_null(word) ? REPLAY_PLAIN : REPLAY_DENIED;
+}
+
+bool dlq_mask_use_socket(struct dlq_replay *replay)
+{
+    struct client *reader;
+    const char *place;
+    struct why why;
+
+    if (replay->has_tried_socket || ask_is_in_job()) {
+        return false;
+    }
+    replay->has_tried_socket = true;
+    place = cli_place_of_client(replay->cli, &why);
+    if (place == NULL || ask_is_remote(place) ||
+        folder_connect(place, &reader, &why)) {
+        return false;
+    }
+    client_set_id(reader, STR_LIT(REPLAY_CLIENT "local"));
+    client_set_stop(reader, NULL); /* a replay still counts after Ctrl-C */
+    replay->dlq.reader = reader;
+    return true;
+}
+
+static bool dlq_mask_has_same_key_and_headers(const struct batch_record *a,
+                                              const struct batch_record *b)
+{
+    bool is_same =
+        str_eq(a->key, b->key) && a->headers_count == b->headers_count;
+
+    for (int32_t i = 0; is_same && i < a->headers_count; i++) {
+        is_same = str_eq(a->headers[i].key, b->headers[i].key) &&
+                  str_eq(a->headers[i].value, b->headers[i].value);
+    }
+    return is_same;
+}
+
+/* Whether the fix may have moved hidden data to a place that no mask covers.
+ * masked: gets its result for the masked value. If that value is unknown, every
+ * change counts. */
+static bool dlq_mask_is_bypassed(struct dlq_fix *fix,
+                                 const struct dlq_item *item,
+                                 struct arena *arena, struct dlq_fixed *masked)
+{
+    struct record letter = item->letter;
+    const struct receiver_record in = {.partition = item->partition,
+                                       .offset = item->offset,
+                                       .timestamp_ms = item->timestamp,
+                                       .record = &letter};
+    const struct batch_record *fixed = &item->fixed.record;
+
+    if (fix->kit.plugin == NULL || item->fixed.fate != DLQ_SEND) {
+        return false;
+    }
+    letter.value = dlq_letter_note(&letter, REPLAY_NOTE_VALUE);
+    if (str_is_null(letter.value)) {
+        masked->record = dlq_letter_strip(&letter, item->timestamp, arena);
+    } else {
+        *masked = dlq_fix_predict(fix, &in, arena);
+    }
+    return !dlq_mask_has_same_key_and_headers(fixed, &masked->record) ||
+           !replay_fix_is_confined(
+               (struct replay_pair){item->letter.value, letter.value},
+               (struct replay_pair){fixed->value, masked->record.value});
+}
+
+static enum err dlq_mask_refuse(const struct dlq_replay *replay,
+                                const struct dlq_item *item, struct why *why)
+{
+    static const char *const reasons[REPLAY_VERDICTS] = {
+        [REPLAY_STORED] =
+            "the fix may expose the hidden data: let it leave that data in its "
+            "fields, or detach the mask for the replay",
+        [REPLAY_DENIED] =
+            "you may not read it as stored: replay on a broker's machine, with "
+            "alter on the cluster, or as a user that the mask exempts",
+        [REPLAY_EXPOSED] = "the topic would show the hidden data: give the "
+                           "topic the same mask"};
+    enum replay_verdict verdict = dlq_mask_verdict(&item->letter);
+    struct str mask = dlq_letter_note(&item->letter, REPLAY_NOTE_PLUGIN);
+
+    return why_set(why, ERR_INVALID,
+                   "the mask %.*s of \"%.*s\" hides %s at partition %" PRId32
+                   ", offset %" PRId64 ", and %s; or %s",
+                   STR_ARG(mask), STR_ARG(replay->dlq.name),
+                   replay->needs_force ? "a part of the letter" : "the value",
+                   item->partition, item->offset, reasons[verdict],
+                   replay->needs_force ? "send it masked with --force"
+                                       : "drop that record with --fix");
+}
+
+enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
+                        struct arena *arena, struct why *why)
+{
+    enum replay_verdict verdict = dlq_mask_verdict(&item->letter);
+    bool is_withheld = dlq_letter_is_withheld(&item->letter);
+    struct dlq_fixed masked = item->fixed;
+
+    if (verdict == REPLAY_PLAIN || verdict == REPLAY_STORED) {
+        if (is_withheld) {
+            return why_set(
+                why, ERR_INVALID,
+                "a serializer of \"%.*s\" hides the value at partition "
+                "%" PRId32 ", offset %" PRId64 ": detach it for the replay, "
+                "or drop that record with --fix (also if it was too large "
+                "for its letter)",
+                STR_ARG(replay->dlq.name), item->partition, item->offset);
+        }
+        if (verdict == REPLAY_PLAIN ||
+            !dlq_mask_is_bypassed(&replay->fix, item, arena, &masked)) {
+            return ERR_NONE;
+        }
+        is_withheld = str_is_null(masked.record.value);
+    }
+    /* Even --force sends no withheld value, because it would be a tombstone. */
+    if (is_withheld || !replay->sends_masked) {
+        replay->needs_force = !is_withheld;
+        return dlq_mask_refuse(replay, item, why);
+    }
+    item->fixed = masked;
+    replay->masked++;
+    return ERR_NONE;
+}

@@ -1,0 +1,11 @@
+/* record_edit.h - changes a record that was read from a batch. Any thread. */
+#ifndef WIRE_RECORD_EDIT_H
+#define WIRE_RECORD_EDIT_H
+
+#include "wire/batch.h"
+
+/* Appends a header. The record's headers move to the arena. value: not null. */
+void record_edit_add_header(struct record *record, const char *name,
+                            struct str value, struct arena *arena);
+
+#endif
