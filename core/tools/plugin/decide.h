@@ -43,6 +43,7 @@ struct decision {
     const struct router_result *route; /* NULL: no router has kept it */
     /* The rest is set for serializers. */
     struct batch_record result; /* what a consumer gets; headers are encoded */
+    struct str withheld;        /* why a consumer gets no value; may be null */
     size_t stored_bytes;        /* of the value */
     bool is_changed[DECIDE_PARTS];
 };

@@ -17,6 +17,11 @@ void verdicts_add(struct verdicts *verdicts, const struct decision *decision)
         verdicts->with_at += decision->route->at_ms > 0;
         verdicts->with_to += !str_is_null(decision->route->text);
     }
+    if (decision->why == NULL && !str_is_null(decision->withheld) &&
+        verdicts->withheld++ == 0) {
+        why_set(&verdicts->first_withheld, ERR_INVALID, "%.*s",
+                STR_ARG(decision->withheld));
+    }
     if (decision->why != NULL) {
         verdicts->failed++;
     } else if (verdicts->fates[decision->fate]++ == 0 &&
@@ -65,6 +70,12 @@ void verdicts_print(const struct verdicts *verdicts, const char *error,
                print_number(arena, verdicts->sent_bytes).ptr,
                print_number(arena, verdicts->stored_bytes).ptr);
     }
+    if (verdicts->withheld > 0) {
+        printf("withheld: %s would be null; the first reason: ",
+               print_number(arena, verdicts->withheld).ptr);
+        print_field(stdout, str_of(verdicts->first_withheld.text));
+        fputc('\n', stdout);
+    }
     verdicts_print_parts(verdicts, arena);
     fputc('\n', stdout);
     for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
@@ -104,7 +115,9 @@ void verdicts_write_json(struct json *row, const struct verdicts *verdicts,
         JSON_NUMBER("changed_keys", verdicts->changed[DECIDE_KEY]),
         JSON_NUMBER("changed_headers", verdicts->changed[DECIDE_HEADERS]),
         JSON_NUMBER("changed_timestamps", verdicts->changed[DECIDE_TIMESTAMP]),
-        JSON_NUMBER("moved", verdicts->moved));
+        JSON_NUMBER("moved", verdicts->moved),
+        JSON_IF(verdicts->withheld > 0,
+                JSON_NUMBER("withheld", verdicts->withheld)));
     fates = jsonwrite_object(row, "verdicts");
     for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
         JSON_ADD(&fates,

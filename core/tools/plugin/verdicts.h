@@ -13,6 +13,8 @@ struct verdicts {
     struct why reasons[CHAIN_FATES]; /* the first of each fate */
     int64_t changed[DECIDE_PARTS];
     int64_t failed;
+    int64_t withheld; /* without a failure */
+    struct why first_withheld;
     int64_t sent_bytes; /* of values */
     int64_t stored_bytes;
     int64_t moved;

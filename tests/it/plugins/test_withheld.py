@@ -41,6 +41,9 @@ def test_the_plan_the_counters_and_doctor_report_it(site):
     site.apply(topics(""))
     put(site, ("a", "secret"), ("b", '{"email":1}'), ("c", None),
         ("fail", "{}"))
+    assert "1 would be null; the first reason: cannot redact" in site.run(
+        "plugin", "replay", "redact", "--topic", "t", "--option", "on=fetch",
+        "--option", 'mask=["email"]')
     told = site.apply(topics(f'"own", {REDACT}'), own=OWN)
     assert "redact changes 1 of the last 4" in told
     assert "redact would withhold 1 of the last 4 values" in told
