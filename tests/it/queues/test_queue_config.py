@@ -225,7 +225,8 @@ def test_the_dead_letter_topic_is_kept(site):
             member.take(1)
         wait_rows(site.broker, kept, [("jobs.dlq", 2)])
         calls.delete(raw, "jobs.dlq")
-    site.config(config.replace("= 2", "= 3"))
+    config = config.replace("= 2", "= 3")
+    site.config(config)
     site.run("apply", "--yes")
     wait_rows(site.broker, kept, [("jobs.dlq", 3)])
     assert "jobs.dlq" not in site.run("plan")[0] + site.run("export")[0]
