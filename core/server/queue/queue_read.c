@@ -191,6 +191,10 @@ static void read_finish(struct read_run *run)
         read->found = run->queue.found;
         read->found.leader_epoch =
             log_epoch_of(replica_log(source.replica), read->found.end - 1);
+        if (read->kind == QUEUE_READ_NEW) {
+            /* No member gets hidden or aborted records, but they are read. */
+            replica_note_fetch(source.replica, first, &(struct log_range){0});
+        }
     }
     if (read->kind == QUEUE_READ_RECORDS && read->range.bytes > 0) {
         read->range.end_offset = first + run->sent_count;

@@ -34,7 +34,8 @@ static const char local_address[] =
 /* A consumer that finds no record may never commit: then its membership tells
  * what it reads, once it has had the time to fetch. A pipeline leaves out
  * records only if it is declared to start at the end. Groups may have read a
- * mirrored topic at its source, or a partition from its former leader. */
+ * mirrored topic or its views at the source, or a partition from its former
+ * leader. */
 static const char groups_query[] =
     "with unread as ("
     "  select group_id, topic, partition,"
@@ -61,8 +62,9 @@ static const char groups_query[] =
     "  from partitions where leader_epoch > 0"
     "  and (select count(*) from brokers) > 1) "
     "and group_id not glob '" PIPELINE_ID_PREFIX "*' "
-    "and topic not in (select topic from topic_configs"
-    "  where name = 'tidemark.mirror') "
+    "and (select (select ifnull(view_of, name) from topics where name = topic)"
+    "  from (select null as view_of))" /* `topics` lacks it below level 8 */
+    "  not in (select topic from topic_configs where name = 'tidemark.mirror') "
     "group by group_id, topic order by group_id, topic";
 
 static const char lost_query[] =
