@@ -204,6 +204,17 @@ changes_view_source(const struct describe_configs_response_result *configs,
                : jsontree_bytes(view, "from", arena);
 }
 
+/* Whether `topics` has this very name, and not only a pattern for it. */
+static bool changes_is_named(const struct mirror *mirror, struct str name)
+{
+    const struct jsontree *at = mirror->topics->first;
+
+    while (at != NULL && !str_eq(at->text, name)) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
 /* Ignores the topic or gives it a problem, if its configs forbid a copy. */
 static void changes_check(struct round *round, struct round_topic *topic,
                           const struct describe_configs_response_result *there,
@@ -234,7 +245,16 @@ static void changes_check(struct round *round, struct round_topic *topic,
             view->id = id;
         }
         (void)map_put(&round->views, topic->name, view);
-        topic->is_ignored = true;
+        topic->is_ignored = !changes_is_named(round->mirror, topic->name) ||
+                            (view->from.len > 0 &&
+                             map_find(&round->by_name, view->from) != NULL);
+        if (!topic->is_ignored) {
+            topic->problem = mirror_fault_new(
+                arena, "only_view", NULL,
+                "it is a view, which has no records to copy",
+                "add its topic to `topics` and declare the view here, or "
+                "remove the view from `topics`");
+        }
     } else if (topic->local != NULL && mirror_is_read_only(theirs.state) &&
                uuid_eq(theirs.source_id, id)) {
         topic->is_ignored = true;

@@ -269,3 +269,19 @@ def test_copied_offsets_follow_after_a_restore(old, follow):
     commit(old, "g", "t", 6)
     new.broker.restart()
     until(lambda: stored(new, "g", "t")[0] == 6)
+
+
+def test_a_named_view_waits_until_its_topic_is_chosen(
+        old, tmp_path, start_broker):
+    def listed():
+        return [row["topic"]
+                for row in new.rows("sql", "select topic from mirrors")]
+
+    old.apply('views = { v = { from = "t" }, w = { from = "t" } }')
+    new = Site(tmp_path / "new", start_broker,
+               setting(old.bootstrap, '"v", "w*"'))
+    new.mirrored("v", "add its topic to `topics`", state="waiting")
+    assert listed() == ["v"]
+    new.reload(setting(old.bootstrap, '"v", "t"'))
+    new.mirrored("t", state="copying")
+    until(lambda: listed() == ["t"])
