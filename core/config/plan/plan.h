@@ -110,6 +110,23 @@ struct plan_trial {
     bool spares_stored; /* it changes records only when they are produced */
 };
 
+/* The same for a router. */
+struct plan_routed {
+    struct str plugin;
+    struct str group; /* or a pattern */
+    int32_t records;
+    int32_t refused; /* dropped, diverted or failed */
+};
+
+/* The same for a partitioner or a shadow. */
+struct plan_shares {
+    int32_t records; /* 0: it was not tried */
+    int32_t failed;
+    int32_t placed;  /* the sum of the counts */
+    int32_t *counts; /* by partition */
+    int32_t partitions;
+};
+
 /* The data of an item that only one kind of resource has. Each `wanted` is NULL
  * if the file does not declare the resource, and in a saved plan. */
 struct plan_topic {
@@ -124,6 +141,12 @@ struct plan_topic {
     int32_t keys_failed;       /* ... or for which only the new plugin fails */
     bool has_unkeyed;          /* plugins place records without a key too */
     struct plan_trial *trials; /* of PLAN_LINEUP */
+    size_t trials_count;
+    struct plan_shares shares;
+};
+
+struct plan_queues {
+    struct plan_routed *trials;
     size_t trials_count;
 };
 
@@ -181,6 +204,7 @@ struct plan_item {
     struct plan_topic topic;
     struct plan_view view;
     struct plan_pipeline pipeline;
+    struct plan_queues queues;
     struct plan_defaults defaults;
 
     /* Of a topic or the defaults. */

@@ -23,21 +23,28 @@ static int64_t plan_count_dropped(const struct state *state,
     return count;
 }
 
-static void plan_warn_of_queues(struct plan_work *work, struct plan_item *item,
-                                const struct settings_lineup *wanted)
+struct lineup plan_outline_groups(const struct settings_lineup *wanted,
+                                  struct arena *arena)
 {
-    const struct state *state = work->input->state;
     struct attachment *items =
-        arena_array(work->arena, (size_t)wanted->count, sizeof(*items));
-    struct lineup after = {.items = items, .count = wanted->count};
-    const struct offsets_group *group;
-    int64_t count = 0;
+        arena_array(arena, (size_t)wanted->count, sizeof(*items));
 
     for (int32_t i = 0; i < wanted->count; i++) {
         items[i].stage = wanted->items[i].spec.stage;
         items[i].pattern = wanted->items[i].spec.pattern;
         items[i].queue = wanted->items[i].spec.queue;
     }
+    return (struct lineup){.items = items, .count = wanted->count};
+}
+
+static void plan_warn_of_queues(struct plan_work *work, struct plan_item *item,
+                                const struct settings_lineup *wanted)
+{
+    const struct state *state = work->input->state;
+    struct lineup after = plan_outline_groups(wanted, work->arena);
+    const struct offsets_group *group;
+    int64_t count = 0;
+
     for (size_t at = 0; offsets_next(&state->offsets, &at, &group);) {
         int64_t more = plan_count_dropped(state, &after, group) -
                        plan_count_dropped(state, item->lineup_now, group);

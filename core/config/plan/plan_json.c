@@ -110,6 +110,41 @@ static void json_loss(struct json *object, const char *name,
     jsonwrite_end(&deletes);
 }
 
+static void json_shares(struct json *object, const struct plan_shares *shares)
+{
+    struct json list;
+
+    if (shares->records == 0) {
+        return;
+    }
+    JSON_ADD(object, JSON_NUMBER("records", shares->records),
+             JSON_NUMBER("failed", shares->failed));
+    list = jsonwrite_array(object, "shares");
+    for (int32_t i = 0; i < shares->partitions; i++) {
+        JSON_ADD(&list, JSON_NUMBER(NULL, shares->counts[i]));
+    }
+    jsonwrite_end(&list);
+}
+
+static void json_routers(struct json *object, const struct plan_queues *queues)
+{
+    struct json list;
+
+    if (queues->trials_count == 0) {
+        return;
+    }
+    list = jsonwrite_array(object, "trials");
+    for (size_t i = 0; i < queues->trials_count; i++) {
+        const struct plan_routed *trial = &queues->trials[i];
+
+        JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("plugin", trial->plugin),
+                                    JSON_TEXT("group", trial->group),
+                                    JSON_NUMBER("records", trial->records),
+                                    JSON_NUMBER("refused", trial->refused)));
+    }
+    jsonwrite_end(&list);
+}
+
 static void json_trials(struct json *object, const struct plan_item *item)
 {
     struct json list;
@@ -257,6 +292,8 @@ void plan_json_write(const struct plan_item *item, FILE *out)
                  JSON_TEXTS("warnings", item->warnings, item->warnings_count));
     }
     json_trials(&object, item);
+    json_shares(&object, &item->topic.shares);
+    json_routers(&object, &item->queues);
     json_numbers(&object, item);
     if (item->defaults.reached_count > 0) {
         JSON_ADD(&object, JSON_TEXTS("topics", item->defaults.reached,

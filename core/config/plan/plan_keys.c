@@ -1,4 +1,5 @@
-/* plan_keys.c - how many keys a change would move to another partition.
+/* plan_keys.c - how many keys a change would move to another partition, and
+ * each partition's share under a new partitioner.
  *
  * There, their records lose the order with the older ones. The latest records
  * are placed twice: as today, and as the plan wants it. Where a plugin decides,
@@ -20,6 +21,7 @@ struct keys_job {
     struct plan_item *item; /* that gets the result */
     struct keys_side before;
     struct keys_side after;
+    struct plan_shares *shares; /* NULL: the job counts moved keys */
     /* Of the new partitioner: */
     int32_t answers;
     int32_t first_answer;
@@ -106,6 +108,7 @@ static const int32_t *keys_ask(struct keys_job *job,
     job->sample.is_over |= batch.overruns.count > 0;
     if (side == &job->after) {
         job->reads_index_0 |= batch.zero_indexes > 0;
+        plan_errors_note(&job->after.partitioner, str_of(batch.why.text));
     }
     return batch.homes;
 }
@@ -127,6 +130,16 @@ static int32_t keys_settle(const struct keys_side *side, int32_t answer,
     return str_eq(on_error, STR_LIT("keep")) ? PLUGIN_KEEP : PLUGIN_FAILED;
 }
 
+static void keys_add_share(struct plan_shares *shares, int32_t answer)
+{
+    shares->records++;
+    shares->failed += answer == PLUGIN_FAILED;
+    if (answer >= 0) {
+        shares->placed++;
+        shares->counts[answer]++;
+    }
+}
+
 static void keys_compare(struct keys_job *job, struct str key, int32_t before,
                          int32_t after)
 {
@@ -137,6 +150,10 @@ static void keys_compare(struct keys_job *job, struct str key, int32_t before,
 
     job->first_answer = job->answers++ == 0 ? after : job->first_answer;
     job->answers_differ |= after != job->first_answer;
+    if (job->shares != NULL) {
+        keys_add_share(job->shares, after);
+        return;
+    }
     /* A record without a key has an order only if plugins give it a place. */
     if (str_is_null(key) && (from < 0 || (to < 0 && !fails))) {
         return;
@@ -252,6 +269,56 @@ void plan_keys_count(const struct plan_look *look,
         keys_warn_of_slips(&job, arena);
     }
     plan_sample_close(&job.before.partitioner);
+    plan_sample_close(&job.after.partitioner);
+    plan_sample_end(&job.sample);
+}
+
+static void keys_report_trial(const struct keys_job *job, bool may_quote,
+                              struct arena *arena)
+{
+    const struct look_plugin *plugin = &job->after.partitioner;
+    struct plan_item *item = job->item;
+
+    /* plan_keys_count() reports these for a live partitioner. */
+    if (item->kind == PLAN_SHADOW ||
+        !str_eq(plugin->words.mode, STR_LIT("live"))) {
+        keys_warn_of_slips(job, arena);
+    }
+    if (job->shares->failed > 0 && item->topic.keys_failed == 0) {
+        plan_warn(
+            arena, item,
+            arena_printf(
+                arena,
+                "the partitioner would fail for %d of the last %d records",
+                job->shares->failed, job->shares->records));
+    }
+    if (job->shares->failed > 0) {
+        plan_errors_warn(plugin, may_quote, item, arena);
+    }
+    plan_paths_warn_of_plugin(plugin, job->shares->records, item, arena);
+}
+
+void plan_keys_try(const struct plan_look *look, const struct principal *caller,
+                   const struct look_topic *used, size_t items,
+                   struct plan_item *item, struct arena *arena)
+{
+    int32_t count = used->growth != NULL ? used->growth->topic.to
+                                         : used->topic->partitions_count;
+    struct keys_job job = {.sample = plan_sample_begin(look, used),
+                           .item = item,
+                           .after.partitions = count,
+                           .shares = &item->topic.shares};
+
+    if (job.sample.records > 0 &&
+        plan_look_may_read(look, caller, item->name) &&
+        plan_sample_open(&job.sample, item->topic.partitioner.wanted, count,
+                         &job.after.partitioner)) {
+        job.shares->partitions = count;
+        job.shares->counts = arena_array(arena, (size_t)count, sizeof(int32_t));
+        plan_sample_read(&job.sample, items, keys_take_batch, &job);
+        keys_report_trial(
+            &job, plan_errors_may_quote(look, caller, used->topic), arena);
+    }
     plan_sample_close(&job.after.partitioner);
     plan_sample_end(&job.sample);
 }

@@ -87,6 +87,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
             plan_item_has_lineup(&items[i])) {
             look_try_plugin(look, &items[i], arena);
         }
+        plan_slips_warn(look, &items[i], arena);
     }
     plan_look_at_history(look, items, count, arena);
     plan_look_at_usage(look, items, count, arena);

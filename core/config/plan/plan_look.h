@@ -63,6 +63,9 @@ void plan_look_at_settings(const struct plan_look *look, struct plan *plan);
  * policy_ask_passwords() first, or each declared password counts as changed. */
 void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                          struct plan *plan);
+/* After plan_add_subjects(): warns of readers of fields that a version lacks.
+ */
+void plan_look_at_readers(const struct plan_look *look, struct plan *plan);
 /* Counts again the records that the steps of a saved plan would delete, and
  * prints a warning for each topic that would lose more than the plan says.
  * Errors: ERR_INVALID (a step would delete records, and the plan did not warn

@@ -43,6 +43,7 @@ struct look_plugin {
     struct plugin_program *program;
     struct plugin *state; /* NULL: there is none, or it cannot be loaded */
     struct attachment_words words;
+    const struct plan_look *look;
     struct asked asked; /* by all states of the program, also a processor's */
     struct str options; /* in the arena of `asked` */
     struct why error;   /* the first; only plan_errors.c may show it */
@@ -109,6 +110,41 @@ void plan_loss_sum(struct plan_loss *all, struct arena *arena);
 void plan_keys_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
+/* Sets item->topic.shares of a partitioner or a shadow, and adds warnings. */
+void plan_keys_try(const struct plan_look *look, const struct principal *caller,
+                   const struct look_topic *used, size_t items,
+                   struct plan_item *item, struct arena *arena);
+
+/* A topic or view that a share group reads. */
+struct look_queue_topic {
+    const struct topic *topic;
+    struct str group;
+    const struct look_topic *used; /* that stores its records */
+};
+/* An item of the groups' lineup, and the first topics of its queues. */
+struct look_queue {
+    const struct settings_plugin *router; /* NULL: it is not tried */
+    struct look_queue_topic *items;
+    size_t count;
+    bool is_guess; /* its groups have no offsets, so these are all topics */
+};
+/* plan_routers.c: a queue for each item of the lineup, which may be NULL. */
+struct look_queue *plan_routers_find_topics(const struct state *state,
+                                            const struct lineup *lineup,
+                                            struct arena *arena);
+/* The same for item->lineup, with topics only for new and changed routers. */
+struct look_queue *plan_routers_list(const struct state *state,
+                                     const struct plan_item *item,
+                                     struct arena *arena);
+/* Adds to item->queues, and warns. The caller has set each topic's `used`. */
+void plan_routers_try(const struct plan_look *look,
+                      const struct principal *caller,
+                      const struct look_queue *queue, size_t samples,
+                      struct plan_item *item, struct arena *arena);
+
+/* plan_slips.c */
+void plan_slips_warn(const struct plan_look *look, struct plan_item *item,
+                     struct arena *arena);
 
 /* plan_matches.c: sets item->view.matches of a view of used->topic. So many
  * views share the limits of reading. */
@@ -159,10 +195,12 @@ void plan_trial_run(const struct plan_look *look,
 
 /* plan_paths.c: the fields that an item names, and no record so far has. */
 struct look_paths {
+    const struct plan_look *look;
     struct look_path *items;
     size_t count;
 };
-struct look_paths plan_paths_of(const struct plan_item *item,
+struct look_paths plan_paths_of(const struct plan_look *look,
+                                const struct plan_item *item,
                                 struct arena *arena);
 /* Removes the fields that a record of the batch has. */
 void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,

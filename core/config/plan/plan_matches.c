@@ -216,7 +216,7 @@ void plan_matches_count(const struct plan_look *look,
     struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
     struct matches_job job = {.sample = plan_sample_begin(look, used),
                               .view = *item->view.wanted->view,
-                              .paths = plan_paths_of(item, arena),
+                              .paths = plan_paths_of(look, item, arena),
                               .out = out};
 
     job.view.stops_on_error = false; /* so that all failures are counted */

@@ -4,8 +4,11 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "config/settings/settings_schemas.h"
 #include "plugin/lua/lexer.h"
 #include "plugin/view/topic_view_core.h"
+
+#include <ctype.h>
 
 struct look_path {
     const char *owner; /* "select" */
@@ -85,10 +88,11 @@ static void paths_add_masks(struct look_paths *paths,
     }
 }
 
-struct look_paths plan_paths_of(const struct plan_item *item,
+struct look_paths plan_paths_of(const struct plan_look *look,
+                                const struct plan_item *item,
                                 struct arena *arena)
 {
-    struct look_paths paths = {0};
+    struct look_paths paths = {.look = look};
 
     if (item->kind == PLAN_VIEW) {
         paths_add_view(&paths, item->view.wanted->view, arena);
@@ -125,10 +129,54 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
     }
 }
 
+static bool paths_has_word(struct str text, struct str word)
+{
+    for (size_t begin = 0, end = 0; end < text.len; end++) {
+        if (!isalnum((unsigned char)text.ptr[end]) && text.ptr[end] != '_') {
+            if (str_eq(str_sub(text.ptr + begin, end - begin), word)) {
+                return true;
+            }
+            begin = end + 1;
+        }
+    }
+    return false;
+}
+
+/* Whether a name in the path is new in a planned version of a schema. No stored
+ * record can have it yet. */
+static bool paths_is_planned(const struct plan_look *look, struct str path,
+                             struct arena *arena)
+{
+    const struct registry *registry = look->state.registry;
+    const char *names = arena_printf(arena, ".%.*s", STR_ARG(path)).ptr;
+
+    for (size_t i = 0; i < look->settings->subject_count; i++) {
+        const struct settings_subject *wanted = &look->settings->subjects[i];
+        const struct registry_version *latest =
+            subjects_latest(registry, wanted->name, false);
+        const struct registry_schema *now =
+            latest == NULL ? NULL
+                           : registry_find_schema(registry, latest->schema_id);
+
+        for (const char *at = names; now && at; at = strchr(at + 1, '.')) {
+            struct str name = str_sub(at + 1, strcspn(at + 1, "."));
+
+            if (paths_has_word(wanted->schema, name) &&
+                !paths_has_word(now->text, name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena)
 {
     for (size_t i = 0; records > 0 && i < paths->count; i++) {
+        if (paths_is_planned(paths->look, paths->items[i].name, arena)) {
+            continue;
+        }
         plan_warn(arena, item,
                   arena_printf(arena,
                                "%s names \"%.*s\", which is in 0 of the last "
@@ -179,6 +227,7 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
         int32_t count = MIN(at->misses, records);
 
         if (at->is_found || count == 0 ||
+            paths_is_planned(plugin->look, at->path, arena) ||
             !paths_is_written(plugin, at->path, arena)) {
             continue;
         }

@@ -224,6 +224,11 @@ static void print_take_subject(struct printer *p, struct print_group *group,
     if (item->action == SUBJECT_BLOCKED) {
         group->last->line.note = STR_LIT("[needs --allow-delete]");
     }
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        text = arena_printf(arena, "warning: %s", item->warnings[i].ptr);
+        print_append(p, group, PLAN_MARK_WARNING, group->last->line.what,
+                     value_escape(arena, text));
+    }
 }
 
 /* Security is the last group. */

@@ -43,6 +43,9 @@ void plan_compare_defaults(struct plan_work *work);
 
 /* plan_groups_core.c: differences in the assignors and queues. */
 void plan_compare_groups(struct plan_work *work);
+/* The stages, patterns and queues of the declared groups, in the arena. */
+struct lineup plan_outline_groups(const struct settings_lineup *wanted,
+                                  struct arena *arena);
 /* Adds an unmanaged item for each group config. */
 void plan_list_group_configs(struct plan_work *work);
 

@@ -71,6 +71,7 @@ bool plan_sample_open(struct look_sample *sample,
     struct plugin_spec spec = settings_plugin_spec(
         sample->look->settings, sample->context.topic, plugin, partitions);
 
+    out->look = sample->look;
     out->words = plugin->spec.words;
     out->options = arena_str(&out->asked.arena, plugin->spec.options);
     out->has_secrets =

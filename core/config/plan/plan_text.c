@@ -212,6 +212,48 @@ static void plan_tell_create(const struct plan_teller *to)
     plan_say(to, '+', text);
 }
 
+static const char *plan_share_text(const struct plan_shares *shares,
+                                   int32_t partition, struct arena *arena)
+{
+    double percent = 100.0 * shares->counts[partition] / shares->placed;
+
+    return arena_printf(arena, "%d gets %.*f %%", partition,
+                        percent > 0 && percent < 1 ? 2 : 0, percent)
+        .ptr;
+}
+
+/* Of many partitions, it names only the fullest and the emptiest. */
+static const char *plan_shares_text(const struct plan_shares *shares,
+                                    struct arena *arena)
+{
+    enum { LISTED_MAX = 8 };
+    const char *text = "";
+    int32_t most = 0;
+    int32_t least = 0;
+    int32_t used = 0;
+
+    for (int32_t i = 0; i < shares->partitions; i++) {
+        most = shares->counts[i] > shares->counts[most] ? i : most;
+        least = shares->counts[i] <= shares->counts[least] ? i : least;
+        used += shares->counts[i] > 0;
+        if (shares->partitions <= LISTED_MAX) {
+            text = arena_printf(arena, "%s%s %s", text,
+                                i == 0 ? ": partition" : ",",
+                                plan_share_text(shares, i, arena))
+                       .ptr;
+        }
+    }
+    return shares->partitions <= LISTED_MAX
+               ? text
+               : arena_printf(arena,
+                              " in %d of %d partitions: partition %s (the "
+                              "most), %s (the least)",
+                              used, shares->partitions,
+                              plan_share_text(shares, most, arena),
+                              plan_share_text(shares, least, arena))
+                     .ptr;
+}
+
 static void plan_tell_plugins(const struct plan_teller *to)
 {
     const struct plan_item *item = to->item;
@@ -228,6 +270,23 @@ static void plan_tell_plugins(const struct plan_teller *to)
             trial->spares_stored
                 ? ", if they are sent again: stored records stay as they are"
                 : "");
+    }
+    for (size_t i = 0; i < item->queues.trials_count; i++) {
+        const struct plan_routed *trial = &item->queues.trials[i];
+
+        text = arena_printf(arena,
+                            "%s; %s would deliver %d of the last %d record%s",
+                            text.ptr, value_escape(arena, trial->group).ptr,
+                            trial->records - trial->refused, trial->records,
+                            trial->records == 1 ? "" : "s");
+    }
+    if (item->topic.shares.placed > 0) {
+        const struct plan_shares *shares = &item->topic.shares;
+
+        text = arena_printf(arena, "%s; places %d of the last %d record%s%s",
+                            text.ptr, shares->placed, shares->records,
+                            shares->records == 1 ? "" : "s",
+                            plan_shares_text(shares, arena));
     }
     if (item->kind == PLAN_LINEUP && item->why.len > 0) {
         text = arena_printf(arena, "%s; %s", text.ptr,

@@ -214,7 +214,7 @@ void plan_trial_run(const struct plan_look *look,
 {
     struct access read = {ACL_READ, ACL_TOPIC, item->name};
     struct trial_job job = {.sample = plan_sample_begin(look, used),
-                            .paths = plan_paths_of(item, arena),
+                            .paths = plan_paths_of(look, item, arena),
                             .arena = arena};
 
     if (job.sample.records > 0 &&

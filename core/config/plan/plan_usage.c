@@ -16,6 +16,7 @@ struct usage {
     struct map disks;           /* of other brokers, by id */
     struct plan_item *defaults; /* NULL: they do not change */
     size_t trials;              /* items with a view or serializers to try */
+    struct look_queue *queues;  /* for the lineup of the groups */
     struct arena arena;
 };
 
@@ -119,6 +120,11 @@ static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
 
 static bool usage_is_tried(const struct plan_item *item)
 {
+    const struct settings_plugin *wanted = item->topic.partitioner.wanted;
+
+    if (plan_item_is_partitioner(item)) {
+        return wanted != NULL && !str_is_null(wanted->spec.plugin);
+    }
     return item->kind == PLAN_VIEW ||
            (item->kind == PLAN_LINEUP && item->lineup->count > 0 &&
             item->plugins_count > 0);
@@ -196,6 +202,32 @@ static void usage_count_backlog(struct usage *usage, struct plan_item *item,
     item->pipeline.backlog = backlog;
 }
 
+static int32_t usage_count_queues(const struct plan_item *item)
+{
+    return item->resource == RESOURCE_GROUPS && item->kind == PLAN_LINEUP
+               ? item->lineup->count
+               : 0;
+}
+
+static void usage_add_queues(struct usage *usage, const struct plan_item *item)
+{
+    const struct state *state = &usage->look->state;
+
+    usage->queues = plan_routers_list(state, item, &usage->arena);
+    for (int32_t i = 0; i < item->lineup->count; i++) {
+        const struct look_queue *queue = &usage->queues[i];
+
+        for (size_t j = 0; j < queue->count; j++) {
+            const struct topic *topic =
+                topics_resolve(&state->topics, queue->items[j].topic);
+
+            queue->items[j].used =
+                topic == NULL ? NULL : usage_add(usage, topic);
+        }
+        usage->trials += MAX(queue->count, (size_t)(queue->router != NULL));
+    }
+}
+
 static void usage_add_item(struct usage *usage, struct plan_item *item)
 {
     const struct topic *topic =
@@ -209,6 +241,9 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
     if (plan_processor_is_tried(usage->look, item)) {
         (void)usage_add_inputs(usage, item);
         usage->trials++;
+    }
+    if (usage_count_queues(item) > 0) {
+        usage_add_queues(usage, item);
     }
     if (topic == NULL) {
         return;
@@ -447,8 +482,16 @@ static void usage_try(struct usage *usage, struct plan_item *items,
             plan_processor_try(usage->look, &caller, &inputs, usage->trials,
                                item, arena);
         }
+        for (int32_t j = 0; j < usage_count_queues(item); j++) {
+            if (usage->queues[j].router != NULL) {
+                plan_routers_try(usage->look, &caller, &usage->queues[j],
+                                 usage->trials, item, arena);
+            }
+        }
         if (used != NULL && usage_is_tried(item)) {
-            (is_view ? plan_matches_count : plan_trial_run)(
+            (is_view                          ? plan_matches_count
+             : plan_item_is_partitioner(item) ? plan_keys_try
+                                              : plan_trial_run)(
                 usage->look, &caller, used, usage->trials, item, arena);
         }
     }

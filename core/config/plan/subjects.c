@@ -370,6 +370,25 @@ static void subjects_refuse_schema(struct subjects_work *work,
     }
 }
 
+static const struct registry_schema *
+subjects_copy_schema(struct subjects_work *work, int32_t id)
+{
+    const struct registry_schema *found =
+        registry_find_schema(work->registry, id);
+    struct registry_schema *copy =
+        ARENA_NEW(work->arena, struct registry_schema);
+
+    if (found == NULL) {
+        return NULL;
+    }
+    *copy = (struct registry_schema){
+        .id = id,
+        .type = found->type,
+        .fingerprint = arena_str(work->arena, found->fingerprint),
+        .form = arena_str(work->arena, found->form)};
+    return copy;
+}
+
 /* False: a broker must not add the version. */
 static bool subjects_compare_schema(struct subjects_work *work,
                                     struct subject *subject)
@@ -408,7 +427,12 @@ static bool subjects_compare_schema(struct subjects_work *work,
             arena_printf(&work->scratch, "new version %d", subject->version));
         item->version = subject->version;
         item->request = add;
-        item->diff = latest == NULL ? NULL : subjects_diff(work, latest);
+        if (latest != NULL) {
+            item->before = subjects_copy_schema(work, latest->schema_id);
+            item->after = subjects_copy_schema(
+                work, (int32_t)jsontree_number(work->answer, "id"));
+            item->diff = subjects_diff(work, latest);
+        }
     } else {
         return false;
     }

@@ -27,6 +27,12 @@ struct subject_item {
     int32_t version;                 /* of the declared schema; 0: none */
     const struct diff *diff;         /* from the latest version; may be NULL */
     struct registry_request request; /* of a step */
+    /* Of a later version: the latest schema, and the new one. Both have only a
+     * type, a fingerprint and a form. */
+    const struct registry_schema *before;
+    const struct registry_schema *after;
+    struct str *warnings;
+    size_t warnings_count;
 };
 
 struct subjects_plan {

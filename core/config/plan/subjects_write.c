@@ -35,6 +35,10 @@ void subjects_write_json(const struct subjects_plan *plan, FILE *out)
                     JSON_WORD("needs", "--allow-delete")),
             JSON_WORD("file", item->file), JSON_NUMBER("line", item->line));
 
+        if (item->warnings_count > 0) {
+            JSON_ADD(&row, JSON_TEXTS("warnings", item->warnings,
+                                      item->warnings_count));
+        }
         if (item->diff != NULL) {
             plan_diff_write(item->diff, &row);
         }

@@ -219,7 +219,15 @@ static struct str options_remedy(const struct options *o, struct str name)
         }
     }
     near = complaint_nearest(name, host, ARRAY_COUNT(host));
-    if (near != NULL) {
+    if (near != NULL && o->kind == PLUGIN_ROUTER) {
+        return strcmp(near, "on_error") != 0
+                   ? STR_LIT("routers have no such setting: remove it")
+                   : STR_LIT("remove it: if a router fails, the record becomes "
+                             "a dead "
+                             "letter, or stays open in a queue with "
+                             "dead_letter = false");
+    }
+    if (near != NULL && !str_eq(name, str_of(near))) {
         return arena_printf(o->arena, "did you mean \"%s\"?", near);
     }
     return o->count == 0 ? STR_LIT("it has none")

@@ -14,12 +14,13 @@
 
 struct options {
     struct complaints *complaints;
-    struct arena *arena;               /* for what the manifest keeps */
-    const struct names_field *fields;  /* of the plugin's file */
-    const char *file;                  /* its name */
-    const char *plugin;                /* "by-region" */
-    struct str topic;                  /* for messages; null: unknown */
-    int32_t partitions;                /* 0: unknown */
+    struct arena *arena;              /* for what the manifest keeps */
+    const struct names_field *fields; /* of the plugin's file */
+    const char *file;                 /* its name */
+    const char *plugin;               /* "by-region" */
+    struct str topic;                 /* for messages; null: unknown */
+    int32_t partitions;               /* 0: unknown */
+    enum plugin_kind kind;
     bool splits_lists;                 /* as in struct plugin_spec */
     const struct plugin_option *known; /* private from here on */
     size_t count;

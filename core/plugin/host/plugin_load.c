@@ -478,6 +478,7 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     load->host->spellings.is_lenient = true;
     load_push_given(lua, spec);
     options.splits_lists = spec->splits_lists;
+    options.kind = load->manifest.kind_id;
     options_push(lua, &options, table + 1, table + 2);
     load_stop(lua, load);
     lua_replace(lua, table + 1);

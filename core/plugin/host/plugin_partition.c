@@ -190,6 +190,8 @@ static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
     }
     home = lua_tointegerx(lua, -2, &is_whole);
     if (!is_whole || home < 0 || home >= batch->partitions) {
+        run->plugin->wrong_home_max =
+            MAX(run->plugin->wrong_home_max, (int64_t)home);
         plugin_refuse(run->plugin, PLUGIN_PARTITION,
                       lua_pushfstring(
                           lua,

@@ -18,6 +18,7 @@ struct plugin {
     int record_ref;
     int all_ref;            /* the list of partitions */
     struct plugin_run *run; /* of plugin_partition(); NULL: none */
+    int64_t wrong_home_max; /* the highest result that was not a partition */
     size_t loaded_bytes;    /* of the state after init() */
     bool ran_out_of_memory; /* since plugin_is_clogged() */
 };

@@ -1,4 +1,4 @@
-/* slips.h - finds two usual slips for a plugin's author: all[0], and a test
+/* slips.h - finds usual slips for a plugin's author, such as all[0], or a test
  * that takes JSON null for false.
  *
  * Unlike the findings of review.h, they never make a strict config invalid: a
@@ -12,8 +12,10 @@
 void slips_find(const struct plugin_program *program, struct complaints *errors,
                 struct complaints *warnings);
 /* Calls a partitioner with made-up keys, to find an index 0 that the source
- * does not show. Ignores all other failures, and other kinds of plugins. */
+ * does not show, partitions that count from 1, and a record in the wrong place.
+ * Ignores all other failures, and other kinds of plugins.
+ * asked: watches the plugin's program. */
 void slips_try(struct plugin *plugin, const struct plugin_context *context,
-               struct complaints *errors);
+               const struct asked *asked, struct complaints *errors);
 
 #endif

@@ -181,6 +181,7 @@ enum err planned_compare(struct planned *out, struct why *why)
     plan_look_at_settings(&out->look, out->plan);
     plan_look_at_policy(&out->look, input.allow_delete, out->plan);
     plan_add_subjects(out->plan, &input);
+    plan_look_at_readers(&out->look, out->plan);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
     out->loss_question = planned_loss_question(out->plan, &out->arena);
     out->code = planned_code(out->plan, out->settings->strict);

@@ -7,6 +7,7 @@
 #include "tools/plugin/plugin_verb.h"
 #include "plugin/host/review.h"
 #include "plugin/host/slips.h"
+#include "plugin/tm/asked.h"
 #include <stdio.h>
 
 /* Prints a plugin that is good. */
@@ -50,8 +51,10 @@ static enum err plugin_verb_review(struct kit *kit, struct complaints *warnings)
 {
     const struct value_place place = {kit->files.items[0].name.ptr, 0};
     const struct plugin_context context = kit_context(kit->topic);
+    struct asked asked = {0};
     struct why why;
 
+    plugin_program_watch(kit->program, &asked);
     review_program(kit->program, &kit->complaints, warnings);
     slips_find(kit->program, &kit->complaints, warnings);
     /* Only now are the kind and so its limit known. */
@@ -61,8 +64,12 @@ static enum err plugin_verb_review(struct kit *kit, struct complaints *warnings)
                       why.text);
     }
     if (kit->plugin != NULL && kit->complaints.count == 0) {
-        slips_try(kit->plugin, &context, &kit->complaints);
+        slips_try(kit->plugin, &context, &asked, &kit->complaints);
     }
+    plugin_close(kit->plugin);
+    kit->plugin = NULL;
+    plugin_program_watch(kit->program, NULL);
+    arena_reset(&asked.arena);
     return kit->complaints.count > 0 ? ERR_INVALID : ERR_NONE;
 }
 
