@@ -13,11 +13,9 @@
 static bool errors_has_stored_mask(const struct state *state,
                                    const struct topic *topic)
 {
-    struct arena arena = {0};
-    struct topic_view view;
-    bool hides = topic_is_view(topic) &&
-                 (view_read(topic->view_definition, &arena, &view, NULL) ||
-                  view.select.count > 0);
+    bool hides =
+        topic_is_view(topic) && (view_read_topic(topic) == NULL ||
+                                 view_read_topic(topic)->select.count > 0);
 
     for (int32_t i = 0; !hides && i < lineup_count(topic->serializers); i++) {
         const struct attachment *at = &topic->serializers->items[i];
@@ -27,7 +25,6 @@ static bool errors_has_stored_mask(const struct state *state,
         hides = (at->flags & ATTACHMENT_HAS_ON_FETCH) != 0 || source == NULL ||
                 traits_of(at->plugin, source->files, source->files_count).hides;
     }
-    arena_reset(&arena);
     return hides;
 }
 
@@ -52,8 +49,11 @@ static bool errors_is_masked(const struct plan_look *look, struct str name)
     struct topic *topic;
 
     for (size_t at = 0; topics_next(&look->state.topics, &at, &topic);) {
-        hides |= (is_any || str_eq(name, topic->name) ||
-                  str_eq(name, topic->view_of)) &&
+        hides |= (is_any || str_eq(name, topic->name)) &&
+                 errors_has_stored_mask(&look->state, topic);
+    }
+    for (size_t at = 0; topics_next_view(&look->state.topics, &at, &topic);) {
+        hides |= (is_any || str_eq(name, topic->view_of)) &&
                  errors_has_stored_mask(&look->state, topic);
     }
     for (size_t i = 0; i < settings->topic_count; i++) {

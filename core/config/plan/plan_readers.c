@@ -188,9 +188,8 @@ static void readers_check_views(struct readers *r)
             readers_check_view(r, str_of(at->name), at->view, at->serializers);
         }
     }
-    for (size_t at = 0; topics_next(&r->state->topics, &at, &topic);) {
-        if (topic_is_view(topic) &&
-            settings_find_view(r->settings, topic->name) == NULL) {
+    for (size_t at = 0; topics_next_view(&r->state->topics, &at, &topic);) {
+        if (settings_find_view(r->settings, topic->name) == NULL) {
             readers_check_view(r, topic->name, view_read_topic(topic), NULL);
         }
     }

@@ -86,8 +86,13 @@ def test_a_trial_shows_no_masked_data(site):
     assert not is_hidden(told(QUOTES))
     assert CARD not in told("record:json(record:json('card'))")
     assert is_hidden(told(QUOTES, MASK % "produce"))
-    assert is_hidden(told(QUOTES, more="views = { v = { from = 't', "
-                          "select = 'n' } }"))
+    view = "views = { v = { from = 'u', select = 'n' } }"
+    site.run("produce", "u", VALUES[0])
+    assert is_hidden(told(QUOTES, more=view, name="u"))
+    site.declare("{} " + view)
+    site.apply()
+    assert is_hidden(told(QUOTES, name="u"))
+    assert not is_hidden(told(QUOTES))
     site.declare(f"{{ t = {{ {MASK % 'fetch'} }}, ['t.dlq'] = {{}} }}")
     site.apply()
     site.run("produce", "t.dlq", VALUES[0])
@@ -186,6 +191,21 @@ def test_the_readers_of_a_renamed_field_are_named(site, kind):
     assert not [each for each in warnings if "to." in each]
 
 
+def test_a_removed_field_of_a_lookup_is_named(site):
+    config = """{ out = {}, u = { config = { ['cleanup.policy'] = 'compact' },
+      serializers = { { 'redact', mask = { 'a' } } } } }
+    schemas = { ['u-value'] = { type = 'json', compatibility = 'none',
+      schema = '{"properties":{%s}}' } }
+    pipelines = { p = { from = 't', to = 'out', lookup = 'u', processor = inline
+      [[local FIELD = "a" return { api = 1, on_record = function(record)
+        print(tm.json.get(tm.lookup("u", record:json("b")), FIELD)) end }]] } }
+    """
+    site.declare(config % '"a":{},"b":{}')
+    site.apply()
+    warning, = plan(site, config % "")[2]
+    assert 'of the pipeline p reads "a", which version 2' in warning
+
+
 def test_the_slips_of_a_new_topic_are_named(site):
     def warned(topic, more=""):
         return "".join(plan(site, f"{{ u = {{ {topic} }} }} {more}")[2])
@@ -202,7 +222,7 @@ def test_the_slips_of_a_new_topic_are_named(site):
                       "registry = true } }")
 
 
-@pytest.mark.parametrize(("function", "error"), [
+@pytest.mark.parametrize("function,error", [
     ("(key, all) return tm.hash.crc32(key) % #all + 1", "count from 0"),
     ("(_, all, _, r) return r:json('a.b') % #all + 1", "count from 0"),
     ("(record, all) return #record.value % #all", "fourth parameter"),
