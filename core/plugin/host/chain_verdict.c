@@ -160,6 +160,9 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
         pass->record.value = STR_NULL;
         pass->record.headers.len = 0; /* the plugin may have to mask them */
         pass->record.headers_count = 0;
+    } else if (chain_verdict_hides_failures(pass) && !pass->member->may_hide) {
+        /* A topic's plugin keeps the record from a queue or a view. */
+        tally->withheld += !str_is_null(pass->record.value);
     }
     chain_verdict_set(pass, chain_verdict_fate_of(policy), reason, true);
     if (view != NULL && view->stops_on_error) {
@@ -258,7 +261,8 @@ static void chain_verdict_check_withheld(const struct chain_pass *pass,
     struct str reason = withheld_find_reason(&pass->record, next);
 
     if (!str_is_null(reason)) {
-        pass->member->tally.withheld++;
+        /* chain_verdict_fail() counts it for a topic's plugin. */
+        pass->member->tally.withheld += pass->member->may_hide;
         plugin_refuse(plugin, pass->hook,
                       lua_pushlstring(plugin->vm.lua, reason.ptr, reason.len));
     }
