@@ -400,6 +400,21 @@ def test_released_brokers_run_the_shipped_json_schema(new_cluster):
         assert values(cluster, "t", index) == good
 
 
+def test_released_brokers_run_the_shipped_redact(new_cluster):
+    cluster = new_cluster()
+    for node in cluster.nodes[1:]:
+        node.program = RELEASED
+    shutil.copytree(clients.ROOT / "plugins", cluster.plugins,
+                    dirs_exist_ok=True)
+    cluster.start().configure("""topics = { t = { partitions = 3,
+      serializers = { { "redact", mask = { "card" } } } } }""")
+    cluster[1].cli("apply", "--yes")
+    cluster.wait_in_sync("t", copies=3)
+    for index in range(3):
+        cluster.produce("t", [b'{"card":1}'], index)
+        assert values(cluster, "t", index) == [b'{"card":"***"}']
+
+
 def test_a_new_cluster_waits_for_its_released_founder(new_cluster):
     cluster = new_cluster()
     cluster[3].program = RELEASED
