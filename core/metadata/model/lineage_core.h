@@ -16,8 +16,8 @@
 /* A resource as it is stored, or as a step would leave it. */
 struct lineage_node {
     enum resource resource;
+    bool has_dead_letters; /* of a topic */
     struct str name;
-    bool has_dead_letters;           /* of a topic */
     struct str source;               /* of a view */
     const struct pipeline *pipeline; /* NULL: it is deleted, or not known */
 };
