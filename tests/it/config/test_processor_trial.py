@@ -100,6 +100,19 @@ def test_masks_and_views_apply_and_nothing_leaks(op):
     assert "would stop at a value" in warnings
 
 
+def test_codecs_and_schemas_apply(op):
+    more = """topics.big.serializers = 'flip'
+      schemas = { user = { schema = [[{"type":"record","name":"U",
+        "fields":[{"name":"name","type":"string"}]}]] } }"""
+    op.apply(TOPICS + more, flip="""return { api = 2,
+      encode = function(value) return value:reverse() end,
+      decode = function(value) return value:reverse() end }""")
+    op.send("big", "\0\0\0\0\1\6Ada")
+    trial, warnings = plan(op, config("from = 'big'", more), script(
+        "assert(record:json('name') == 'Ada') tm.forward()"))
+    assert (trial["emitted"], warnings) == ({"out": 1}, "")
+
+
 def test_missing_rows_and_state_raise_no_alarm(op):
     trial, warnings = plan(op, config("lookup = 'names'"), script(NAME))
     assert trial["emitted"] == {"out": 1}
