@@ -307,6 +307,7 @@ static bool matches_feed_batch(void *arg, const struct batch_header *stored,
     struct arena arena = {0};
     struct str batch;
 
+    filter.source.is_for_copy = filter.keeps_failures;
     for (int32_t i = 0; i < job->source.count; i++) {
         struct attachment settings = {.stage = ATTACHMENT_SERIALIZER};
 

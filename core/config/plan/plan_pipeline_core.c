@@ -2,6 +2,8 @@
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
+#include "metadata/model/feature_core.h"
+#include "plugin/host/traits_core.h"
 
 bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
                              struct str config)
@@ -117,6 +119,27 @@ static void plan_warn_of_rename(const struct plan_work *work,
     }
 }
 
+/* An older controller would accept tm.forward, and each call would fail. */
+static enum err plan_check_level(const struct state *state,
+                                 const struct settings_lineup *processor,
+                                 struct why *why)
+{
+    const struct attachment_spec *spec;
+    const char *reason;
+
+    if (processor == NULL || processor->count == 0 ||
+        state->schema_version >= STATE_SCHEMA_OF_MANIFESTS) {
+        return ERR_NONE;
+    }
+    spec = &processor->items[0].spec;
+    reason = traits_find_new_api(spec->files, spec->files_count);
+    return reason == NULL ? ERR_NONE
+                          : feature_require(state->schema_version,
+                                            STATE_SCHEMA_OF_MANIFESTS, why,
+                                            "for %s, %.*s needs", reason,
+                                            STR_ARG(spec->plugin));
+}
+
 /* Completes the item of a declared pipeline. False: nothing differs. */
 static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
 {
@@ -138,6 +161,7 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
     }
     if (!work->input->is_for_broker &&
         (state_allows_pipelines(state, &why) ||
+         plan_check_level(state, wanted->processor, &why) ||
          pipeline_check(&work->graph, pipeline, &why) ||
          state_check_moved_pipeline(state, pipeline, &why))) {
         plan_refuse(work, item, &why);

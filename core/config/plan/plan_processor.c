@@ -7,6 +7,7 @@
 
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
+#include "plugin/host/withheld_core.h"
 #include "plugin/lua/watchdog.h"
 #include "plugin/tm/sites.h"
 
@@ -165,20 +166,6 @@ static bool probe_count(struct probe *probe,
            (result->timeouts == 0 || result->outcome != PROCESSOR_FAILED);
 }
 
-static bool probe_is_withheld(const struct record *record)
-{
-    struct record_header last = {0};
-    int32_t left = record->headers_count;
-    struct reader in;
-
-    reader_init(&in, record->headers.ptr, record->headers.len);
-    while (left > 0 && record_header_next(&in, &last)) {
-        left--;
-    }
-    return str_is_null(record->value) &&
-           str_eq(last.key, STR_LIT("tidemark.mark"));
-}
-
 static bool probe_take_record(struct look_feed *feed,
                               const struct processor_input *input)
 {
@@ -186,7 +173,7 @@ static bool probe_take_record(struct look_feed *feed,
     struct processor_result result;
 
     probe->out->records++;
-    if (probe_is_withheld(input->record)) {
+    if (withheld_is_evident(input->record)) {
         probe->out->withheld++;
         return true;
     }

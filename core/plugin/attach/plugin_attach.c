@@ -50,29 +50,16 @@ static bool plugin_attach_keeps(const struct plugin_attach *attach,
                      NULL;
 }
 
-/* "api = 2" or "tm.forward" if the plugin uses it; else NULL. */
-static const char *
-plugin_attach_find_new_api(const struct attachment_spec *spec)
-{
-    bool forwards = false;
-    int api = 0;
-
-    for (int32_t i = 0; i < spec->files_count; i++) {
-        api = api != 0 ? api : traits_read_api(spec->files[i].text);
-        forwards |= plugin_files_names_forward(spec->files[i].text);
-    }
-    return api == 2 ? "api = 2" : forwards ? "tm.forward" : NULL;
-}
-
 /* Refuses a plugin that an older broker could not run. That broker
  * would apply on_error to every record, and so place records differently. */
 static enum err plugin_attach_check_level(const struct attachment_spec *spec,
                                           const struct state *state,
                                           struct why *why)
 {
-    const char *reason = state->schema_version < STATE_SCHEMA_OF_MANIFESTS
-                             ? plugin_attach_find_new_api(spec)
-                             : NULL;
+    const char *reason =
+        state->schema_version < STATE_SCHEMA_OF_MANIFESTS
+            ? traits_find_new_api(spec->files, spec->files_count)
+            : NULL;
 
     if (reason != NULL) {
         (void)feature_require(state->schema_version, STATE_SCHEMA_OF_MANIFESTS,

@@ -337,11 +337,6 @@ static bool files_is_schema(struct lexer at)
     return str_eq(files_next_member(&at), STR_LIT("schema"));
 }
 
-static bool files_is_forward(struct lexer at)
-{
-    return str_eq(files_next_member(&at), STR_LIT("forward"));
-}
-
 static bool files_names(struct str source, bool (*is_wanted)(struct lexer at))
 {
     struct lexer lexer;
@@ -358,11 +353,6 @@ static bool files_names(struct str source, bool (*is_wanted)(struct lexer at))
 bool plugin_files_names_formats(struct str source)
 {
     return files_names(source, files_is_format);
-}
-
-bool plugin_files_names_forward(struct str source)
-{
-    return files_names(source, files_is_forward);
 }
 
 bool plugin_files_names_schemas(struct str source)

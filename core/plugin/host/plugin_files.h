@@ -63,7 +63,5 @@ plugin_files_of_text(struct disk *disk, const struct plugin_folder *folder,
 bool plugin_files_names_formats(struct str source);
 /* The same for tm.schema, which needs feature level 9. */
 bool plugin_files_names_schemas(struct str source);
-/* The same for tm.forward. */
-bool plugin_files_names_forward(struct str source);
 
 #endif

@@ -130,6 +130,37 @@ int traits_read_api(struct str source)
     return api;
 }
 
+static bool traits_names_forward(struct str source)
+{
+    struct lexer at;
+
+    lexer_init(&at, source);
+    for (lexer_next(&at); at.kind != LEXER_END; lexer_next(&at)) {
+        struct lexer ahead = at;
+
+        if (lexer_is_word(&at, "tm") && traits_next_is(&ahead, ".[")) {
+            lexer_next(&ahead);
+            if (str_eq(ahead.text, STR_LIT("forward"))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+const char *traits_find_new_api(const struct plugin_source_file *files,
+                                int32_t count)
+{
+    bool forwards = false;
+    int api = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        api = api != 0 ? api : traits_read_api(files[i].text);
+        forwards |= traits_names_forward(files[i].text);
+    }
+    return api == 2 ? "api = 2" : forwards ? "tm.forward" : NULL;
+}
+
 static struct traits traits_of_redact(bool lists_all)
 {
     return (struct traits){.hides = true,

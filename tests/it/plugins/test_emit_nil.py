@@ -94,7 +94,10 @@ def test_the_new_api_waits_for_the_upgrade(tmp_path, start_broker):
                 data=script("tm.emit { value = { api = 2 } }"))
     site.start(start_broker, "", **{"cluster.max_feature_level": 9})
     for name in "two", "copy":
-        assert f"{name} needs feature level 10" in site.apply(
-            CONFIG % repr(name), code=1)
+        assert f"{name} needs feature level 10" in str(
+            site.plan(CONFIG % repr(name), code=1))
+    site.plugin("other", "return { api = 2, on_produce = function() end }")
+    assert "other needs feature level 10" in site.apply(
+        "topics = { t = { serializers = 'other' } }", code=1)
     for name in "data", "dedup", "delay":
         site.apply(CONFIG % repr(name))
