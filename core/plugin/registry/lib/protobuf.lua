@@ -93,7 +93,8 @@ local function find_direct(file, references)
         local schema = given[path] or built_in(path) or open_package(path, not line) and UNDEFINED
         if not schema then
             errors.unresolved(line,
-                "the import %s is unknown: register that file, and add a reference with this name", literals.quote(path))
+                "the import %s is unknown: register that file, and add a reference with this name",
+                literals.quote(path))
         elseif is_seen[path] then
             errors.invalid(line, "%s is imported twice: remove one", literals.quote(path))
         end
