@@ -294,7 +294,8 @@ def test_the_socket_is_for_its_user_and_outlives_a_kill(kit, start_broker):
     rows = ask(path, {"verb": "help"}, {"verb": "no"}, [1], {})
     assert {"plugin.list", "plugin.stats", "plugin.errors"} <= {
         row.get("verb") for row in rows}
-    assert [list(row) for row in rows[-4:]] == [["done"]] + [["error"]] * 3
+    assert [list(row) for row in rows[-4:]] == (
+        [["done"]] + [["error", "code"]] * 3)
     broker.kill()
     assert path.exists()
     assert "no broker runs with the data folder" in kit.run(
