@@ -12,10 +12,10 @@ enum { TRAITS_OPTIONS_MAX = 8 };
 
 /* Its texts are borrowed from the source. */
 struct traits {
-    bool hides; /* it masks or removes fields */
     /* The options that list the hidden fields. */
     struct str options[TRAITS_OPTIONS_MAX];
     int32_t options_count;
+    bool hides;           /* it masks or removes fields */
     bool lists_all;       /* it hides no field that these options do not list */
     bool reads_only_json; /* record:json() must not decode Avro or Protobuf */
 };

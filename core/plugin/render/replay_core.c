@@ -186,12 +186,18 @@ enum {
     REPLAY_FORMS
 };
 
+struct replay_field {
+    struct jsonscan_value forms[REPLAY_FORMS];
+};
+
 /* jsonscan_read() has bounded the depth. */
-static bool replay_field_is_confined(const struct jsonscan_value *forms)
+static bool replay_field_is_confined(const struct replay_field *field)
 {
+    const struct jsonscan_value *forms = field->forms;
     enum jsonscan_kind kind = forms[REPLAY_IN].kind;
     bool is_object = kind == JSONSCAN_OBJECT;
-    struct jsonscan_value inner[REPLAY_FORMS], name = {0};
+    struct jsonscan_value name = {0};
+    struct replay_field inner;
     struct jsonscan scans[REPLAY_FORMS];
 
     if (replay_is_same(forms[REPLAY_OUT], forms[REPLAY_OUT_MASKED])) {
@@ -208,12 +214,12 @@ static bool replay_field_is_confined(const struct jsonscan_value *forms)
         scans[i] = replay_scan(forms[i].text);
     }
     while (jsonscan_next(&scans[REPLAY_OUT], is_object ? &name : NULL,
-                         &inner[REPLAY_OUT])) {
+                         &inner.forms[REPLAY_OUT])) {
         for (int i = REPLAY_OUT + 1; i < REPLAY_FORMS; i++) {
-            inner[i] = is_object ? replay_member(forms[i].text, name.text)
-                                 : replay_next_item(&scans[i]);
+            inner.forms[i] = is_object ? replay_member(forms[i].text, name.text)
+                                       : replay_next_item(&scans[i]);
         }
-        if (!replay_field_is_confined(inner)) {
+        if (!replay_field_is_confined(&inner)) {
             return false;
         }
     }
@@ -224,7 +230,7 @@ bool replay_fix_is_confined(struct replay_pair input, struct replay_pair output)
 {
     const struct str texts[REPLAY_FORMS] = {output.stored, output.masked,
                                             input.stored, input.masked};
-    struct jsonscan_value forms[REPLAY_FORMS];
+    struct replay_field whole;
 
     if (str_eq(output.stored, input.stored) ||
         str_eq(output.stored, output.masked)) {
@@ -235,9 +241,9 @@ bool replay_fix_is_confined(struct replay_pair input, struct replay_pair output)
                                                ? registry_payload(texts[i])
                                                : texts[i]);
 
-        if (!jsonscan_read(&scan, &forms[i]) || !jsonscan_ends(&scan)) {
+        if (!jsonscan_read(&scan, &whole.forms[i]) || !jsonscan_ends(&scan)) {
             return false;
         }
     }
-    return replay_field_is_confined(forms);
+    return replay_field_is_confined(&whole);
 }

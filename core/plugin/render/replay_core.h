@@ -5,7 +5,8 @@
 #define RENDER_REPLAY_CORE_H
 
 #include "metadata/model/lineup_core.h"
-#include "metadata/model/plugin_sources_core.h"
+
+struct plugin_sources;
 
 /* Client ids that begin with this ask for verdicts. That gives no right. */
 #define REPLAY_CLIENT "tidemark-replay-stored-"
