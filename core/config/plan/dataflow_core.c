@@ -58,10 +58,6 @@ static void builder_add_serializer(struct builder *b,
     if (!str_eq(spec->words.mode, STR_LIT("live"))) {
         return;
     }
-    if (!traits->hides) {
-        node->filters |= node->resource == RESOURCE_VIEW;
-        return;
-    }
     mask.except =
         arena_str(b->arena, plan_member(spec->options, STR_LIT("except")));
     for (int32_t i = 0; i < traits->options_count; i++) {
@@ -74,8 +70,13 @@ static void builder_add_serializer(struct builder *b,
             *ARRAY_PUSH_LEAN(b->arena, node->masks, node->masks_count) = mask;
         }
     }
-    if (node->masks_count == before) {
+    if (node->masks_count > before) {
+        return;
+    }
+    if (traits->hides && !traits->is_guess) {
         *ARRAY_PUSH_LEAN(b->arena, node->masks, node->masks_count) = mask;
+    } else {
+        node->filters |= node->resource == RESOURCE_VIEW;
     }
 }
 
@@ -290,12 +291,15 @@ const struct dataflow_node *dataflow_find(const struct dataflow *flow,
     return map_find(&flow->by_name, name);
 }
 
-static void dataflow_walk(const struct dataflow_node *node, struct map *names)
+/* A broker's plan is not checked, so even a pipeline alone may be a cycle. */
+static void dataflow_walk(const struct dataflow_node *node, struct map *names,
+                          struct map *pipelines)
 {
-    if (node->resource == RESOURCE_PIPELINE ||
-        map_put(names, node->name, names) == NULL) {
+    struct map *seen = node->resource == RESOURCE_PIPELINE ? pipelines : names;
+
+    if (map_put(seen, node->name, seen) == NULL) {
         for (size_t i = 0; i < node->edges_count; i++) {
-            dataflow_walk(node->edges[i].to, names);
+            dataflow_walk(node->edges[i].to, names, pipelines);
         }
     }
 }
@@ -304,8 +308,10 @@ void dataflow_add_downstream(const struct dataflow *flow, struct str name,
                              struct map *names)
 {
     const struct dataflow_node *node = dataflow_find(flow, name);
+    struct map pipelines = {0};
 
     if (node != NULL) {
-        dataflow_walk(node, names);
+        dataflow_walk(node, names, &pipelines);
     }
+    map_fini(&pipelines);
 }

@@ -5,6 +5,7 @@
 #include "config/plan/plan_private.h"
 
 struct tracer {
+    const struct auth *auth;
     const struct hidden *hidden;
     struct arena *arena;
     struct map stored; /* the most certain trail to each topic */
@@ -46,12 +47,14 @@ static bool path_contains(struct str outer, struct str inner)
     return true;
 }
 
-/* Where either side does not name its fields, a further mask is trusted. */
+/* A further mask that does not list its fields is trusted. So is any mask of a
+ * view, if the hidden fields are unknown: views differ on purpose. */
 static bool trace_mask_covers(const struct dataflow_node *node,
                               const struct dataflow_mask *mask,
                               const struct hidden *hidden)
 {
     bool is_origin = str_eq(node->name, hidden->origin);
+    bool is_view = node->resource == RESOURCE_VIEW;
 
     switch (hidden->kind) {
     case HIDDEN_FIELD:
@@ -59,26 +62,43 @@ static bool trace_mask_covers(const struct dataflow_node *node,
                    ? !is_origin
                    : path_contains(mask->field, hidden->field);
     case HIDDEN_BY_MASK:
-        return !is_origin || str_is_null(mask->field);
+        return is_view || str_is_null(mask->field);
     case HIDDEN_BY_VIEW:
-        return !is_origin;
+        return is_view || (!is_origin && str_is_null(mask->field));
     case HIDDEN_BY_FILTER:
         break;
     }
     return false;
 }
 
-/* reader: a principal; null for one that no mask exempts. */
-static bool trace_masks_for(const struct dataflow_node *node,
-                            const struct hidden *hidden, bool at_fetch,
-                            struct str reader)
+bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
+                      struct str except)
+{
+    struct arena arena = {0};
+    const struct str *roles;
+    int32_t count = authorizer_roles(auth, reader, &arena, &roles);
+    bool is_exempt = plan_lists(except, reader->name);
+
+    for (int32_t i = 0; i < count && !is_exempt; i++) {
+        is_exempt = plan_lists(
+            except, arena_printf(&arena, "Role:%.*s", STR_ARG(roles[i])));
+    }
+    arena_reset(&arena);
+    return is_exempt;
+}
+
+/* reader: NULL for one that no mask exempts. */
+static bool trace_masks_for(const struct tracer *t,
+                            const struct dataflow_node *node, bool at_fetch,
+                            const struct principal *reader)
 {
     for (size_t i = 0; i < node->masks_count; i++) {
         const struct dataflow_mask *mask = &node->masks[i];
 
         if (mask->at_fetch == at_fetch &&
-            trace_mask_covers(node, mask, hidden) &&
-            !plan_lists(mask->except, reader)) {
+            trace_mask_covers(node, mask, t->hidden) &&
+            (reader == NULL ||
+             !dataflow_exempts(t->auth, reader, mask->except))) {
             return true;
         }
     }
@@ -88,7 +108,8 @@ static bool trace_masks_for(const struct dataflow_node *node,
 bool dataflow_masks(const struct dataflow_node *node,
                     const struct hidden *hidden, bool at_fetch)
 {
-    return trace_masks_for(node, hidden, at_fetch, STR_NULL);
+    return trace_masks_for(&(struct tracer){.hidden = hidden}, node, at_fetch,
+                           NULL);
 }
 
 /* Whether the view's `where` and `select` can let the data through. */
@@ -111,11 +132,12 @@ static bool trace_passes_view(const struct dataflow_node *view,
 
 /* The masks of a view's source apply to the readers of the view too. */
 static bool trace_shows(const struct tracer *t,
-                        const struct dataflow_node *node, struct str reader)
+                        const struct dataflow_node *node,
+                        const struct principal *reader)
 {
-    return !trace_masks_for(node, t->hidden, true, reader) &&
+    return !trace_masks_for(t, node, true, reader) &&
            (node->source == NULL ||
-            !trace_masks_for(node->source, t->hidden, true, reader));
+            !trace_masks_for(t, node->source, true, reader));
 }
 
 static struct trail *trace_step(const struct tracer *t,
@@ -124,6 +146,8 @@ static struct trail *trace_step(const struct tracer *t,
 {
     struct trail *trail = ARENA_NEW(t->arena, struct trail);
 
+    /* The listed fields of its masks may be the unknown ones. */
+    is_certain &= to->masks_count == 0 || t->hidden->kind == HIDDEN_FIELD;
     *trail = (struct trail){
         .node = to, .from = from, .is_certain = is_certain && from->is_certain};
     return trail;
@@ -165,10 +189,11 @@ static void trace_pipeline(struct tracer *t, const struct trail *from,
 {
     const struct dataflow_node *pipeline = input->to;
     const struct trail *at = trace_step(t, from, pipeline, true);
-    struct str reader = arena_printf(t->arena, "User:" PIPELINE_ID_PREFIX "%s",
-                                     pipeline->name.ptr);
+    struct principal reader = {
+        .name = arena_printf(t->arena, "User:" PIPELINE_ID_PREFIX "%s",
+                             pipeline->name.ptr)};
 
-    if (!trace_shows(t, from->node, reader)) {
+    if (!trace_shows(t, from->node, &reader)) {
         return;
     }
     for (size_t i = 0; i < pipeline->edges_count; i++) {
@@ -195,7 +220,7 @@ static void trace_stored(struct tracer *t, struct trail *at)
         return;
     }
     (void)map_put(&t->stored, node->name, at);
-    if (trace_shows(t, node, STR_NULL)) {
+    if (trace_shows(t, node, NULL)) {
         trace_list(t, at);
     }
     for (size_t i = 0; i < node->edges_count; i++) {
@@ -214,11 +239,13 @@ static void trace_stored(struct tracer *t, struct trail *at)
 }
 
 const struct trail *dataflow_trace(const struct dataflow *flow,
+                                   const struct auth *auth,
                                    const struct hidden *hidden,
                                    struct arena *arena)
 {
     const struct trail *first = NULL;
-    struct tracer t = {.hidden = hidden, .arena = arena, .end = &first};
+    struct tracer t = {
+        .auth = auth, .hidden = hidden, .arena = arena, .end = &first};
     struct trail *origin = ARENA_NEW(arena, struct trail);
 
     origin->node = dataflow_find(flow, hidden->origin);

@@ -7,6 +7,7 @@
 #define PLAN_DATAFLOW_TRACE_CORE_H
 
 #include "config/plan/dataflow_core.h"
+#include "security/acl/authorizer_core.h"
 
 enum hidden_kind {
     HIDDEN_FIELD,     /* that a mask lists */
@@ -31,11 +32,15 @@ struct trail {
 
 /* Lists the topics and views whose readers get the data, in the arena. */
 const struct trail *dataflow_trace(const struct dataflow *flow,
+                                   const struct auth *auth,
                                    const struct hidden *hidden,
                                    struct arena *arena);
 
 /* Whether the node masks the data, at a fetch or else before it is stored. */
 bool dataflow_masks(const struct dataflow_node *node,
                     const struct hidden *hidden, bool at_fetch);
+/* Whether a mask's `except` lists the reader or one of its roles. */
+bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
+                      struct str except);
 
 #endif

@@ -113,29 +113,22 @@ static const struct policy_readers *survey_readers(struct survey *s,
     return list;
 }
 
-static bool survey_is_exempt(const struct survey *s,
-                             const struct policy_reader *reader,
-                             struct str except)
-{
-    struct arena arena = {0};
-    const struct str *roles;
-    int32_t count =
-        authorizer_roles(s->side->auth, &reader->principal, &arena, &roles);
-    bool is_exempt = plan_lists(except, reader->name);
-
-    for (int32_t i = 0; i < count && !is_exempt; i++) {
-        is_exempt = plan_lists(
-            except, arena_printf(&arena, "Role:%.*s", STR_ARG(roles[i])));
-    }
-    arena_reset(&arena);
-    return is_exempt;
-}
-
 /* Whether the guard is the topic to which producers send the data. Other guards
  * hide it only from their own readers. */
 static bool secret_binds_all(const struct secret *secret)
 {
     return str_eq(secret->guard->name, secret->hidden.origin);
+}
+
+/* Where the origin has masks, they say what is secret, and its views are often
+ * only convenient. Then a processor is not suspected of bypassing a view. */
+static bool secret_ignores(const struct secret *secret,
+                           const struct trail *trail)
+{
+    const struct dataflow_node *source = secret->guard->source;
+
+    return source != NULL && source->masks_count > 0 &&
+           secret->hidden.kind != HIDDEN_FIELD && !trail->is_certain;
 }
 
 /* Readers of both a view and its source get a warning from plan_policy.c. */
@@ -149,7 +142,7 @@ static bool survey_hides_from(struct survey *s, const struct secret *secret,
             survey_may_read(s, reader, guard->name)) &&
            (guard->source == NULL ||
             !survey_may_read(s, reader, guard->source->name)) &&
-           !survey_is_exempt(s, reader, secret->except);
+           !dataflow_exempts(s->side->auth, &reader->principal, secret->except);
 }
 
 /* --- findings --- */
@@ -269,18 +262,15 @@ static void survey_old_copies(struct survey *s, const struct secret *secret,
                               const struct trail *trails)
 {
     const struct hidden *hidden = &secret->hidden;
-    const struct dataflow_node *guard =
-        dataflow_find(&s->before->flow, hidden->origin);
-    bool was_masked = guard != NULL && dataflow_masks(guard, hidden, true);
 
-    for (const struct trail *old =
-             dataflow_trace(&s->before->flow, hidden, &s->arena);
+    for (const struct trail *old = dataflow_trace(
+             &s->before->flow, s->before->auth, hidden, &s->arena);
          old != NULL; old = old->next) {
         const struct dataflow_node *now =
             dataflow_find(&s->side->flow, old->node->name);
 
         if (old->from != NULL && old->node->resource == RESOURCE_TOPIC &&
-            old->node->is_stored && (old->is_certain || was_masked) &&
+            old->node->is_stored && !secret_ignores(secret, old) &&
             (now == NULL ||
              (now->is_stored && !dataflow_masks(now, hidden, true))) &&
             !trail_reaches(trails, old->node->name)) {
@@ -296,19 +286,21 @@ static void survey_secret(struct survey *s, struct secret secret)
 
     if (head == NULL) {
         head = ARENA_NEW(&s->arena, struct trail);
-        head->next = dataflow_trace(&s->side->flow, &secret.hidden, &s->arena);
+        head->next = dataflow_trace(&s->side->flow, s->side->auth,
+                                    &secret.hidden, &s->arena);
         (void)map_put(&s->trails, key, head);
+        if (s->before != NULL) {
+            survey_old_copies(s, &secret, head->next);
+        }
     }
     for (const struct trail *at = head->next;
          at != NULL && ++s->checks <= EXPOSURE_CHECKS_MAX; at = at->next) {
-        if (survey_enforces(s) && at->node != secret.guard->source) {
+        if (survey_enforces(s) && at->node != secret.guard->source &&
+            !secret_ignores(&secret, at)) {
             survey_trail(s, &secret, at);
         } else if (secret_binds_all(&secret)) {
             survey_open_trail(s, &secret, at);
         }
-    }
-    if (s->before != NULL && secret_binds_all(&secret)) {
-        survey_old_copies(s, &secret, head->next);
     }
 }
 
@@ -411,14 +403,20 @@ static const char *finding_remedy(const struct survey *s,
             ? arena_printf(arena, "deny them read on %s", place).ptr
             : "turn security on";
 
-    if (is_output && f->secret.guard->resource == RESOURCE_VIEW) {
+    if (is_state && f->readers.text == NULL) {
+        return "pause the pipeline and delete that topic, or keep readers out";
+    }
+    if (is_output && f->readers.text != NULL &&
+        f->secret.guard->resource == RESOURCE_VIEW) {
         return arena_printf(arena, "%s, or let the pipeline read a view", first)
             .ptr;
     }
-    if (is_state || f->secret.hidden.kind == HIDDEN_BY_FILTER) {
-        return first; /* a state takes no mask, and no mask hides records */
+    if (is_state || f->secret.hidden.kind == HIDDEN_BY_FILTER ||
+        f->secret.hidden.kind == HIDDEN_BY_VIEW) {
+        return first; /* a state takes no mask, and no mask replaces a view */
     }
-    return arena_printf(arena, "%s, or give %s a mask with on = \"fetch\"%s",
+    return arena_printf(arena,
+                        "%s, or give %s the same mask with on = \"fetch\"%s",
                         first, place,
                         survey_enforces(s) && f->readers.text != NULL
                             ? ", whose `except` lists the intended readers"

@@ -5,16 +5,9 @@
  * fetch may hide something too. */
 #include "config/plan/plan_private.h"
 
-enum { MASKS_SHOWN_BYTES = 1000 };
+#include "cluster/controller/plugin_attach_core.h"
 
-/* source: may be NULL. */
-static struct traits masks_stored_traits(const struct attachment *attached,
-                                         const struct plugin_source *source)
-{
-    return source == NULL ? traits_of_name(attached->plugin)
-                          : traits_of(attached->plugin, source->files,
-                                      source->files_count);
-}
+enum { MASKS_SHOWN_BYTES = 1000 };
 
 /* Whether the option is not set, or is a list of texts. */
 static bool masks_is_list(struct str options, struct str name)
@@ -102,18 +95,62 @@ static bool masks_compare_options(struct arena *arena, struct plan_item *item,
             return false;
         }
     }
-    /* A plugin that only resembles redact may not be a mask at all. */
-    return (traits->lists_all || (now->flags & ATTACHMENT_HAS_ON_FETCH) == 0) &&
-           traits->options_count > 0 &&
+    return traits->options_count > 0 &&
            !masks_is_unclear(now->options, after, except);
 }
 
-static void masks_compare(struct arena *arena, struct plan_item *item,
+/* Whether `others` has each of these options, apart from the lists. */
+static bool masks_has_options(struct str options, struct str others,
+                              const struct traits *traits)
+{
+    struct jsonscan scan = {.at = options.ptr,
+                            .end = options.ptr + options.len};
+    struct jsonscan_value name;
+    struct jsonscan_value value;
+
+    while (jsonscan_next(&scan, &name, &value)) {
+        bool is_list = str_eq(name.text, STR_LIT("except"));
+
+        for (int32_t i = 0; i < traits->options_count; i++) {
+            is_list |= str_eq(name.text, traits->options[i]);
+        }
+        if (!is_list && !str_eq(value.text, plan_member(others, name.text))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the mask treats its listed fields as it did. A new version of the
+ * shipped mask is trusted, and so are its other options. */
+static bool masks_works_alike(const struct plan_plugin *pair,
+                              const struct traits *traits)
+{
+    const struct attachment_spec *wanted = &pair->wanted->spec;
+    char digest[PLUGIN_ATTACH_DIGEST_BYTES];
+
+    if (pair->source == NULL) {
+        return false;
+    }
+    plugin_attach_digest(pair->source->files, pair->source->files_count,
+                         digest);
+    if (traits_of_name(wanted->plugin).hides) {
+        return strcmp(digest, pair->digest) == 0 ||
+               !str_eq(pair->source->version, wanted->version);
+    }
+    return strcmp(digest, pair->digest) == 0 &&
+           masks_has_options(pair->attached->options, wanted->options,
+                             traits) &&
+           masks_has_options(wanted->options, pair->attached->options, traits);
+}
+
+static void masks_compare(const struct plan_work *work, struct plan_item *item,
                           const struct plan_plugin *pair)
 {
+    struct arena *arena = work->arena;
     const struct attachment *now = pair->attached;
     const struct settings_plugin *wanted = pair->wanted;
-    struct traits traits = masks_stored_traits(now, pair->source);
+    struct traits traits = traits_of_stored(now, work->input->state->plugins);
     bool stays =
         wanted != NULL && str_eq(wanted->spec.words.mode, STR_LIT("live"));
     bool at_fetch = (now->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
@@ -123,12 +160,14 @@ static void masks_compare(struct arena *arena, struct plan_item *item,
         (!stays || (wanted->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0)) {
         text = "no longer runs at a fetch, so readers get everything that it "
                "hides in stored records";
-    } else if (traits.hides && masks_compare_options(arena, item, now, &traits,
-                                                     stays ? wanted : NULL)) {
+    } else if (traits.hides &&
+               masks_compare_options(arena, item, now, &traits,
+                                     stays ? wanted : NULL) &&
+               (!stays || masks_works_alike(pair, &traits))) {
         return;
     } else if (at_fetch) {
         text = "runs at a fetch, so readers may get data that it hides now";
-    } else if (traits.hides) {
+    } else if (traits.hides && !traits.is_guess) {
         text = "hides fields, which new records may keep after this change";
     }
     if (text != NULL) {
@@ -137,17 +176,84 @@ static void masks_compare(struct arena *arena, struct plan_item *item,
     }
 }
 
-void plan_warn_of_masks(struct arena *arena, struct plan_item *item)
+/* The setting's word if the mask's failures let records through; else null. */
+static struct str masks_find_lenient(const struct attachment_spec *spec)
 {
-    for (size_t i = 0; i < item->chain_count && !uuid_is_zero(item->topic_id);
-         i++) {
+    struct str word = (spec->flags & ATTACHMENT_HAS_ON_FETCH) != 0
+                          ? spec->words.on_fetch_error
+                          : spec->words.on_error;
+
+    return str_eq(word, STR_LIT("pass")) || str_eq(word, STR_LIT("mark"))
+               ? word
+               : STR_NULL;
+}
+
+static void masks_check_failures(const struct plan_work *work,
+                                 struct plan_item *item,
+                                 const struct plan_plugin *pair)
+{
+    const struct attachment_spec *spec = &pair->wanted->spec;
+    struct attachment_spec now = {0};
+    struct str word = masks_find_lenient(spec);
+    struct traits traits;
+
+    if (pair->attached != NULL) {
+        now = attachment_spec_of(pair->attached);
+    }
+    if (str_is_null(word) || !str_is_null(masks_find_lenient(&now))) {
+        return;
+    }
+    traits = settings_traits(pair->wanted);
+    if (traits.hides && !traits.is_guess) {
+        plan_warn(work->arena, item,
+                  arena_printf(work->arena,
+                               "%s = \"%s\" lets a record through unmasked if "
+                               "%s fails for it: remove that setting",
+                               (spec->flags & ATTACHMENT_HAS_ON_FETCH) != 0
+                                   ? "on_fetch_error"
+                                   : "on_error",
+                               word.ptr, spec->plugin.ptr));
+    }
+}
+
+void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count; i++) {
         const struct plan_plugin *pair = &item->chain[i];
 
-        if (!pair->is_same && pair->attached != NULL &&
-            pair->attached->mode == ATTACHMENT_LIVE) {
-            masks_compare(arena, item, pair);
+        if (pair->is_same) {
+            continue;
+        }
+        if (pair->wanted != NULL &&
+            pair->wanted->spec.stage == ATTACHMENT_SERIALIZER) {
+            masks_check_failures(work, item, pair);
+        }
+        if (pair->attached != NULL &&
+            pair->attached->stage == ATTACHMENT_SERIALIZER &&
+            pair->attached->mode == ATTACHMENT_LIVE &&
+            !plan_item_is_new(item)) {
+            masks_compare(work, item, pair);
         }
     }
+}
+
+bool plan_masks_no_less(const struct plan_work *work,
+                        const struct plan_item *item)
+{
+    struct plan_item copy = *item;
+
+    for (size_t i = 0; i < item->plugins_count; i++) {
+        const struct attachment *now = item->plugins[i].attached;
+
+        if (now != NULL &&
+            !traits_of_stored(now, work->input->state->plugins).lists_all) {
+            return false;
+        }
+    }
+    copy.warnings = NULL;
+    copy.warnings_count = 0;
+    plan_warn_of_masks(work, &copy);
+    return copy.warnings_count == 0;
 }
 
 static bool masks_exempts(const struct state *state,
@@ -159,10 +265,7 @@ static bool masks_exempts(const struct state *state,
 
         if (at->mode == ATTACHMENT_LIVE &&
             memmem(except.ptr, except.len, quoted.ptr, quoted.len) != NULL &&
-            masks_stored_traits(
-                at,
-                plugin_sources_find(state->plugins, at->plugin, at->generation))
-                .hides) {
+            traits_of_stored(at, state->plugins).hides) {
             return true;
         }
     }

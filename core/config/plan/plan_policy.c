@@ -319,6 +319,37 @@ static void policy_warn_of_roles(struct policy_look *own,
     map_fini(&roles);
 }
 
+/* Only a user that exists already gets this warning, because a new one is meant
+ * to be an administrator. */
+static void policy_warn_of_superusers(struct policy_look *own,
+                                      const struct exposure_side *before,
+                                      const struct exposure_side *after)
+{
+    struct arena *arena = &own->plan->arena;
+    bool hides = false;
+
+    for (size_t i = 0; i < before->flow.count; i++) {
+        hides |= before->flow.nodes[i]->masks_count > 0 ||
+                 before->flow.nodes[i]->resource == RESOURCE_VIEW;
+    }
+    for (int32_t i = 0; hides && i < auth_count(before->auth, AUTH_USERS);
+         i++) {
+        struct principal user = {
+            .name = arena_printf(arena, "User:%.*s",
+                                 STR_ARG(auth_user_at(before->auth, i)->name))};
+
+        if (authorizer_is_superuser(after->auth, &user) &&
+            !authorizer_is_superuser(before->auth, &user)) {
+            (void)policy_warn(
+                own, arena_printf(
+                         arena,
+                         "as a superuser, %s can read past masks and views: "
+                         "give it ACLs instead, unless it is an administrator",
+                         user.name.ptr));
+        }
+    }
+}
+
 static void policy_warn_of_exposure(struct policy_look *own,
                                     const struct state *state)
 {
@@ -333,6 +364,7 @@ static void policy_warn_of_exposure(struct policy_look *own,
     for (size_t i = 0; i < found.count; i++) {
         (void)policy_warn(own, found.texts[i]);
     }
+    policy_warn_of_superusers(own, &before, &after);
     dataflow_fini(&before.flow);
     dataflow_fini(&after.flow);
     policy_loss_close(&rights);

@@ -97,7 +97,10 @@ void plan_sort_names(struct str *names, size_t count);
 void plan_list_protected(struct plan_work *work);
 
 /* plan_masks_core.c: warns of serializers that would hide less. */
-void plan_warn_of_masks(struct arena *arena, struct plan_item *item);
+void plan_warn_of_masks(const struct plan_work *work, struct plan_item *item);
+/* Whether the item surely hides all that its stored serializers hide. */
+bool plan_masks_no_less(const struct plan_work *work,
+                        const struct plan_item *item);
 /* One topic or view whose mask does not apply to the role; null: none. */
 struct str plan_find_unmasked(const struct state *state, struct str role,
                               struct arena *arena);

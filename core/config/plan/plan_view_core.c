@@ -259,18 +259,18 @@ static void plan_order_view(struct plan_work *work, struct plan_item *item,
     }
 }
 
-/* sources: the items that change serializers, by topic. */
-static void plan_warn_of_sources(struct plan_work *work,
-                                 const struct map *sources)
+/* sources: the items that change serializers, by topic. It removes those with
+ * views, so that each is judged once. */
+static void plan_warn_of_sources(struct plan_work *work, struct map *sources)
 {
     struct topic *view;
     size_t at = 0;
 
     while (topics_next_view(&work->input->state->topics, &at, &view)) {
-        struct plan_item *source = map_find(sources, view->view_of);
+        struct plan_item *source = map_remove(sources, view->view_of);
 
         if (source != NULL && source->warnings_count == 0 &&
-            !plan_only_appends(source)) {
+            !plan_only_appends(source) && !plan_masks_no_less(work, source)) {
             plan_warn(work->arena, source,
                       STR_LIT("the topic has views: if its serializers mask "
                               "less now, the views may show more"));
@@ -356,7 +356,7 @@ void plan_compare_views(struct plan_work *work)
     for (size_t i = 0; i < work->count; i++) {
         struct plan_item *item = &work->items[i];
 
-        plan_warn_of_masks(work->arena, item);
+        plan_warn_of_masks(work, item);
         if (item->kind == PLAN_VIEW && !str_is_null(item->definition_now) &&
             !plan_definition_narrows(item)) {
             plan_warn(

@@ -161,12 +161,13 @@ const char *traits_find_new_api(const struct plugin_source_file *files,
     return api == 2 ? "api = 2" : forwards ? "tm.forward" : NULL;
 }
 
-static struct traits traits_of_redact(bool lists_all)
+static struct traits traits_of_redact(bool is_named)
 {
     return (struct traits){.hides = true,
                            .options = {STR_LIT("mask"), STR_LIT("remove")},
                            .options_count = 2,
-                           .lists_all = lists_all};
+                           .lists_all = is_named,
+                           .is_guess = !is_named};
 }
 
 struct traits traits_of_name(struct str plugin)
@@ -196,4 +197,15 @@ struct traits traits_of(struct str plugin,
         }
     }
     return assumed;
+}
+
+struct traits traits_of_stored(const struct attachment *a,
+                               const struct plugin_sources *sources)
+{
+    const struct plugin_source *source =
+        plugin_sources_find(sources, a->plugin, a->generation);
+
+    return source == NULL
+               ? traits_of_name(a->plugin)
+               : traits_of(a->plugin, source->files, source->files_count);
 }

@@ -6,6 +6,7 @@
 #ifndef PLUGIN_TRAITS_CORE_H
 #define PLUGIN_TRAITS_CORE_H
 
+#include "metadata/model/attachment_core.h"
 #include "metadata/model/plugin_sources_core.h"
 
 enum { TRAITS_OPTIONS_MAX = 8 };
@@ -17,6 +18,7 @@ struct traits {
     int32_t options_count;
     bool hides;           /* it masks or removes fields */
     bool lists_all;       /* it hides no field that these options do not list */
+    bool is_guess;        /* its code only resembles that of redact */
     bool reads_only_json; /* record:json() must not decode Avro or Protobuf */
 };
 
@@ -28,6 +30,9 @@ struct traits traits_of_name(struct str plugin);
 /* The declared traits, or else those that the name or the code suggests. */
 struct traits traits_of(struct str plugin,
                         const struct plugin_source_file *files, int32_t count);
+/* The same for an attached plugin. sources: may be NULL. */
+struct traits traits_of_stored(const struct attachment *a,
+                               const struct plugin_sources *sources);
 
 /* A key in the plugin's own table that brokers below feature level 10 refuse;
  * null: there is none. They ignore keys that it inherits from a metatable. */

@@ -57,17 +57,6 @@ static bool replay_is_same(struct jsonscan_value a, struct jsonscan_value b)
 
 /* --- masks --- */
 
-static struct traits replay_traits(const struct attachment *a,
-                                   const struct plugin_sources *sources)
-{
-    const struct plugin_source *source =
-        plugin_sources_find(sources, a->plugin, a->generation);
-
-    return source == NULL
-               ? traits_of_name(a->plugin)
-               : traits_of(a->plugin, source->files, source->files_count);
-}
-
 static bool replay_passes(enum attachment_on_error policy)
 {
     return policy == ATTACHMENT_MARK || policy == ATTACHMENT_PASS;
@@ -129,12 +118,12 @@ static bool replay_covers_fields(const struct lineup *serializers,
                                  const struct plugin_sources *sources)
 {
     struct traits theirs[LINEUP_SERIALIZERS_MAX] = {0};
-    struct traits own = replay_traits(mask, sources);
+    struct traits own = traits_of_stored(mask, sources);
     bool is_covered = own.lists_all;
 
     for (int32_t s = 0; s < lineup_count(serializers); s++) {
         if (replay_is_strict(&serializers->items[s], mask)) {
-            theirs[s] = replay_traits(&serializers->items[s], sources);
+            theirs[s] = traits_of_stored(&serializers->items[s], sources);
         }
     }
     for (int32_t i = 0; is_covered && i < own.options_count; i++) {

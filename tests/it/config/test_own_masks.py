@@ -52,6 +52,20 @@ def test_a_mask_without_a_list_gets_a_general_warning(
             "hide hides fields, which new records may keep after this change"]
 
 
+def test_other_changes_of_a_mask_get_a_warning(tmp_path, start_broker):
+    card = "mask = { 'card' }"
+    general = [
+        "hide runs at a fetch, so readers may get data that it hides now"]
+    source = MASKS["own"].replace("on_produce", "on_fetch")
+    site = Site(tmp_path, hide=source).start(start_broker, topic(card))
+    assert warnings(site, topic(card + ", one = 'x'")) == general
+    for word in "pass", "mark":
+        assert f'on_fetch_error = "{word}" lets a record through unmasked' in (
+            warnings(site, topic(f"{card}, on_fetch_error = '{word}'"))[0])
+    site.plugin("hide", source.replace("() end", "() return end"))
+    assert warnings(site, topic(card)) == general
+
+
 def test_a_declaration_that_a_plan_cannot_read_is_refused(
         tmp_path, start_broker):
     site = Site(tmp_path).start(start_broker, "")

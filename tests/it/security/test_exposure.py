@@ -49,6 +49,18 @@ LEAKS = {
         EXEMPT + COPY + "topics.out.serializers = "
         "{ { 'redact', mask = { 'card' }, mode = 'shadow' } }",
         "orders -> pipeline p -> out"),
+    "exempt role": (
+        "topics.orders = masked 'Role:pay'\n" + COPY + "security.users = "
+        "{ ['tidemark.pipeline.p'] = { roles = { 'pay' } } }",
+        "orders -> pipeline p -> out"),
+    "not a mask": (
+        EXEMPT + COPY + "topics.out.serializers = inline [[ return { api = 1, "
+        "on_produce = function(r) return tm.json.rewrite(r.value, "
+        "{ id = '2' }) end } ]]", "orders -> pipeline p -> out"),
+    "a select beside another mask": (
+        VIEW % "select = 'id'" + COPY + "topics.out.serializers = "
+        "{ { 'redact', mask = { 'country' } } }",
+        "orders -> pipeline p -> out"),
     "letters": (LETTERS, "orders -> orders.dlq"),
     "copy of letters": (
         LETTERS.replace("mask()", "{ 'redact', mask = { 'card' } }")
@@ -93,6 +105,8 @@ CORRECT = [
     EXEMPT + "views.v = { from = 'orders', select = 'id' }\n"
     + COPY.replace("'orders'", "'v'"),
     VIEW % "select = 'id'" + COPY.replace("'orders'", "'v'"),
+    VIEW % "select = 'id'" + "topics.orders.serializers = { mask() }\n" + COPY
+    + "pipelines.p.processor = script 'tm.forward()'",
     LETTERS + "allow 'orders*'",
     LETTERS + "views.bad = { from = 'orders.dlq', select = 'id' } allow 'bad'",
     LETTERS + "topics['orders.dlq'] = masked() allow 'orders.dlq'\n" + QUEUE,
@@ -148,6 +162,13 @@ def test_a_correct_config_has_no_warning(shop):
         assert "warning:" not in shop.declare(config + " allow 'out'").plan()
 
 
+def test_a_mask_that_hides_more_has_no_warning(shop):
+    view = "views.v = { from = 'orders' }"
+    shop.declare(EXEMPT + view).apply()
+    assert "warning:" not in shop.declare(
+        "topics.orders = masked() " + view).plan()
+
+
 def test_the_source_of_a_masked_copy_is_named(shop):
     config = "topics.orders = {} topics.out.serializers = { mask() }\n" + COPY
     assert announcements(shop.declare(config + "allow 'o*'").plan()) == [
@@ -163,6 +184,9 @@ def test_roles_denials_and_the_mode_open_paths_too(shop):
     shop.run("acl", "deny", "bob", "read", "--topic", "out")
     assert announcements(shop.run("acl", "remove", "bob", "--deny", "--yes")
                          ) == [("User:bob", path)]
+    assert "can read past masks" in shop.run(
+        "user", "alter", "bob", "--superuser", "--dry-run")
+    assert "warning:" not in shop.add_user("new-admin", "--superuser")
     assert "can read past masks" in shop.run(
         "acl", "allow", "bob", "alter", "--cluster", "--dry-run")
     assert announcements(shop.declare(
@@ -186,6 +210,23 @@ def test_a_copy_that_keeps_unmasked_records_is_named(shop):
         assert warning in shop.declare(closed).plan()
         assert "warning:" not in shop.declare(
             closed + "topics.out.serializers = { mask() }").plan()
+
+
+def test_old_copies_of_processors_and_beside_views_are_named(shop):
+    forward = COPY + "pipelines.p.processor = script 'tm.forward()'\n"
+    view = VIEW % "serializers = { mask() }"
+    shop.declare(view + forward).apply()
+    for config in (view + forward + "topics.orders.serializers = { mask() }",
+                   view + "pipelines.p = { state = 'absent' }"):
+        assert "old records in out may still show" in shop.declare(
+            config).plan("--allow-delete")
+
+
+def test_a_pipeline_with_the_name_of_its_target_is_refused(shop):
+    shop.declare("topics.orders = {}").apply()
+    shop.run("topic", "create", "p")
+    shop.declare(EXEMPT + COPY.replace("'out'", "'p'")).reload()
+    assert "rename the pipeline" in shop.broker.log()
 
 
 def test_a_reader_loses_its_right_before_a_pipeline_begins(shop):
