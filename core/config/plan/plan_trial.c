@@ -119,6 +119,21 @@ static bool trial_take_batch(void *arg, const struct batch_header *stored,
     return plan_sample_goes_on(&job->sample);
 }
 
+/* "redact would drop 2 of the last 3 records" */
+static const char *trial_forecast(const struct trial_job *job,
+                                  const struct trial_plugin *plugin,
+                                  const char *action, int32_t count,
+                                  const char *noun)
+{
+    bool is_shadow = str_eq(plugin->spec->words.mode, STR_LIT("shadow"));
+
+    return arena_printf(job->arena, "%s%s would %s %d of the last %d %s%s",
+                        plugin->spec->plugin.ptr,
+                        is_shadow ? ", once it is live," : "", action, count,
+                        job->records, noun, job->records == 1 ? "" : "s")
+        .ptr;
+}
+
 /* A reason could quote a record, and plans are often shared. */
 static void trial_warn(const struct trial_job *job,
                        const struct trial_plugin *plugin, const char *action,
@@ -127,32 +142,38 @@ static void trial_warn(const struct trial_job *job,
     if (count > 0) {
         plan_warn(
             job->arena, item,
-            arena_printf(job->arena,
-                         "%s%s would %s %d of the last %d record%s: `tidemark "
-                         "plugin replay` shows why",
-                         plugin->spec->plugin.ptr,
-                         str_eq(plugin->spec->words.mode, STR_LIT("shadow"))
-                             ? ", once it is live,"
-                             : "",
-                         action, count, job->records,
-                         job->records == 1 ? "" : "s"));
+            arena_printf(job->arena, "%s: `tidemark plugin replay` shows why",
+                         trial_forecast(job, plugin, action, count, "record")));
     }
 }
 
-static void trial_warn_of_withheld(const struct trial_job *job,
-                                   const struct trial_plugin *plugin,
-                                   struct plan_item *item)
+static void trial_warn_of_fetches(const struct trial_job *job,
+                                  const struct trial_plugin *plugin,
+                                  struct plan_item *item)
 {
+    enum chain_on_error on_error = trial_member(plugin, true).on_error;
+    const char *fail = "fail at a fetch for";
+
     if (plugin->withheld > 0) {
         plan_warn(
             job->arena, item,
-            arena_printf(
-                job->arena,
-                "%s would withhold %d of the last %d value%s, so consumers "
-                "would get null: `tidemark plugin replay` shows why. Correct "
-                "the plugin, or hide the fields with a view's `select` instead",
-                plugin->spec->plugin.ptr, plugin->withheld, job->records,
-                job->records == 1 ? "" : "s"));
+            arena_printf(job->arena,
+                         "%s, so consumers would get null: `tidemark plugin "
+                         "replay` shows why. Correct the plugin, or hide the "
+                         "fields with a view's `select` instead",
+                         trial_forecast(job, plugin, "withhold",
+                                        plugin->withheld, "value")));
+    }
+    if (on_error != CHAIN_ON_ERROR_PASS && on_error != CHAIN_ON_ERROR_MARK) {
+        trial_warn(job, plugin, fail, plugin->fetch_failures, item);
+    } else if (plugin->fetch_failures > 0) {
+        plan_warn(
+            job->arena, item,
+            arena_printf(job->arena,
+                         "%s, so readers would get them unmasked: `tidemark "
+                         "plugin replay` shows why. Correct the plugin",
+                         trial_forecast(job, plugin, fail,
+                                        plugin->fetch_failures, "record")));
     }
 }
 
@@ -181,9 +202,7 @@ static void trial_report(const struct trial_job *job, struct plan_item *item)
             trial->refused += plugin->fates[fate];
             trial_warn(job, plugin, actions[fate], plugin->fates[fate], item);
         }
-        trial_warn_of_withheld(job, plugin, item);
-        trial_warn(job, plugin, "fail at a fetch for", plugin->fetch_failures,
-                   item);
+        trial_warn_of_fetches(job, plugin, item);
     }
     plan_paths_warn(&job->paths, job->records, item, job->arena);
 }

@@ -235,3 +235,27 @@ def test_check_finds_the_slips_of_a_partitioner(tmp_path, function, error):
                           cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == bool(error), done
     assert error in done.stderr
+
+
+def test_an_error_does_not_quote_a_secret_option(site, tmp_path):
+    (tmp_path / "key").write_text("hunter2")
+    for kind, value in (("string", "'hunter2'"),
+                        ("secret", f"secret 'file:{tmp_path}/key'")):
+        (tmp_path / "plugins/own.lua").write_text(f"""local key
+          return {{ api = 1, options = {{ key = {{ type = '{kind}' }} }},
+          init = function(options) key = options.key end,
+          on_produce = function() error('bad key ' .. tostring(key)) end }}""")
+        text = plan(site, "{ t = { serializers = { "
+                    f"{{ 'own', key = {value} }} }} }} }}")[0]
+        assert "the first error is plugins/own.lua:4" in text
+        assert ("bad key" in text) == (kind == "string")
+
+
+def test_a_failure_at_a_fetch_names_its_effect(site):
+    for key, effect in (
+            ("mode = 'shadow'", ", once it is live, would withhold 40"),
+            ("on_fetch_error = 'pass'", "readers would get them unmasked"),
+            ("on_fetch_error = 'mark'", "readers would get them unmasked")):
+        assert effect in plan(site, """{ t = { serializers = { {
+          inline [[return { api = 1, on_fetch = function() error() end }]],
+          """ + key + " } } } }")[0]
