@@ -153,14 +153,15 @@ void plan_matches_count(const struct plan_look *look,
                         const struct look_topic *used, size_t views,
                         struct plan_item *item, struct arena *arena);
 
+struct exposure_side;
 struct processor_input;
 
 /* Reads the latest records of a topic or view as a pipeline's worker would. */
 struct look_feed {
     const struct plan_look *look;
     struct str client_id;
-    struct str principal;
-    size_t shares; /* of the limits of reading */
+    struct principal user; /* with its roles after the plan */
+    size_t shares;         /* of the limits of reading */
     /* False: that is enough. */
     bool (*take)(struct look_feed *feed, const struct processor_input *input);
     bool lacks_older; /* out: these three as in struct look_sample */
@@ -178,6 +179,7 @@ bool plan_processor_is_tried(const struct plan_look *look,
 struct look_inputs {
     const struct look_topic *source;
     const struct look_topic *lookups[PIPELINE_LOOKUPS_MAX];
+    const struct exposure_side *after; /* the plan */
 };
 /* Sets item->pipeline.run, and adds warnings. So many items share the limits of
  * reading. */
@@ -207,6 +209,8 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload);
 void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena);
+/* Whether the files of an open plugin have the text as a name or a string. */
+bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text);
 /* Warns of the paths that an open plugin asked for, and never found in so many
  * records. The caller of the plan must have the right to read them. */
 void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
@@ -232,6 +236,9 @@ void plan_errors_warn(const struct look_plugin *plugin, bool may_quote,
 struct principal plan_policy_caller(const struct plan_look *look,
                                     struct arena *arena);
 
+/* The differences between the declared and the stored security. */
+struct policy_plan plan_policy_compare(const struct plan_look *look,
+                                       bool allow_delete, struct arena *arena);
 /* Adds the warnings of plan->policy: about clients, and about views. */
 void plan_policy_warn(const struct plan_look *look, struct plan *plan);
 

@@ -295,7 +295,9 @@ static bool matches_feed_batch(void *arg, const struct batch_header *stored,
     struct matches_job *job = arg;
     struct render_filter filter = {
         .view = &job->view,
-        .reader = condition_reader_of(job->feed->principal, NULL, 0),
+        .reader =
+            condition_reader_of(job->feed->user.name, job->feed->user.roles,
+                                job->feed->user.roles_count),
         .decoder = job->sample.context.decoder,
         .source = matches_input(job, &job->source),
         .own = matches_input(job, &job->own),
@@ -340,7 +342,9 @@ void plan_matches_feed(struct look_feed *feed, const struct look_topic *used,
     bool is_open;
 
     job.sample.context.client_id = feed->client_id;
-    job.sample.context.principal = feed->principal;
+    job.sample.context.principal = feed->user.name;
+    job.sample.context.roles = feed->user.roles;
+    job.sample.context.roles_count = feed->user.roles_count;
     is_open = matches_open_source(&job, &arena) &&
               (str_eq(name, used->topic->name) ||
                matches_open_view(&job, name, &arena));

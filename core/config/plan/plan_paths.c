@@ -187,35 +187,36 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
     }
 }
 
-static bool paths_has_string(struct str source, struct str path)
+bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text)
 {
+    const struct plugin_file *files;
+    int32_t count = plugin_program_files(plugin->program, &files);
     struct lexer lexer;
 
-    lexer_init(&lexer, source);
-    for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
-        if (lexer.kind == LEXER_TEXT && !lexer.escaped &&
-            str_eq(lexer.text, path)) {
-            return true;
+    for (int32_t i = 0; i < count; i++) {
+        lexer_init(&lexer, files[i].text);
+        for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
+            if ((lexer.kind == LEXER_NAME ||
+                 (lexer.kind == LEXER_TEXT && !lexer.escaped)) &&
+                str_eq(lexer.text, text)) {
+                return true;
+            }
         }
     }
     return false;
 }
 
 /* Whether the plugin's files or options spell out the path. Any other path may
- * be made from a record's data. */
-static bool paths_is_written(const struct look_plugin *plugin, struct str path,
-                             struct arena *arena)
+ * be made from a record's data. Fields that options name are often optional, as
+ * in a JSON Schema. */
+static bool paths_is_written(const struct look_plugin *plugin,
+                             const struct asked_path *at, struct arena *arena)
 {
-    const char *quoted = arena_printf(arena, "\"%s\"", path.ptr).ptr;
-    const struct plugin_file *files;
-    int32_t count = plugin_program_files(plugin->program, &files);
+    const char *quoted = arena_printf(arena, "\"%s\"", at->path.ptr).ptr;
 
-    for (int32_t i = 0; i < count; i++) {
-        if (paths_has_string(files[i].text, path)) {
-            return true;
-        }
-    }
-    return plugin->options.len > 0 && strstr(plugin->options.ptr, quoted);
+    return plugin->options.len > 0 && strstr(plugin->options.ptr, quoted)
+               ? !at->is_field
+               : plan_paths_is_in_source(plugin, at->path);
 }
 
 void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
@@ -226,9 +227,9 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
         const struct asked_path *at = &plugin->asked.items[i];
         int32_t count = MIN(at->misses, records);
 
-        if (at->is_found || count == 0 ||
+        if (asked_is_found(&plugin->asked, at) || count == 0 ||
             paths_is_planned(plugin->look, at->path, arena) ||
-            !paths_is_written(plugin, at->path, arena)) {
+            !paths_is_written(plugin, at, arena)) {
             continue;
         }
         plan_warn(

@@ -456,19 +456,26 @@ static void policy_take_problem(void *arg, const struct jsontree *row)
     }
 }
 
+struct policy_plan plan_policy_compare(const struct plan_look *look,
+                                       bool allow_delete, struct arena *arena)
+{
+    const struct auth_wanted *wanted = look->settings->security.wanted;
+
+    return policy_compare(wanted, look->state.auth,
+                          wanted->has_table || look->settings->strict
+                              ? POLICY_OF_ANY_FILE
+                              : POLICY_OF_THIS_FILE,
+                          allow_delete, arena);
+}
+
 void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                          struct plan *plan)
 {
     const struct settings *settings = look->settings;
-    const struct auth_wanted *wanted = settings->security.wanted;
     struct policy_plan *policy = &plan->policy;
     struct policy_look own = {.plan = plan, .end = &policy->warnings};
 
-    *policy = policy_compare(wanted, look->state.auth,
-                             wanted->has_table || settings->strict
-                                 ? POLICY_OF_ANY_FILE
-                                 : POLICY_OF_THIS_FILE,
-                             allow_delete, &plan->arena);
+    *policy = plan_policy_compare(look, allow_delete, &plan->arena);
     plan->blocked += policy->counts[POLICY_BLOCKED];
     plan->blocked_users =
         settings->strict ? policy_count_blocked_users(policy) : 0;

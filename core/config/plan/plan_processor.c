@@ -5,6 +5,7 @@
  * warning. */
 #include "config/plan/plan_look_private.h"
 
+#include "config/plan/plan_leaks.h"
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
 #include "plugin/host/withheld_core.h"
@@ -39,6 +40,7 @@ struct probe {
     struct store *loading;    /* the rows of the lookup that is being read */
     unsigned partial_lookups; /* a bit for each */
     struct store *state;
+    struct leaks leaks;
     struct probe_faults certain;
     struct probe_faults if_whole; /* these count if the state is the worker's */
     int32_t failures;             /* of all calls */
@@ -157,6 +159,9 @@ static bool probe_count(struct probe *probe,
     }
     for (int32_t i = 0; i < result->emits_count; i++) {
         probe->out->emitted[result->emits[i].target]++;
+        leaks_take_output(&probe->leaks,
+                          probe->pipeline->targets[result->emits[i].target],
+                          &result->emits[i].record);
     }
     while (store_take_change(probe->state, &change)) {
         /* This frees the deleted keys. */
@@ -177,6 +182,7 @@ static bool probe_take_record(struct look_feed *feed,
         probe->out->withheld++;
         return true;
     }
+    leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
     return probe_count(probe, &result, false);
 }
@@ -213,6 +219,7 @@ static bool probe_take_row(struct look_feed *feed,
     struct probe *probe = container_of(feed, struct probe, feed);
 
     if (!str_is_null(input->record->key)) {
+        leaks_take_input(&probe->leaks, input->record);
         store_load(probe->loading,
                    &(struct store_entry){.key = input->record->key,
                                          .value = input->record->value,
@@ -233,6 +240,7 @@ static void probe_load_lookup(struct probe *probe, int32_t place,
     probe->loading = store_new();
     if (used != NULL) {
         feed->take = probe_take_row;
+        leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, used, name);
         is_partial = feed->lacks_older || feed->has_gaps;
         if (feed->has_gaps) { /* its rows may be outdated */
@@ -281,7 +289,7 @@ static bool probe_open(struct probe *probe, struct look_sample *sample,
             probe_count_partitions(sample->look, pipeline->targets[i])};
     }
     sample->context.topic = pipeline->from;
-    sample->context.principal = probe->feed.principal;
+    sample->context.principal = probe->feed.user.name;
     if (!plan_sample_open(
             sample, plugin,
             probe_count_partitions(sample->look, sample->used->topic->name),
@@ -372,6 +380,7 @@ static void probe_report(struct probe *probe, struct plan_item *item,
                           "the source withholds: correct that plugin, or read "
                           "through a view"));
     }
+    leaks_warn(&probe->leaks, &probe->plugin, item, arena);
     plan_paths_warn_of_plugin(&probe->plugin, out->records, item, arena);
 }
 
@@ -386,6 +395,7 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
     sample = plan_sample_begin(probe->feed.look, inputs->source);
     probe->state = store_new();
     probe->feed.take = probe_take_record;
+    leaks_begin_input(&probe->leaks, probe->pipeline->from);
     if (probe_open(probe, &sample, item->pipeline.wanted->processor->items)) {
         plan_matches_feed(&probe->feed, inputs->source, probe->pipeline->from);
         probe_run_timers(probe);
@@ -400,6 +410,7 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
     processor_close(probe->processor);
     plan_sample_close(&probe->plugin);
     plan_sample_end(&sample);
+    leaks_fini(&probe->leaks);
     store_free(probe->state);
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
         store_free(probe->lookups[i].rows);
@@ -433,12 +444,14 @@ void plan_processor_try(const struct plan_look *look,
         pipelines_find(look->state.topics.pipelines, item->name);
     struct str id =
         arena_printf(arena, PIPELINE_ID_PREFIX "%s", item->name.ptr);
+    struct principal user = {.name = arena_printf(arena, "User:%s", id.ptr)};
     struct probe probe = {
         .pipeline = wanted,
         .feed = {.look = look,
                  .client_id = id,
-                 .principal = arena_printf(arena, "User:%s", id.ptr),
+                 .user = user,
                  .shares = items * (size_t)(1 + wanted->lookups_count)},
+        .leaks = {.after = inputs->after, .feed = &probe.feed},
         .may_quote = true,
         .out = ARENA_NEW(arena, struct plan_run),
         .arena = arena};
@@ -455,6 +468,8 @@ void plan_processor_try(const struct plan_look *look,
     }
     probe_check_rights(&probe, caller, inputs->source);
     if (str_is_null(probe.out->unknown)) {
+        probe.feed.user.roles_count = authorizer_roles(
+            inputs->after->auth, &user, arena, &probe.feed.user.roles);
         probe_run(&probe, inputs, item, has_named_topic);
     }
     if (probe.out->records > 0 || !str_is_null(probe.out->unknown)) {

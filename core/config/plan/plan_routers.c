@@ -225,7 +225,7 @@ void plan_routers_try(const struct plan_look *look,
     struct routers_job job = {
         .feed = {.look = look,
                  .client_id = STR_LIT("tidemark"),
-                 .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
+                 .user.name = STR_LIT(PRINCIPAL_ANONYMOUS),
                  .shares = samples,
                  .take = routers_take},
         .may_quote = true};

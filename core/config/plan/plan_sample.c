@@ -60,7 +60,7 @@ void plan_sample_close(struct look_plugin *plugin)
 {
     plugin_close(plugin->state);
     plugin_program_unref(plugin->program);
-    arena_reset(&plugin->asked.arena);
+    asked_fini(&plugin->asked);
     *plugin = (struct look_plugin){0};
 }
 

@@ -5,6 +5,8 @@
  * plan_matches.c and plan_trial.c then read the records. */
 #include "config/plan/plan_look_private.h"
 
+#include "config/plan/exposure_core.h"
+#include "config/plan/policy_loss_core.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
@@ -469,6 +471,12 @@ static void usage_try(struct usage *usage, struct plan_item *items,
                       size_t count, struct arena *arena)
 {
     struct principal caller = plan_policy_caller(usage->look, &usage->arena);
+    const struct state *state = &usage->look->state;
+    struct policy_plan policy =
+        plan_policy_compare(usage->look, false, &usage->arena);
+    struct policy_loss rights = policy_loss_open(state->auth, &policy);
+    struct exposure_side after = {dataflow_of(state, items, count),
+                                  rights.after};
 
     for (size_t i = 0; i < count; i++) {
         struct plan_item *item = &items[i];
@@ -479,6 +487,7 @@ static void usage_try(struct usage *usage, struct plan_item *items,
         if (plan_processor_is_tried(usage->look, item)) {
             struct look_inputs inputs = usage_add_inputs(usage, item);
 
+            inputs.after = &after;
             plan_processor_try(usage->look, &caller, &inputs, usage->trials,
                                item, arena);
         }
@@ -495,6 +504,8 @@ static void usage_try(struct usage *usage, struct plan_item *items,
                 usage->look, &caller, used, usage->trials, item, arena);
         }
     }
+    dataflow_fini(&after.flow);
+    policy_loss_close(&rights);
 }
 
 void plan_look_at_usage(struct plan_look *look, struct plan_item *items,

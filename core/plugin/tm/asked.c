@@ -3,10 +3,24 @@
 
 #include "base/array.h"
 #include "plugin/tm/json_path.h"
+#include "plugin/tm/luajson.h"
 #include "plugin/tm/tm.h"
 #include "plugin/tm/tm_shared.h"
 
-enum { ASKED_PATHS_MAX = 256 };
+enum { ASKED_PATHS_MAX = 256, ASKED_NAMES_MAX = 65536 };
+
+void asked_fini(struct asked *asked)
+{
+    map_fini(&asked->names);
+    arena_reset(&asked->arena);
+}
+
+bool asked_is_found(const struct asked *asked, const struct asked_path *path)
+{
+    return path->is_found ||
+           (path->is_field && (map_count(&asked->names) == ASKED_NAMES_MAX ||
+                               map_find(&asked->names, path->path) != NULL));
+}
 
 /* NULL: the path is not counted. */
 static struct asked_path *asked_find_or_add(struct asked *asked,
@@ -28,6 +42,55 @@ static struct asked_path *asked_find_or_add(struct asked *asked,
     return added;
 }
 
+/* Whether the script is the caller, and not error() or a function of the host.
+ * Those are C, which has no lines. */
+static bool asked_is_by_script(lua_State *lua)
+{
+    lua_Debug at;
+
+    return lua_getstack(lua, 1, &at) && lua_getinfo(lua, "l", &at) &&
+           at.currentline > 0;
+}
+
+/* __index of a watched table */
+static int asked_count_miss(lua_State *lua)
+{
+    struct asked_path *path =
+        lua_type(lua, 2) == LUA_TSTRING && asked_is_by_script(lua)
+            ? asked_find_or_add(tm_host_of(lua)->shared->asked,
+                                tm_check_str(lua, 2))
+            : NULL;
+
+    if (path != NULL) {
+        path->misses += path->misses < INT32_MAX;
+        path->is_field = true;
+    }
+    return 0;
+}
+
+/* Watches all objects in the value at the top. Its decoder limits the depth. */
+static void asked_watch(lua_State *lua, struct asked *asked)
+{
+    if (!lua_istable(lua, -1) || !lua_checkstack(lua, LUA_MINSTACK)) {
+        return;
+    }
+    if (!lua_getmetatable(lua, -1)) {
+        luajson_mark(lua, LUAJSON_WATCHED);
+        lua_getmetatable(lua, -1);
+        lua_pushcfunction(lua, asked_count_miss);
+        lua_setfield(lua, -2, "__index");
+    }
+    lua_pop(lua, 1);
+    for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1)) {
+        if (lua_type(lua, -2) == LUA_TSTRING &&
+            lua_rawlen(lua, -2) <= JSON_PATH_BYTES_MAX &&
+            map_count(&asked->names) < ASKED_NAMES_MAX) {
+            (void)map_put(&asked->names, tm_check_str(lua, -2), asked);
+        }
+        asked_watch(lua, asked);
+    }
+}
+
 /* Upvalue 1 is the function, and 2 the place of its path. */
 static int asked_call(lua_State *lua)
 {
@@ -43,6 +106,9 @@ static int asked_call(lua_State *lua)
     if (path != NULL && results == 1) {
         path->misses += lua_isnil(lua, -1);
         path->is_found |= !lua_isnil(lua, -1);
+    }
+    if (results == 1) {
+        asked_watch(lua, tm_host_of(lua)->shared->asked);
     }
     return results;
 }
@@ -79,12 +145,9 @@ void asked_push_function(lua_State *lua, const struct tm_function *function)
 void asked_note_fault(lua_State *lua)
 {
     struct asked *asked = tm_host_of(lua)->shared->asked;
-    lua_Debug at;
 
-    /* error() and the functions of the host are C, which has no lines. */
     if (asked != NULL && str_is_null(asked->fault) &&
-        lua_type(lua, -1) == LUA_TSTRING && lua_getstack(lua, 1, &at) &&
-        lua_getinfo(lua, "l", &at) && at.currentline > 0) {
+        lua_type(lua, -1) == LUA_TSTRING && asked_is_by_script(lua)) {
         asked->fault = arena_str(&asked->arena, tm_check_str(lua, -1));
     }
 }

@@ -23,6 +23,7 @@ enum luajson_mark {
     LUAJSON_MAP,       /* of MessagePack, with integers as keys */
     LUAJSON_TIMESTAMP, /* of MessagePack */
     LUAJSON_EXTENSION, /* any other extension of MessagePack */
+    LUAJSON_WATCHED,   /* an object in a trial: see asked.h */
     LUAJSON_MARKS,
 };
 

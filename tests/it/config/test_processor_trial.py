@@ -190,3 +190,70 @@ def test_the_steps_of_a_rename_count_each_record_once(tmp_path, start_broker):
             cwd=op.path, check=True, timeout=60)
     assert "warning" not in op.apply(config())
     op.check_sums(40)
+
+
+def test_a_missing_field_of_a_decoded_value_is_named(op):
+    op.send("src", '{"items":[{"sku":1}]}', partition=0)
+    trial, warnings = plan(op, config(), script("""local o = record:json()
+      local _ = o.totl, o.total, o.address, o[o.card or 1]
+      for _, item in ipairs(o.items or {}) do _ = item.sku, item.skuu end
+      assert(getmetatable(o) == nil and o.totl == nil)
+      tm.emit { value = o } setmetatable(o, {})"""))
+    assert trial["emitted"] == {"out": 3}
+    assert re.findall(r'reads "(.*?)"', warnings) == ["totl", "skuu"]
+
+
+CARD = "4111222233334444"
+USER = "User:tidemark.pipeline.p"
+
+
+def masking(topic, fields="'card'", exempt="Role:support"):
+    return (f"topics.{topic}.serializers = {{ {{ 'redact', on = 'fetch', "
+            f"mask = {{ {fields} }}, with = 'not for you', "
+            f"except = {{ '{exempt}', 'User:sup' }} }} }} ")
+
+
+def leaks(op, more, emit, keys=""):
+    trial, warnings = plan(op, config(keys, more), script(
+        f"local o = record:json() tm.emit {{ {emit} }}"))
+    assert trial["emitted"] == {"out": trial["records"]}
+    assert CARD not in warnings
+    return re.findall("puts the masked .* into (.*?) of out", warnings)
+
+
+def test_a_masked_value_in_another_place_is_found(op):
+    op.send("src", json.dumps({"card": CARD}))
+    both = masking("src", exempt=USER) + masking("out")
+    wraps = "value = { order = o }"
+    for emit, places in (
+            (wraps, ['"order.card"']),
+            ("value = o", []),
+            ("value = { o }", []),
+            ("value = 'withheld ' .. o.card", []),
+            ("value = { cards = { 'no. ' .. o.card } }", ['"cards"']),
+            ("value = { by = { [o.card] = o } }", ['"by"', '"by.*.card"']),
+            ("value = o, key = o.card, headers = { pan = o.card }",
+             ["the key", 'the header "pan"'])):
+        assert leaks(op, both, emit) == places
+    assert not leaks(op, both + masking("out", "'order.card'"), wraps)
+    assert not leaks(op, both + masking("src"), wraps)
+    assert leaks(op, both + "views = { v = { from = 'src' } }", wraps,
+                 "from = 'v'")
+    op.send("names", {"key": "w", "value": json.dumps({"card": CARD[::-1]})})
+    assert leaks(op, masking("names", exempt=USER),
+                 "value = { w = tm.lookup('names', 'w') }",
+                 "lookup = 'names'") == ['"w"']
+    # The other cards are short, and this one is no longer a secret.
+    op.send("src", json.dumps({"card": "1", "note": f"paid by {CARD}"}))
+    assert not leaks(op, both, wraps)
+
+
+def test_roles_and_readers_after_the_plan_count(op):
+    op.send("src", json.dumps({"card": CARD}))
+    more = masking("src") + """security = { mode = 'enforce',
+      superusers = { 'User:boss' },
+      users = { ['tidemark.pipeline.p'] = { roles = { 'support' } } },
+      acls = { { principal = '%s', topic = 'out', allow = 'read' } } }"""
+    assert leaks(op, more % "User:ana", "value = o") == ['"card"']
+    for exempt in "Role:support", "User:sup":
+        assert not leaks(op, more % exempt, "value = o")
