@@ -254,6 +254,7 @@ def test_roles_and_readers_after_the_plan_count(op):
       superusers = { 'User:boss' },
       users = { ['tidemark.pipeline.p'] = { roles = { 'support' } } },
       acls = { { principal = '%s', topic = 'out', allow = 'read' } } }"""
-    assert leaks(op, more % "User:ana", "value = o") == ['"card"']
+    unmasked = "value = assert(o.card ~= 'not for you') and o"
+    assert leaks(op, more % "User:ana", unmasked) == ['"card"']
     for exempt in "Role:support", "User:sup":
         assert not leaks(op, more % exempt, "value = o")
