@@ -13,8 +13,10 @@
 #include "plugin/render/render.h"
 #include "plugin/render/replay_core.h"
 #include "plugin/route/route.h"
+#include "plugin/view/skip_marker_core.h"
 
 enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
+enum { FETCH_TAKES_EMPTY_VERSION = 5 }; /* kafka-python 2.0 sends version 4 */
 
 struct fetch_render {
     struct fetch *fetch;
@@ -204,6 +206,41 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
     return FLOW_AGAIN;
 }
 
+/* A mirror's copy can end with batches that have no records, and kafka-python 2
+ * fails on such an answer. Replaces it with a skip marker for the first batch.
+ * The range is loaded, so its header is read from memory. */
+static bool fetch_read_skip_empty(struct fetch *f, struct fetch_item *item)
+{
+    struct log_range first = item->range;
+    uint8_t header[BATCH_HEADER_BYTES];
+    struct batch_header h;
+    uint8_t *marker;
+
+    first.bytes = sizeof(header);
+    if (f->r->version >= FETCH_TAKES_EMPTY_VERSION ||
+        item->range.bytes % sizeof(header) != 0 ||
+        log_range_read(&first, header, NULL) ||
+        batch_parse(header, sizeof(header), &h)) {
+        return false;
+    }
+    marker = arena_raw(f->r->arena, MARKER_BYTES);
+    if (!skip_marker_write(
+            session_skip_client(f->r), f->r->version,
+            &(struct skip_scan){.view_id = item->topic_id,
+                                .partition = item->wish->partition,
+                                .leader_epoch = h.leader_epoch,
+                                .fetch_offset = item->wish->fetch_offset,
+                                .scanned_end = batch_last_offset(&h) + 1},
+            marker)) {
+        return false;
+    }
+    fetch_read_drop(item);
+    item->rendered = (const char *)marker;
+    item->range.bytes = MARKER_BYTES;
+    f->read_bytes += MARKER_BYTES;
+    return true;
+}
+
 /* Reads a partition that needs no scan. */
 static enum flow_verdict fetch_read_range(struct fetch *f,
                                           struct fetch_item *item)
@@ -231,6 +268,8 @@ static enum flow_verdict fetch_read_range(struct fetch *f,
         f->r, &(struct lookup_topic){.id = item->topic_id, .by_id = true});
     if (topic == NULL) {
         fetch_read_drop(item);
+    } else if (topic->settings.mirror && fetch_read_skip_empty(f, item)) {
+        return FLOW_NEXT;
     } else if (lineup_changes_reads(topic->serializers)) {
         return fetch_read_render(f, item, topic);
     } else {

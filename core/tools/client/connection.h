@@ -35,11 +35,12 @@ struct connection {
     const volatile bool *stop; /* borrowed; NULL: never stops */
     struct str client_id;      /* borrowed; null: "tidemark-cli" */
     const struct credentials *credentials; /* borrowed; NULL: none */
-    int silence_ms;  /* the longest wait for a byte; 0: only deadlines count */
-    int fd;          /* -1: closed */
-    int error;       /* errno of the last connect() that failed */
-    struct tls *tls; /* NULL: closed, or without TLS */
-    bool may_probe;  /* it has served no request yet: see mismatch.h */
+    int silence_ms;   /* the longest wait for a byte; 0: only deadlines count */
+    int fd;           /* -1: closed */
+    int error;        /* errno of the last connect() that failed */
+    struct tls *tls;  /* NULL: closed, or without TLS */
+    bool may_probe;   /* it has served no request yet: see mismatch.h */
+    bool is_tidemark; /* the broker announces our feature level */
     uint32_t mechanisms;  /* that the broker offers; 0: not known */
     int64_t login_due_ms; /* when to log in again; 0: never */
     int64_t throttled_ms; /* until then the broker reads no request */

@@ -267,6 +267,11 @@ static enum err exchange_versions(struct connection *connection,
                 (struct connection_range){api->min_version, api->max_version};
         }
     }
+    connection->is_tidemark = false;
+    for (int32_t i = 0; !err && i < response.finalized_features_count; i++) {
+        connection->is_tidemark |= str_eq(response.finalized_features[i].name,
+                                          STR_LIT("tidemark.level"));
+    }
     arena_reset(&arena);
     return err;
 }

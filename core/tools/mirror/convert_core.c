@@ -196,7 +196,8 @@ static enum err convert_batch(struct convert *convert, uint8_t *batch,
                           convert_producer_id(h->producer_id));
             batch_seal(batch);
         }
-        if (!convert_omit_withheld(convert, batch, h, output)) {
+        if (!convert->may_withhold ||
+            !convert_omit_withheld(convert, batch, h, output)) {
             output->run = str_sub(batch - output->run.len,
                                   output->run.len + (size_t)h->bytes);
         }

@@ -28,8 +28,9 @@ struct convert {
     /* The copy's producers; needed only for such deleted offsets. */
     const struct describe_producers_response_producer_state *producers;
     int32_t producers_count;
-    int64_t withheld; /* out: the withheld values of the last answer */
-    bool was_cut;     /* the last answer had only a part of a batch */
+    int64_t withheld;  /* out: the withheld values of the last answer */
+    bool may_withhold; /* the source is Tidemark, so batches are searched */
+    bool was_cut;      /* the last answer had only a part of a batch */
 };
 
 /* Notes the copy's last batch, which the source must then confirm.

@@ -190,11 +190,13 @@ static void source_take_batches(struct source_reader *reader,
 {
     struct convert before = p->convert;
     struct why why;
-    enum err err = convert_answer(
+    enum err err;
+
+    p->convert.may_withhold = reader->source.is_tidemark;
+    err = convert_answer(
         &p->convert,
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
         in->high_watermark, &reader->arena, &p->batches, &why);
-
     p->source_start = in->log_start_offset;
     p->refused_offset = -1;
     p->is_stuck = err || (p->is_stuck && in->high_watermark > before.end);

@@ -3,6 +3,7 @@
 #include "tools/mirror/convert_core.h"
 #include "lib/fixture.h"
 #include "metadata/model/mirror_core.h"
+#include "plugin/host/withheld_core.h"
 #include "storage/log/compact_batch_core.h"
 #include "wire/marker.h"
 
@@ -210,6 +211,28 @@ static void wrong_batches_are_never_copied(void **state)
     assert_string_equal(converted(&convert, 9), "retry");
 }
 
+static void only_a_source_that_may_withhold_is_searched(void **state)
+{
+    struct record_header mark = {STR_LIT(CHAIN_MARK),
+                                 STR_LIT(WITHHELD_BY_ON_FETCH)};
+    struct batch_options options = BATCH_OPTIONS;
+
+    (void)state;
+    for (int is_ours = 0; is_ours < 2; is_ours++) {
+        struct convert convert = {.may_withhold = is_ours};
+        struct batch_builder builder;
+        struct str batch;
+
+        batch_builder_init(&builder, &arena, &options, 100);
+        batch_builder_add(&builder, &(struct batch_record){.headers = &mark,
+                                                           .headers_count = 1});
+        assert_int_equal(batch_builder_finish(&builder, &batch), ERR_NONE);
+        assert_int_equal(
+            convert_answer(&convert, batch, 1, &arena, &batch, &why), ERR_NONE);
+        assert_int_equal(convert.withheld, is_ours);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, begin)
 
 int main(void)
@@ -221,6 +244,7 @@ int main(void)
         TEST(the_source_must_have_the_last_record),
         TEST(only_two_known_producers_can_differ),
         TEST(a_low_watermark_or_an_emptied_batch_proves_nothing),
+        TEST(only_a_source_that_may_withhold_is_searched),
         TEST(wrong_batches_are_never_copied),
     };
 
