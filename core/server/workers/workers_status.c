@@ -98,21 +98,6 @@ static void workers_status_passed(struct workers_entry *entry,
     workers_status_set(entry, WORKER_RUNNING);
 }
 
-static void workers_status_failure(struct workers_entry *entry,
-                                   const struct jsontree *row)
-{
-    /* The last commit of a stopping worker fails if its successor on another
-     * broker has fenced it. That is not a failure of the pipeline. */
-    if (entry->process.is_told_to_stop) {
-        return;
-    }
-    entry->process.has_reported_failure = true;
-    entry->failed_at =
-        (struct worker_place){(int32_t)jsontree_number(row, "partition"),
-                              jsontree_number(row, "offset")};
-    workers_status_fail(&entry->process, row->first->text);
-}
-
 static void workers_status_script_error(struct workers_entry *entry,
                                         const struct jsontree *row)
 {
@@ -131,6 +116,75 @@ static void workers_status_script_error(struct workers_entry *entry,
             .message = row->first->text,
             .count = (int32_t)jsontree_number(row, "count")});
     arena_reset(&arena);
+}
+
+/* Every on_fetch() counts, because a plugin need not declare that it hides. */
+static bool workers_status_is_masked(const struct image *image, struct str name)
+{
+    const struct topic *named = image_find_topic(image, name);
+    const struct topic *topics[] = {
+        named, image_resolve(image, named),
+        image_find_topic(image, topic_name_without_dlq(name))};
+    bool is_masked = false;
+
+    for (size_t i = 0; i < ARRAY_COUNT(topics); i++) {
+        is_masked |=
+            topics[i] != NULL && topics[i]->serializers != NULL &&
+            (topics[i]->serializers->flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+    }
+    return is_masked;
+}
+
+/* Whether a plugin's text in this failure could quote masked data. */
+static bool workers_status_may_leak(const struct workers_entry *entry,
+                                    const struct jsontree *row)
+{
+    const struct image *image =
+        controller_image(entry->workers->task.controller);
+    const struct pipeline *pipeline =
+        pipelines_find(image->pipelines, str_of(entry->name));
+    const struct topic *target =
+        image_find_topic(image, jsontree_member(row, "rejected_by")->text);
+    bool is_masked =
+        pipeline == NULL || workers_status_is_masked(image, pipeline->from);
+
+    for (int32_t i = 0; !is_masked && i < pipeline->lookups_count; i++) {
+        is_masked = workers_status_is_masked(image, pipeline->lookups[i]);
+    }
+    return is_masked && jsontree_member(row, "unquoted")->text.len > 0 &&
+           (target == NULL || lineup_count(target->serializers) > 0);
+}
+
+/* The status is logged and widely shown. `plugin errors` keeps the whole text,
+ * because its readers may also read stored records. */
+static void workers_status_failure(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    bool has_script = !str_is_null(entry->processor.plugin);
+    struct why why;
+
+    /* The last commit of a stopping worker fails if its successor on another
+     * broker has fenced it. That is not a failure of the pipeline. */
+    if (entry->process.is_told_to_stop) {
+        return;
+    }
+    entry->process.has_reported_failure = true;
+    entry->failed_at =
+        (struct worker_place){(int32_t)jsontree_number(row, "partition"),
+                              jsontree_number(row, "offset")};
+    if (!workers_status_may_leak(entry, row)) {
+        workers_status_fail(&entry->process, row->first->text);
+        return;
+    }
+    if (has_script && jsontree_member(row, "rejected_by")->text.len > 0) {
+        workers_status_script_error(entry, row);
+    }
+    (void)why_set(
+        &why, ERR_INVALID,
+        "%.*s; the reason could quote masked data, so see `tidemark plugin %s`",
+        STR_ARG(jsontree_member(row, "unquoted")->text),
+        has_script ? "errors" : "replay");
+    workers_status_fail(&entry->process, str_of(why.text));
 }
 
 static void workers_status_warning(struct workers_entry *entry,

@@ -27,6 +27,9 @@ static void worker_output_refused(void *arg, int64_t line, struct str reason)
         worker->failed_at =
             (struct worker_place){(int32_t)(line % count), line / count};
     }
+    worker->rejected_by = output->topic;
+    (void)why_set(&worker->unquoted, ERR_INVALID_RECORD,
+                  "topic \"%.*s\" rejects the output", STR_ARG(output->topic));
     worker->err = why_set(
         &worker->why, ERR_INVALID_RECORD,
         "topic \"%.*s\" rejects the output%s: %.*s; change that topic%s",

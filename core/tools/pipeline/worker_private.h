@@ -83,6 +83,9 @@ struct worker {
     struct worker_report report;
     enum err err; /* of a callback */
     struct why why;
+    struct why unquoted; /* `why` without a plugin's text; empty: it has none */
+    struct str
+        rejected_by; /* the topic that gave that text; null: the script */
     struct worker_place failed_at;
 };
 

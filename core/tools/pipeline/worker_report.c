@@ -147,6 +147,7 @@ void worker_report_script(struct worker *worker)
 void worker_report_end(struct worker *worker, enum err err)
 {
     struct worker_place at = worker->failed_at;
+    struct why *texts[] = {&worker->why, &worker->unquoted};
     struct memtext text;
 
     worker->report.next_ms = 0;
@@ -154,13 +155,17 @@ void worker_report_end(struct worker *worker, enum err err)
     if (!err) {
         return;
     }
-    if (at.offset >= 0) {
-        (void)why_wrap(&worker->why, err,
-                       "at offset %" PRId64 " of \"%.*s-%" PRId32 "\"",
-                       at.offset, STR_ARG(worker->source.topic), at.partition);
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        if (at.offset >= 0 && texts[i]->text[0] != '\0') {
+            (void)why_wrap(
+                texts[i], err, "at offset %" PRId64 " of \"%.*s-%" PRId32 "\"",
+                at.offset, STR_ARG(worker->source.topic), at.partition);
+        }
     }
     JSON_ROW(memtext_open(&text), JSON_WORD("failure", worker->why.text),
-             JSON_NUMBER("partition", at.partition),
+             JSON_WORD("unquoted", worker->unquoted.text),
+             JSON_TEXT("rejected_by", worker->rejected_by),
+             JSON_NUMBER("count", 1), JSON_NUMBER("partition", at.partition),
              JSON_NUMBER("offset", at.offset));
     worker_report_send(&text);
 }

@@ -4,6 +4,8 @@
 #include "base/members.h"
 #include "base/must.h"
 #include "plugin/attach/runner.h"
+#include "plugin/host/message.h"
+#include "plugin/host/withheld_core.h"
 #include "plugin/route/letter_core.h"
 #include "plugin/tm/tm_log.h"
 #include "tools/cli/input.h"
@@ -129,6 +131,33 @@ static enum err worker_add_letter(struct worker *worker,
     return err;
 }
 
+/* An older leader does not clarify marks, so any last mark counts beside it. */
+static bool worker_is_withheld(const struct worker *worker,
+                               const struct record *record)
+{
+    return withheld_is_evident(record) ||
+           (dlq_letter_is_withheld(record) &&
+            jsontree_member(worker->input, "may_have_older_leaders")->whole !=
+                0);
+}
+
+/* A text can pose as a place, so only the script's own files count. */
+static void worker_note_unquoted(struct worker *worker, struct str reason)
+{
+    struct message message = message_split(reason);
+    const struct plugin_file *files;
+    int32_t count = plugin_program_files(worker->program, &files);
+    size_t len = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        if (str_eq(message.file, files[i].name)) {
+            len = reason.len - message.text.len;
+        }
+    }
+    (void)why_set(&worker->unquoted, ERR_INVALID, "%.*sthe script fails",
+                  (int)len, reason.ptr);
+}
+
 /* Fails the pipeline at this input. The failed call has changed neither the
  * state nor the output, so all earlier calls are committed first. */
 static enum err worker_stop_at(struct worker *worker,
@@ -145,10 +174,13 @@ static enum err worker_stop_at(struct worker *worker,
     worker->failed_at = worker_place_of(input);
     err = why_set(&worker->why, ERR_INVALID, "%.*s%s", STR_ARG(result->reason),
                   result->outcome == PROCESSOR_FAILED &&
-                          !dlq_letter_is_withheld(input->record)
+                          !worker_is_withheld(worker, input->record)
                       ? "; correct the script, or set on_error = "
                         "\"dead_letter\" beside its name"
                       : "");
+    if (!worker_is_withheld(worker, input->record)) {
+        worker_note_unquoted(worker, result->reason);
+    }
     key.len = MIN(key.len, (size_t)WORKER_SHOWN_KEY_BYTES);
     return input->offset < 0
                ? why_wrap(&worker->why, err, "in on_due for the key \"%.*s\"",
@@ -226,7 +258,7 @@ enum err worker_script_record(struct worker *worker,
 
     /* A record with a withheld value looks like a tombstone. If it were passed
      * on, it would delete its key in a compacted target. */
-    if (dlq_letter_is_withheld(record->record)) {
+    if (worker_is_withheld(worker, record->record)) {
         result = (struct processor_result){
             .outcome = PROCESSOR_FAILED,
             .reason = STR_LIT(

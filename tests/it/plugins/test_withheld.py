@@ -1,6 +1,9 @@
 """A value that a mask withholds is reported, and deletes no key."""
+import subprocess
+
 import pytest
 
+import clients
 import txn
 from mirrors import Site, seen, setting
 from waiting import until
@@ -19,6 +22,14 @@ OWN = """return { api = 1, null_values = true,
                headers = { { "tidemark.mark", "no" }, { "z", "" } } }
     end
   end }"""
+READ_TO_END = """import kafka, sys
+consumer = kafka.KafkaConsumer(bootstrap_servers=sys.argv[1])
+partition = kafka.TopicPartition("t", 0)
+consumer.assign([partition])
+consumer.seek(partition, 1)
+while consumer.position(partition) < 4:
+    assert not consumer.poll(100)
+"""
 
 
 def topics(serializers):
@@ -76,6 +87,39 @@ def test_a_lookup_reports_it_and_a_copying_pipeline_stops(site):
           in site.broker.log())
 
 
+@pytest.mark.parametrize("level", [9, 10])
+def test_a_marked_tombstone_passes_unless_leaders_may_be_older(
+        tmp_path, start_broker, level):
+    cluster = f"cluster = {{ max_feature_level = {level} }}\n"
+    site = Site(tmp_path / "source", start_broker, cluster)
+    site.apply(cluster + topics('"own"')
+               + 'pipelines = { p = { from = "t", to = "out" } }', own=OWN)
+    put(site, ("marked", None), ("own", "secret"))
+    assert f"at offset {level - 9} " in site.status(state="failing")["error"]
+
+
+def test_a_failing_pipeline_quotes_no_masked_data(site):
+    site.apply("""topics = { out = {}, strict = { serializers = { "no" } },
+      t = { partitions = 1, serializers = { { "redact", mask = { "email" },
+        on = "fetch", except = { "User:tidemark.pipeline.p",
+                                 "User:tidemark.pipeline.q" } } } } }
+      pipelines = { p = { from = "t", to = "out", processor = "bad" },
+                    q = { from = "t", to = "strict", processor = "copy" } }""",
+               bad="""return { api = 1, on_record = function(r)
+                 error("bad " .. r:json("email")) end }""",
+               copy="""return { api = 1, on_record = function(r)
+                 tm.emit { value = r.value } end }""",
+               no="""return { api = 1, on_produce = function(r)
+                 return tm.reject("no " .. r:json("email")) end }""")
+    put(site, ("a", '{"email":"bob@home"}'))
+    told = "".join(site.status(name, state="failing")["error"] for name in "pq")
+    assert "plugins/bad.lua:2" in told and '"strict" rejects' in told
+    told += site.run("doctor", code=1) + site.run("cluster", "status")
+    assert "bob@home" not in told + site.broker.log()
+    until(lambda: all(f"{word} bob@home" in site.run("plugin", "errors")
+                      for word in ("bad", "no")))
+
+
 def test_a_mirror_leaves_its_offset_empty(site, tmp_path, start_broker):
     def await_withheld(count):
         copy.mirrored("t", state="copying", lag=0)
@@ -102,3 +146,15 @@ def test_a_mirror_leaves_its_offset_empty(site, tmp_path, start_broker):
     put(site, ("c", "{}"), ("c", "secret"))
     await_withheld(1)
     assert seen(copy) == [*kept, (11, "{}")]
+
+
+def test_kafka_python_2_reads_a_copy_that_ends_empty(
+        site, tmp_path, start_broker):
+    site.apply(topics(REDACT))
+    put(site, ("a", "{}"))
+    put(site, ("a", "secret"), ("b", "secret"))
+    put(site, ("a", "secret"))
+    copy = Site(tmp_path / "copy", start_broker, setting(site.bootstrap, '"t"'))
+    copy.mirrored("t", state="copying", lag=0)
+    subprocess.run([clients.BUILD / "old/bin/python", "-c", READ_TO_END,
+                    copy.bootstrap], check=True, timeout=60)
