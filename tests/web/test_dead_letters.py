@@ -67,7 +67,8 @@ def test_a_masked_letter_needs_a_choice(broker, raw, console):
     expect(page.locator("dialog")).to_contain_text("mask redact of")
     replay = page.get_by_role("button", name="Replay", exact=True)
     expect(replay).to_be_disabled()
-    page.get_by_label("Masked letters").select_option(label="Send them masked")
+    page.get_by_label("Masked letters").select_option(
+        label="Send them as you read them")
     expect(tile(page, "Masked")).to_have_text("1")
     expect(page.locator("dialog .command")).to_contain_text("--force")
     expect(replay).to_be_enabled()

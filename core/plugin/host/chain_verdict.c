@@ -2,6 +2,7 @@
 #include "plugin/host/chain_private.h"
 
 #include "plugin/host/plugin_private.h"
+#include "plugin/host/reason_core.h"
 #include "plugin/host/withheld_core.h"
 #include "wire/record_edit.h"
 
@@ -218,6 +219,7 @@ static void chain_verdict_replace(struct chain_pass *pass,
                                   const struct record *next)
 {
     struct record *record = &pass->record;
+    const struct record before = *record;
     struct arena *arena = pass->run->arena;
     bool same_key = chain_verdict_is_same(record->key, next->key);
     bool same_value = chain_verdict_is_same(record->value, next->value);
@@ -248,6 +250,9 @@ static void chain_verdict_replace(struct chain_pass *pass,
         same_headers ? record->headers : arena_str(arena, next->headers);
     record->headers_count = next->headers_count;
     record->timestamp_delta = next->timestamp_delta;
+    if (pass->hook == PLUGIN_ON_FETCH) {
+        reason_hide(&before, record, arena);
+    }
     chain_verdict_save(pass);
 }
 

@@ -5,6 +5,7 @@
 #include "plugin/render/render_filter.h"
 
 #include "base/array.h"
+#include "plugin/host/reason_core.h"
 #include "plugin/render/render_batch.h"
 #include "plugin/view/view_decoded.h"
 
@@ -156,6 +157,7 @@ static bool filter_select(struct filter_run *run, int32_t index,
 {
     const struct topic_view *view = run->filter->view;
     struct render_filtered *out = run->out;
+    const struct record whole = *record;
     struct why why;
 
     if (run->selected_bytes > 3 * run->payload.len + FILTER_GROWTH_BYTES_MAX) {
@@ -166,6 +168,9 @@ static bool filter_select(struct filter_run *run, int32_t index,
     } else if (!view_decoded_select(view, &run->filter->decoder, &record->value,
                                     run->arena, &why)) {
         run->selected_bytes += record->value.len;
+        if (view->select.count > 0) {
+            reason_hide(&whole, record, run->arena);
+        }
         return true;
     }
     if (out->failures++ == 0) {

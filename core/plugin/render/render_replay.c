@@ -2,6 +2,7 @@
  * exempts, so this runs the masks and compares their results. */
 #include "plugin/render/render_replay.h"
 
+#include "plugin/host/reason_core.h"
 #include "plugin/host/withheld_core.h"
 #include "plugin/render/render_batch.h"
 #include "plugin/render/render_chain.h"
@@ -57,7 +58,9 @@ static struct record render_replay_letter(const struct render_replay *replay,
     const struct record *masked =
         &forms[facts.is_masked_for_caller ? FORM_CALLER : FORM_OTHERS];
     enum replay_verdict verdict = replay_decide(facts);
-    struct record letter = verdict == REPLAY_STORED ? *stored : *masked;
+    struct record letter =
+        verdict == REPLAY_STORED ? *stored : forms[FORM_CALLER];
+    struct record expected = *stored;
 
     if (verdict == REPLAY_PLAIN) {
         return letter;
@@ -71,8 +74,14 @@ static struct record render_replay_letter(const struct render_replay *replay,
                            replay->mask, arena);
     record_edit_add_header(&letter, REPLAY_NOTE REPLAY_NOTE_VERDICT,
                            str_of(replay_verdict_names[verdict]), arena);
+    if (!facts.is_masked_for_caller) {
+        record_edit_add_header(&letter, REPLAY_NOTE REPLAY_NOTE_EXEMPT,
+                               STR_LIT("true"), arena);
+    }
+    expected.value = masked->value;
+    reason_hide(stored, &expected, arena);
     if (verdict == REPLAY_STORED && !str_is_null(masked->value) &&
-        str_eq(stored->headers, masked->headers)) {
+        str_eq(expected.headers, masked->headers)) {
         record_edit_add_header(&letter, REPLAY_NOTE REPLAY_NOTE_VALUE,
                                masked->value, arena);
     }

@@ -4,6 +4,7 @@
 #include "base/jsonscan.h"
 #include "base/registry.h"
 #include "plugin/host/traits_core.h"
+#include "wire/writer.h"
 
 const char *const replay_verdict_names[REPLAY_VERDICTS] = {"plain", "stored",
                                                            "denied", "exposed"};
@@ -162,6 +163,34 @@ bool replay_covers(const struct lineup *serializers,
         }
     }
     return replay_covers_fields(serializers, mask, sources);
+}
+
+struct str replay_list_fields(const struct lineup *serializers,
+                              const struct plugin_sources *sources,
+                              struct arena *arena)
+{
+    struct writer out;
+
+    writer_init(&out, arena, 1);
+    for (int32_t s = 0; s < lineup_count(serializers); s++) {
+        const struct attachment *mask = &serializers->items[s];
+        struct traits own = traits_of_stored(mask, sources);
+
+        for (int32_t i = 0; i < own.options_count; i++) {
+            struct jsonscan_value list =
+                replay_member(mask->options, own.options[i]);
+            struct jsonscan scan = replay_scan(list.text);
+            struct jsonscan_value path;
+
+            while (mask->mode == ATTACHMENT_LIVE &&
+                   list.kind == JSONSCAN_ARRAY &&
+                   jsonscan_next(&scan, NULL, &path)) {
+                writer_raw(&out, ",", writer_total(&out) > 0 ? 1 : 0);
+                writer_raw(&out, path.text.ptr, path.text.len);
+            }
+        }
+    }
+    return writer_output(&out);
 }
 
 /* --- fixes --- */

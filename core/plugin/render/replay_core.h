@@ -15,14 +15,16 @@ struct plugin_sources;
 #define REPLAY_NOTE_PLUGIN  "mask.plugin"
 #define REPLAY_NOTE_VERDICT "mask.verdict"
 /* With REPLAY_STORED: the masked value. Absent if that is null, or if the mask
- * changes headers too. */
+ * changes other headers than the reason. */
 #define REPLAY_NOTE_VALUE "mask.value"
+/* Present if no mask changes the letter for the caller. */
+#define REPLAY_NOTE_EXEMPT "mask.exempt"
 
 enum replay_verdict {
     REPLAY_PLAIN,   /* no mask changes the letter; it gets no notes */
     REPLAY_STORED,  /* the caller gets it unmasked */
     REPLAY_DENIED,  /* masked: the caller may not read it as stored */
-    REPLAY_EXPOSED, /* masked: the topic would show the hidden fields */
+    REPLAY_EXPOSED, /* as the caller reads it: the topic lacks the mask */
     REPLAY_VERDICTS,
 };
 
@@ -43,6 +45,14 @@ enum replay_verdict replay_decide(struct replay_facts facts);
 bool replay_covers(const struct lineup *serializers,
                    const struct attachment *mask,
                    const struct plugin_sources *sources);
+
+/* A read-only config of topics, with the text of replay_list_fields(). */
+#define REPLAY_CONFIG_FIELDS "tidemark.masked.fields"
+
+/* The paths that live serializers declare as hidden, with commas between. */
+struct str replay_list_fields(const struct lineup *serializers,
+                              const struct plugin_sources *sources,
+                              struct arena *arena);
 
 /* A value with and without its hidden fields. */
 struct replay_pair {

@@ -1,6 +1,7 @@
 /* view_configs.c - see view_configs.h. */
 #include "server/api/view_configs.h"
 
+#include "plugin/render/replay_core.h"
 #include "server/api/authorize.h"
 #include "base/memtext.h"
 
@@ -107,6 +108,16 @@ struct topic_override view_configs_find(struct view_configs *configs,
         if (str_eq(ask->names[i], views)) {
             return (struct topic_override){
                 views, view_configs_bound(view_configs_list(configs, topic))};
+        }
+        if (ask->names_count == 1 &&
+            str_eq(ask->names[i], STR_LIT(REPLAY_CONFIG_FIELDS))) {
+            const struct image *image =
+                controller_image(configs->r->api->options.controller);
+
+            return (struct topic_override){
+                STR_LIT(REPLAY_CONFIG_FIELDS),
+                view_configs_bound(replay_list_fields(
+                    topic->serializers, image->plugins, configs->r->arena))};
         }
     }
     return (struct topic_override){0};

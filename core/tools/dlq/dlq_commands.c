@@ -30,8 +30,7 @@ static const struct args_option dlq_replay_options[] = {
     {"dry-run", NULL, "only show what would be sent"},
     {"force", NULL,
      "on a compacted topic, also send letters that could\noverwrite a later "
-     "record of their key; send letters\nmasked if they may not be sent as "
-     "stored"},
+     "record of their key; if a mask stops a\nletter, send it as you read it"},
     {"drop-held", NULL, "discard such letters instead of holding them back"},
     DLQ_SINCE,
     {"compression", "CODEC", "none (default), gzip, snappy, lz4 or zstd"},

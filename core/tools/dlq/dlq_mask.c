@@ -1,8 +1,10 @@
 /* dlq_mask.c - see dlq_mask.h. */
 #include "tools/dlq/dlq_mask.h"
 
+#include "plugin/host/reason_core.h"
 #include "tools/cli/folder.h"
 #include "tools/client/ask.h"
+#include "tools/dlq/dlq_copies_core.h"
 #include "tools/dlq/dlq_letter_core.h"
 #include <inttypes.h>
 
@@ -73,12 +75,18 @@ static bool dlq_mask_is_bypassed(struct dlq_fix *fix,
     if (str_is_null(letter.value)) {
         masked->record = dlq_letter_strip(&letter, item->timestamp, arena);
     } else {
+        reason_hide(&item->letter, &letter, arena);
         *masked = dlq_fix_predict(fix, &in, arena);
     }
     return !dlq_mask_has_same_key_and_headers(fixed, &masked->record) ||
            !replay_fix_is_confined(
                (struct replay_pair){item->letter.value, letter.value},
                (struct replay_pair){fixed->value, masked->record.value});
+}
+
+static bool dlq_mask_is_exempt(const struct dlq_item *item)
+{
+    return !str_is_null(dlq_letter_note(&item->letter, REPLAY_NOTE_EXEMPT));
 }
 
 static enum err dlq_mask_refuse(const struct dlq_replay *replay,
@@ -95,6 +103,9 @@ static enum err dlq_mask_refuse(const struct dlq_replay *replay,
                            "topic the same mask"};
     enum replay_verdict verdict = dlq_mask_verdict(&item->letter);
     struct str mask = dlq_letter_note(&item->letter, REPLAY_NOTE_PLUGIN);
+    const char *forced = dlq_mask_is_exempt(item)
+                             ? "send it unmasked with --force"
+                             : "send it masked with --force";
 
     return why_set(why, ERR_INVALID,
                    "the mask %.*s of \"%.*s\" hides %s at partition %" PRId32
@@ -102,8 +113,35 @@ static enum err dlq_mask_refuse(const struct dlq_replay *replay,
                    STR_ARG(mask), STR_ARG(replay->dlq.name),
                    replay->needs_force ? "a part of the letter" : "the value",
                    item->partition, item->offset, reasons[verdict],
-                   replay->needs_force ? "send it masked with --force"
+                   replay->needs_force ? forced
                                        : "drop that record with --fix");
+}
+
+/* The topic may mask fields that its letters show. */
+static enum err dlq_mask_check_copies(struct dlq_replay *replay,
+                                      const struct dlq_item *item,
+                                      struct arena *arena, struct why *why)
+{
+    struct batch_record letter;
+    struct str path;
+
+    if (replay->masked_fields.len == 0 || item->fixed.fate != DLQ_SEND) {
+        return ERR_NONE;
+    }
+    letter = dlq_letter_strip(&item->letter, item->timestamp, arena);
+    path = dlq_copies_find(replay->masked_fields, &letter, &item->fixed.record);
+    if (str_is_null(path) || replay->sends_masked) {
+        replay->exposed += !str_is_null(path);
+        return ERR_NONE;
+    }
+    replay->needs_force = true;
+    return why_set(
+        why, ERR_INVALID,
+        "\"%.*s\" masks the field \"%.*s\", and the fix copies it to "
+        "an unmasked place at partition %" PRId32 ", offset %" PRId64
+        ": remove that copy or mask it too; or send it with --force",
+        STR_ARG(replay->dlq.topic), STR_ARG(path), item->partition,
+        item->offset);
 }
 
 enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
@@ -125,16 +163,21 @@ enum err dlq_mask_check(struct dlq_replay *replay, struct dlq_item *item,
         }
         if (verdict == REPLAY_PLAIN ||
             !dlq_mask_is_bypassed(&replay->fix, item, arena, &masked)) {
-            return ERR_NONE;
+            return dlq_mask_check_copies(replay, item, arena, why);
         }
-        is_withheld = str_is_null(masked.record.value);
+        is_withheld =
+            !dlq_mask_is_exempt(item) && str_is_null(masked.record.value);
     }
     /* Even --force sends no withheld value, because it would be a tombstone. */
     if (is_withheld || !replay->sends_masked) {
         replay->needs_force = !is_withheld;
         return dlq_mask_refuse(replay, item, why);
     }
-    item->fixed = masked;
-    replay->masked++;
+    if (dlq_mask_is_exempt(item)) {
+        replay->exposed += item->fixed.fate == DLQ_SEND;
+    } else {
+        item->fixed = masked;
+        replay->masked++;
+    }
     return ERR_NONE;
 }

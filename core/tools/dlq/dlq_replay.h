@@ -20,6 +20,7 @@ struct dlq_replay {
     enum dlq_fate superseded;
     bool sends_masked;     /* letters that it may not send as they are stored */
     bool has_tried_socket; /* see dlq_mask_use_socket() */
+    struct str masked_fields; /* of the topic; empty without a fix */
     /* Not NULL: a dry run. It gets each letter, and nothing is changed. False
      * ends the run. */
     bool (*preview)(struct dlq_replay *replay, const struct dlq_item *item);
@@ -31,7 +32,8 @@ struct dlq_replay {
     /* Out, also after an error. */
     int64_t counts[DLQ_FATES];
     int64_t masked;   /* letters that it has taken in their masked form */
-    bool needs_force; /* it has stopped at a letter that it could send masked */
+    int64_t exposed;  /* letters whose masked data the topic may show */
+    bool needs_force; /* it has stopped at a letter that --force would send */
     struct why first_failure;
     struct why first_hold;
 };

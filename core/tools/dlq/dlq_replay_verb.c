@@ -4,7 +4,9 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
+#include "tools/client/configs.h"
 #include "tools/dlq/dlq_letter_core.h"
+#include "tools/dlq/dlq_mask.h"
 #include "tools/dlq/dlq_replay.h"
 #include "tools/dlq/dlq_verb.h"
 #include "tools/plugin/shown.h"
@@ -103,19 +105,20 @@ static void dlq_job_print_json(const struct dlq_job *job)
 {
     const struct dlq_replay *replay = &job->replay;
 
-    JSON_ROW(stdout, JSON_TEXT("topic", replay->dlq.topic),
-             JSON_BOOL("dry_run", job->is_dry),
-             JSON_NUMBER("waiting", job->total),
-             JSON_NUMBER("delivered", replay->counts[DLQ_SEND]),
-             JSON_NUMBER("dropped", replay->counts[DLQ_DROP]),
-             JSON_NUMBER("failed", replay->counts[DLQ_FAIL]),
-             JSON_NUMBER("held", replay->counts[DLQ_HOLD]),
-             JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
-             JSON_IF(replay->masked > 0, JSON_NUMBER("masked", replay->masked)),
-             JSON_IF(replay->needs_force, JSON_BOOL("needs_force", true)),
-             JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
-                                     ? NULL
-                                     : replay->first_failure.text));
+    JSON_ROW(
+        stdout, JSON_TEXT("topic", replay->dlq.topic),
+        JSON_BOOL("dry_run", job->is_dry), JSON_NUMBER("waiting", job->total),
+        JSON_NUMBER("delivered", replay->counts[DLQ_SEND]),
+        JSON_NUMBER("dropped", replay->counts[DLQ_DROP]),
+        JSON_NUMBER("failed", replay->counts[DLQ_FAIL]),
+        JSON_NUMBER("held", replay->counts[DLQ_HOLD]),
+        JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
+        JSON_IF(replay->masked > 0, JSON_NUMBER("masked", replay->masked)),
+        JSON_IF(replay->exposed > 0, JSON_NUMBER("exposed", replay->exposed)),
+        JSON_IF(replay->needs_force, JSON_BOOL("needs_force", true)),
+        JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
+                                ? NULL
+                                : replay->first_failure.text));
 }
 
 static void dlq_job_print_held(const struct dlq_job *job)
@@ -171,6 +174,11 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
                print_number(arena, replay->masked).ptr,
                job->is_dry ? "would lose" : "lost");
     }
+    if (replay->exposed > 0) {
+        printf("Because of --force, %s may show masked data to the topic's "
+               "readers.\n",
+               print_number(arena, replay->exposed).ptr);
+    }
     dlq_job_print_held(job);
     if (job->is_dry) {
         puts("Nothing was changed. The topic's plugins run only in a real "
@@ -186,6 +194,11 @@ static void dlq_job_run(struct dlq_job *job)
     struct dlq_replay *replay = &job->replay;
     enum err err = ERR_NONE;
 
+    if (replay->fix.kit.plugin != NULL) {
+        replay->masked_fields =
+            configs_ask_one(replay->dlq.client, replay->dlq.topic,
+                            STR_LIT(REPLAY_CONFIG_FIELDS), &replay->dlq.arena);
+    }
     job->total = dlq_topic_count_waiting(&replay->dlq);
     job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
     job->told_ms = client_now_ms();

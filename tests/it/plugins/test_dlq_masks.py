@@ -1,5 +1,6 @@
 """A replay sends masked dead letters as they are stored, or names the mask."""
 import json
+import re
 
 import pytest
 
@@ -25,6 +26,8 @@ PLUGINS = {
       return (r.value:gsub("email", "to")) end }""",
     "rekey": """return { api = 1, on_produce = function(r)
       return { key = r:json("email") } end }""",
+    "wrap": """return { api = 1, on_produce = function(r)
+      return tm.json.encode { original = r.value } end }""",
     "quote": "return { api = 1, on_produce = function(r) error(r.value) end }",
 }
 
@@ -100,10 +103,52 @@ def test_a_topic_without_the_mask_gets_no_secret(secured, op, topic):
     assert "give the topic the same mask" in op.run(
         "dlq", "replay", topic, code=1)
     mailer = remote(secured, topic, "mailer")
-    mailer.run("dlq", "replay", topic, code=1)
-    assert "1 lost the data" in mailer.run(
+    assert "send it unmasked" in mailer.run("dlq", "replay", topic, code=1)[2]
+    assert "1 may show masked data" in mailer.run(
         "dlq", "replay", topic, "--force", code=0)[1]
-    assert stored(op, topic) == [MASKED]
+    op.send(topic, STORED)
+    assert "1 lost the data" in op.run("dlq", "replay", topic, "--force")
+    assert stored(op, topic) == [STORED, MASKED]
+
+
+@pytest.mark.parametrize("on", ["fetch", "produce"])
+def test_a_fix_cannot_copy_a_field_of_the_topics_mask(secured, op, topic, on):
+    replay = ("dlq", "replay", topic, "--fix")
+    declare(op, topic, STORED, of_letters="",
+            of_topic=f'{{ "redact", mask = {{ "a", "email" }}, on = "{on}" }}')
+    analyst = remote(secured, topic, "analyst")
+    for fix in "rename", "rekey", "wrap":
+        assert 'masks the field "email"' in analyst.run(
+            *replay, op.path / f"plugins/{fix}.lua", code=1)[2]
+    assert stored(op, topic) == []
+    op.run(*replay, "add")
+    op.send(topic, STORED)
+    assert "1 may show masked data" in op.run(*replay, "wrap", "--force")
+
+
+def test_a_reason_quotes_no_masked_data(secured, op, topic):
+    def reasons(name):
+        return re.findall(r"plugins/say.lua:2: [\w ]+",
+                          json.dumps(op.read(name)))
+
+    op.apply(f"""topics = {{
+      ["{topic}"] = {{ partitions = 1, serializers = {{
+        {{ "say", on_error = "dead_letter" }}, {MASK} }} }},
+      ["{topic}.dlq"] = {{ serializers = {{ {MASK} }} }} }}
+      views = {{ v = {{ from = "{topic}.dlq", select = {{ "email" }} }} }}""",
+             say="""return { api = 1, on_produce = function(r)
+               error(r.key) end }""", **PLUGINS)
+    op.send(topic, *({"key": key, "value": '{"email":"bob 41112222","n":17}'}
+                     for key in ("bad41112222", "in 2222", "BOB", "email 17")))
+    hidden = "plugins/say.lua:2: the reason could quote masked data"
+    assert reasons(f"{topic}.dlq") == [
+        *[hidden] * 3, "plugins/say.lua:2: email 17"]
+    assert reasons("v") == [hidden] * 4
+    assert "2: BOB" in json.dumps(op.rows(
+        "sql", f"select headers from records where topic = '{topic}.dlq'"))
+    assert "2: BOB" in remote(secured, topic, "mailer").run(
+        "consume", f"{topic}.dlq", "--headers", "--count", "4", code=0)[1]
+    op.run("dlq", "replay", topic, "--fix", "add", "--dry-run")
 
 
 def test_a_null_without_a_mark_is_not_sent(op, topic):

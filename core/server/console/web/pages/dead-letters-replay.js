@@ -47,7 +47,8 @@ function dryRunOf(topic, summary, previews) {
   return [
     tiles(tile({ label: "Would be sent", value: format.count(summary.delivered), hint: `of ${format.plural(summary.waiting, "waiting letter")}` }),
       ifAny("Dropped by the fix", "dropped", "warn"), ifAny("The fix fails", "failed", "bad"),
-      ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn"), ifAny("Masked", "masked", "warn")),
+      ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn"), ifAny("Masked", "masked", "warn"),
+      ifAny("Exposed", "exposed", "warn")),
     problems.length > 0 && h("ul.changes.card", problems.map((row) => letterChange(topic, row, row))),
     h("p.hint", "This was a dry run. The topic's own plugins run only in the replay, and a letter that fails again keeps waiting."),
   ];
@@ -75,9 +76,9 @@ export function replayDialog(topic, fix, onDone) {
   const since = select([["", "All waiting letters"], ["1h", "Of the last hour"], ["24h", "Of the last day"], ["7d", "Of the last week"]]);
   const held = select([["", "Hold them back"], ["force", "Send them anyway"], ["drop_held", "Discard them"]]);
   const heldField = Object.assign(field("Letters that could overwrite a later record", held, "The topic is compacted."), { hidden: true });
-  const masked = select([["", "Stop at the first"], ["force", "Send them masked"]]);
+  const masked = select([["", "Stop at the first"], ["force", "Send them as you read them"]]);
   const maskedField = Object.assign(
-    field("Masked letters", masked, "They lose the hidden data, and no letter is held back."), { hidden: true });
+    field("Masked letters", masked, "Hidden data is lost or exposed. No letter is held back."), { hidden: true });
   const choice = () => masked.value || held.value;
   let isReady = false;
 
