@@ -4,6 +4,7 @@
 
 #include "plugin/attach/policy.h"
 #include "base/trace.h"
+#include "metadata/model/pipeline_core.h"
 #include "plugin/host/chain.h"
 
 /* The serializers that take part, in their order. */
@@ -14,6 +15,14 @@ struct sift_chain {
     int32_t count;
     struct chain_result result;
 };
+
+/* A pipeline may write masked data, so the log gets no reason about its output.
+ */
+static bool sift_is_by_pipeline(const struct sift *sift)
+{
+    return attachment_matches(STR_LIT("User:" PIPELINE_ID_PREFIX "*"),
+                              sift->asker->context.principal);
+}
 
 /* Adds the serializer to the chain if it has a hook that `flags` name. */
 static void sift_enter(struct sift *sift, struct sift_chain *chain,
@@ -76,7 +85,9 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     /* The records of a retry have passed once, so their size is no excuse. */
     call->ran_away =
         sift->is_retry ? call->timed_out : tally->overruns.runaways > 0;
-    call->message = tally->failure.ptr;
+    call->message = tally->reasons != NULL && sift_is_by_pipeline(sift)
+                        ? "see `tidemark plugin errors`"
+                        : tally->failure.ptr;
     runner_leave(chain->runners[at], call);
     if (!sift->is_retry) {
         sift_count(chain->runners[at], tally);
@@ -101,6 +112,7 @@ enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
     refusal_blame(&sift->job->refusal, &sift->job->arena, index, text.text);
     /* Many clients do not show the text. The runner has logged failures. */
     if (sift->job->refusal.errors_count == 1 && !verdict->is_failure &&
+        !sift_is_by_pipeline(sift) &&
         runner_may_log(runner, sift->job->now_ms)) {
         trace(TRACE_WARN, "%s: a batch of client \"%.*s\" was %s",
               sift->job->topic->name.ptr,
