@@ -8,8 +8,6 @@
 #include "plugin/host/message.h"
 #include "plugin/tm/tm_fate.h"
 
-#include <ctype.h>
-
 enum { REASON_DIGITS = 4, REASON_LETTERS = 6, REASON_PIECES_MAX = 4096 };
 
 struct reason_scan {
@@ -19,15 +17,20 @@ struct reason_scan {
     char piece[REASON_LETTERS];
 };
 
+static int reason_lower(char byte)
+{
+    return byte >= 'A' && byte <= 'Z' ? byte - 'A' + 'a' : (uint8_t)byte;
+}
+
 /* The length of the pieces that have this byte; 0: it separates them. */
 static size_t reason_width(struct str text, size_t at)
 {
-    int byte = at < text.len ? (uint8_t)text.ptr[at] : 0;
+    int byte = at < text.len ? reason_lower(text.ptr[at]) : 0;
 
-    if (isdigit(byte)) {
+    if (byte >= '0' && byte <= '9') {
         return REASON_DIGITS;
     }
-    return byte > INT8_MAX || isalpha(byte) ? REASON_LETTERS : 0;
+    return byte > INT8_MAX || (byte >= 'a' && byte <= 'z') ? REASON_LETTERS : 0;
 }
 
 /* out: in lower case; valid until the next call. */
@@ -42,7 +45,7 @@ static bool reason_next_piece(struct reason_scan *scan, struct str *out)
         if (len > 0 && (is_last || len == width)) {
             for (size_t i = 0; i < len; i++) {
                 scan->piece[i] =
-                    (char)tolower((uint8_t)scan->text.ptr[scan->at - len + i]);
+                    (char)reason_lower(scan->text.ptr[scan->at - len + i]);
             }
             *out = str_sub(scan->piece, len);
             return true;
@@ -114,7 +117,7 @@ static bool reason_cannot_compare(struct str value)
 {
     int first = value.len == 0 ? ' ' : (uint8_t)value.ptr[0];
 
-    return !isprint(first) ||
+    return first < ' ' || first > '~' ||
            (value.len > 0 && memmem(value.ptr, value.len, "\\u", 2) != NULL);
 }
 

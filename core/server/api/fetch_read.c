@@ -220,7 +220,7 @@ static bool fetch_read_skip_empty(struct fetch *f, struct fetch_item *item)
     if (f->r->version >= FETCH_TAKES_EMPTY_VERSION ||
         item->range.bytes % sizeof(header) != 0 ||
         log_range_read(&first, header, NULL) ||
-        batch_parse(header, sizeof(header), &h)) {
+        batch_parse(header, sizeof(header), &h) || h.record_count > 0) {
         return false;
     }
     marker = arena_raw(f->r->arena, MARKER_BYTES);
