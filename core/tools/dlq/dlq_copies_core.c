@@ -4,8 +4,6 @@
 #include "base/jsonscan.h"
 #include "base/registry.h"
 
-#include <ctype.h>
-
 enum {
     COPIES_BYTES_MIN = 3, /* shorter contents recur by chance */
     COPIES_FIELDS_MAX = 256,
@@ -104,6 +102,12 @@ static struct str copies_divide(struct copies_parts *parts,
     return writer_output(&parts->shown);
 }
 
+static bool copies_is_in_word(char c)
+{
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+           (c >= 'A' && c <= 'Z');
+}
+
 /* Does not count a part of a longer word or number.
  * shown: begins and ends with a newline, which `text` does not have. */
 static int32_t copies_count(struct str shown, struct str text)
@@ -113,7 +117,7 @@ static int32_t copies_count(struct str shown, struct str text)
     int32_t count = 0;
 
     while ((at = memmem(at, (size_t)(end - at), text.ptr, text.len)) != NULL) {
-        count += !isalnum((uint8_t)at[-1]) && !isalnum((uint8_t)at[text.len]);
+        count += !copies_is_in_word(at[-1]) && !copies_is_in_word(at[text.len]);
         at += text.len;
     }
     return count;
