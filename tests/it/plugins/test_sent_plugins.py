@@ -192,7 +192,7 @@ def test_no_secret_is_read(shop, name, topic):
           local sign = tm.hash.hmac_sha256
           return tostring(sign(key, "") == sign("the real key", ""))
         end }"""
-    more = {"dry_run": True} if name == "dlq.replay" else {}
+    more = {"dry_run": True, "force": True} if name == "dlq.replay" else {}
 
     def answer(options):
         return call(shop, name, topic=topic, source=source, options=options,
@@ -226,7 +226,11 @@ def test_dead_letters_need_their_rights_and_a_fix_needs_alter(shop):
         denial, = call(shop, name, "support", **fix)
         assert denial["denied"] and "alter" in denial["error"].lower()
     shown = rows(shop, "dlq.show", user="support", topic="orders")
-    dry = rows(shop, "dlq.replay", user="support", topic="orders", dry_run=True)
+    replay = {"topic": "orders", "dry_run": True}
+    refused = call(shop, "dlq.replay", "support", **replay)
+    assert "the mask redact" in refused[-1]["error"]
+    dry = refused + rows(shop, "dlq.replay", user="support", force=True,
+                         **replay)
     assert shown[0]["value"] == '{"email":"***"}'
     assert dry[-1]["delivered"] == 3 and "ada@" not in json.dumps(dry)
 
