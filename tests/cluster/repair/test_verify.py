@@ -133,7 +133,7 @@ def test_bad_requests_are_refused(shared):
                         {"verb": "verify.copies", "copies": [3]},
                         {"verb": "verify.read", "bytes": 1, "copies": [{}]},
                         {"verb": "verify.mark", "topic_id": "x"})
-    assert [list(answer) for answer in answers] == [["error"]] * 4
+    assert [list(answer) for answer in answers] == [["error", "code"]] * 4
 
 
 def test_a_broker_that_is_down_is_never_ok(cluster):
