@@ -3,6 +3,16 @@
 
 enum { RECORD_EDIT_LENGTHS_BYTES = 10 }; /* two varints */
 
+void record_edit_write_header(struct writer *out,
+                              const struct record_header *header)
+{
+    writer_varint(out, (int32_t)header->key.len);
+    writer_raw(out, header->key.ptr, header->key.len);
+    writer_varint(out,
+                  str_is_null(header->value) ? -1 : (int32_t)header->value.len);
+    writer_raw(out, header->value.ptr, header->value.len);
+}
+
 void record_edit_add_header(struct record *record, const char *name,
                             struct str value, struct arena *arena)
 {
@@ -13,10 +23,7 @@ void record_edit_add_header(struct record *record, const char *name,
                 record->headers.len + key.len + value.len +
                     RECORD_EDIT_LENGTHS_BYTES);
     writer_raw(&out, record->headers.ptr, record->headers.len);
-    writer_varint(&out, (int32_t)key.len);
-    writer_raw(&out, key.ptr, key.len);
-    writer_varint(&out, (int32_t)value.len);
-    writer_raw(&out, value.ptr, value.len);
+    record_edit_write_header(&out, &(struct record_header){key, value});
     record->headers = writer_output(&out);
     record->headers_count++;
 }

@@ -4,6 +4,9 @@
 
 #include "wire/batch.h"
 
+/* Writes one header as a record stores it. */
+void record_edit_write_header(struct writer *out,
+                              const struct record_header *header);
 /* Appends a header. The record's headers move to the arena. value: not null. */
 void record_edit_add_header(struct record *record, const char *name,
                             struct str value, struct arena *arena);

@@ -1,4 +1,4 @@
-/* reconcile_exposure.c - logs who can read hidden data because of a start or
+/* reconcile_exposure.c - logs the new readers of hidden data after a start or
  * SIGHUP. These carry out only a part of the plan, so it compares the cluster
  * before and after them. */
 #include "config/apply/reconcile_private.h"
@@ -47,7 +47,9 @@ static void watch_end(struct work *work)
     dataflow_fini(&watch->before.flow);
     dataflow_fini(&watch->after.flow);
     auth_unref(watch->before.auth);
-    auth_unref(watch->after.auth);
+    if (watch->after.auth != NULL) {
+        auth_unref(watch->after.auth);
+    }
     watch->options.done(watch->options.arg, &watch->result);
     mem_free(watch);
 }
@@ -59,11 +61,13 @@ static void watch_reconciled(void *arg, const struct reconcile_result *result)
                      result->views + result->pipelines + result->rights;
 
     watch->result = *result;
-    watch->after = watch_take_side(watch);
+    if (changes > 0) {
+        watch->after = watch_take_side(watch);
+    }
     watch->work = (struct work){.run = watch_compare,
                                 .done = watch_end,
                                 .key = (uint64_t)(uintptr_t)watch};
-    if (changes == 0 || watch->after.flow.count == 0) {
+    if (watch->after.flow.count == 0) {
         watch_end(&watch->work);
     } else {
         env_compute(loop_env(controller_loop(watch->options.controller)),

@@ -120,7 +120,7 @@ static bool secret_binds_all(const struct secret *secret)
     return str_eq(secret->guard->name, secret->hidden.origin);
 }
 
-/* Where the origin has masks, they say what is secret, and its views are often
+/* Where the origin has masks, they define the secrets, and its views are often
  * only convenient. Then a processor is not suspected of bypassing a view. */
 static bool secret_ignores(const struct secret *secret,
                            const struct trail *trail)

@@ -1,4 +1,4 @@
-/* exposure_core.h - who could newly read data that is hidden from them.
+/* exposure_core.h - finds the readers that a change gives hidden data.
  *
  * A topic's mask hides a field from everybody but its exceptions. A view hides
  * data from those of its readers that may not read its source. `plan`, the

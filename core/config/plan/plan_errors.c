@@ -80,9 +80,7 @@ static bool errors_has_copies(const struct plan_look *look,
                       !str_is_null(pipeline_owner_name(topic->name));
 
     for (int32_t i = 0; i < pipelines_count(all); i++) {
-        for (int32_t j = 0; j < all->items[i]->targets_count; j++) {
-            has_copies |= str_eq(all->items[i]->targets[j], topic->name);
-        }
+        has_copies |= pipeline_writes(all->items[i], topic->name);
     }
     return has_copies;
 }

@@ -31,7 +31,7 @@ enum readers_fate {
     READERS_REPLACED
 };
 
-/* What the version does to a path. Indexes of arrays are skipped. */
+/* The new version's effect on a path. Indexes of arrays are skipped. */
 static enum readers_fate readers_judge(const struct subject_item *item,
                                        const char *path, struct arena *arena)
 {
@@ -208,12 +208,9 @@ static void readers_check_pipeline(struct readers *r,
         readers_check_plugin(r, "processor", owner, wanted,
                              &pipeline->processor);
     }
-    for (int32_t i = 0; i < pipeline->lookups_count; i++) {
-        if (r->input == SCRIPT_VALUE &&
-            str_eq(pipeline->lookups[i], r->topic)) {
-            readers_check_plugin(&lookup, "processor", owner, wanted,
-                                 &pipeline->processor);
-        }
+    if (r->input == SCRIPT_VALUE && pipeline_looks_up(pipeline, r->topic)) {
+        readers_check_plugin(&lookup, "processor", owner, wanted,
+                             &pipeline->processor);
     }
 }
 

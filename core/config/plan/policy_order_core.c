@@ -31,13 +31,17 @@ static bool order_may_show_more(const struct plan_item *item,
 struct map policy_order_find_changed(const struct plan *plan,
                                      const struct state *state)
 {
-    struct dataflow after = dataflow_of(state, plan->items, plan->count);
+    struct dataflow after = {0};
     struct map changed = {0};
 
     for (size_t i = 0; i < plan->count; i++) {
-        if (order_may_show_more(&plan->items[i], state)) {
-            dataflow_add_downstream(&after, plan->items[i].name, &changed);
+        if (!order_may_show_more(&plan->items[i], state)) {
+            continue;
         }
+        if (after.count == 0) {
+            after = dataflow_of(state, plan->items, plan->count);
+        }
+        dataflow_add_downstream(&after, plan->items[i].name, &changed);
     }
     dataflow_fini(&after);
     return changed;

@@ -223,8 +223,7 @@ static struct str options_remedy(const struct options *o, struct str name)
         return strcmp(near, "on_error") != 0
                    ? STR_LIT("routers have no such setting: remove it")
                    : STR_LIT("remove it: if a router fails, the record becomes "
-                             "a dead "
-                             "letter, or stays open in a queue with "
+                             "a dead letter, or stays open in a queue with "
                              "dead_letter = false");
     }
     if (near != NULL && !str_eq(name, str_of(near))) {

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "plugin/host/message.h"
 #include "plugin/tm/tm_fate.h"
+#include "wire/record_edit.h"
 
 enum { REASON_DIGITS = 4, REASON_LETTERS = 6, REASON_PIECES_MAX = 4096 };
 
@@ -159,14 +160,10 @@ static void reason_rewrite(struct record *record, const struct map *lost,
     writer_init(&out, arena, record->headers.len);
     reader_init(&in, record->headers.ptr, record->headers.len);
     while (reader_left(&in) > 0 && record_header_next(&in, &header)) {
-        struct str value = reason_is_in(&header) && header.value.len > 0
-                               ? reason_show(header.value, lost, arena)
-                               : header.value;
-
-        writer_varint(&out, (int32_t)header.key.len);
-        writer_raw(&out, header.key.ptr, header.key.len);
-        writer_varint(&out, str_is_null(value) ? -1 : (int32_t)value.len);
-        writer_raw(&out, value.ptr, value.len);
+        if (reason_is_in(&header) && header.value.len > 0) {
+            header.value = reason_show(header.value, lost, arena);
+        }
+        record_edit_write_header(&out, &header);
     }
     record->headers = writer_output(&out);
 }

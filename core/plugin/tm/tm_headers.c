@@ -5,16 +5,7 @@
 #include "plugin/lua/vm.h"
 #include "plugin/tm/luajson.h"
 #include "plugin/tm/tm.h"
-
-static void tm_headers_add(struct writer *out,
-                           const struct record_header *header)
-{
-    writer_varint(out, (int32_t)header->key.len);
-    writer_raw(out, header->key.ptr, header->key.len);
-    writer_varint(out,
-                  str_is_null(header->value) ? -1 : (int32_t)header->value.len);
-    writer_raw(out, header->value.ptr, header->value.len);
-}
+#include "wire/record_edit.h"
 
 /* Writes the header whose name and value are at the top, and pops both. */
 static const char *tm_headers_write(lua_State *lua, size_t bytes_max,
@@ -37,7 +28,7 @@ static const char *tm_headers_write(lua_State *lua, size_t bytes_max,
         return "more headers than fit in a record";
     }
     vm_check_deadline(lua);
-    tm_headers_add(out, &header);
+    record_edit_write_header(out, &header);
     lua_pop(lua, 2);
     return NULL;
 }
