@@ -247,6 +247,12 @@ values (?, ?, ?, ?);
 -- LINEUP_PIPELINE: plugin_lineups pipeline
 update plugin_lineups set pipeline = ? where topic = ?;
 
+-- CHECKPOINT_PUT: pipeline_checkpoints put
+insert or replace into pipeline_checkpoints values (?, ?);
+
+-- CHECKPOINT_DELETE: pipeline_checkpoints delete
+delete from pipeline_checkpoints where pipeline = ?;
+
 -- LINEUP_DELETE: plugin_lineups delete
 delete from plugin_lineups where topic = ?;
 

@@ -5,6 +5,7 @@
  * What cannot have been written by us (a topic without partitions, an offset
  * of no topic) is damage: the file is refused rather than half believed. */
 #include "metadata/db/db_private.h"
+#include "metadata/state/state_checkpoints_core.h"
 
 #include "base/array.h"
 #include "base/must.h"
@@ -229,6 +230,12 @@ static enum err db_load_group_config(struct db_loader *loader,
     group_configs_put(&loader->state->group_configs,
                       (struct group_config){db_text(row, 0), db_text(row, 1),
                                             db_text(row, 2)});
+    return ERR_NONE;
+}
+
+static enum err db_load_checkpoint(struct db_loader *loader, sqlite3_stmt *row)
+{
+    state_put_checkpoint(loader->state, db_text(row, 0), db_text(row, 1), NULL);
     return ERR_NONE;
 }
 
@@ -711,6 +718,11 @@ static const struct db_table db_tables[] = {
              "('partitioner', 'shadow_partitioner')",
      .each = db_load_partitioner,
      .since = STATE_SCHEMA_OF_PLUGINS},
+
+    /* pipeline_checkpoints */
+    {.read = "select pipeline, checkpoint from pipeline_checkpoints",
+     .each = db_load_checkpoint,
+     .since = STATE_SCHEMA_OF_CHECKPOINTS},
 
     /* plugin_lineups */
     {.read = "select (select count(*) from plugin_attachments a where a.topic "

@@ -15,6 +15,8 @@
 /* With NAME behind it: the group, the transactional id and the user. */
 #define PIPELINE_ID_PREFIX    "tidemark.pipeline."
 #define PIPELINE_STATE_SUFFIX ".state"
+/* The first word of the metadata of each offset that a worker commits. */
+#define PIPELINE_CHECKPOINT "checkpoint"
 /* The definition that deletes a pipeline. */
 #define PIPELINE_ABSENT STR_LIT("{\"state\":\"absent\"}")
 
@@ -22,6 +24,7 @@ enum {
     PIPELINES_MAX = 200,
     PIPELINE_TARGETS_MAX = 64,
     PIPELINE_LOOKUPS_MAX = 8,
+    PIPELINE_CHECKPOINT_BYTES = 32000, /* as the metadata of an offset */
     PIPELINE_MEMORY_BYTES = 256 << 20, /* the default */
 };
 

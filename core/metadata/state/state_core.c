@@ -34,6 +34,7 @@ void state_fini(struct state *state)
     groups_fini(&state->groups);
     corrections_fini(&state->corrections);
     transactions_fini(&state->transactions);
+    sorted_list_fini(&state->checkpoints);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
     registry_unref(state->registry);
@@ -71,6 +72,7 @@ int64_t state_digest(const struct state *state)
                    registry_digest(state->registry) +
                    (uint64_t)state->queue_fence;
 
+    sum += state->checkpoints.digest;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }

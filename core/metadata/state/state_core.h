@@ -62,6 +62,7 @@ struct state {
     struct groups groups;
     struct corrections corrections;
     struct transactions transactions;
+    struct sorted_list checkpoints;  /* of pipelines; items: group_config */
     struct plugin_sources *plugins;  /* NULL: none yet */
     const struct auth *auth;         /* never NULL */
     const struct registry *registry; /* NULL: no schemas yet */

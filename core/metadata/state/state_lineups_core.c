@@ -3,6 +3,7 @@
 #include "metadata/state/draft_core.h"
 
 #include "metadata/model/feature_core.h"
+#include "metadata/state/state_checkpoints_core.h"
 
 /* codec: NULL for an item. */
 static void state_place_row(struct rows *rows, struct str topic, int32_t place,
@@ -343,6 +344,9 @@ static enum err state_put_pipeline(struct state_step *step,
     }
     state_audit_pipeline(step, before, &next, c);
     state_replace_lineup(step, c, &next, false);
+    if (!lineup_is_pipeline(&next)) {
+        state_put_checkpoint(step->state, c->topic, STR_NULL, step->rows);
+    }
     step->result->pipelines_changed = true;
     return ERR_NONE;
 }

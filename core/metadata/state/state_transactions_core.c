@@ -1,5 +1,6 @@
 /* state_transactions_core.c - the steps of transactions, and their rows. A part
  * of state_core.c. */
+#include "metadata/state/state_checkpoints_core.h"
 #include "metadata/state/state_private.h"
 
 /* The row of producer_ids that counts the ids of transactional producers. */
@@ -169,7 +170,8 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .topic_name = topic->name,
                                   .partition = offset->partition.index};
     value.pace = state_pace(step->state, &place, &value);
-    state_put_offset(step, &place, &value, offset->metadata);
+    state_put_offset(step, &place, &value,
+                     state_commit_checkpoint(step->state, offset, step->rows));
     state_supersede_until(step, &place, offset);
 }
 

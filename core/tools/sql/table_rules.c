@@ -53,6 +53,7 @@ static const struct table_rule table_rules[] = {
     {"cluster_configs", ACL_DESCRIBE_CONFIGS, false},
     {"quotas", ACL_DESCRIBE_CONFIGS, false},
 
+    {"pipeline_checkpoints", ACL_ALTER, false},
     {"plugin_attachments", ACL_ALTER, false},
     {"plugin_errors", ACL_ALTER, false},
     {"plugin_files", ACL_ALTER, false},

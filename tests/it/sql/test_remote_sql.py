@@ -37,6 +37,7 @@ ENDLESS = ("with recursive a(n) as (select 1 union all select n + 1 from a) "
            "select count(*) from a")
 OF_PLUGINS = ["plugins", "plugin_files", "plugin_attachments", "plugin_stats",
               "plugin_errors", "plugin_history", "plugin_lineups",
+              "pipeline_checkpoints",
               "readable_plugins", "pipelines"]
 
 
