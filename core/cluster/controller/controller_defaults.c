@@ -93,7 +93,7 @@ struct str controller_defaults_problem(const struct controller *controller,
         own = str_is_null(own) ? defaults_built_in(name, arena) : own;
         other = str_is_null(other) ? defaults_built_in(name, arena) : other;
         if (!str_eq(own, other) &&
-            str_is_null(defaults_in(state->configs, LAYER_DYNAMIC, name))) {
+            str_is_null(defaults_dynamic(state->configs, name))) {
             list = arena_printf(arena, "%s%s%s = %.*s instead of %.*s",
                                 list.ptr, list.len > 0 ? ", " : "", name.ptr,
                                 STR_ARG(own), STR_ARG(other));
@@ -122,8 +122,8 @@ void controller_defaults_warn(const struct controller *controller)
     }
     for (int32_t i = 0; i < options->defaults_count; i++) {
         const struct topic_override *own = &options->defaults[i];
-        struct str dynamic = defaults_in(meta_state(controller->meta)->configs,
-                                         LAYER_DYNAMIC, own->name);
+        struct str dynamic =
+            defaults_dynamic(meta_state(controller->meta)->configs, own->name);
 
         if (!str_is_null(dynamic) && !str_eq(dynamic, own->value) &&
             !defaults_is_of_creation(own->name)) {

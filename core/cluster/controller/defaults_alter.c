@@ -3,20 +3,54 @@
 
 #include "base/array.h"
 #include "metadata/model/defaults_core.h"
+#include "metadata/model/feature_core.h"
 
-/* The new value; null: it is removed. */
-static enum err defaults_alter_value(const struct state *state,
-                                     const struct topic_alter_config *in,
-                                     const struct topic_config_change *how,
-                                     struct str *out, struct why *why)
+/* The request's effect on one default. */
+struct defaults_edit {
+    struct topic_alter *alter;
+    const struct state *state;
+    struct str name;
+    struct str broker; /* the id that the request names; empty: none */
+    bool is_by_client;
+    const struct topic_alter_config *asked; /* NULL: it is not named */
+    struct str value; /* the new one; null: it is removed */
+};
+
+/* The defaults to which the request appends, or from which it subtracts. */
+static struct topic_settings
+defaults_alter_base(const struct defaults_edit *edit)
 {
-    struct topic plain = {.settings = state->topics.defaults};
+    const struct state *state = edit->state;
+    struct cluster_configs *configs = cluster_configs_ref(state->configs);
+    struct topic_settings base = state->topics.own_defaults;
+
+    if (edit->broker.len == 0) {
+        defaults_put_dynamic(
+            &configs, edit->name,
+            defaults_in(state->configs, LAYER_DYNAMIC, edit->name));
+    }
+    defaults_override(configs, &base);
+    cluster_configs_unref(configs);
+    return base;
+}
+
+/* Sets edit->value. */
+static enum err defaults_alter_value(struct defaults_edit *edit,
+                                     struct why *why)
+{
+    const struct state *state = edit->state;
+    const struct topic_alter_config *in = edit->asked;
+    const struct topic_config_change how = {.is_by_client = edit->is_by_client,
+                                            .arena =
+                                                &edit->alter->change.arena};
+    struct topic plain = {.settings = defaults_alter_base(edit)};
+    struct str *out = &edit->value;
     enum err err = ERR_NONE;
     int64_t replicas;
 
     *out = in->operation == TOPIC_ALTER_DELETE ? STR_NULL : in->value;
     if (topic_config_find(in->name) != NULL) {
-        err = topic_alter_value(&plain, in, how, out, why);
+        err = topic_alter_value(&plain, in, &how, out, why);
     } else if (in->operation != TOPIC_ALTER_DELETE &&
                (in->operation != TOPIC_ALTER_SET || str_is_null(*out))) {
         err = why_set(why, ERR_INVALID_CONFIG, "%.*s must be set to a value",
@@ -32,34 +66,131 @@ static enum err defaults_alter_value(const struct state *state,
                        DEFAULT_REPLICAS "=%lld: the cluster has fewer brokers",
                        (long long)replicas);
     }
-    return defaults_normalize(in->name, out, how->arena, why);
+    return defaults_normalize(in->name, out, how.arena, why);
 }
 
-/* *value: the stored value, and then the one that the spec asks for. */
-static enum err defaults_alter_one(struct topic_alter *alter,
-                                   const struct state *state, struct str name,
-                                   struct str *value, struct why *why)
+static void defaults_alter_put(const struct defaults_edit *edit,
+                               struct str broker, struct str value)
 {
-    const struct topic_alter_spec *spec = alter->spec;
-    const struct topic_config_change how = {
-        .is_by_client = strcmp(spec->source, "client") == 0,
-        .arena = &alter->change.arena};
-    const struct topic_alter_config *found = NULL;
+    struct controller_change *change = &edit->alter->change;
+    struct command_alter_defaults *command = &change->command.alter_defaults;
+    struct cluster_config row = defaults_dynamic_row(broker, edit->name, value);
+
+    if (!str_eq(value, cluster_configs_find(edit->state->configs, &row))) {
+        *ARRAY_PUSH_LEAN(&change->arena, command->configs,
+                         command->configs_count) =
+            (struct command_alter_defaults_config){
+                edit->name, value, arena_str(&change->arena, broker)};
+    }
+}
+
+/* A client's default stays hidden behind a single broker's value by id, as in
+ * Kafka. With more brokers it must take effect, and all have the same value. */
+static void defaults_alter_cluster(const struct defaults_edit *edit)
+{
+    const struct state *state = edit->state;
+    struct str owner = defaults_by_id(state->configs, edit->name).resource;
+    bool is_repeated =
+        edit->alter->spec->replaces &&
+        str_eq(edit->value,
+               defaults_in(state->configs, LAYER_DYNAMIC, edit->name));
+    bool sets = !str_is_null(edit->value) && !is_repeated;
+
+    if (owner.len > 0 &&
+        (!edit->is_by_client || (sets && state->brokers->count > 1))) {
+        defaults_alter_put(edit, owner, STR_NULL);
+    }
+    defaults_alter_put(edit, STR_NULL, edit->value);
+}
+
+/* Below DEFAULTS_BY_ID_LEVEL there is room for only one dynamic value. */
+static enum err defaults_alter_shared(const struct defaults_edit *edit,
+                                      struct why *why)
+{
+    struct str stored = defaults_dynamic(edit->state->configs, edit->name);
+
+    if (!str_is_null(stored) && !str_eq(stored, edit->value) &&
+        feature_require(edit->state->schema_version, DEFAULTS_BY_ID_LEVEL, why,
+                        "%s has a dynamic default, so a change by id needs",
+                        defaults_broker_name(edit->name).ptr)) {
+        return feature_suggest(why, ERR_INVALID_REQUEST,
+                               "use --entity-default");
+    }
+    defaults_alter_put(edit, STR_NULL, edit->value);
+    return ERR_NONE;
+}
+
+static bool defaults_alter_has_broker(const struct state *state,
+                                      struct str text)
+{
+    int64_t id;
+
+    return str_to_i64(text, &id) && id >= 0 && id <= INT32_MAX &&
+           brokers_find(state->brokers, (int32_t)id) != NULL;
+}
+
+/* A value by id outlasts its broker. Any broker's id can then change it. */
+static enum err defaults_alter_broker(const struct defaults_edit *edit,
+                                      struct why *why)
+{
+    const struct state *state = edit->state;
+    struct str owner = defaults_by_id(state->configs, edit->name).resource;
+    bool exists = defaults_alter_has_broker(state, edit->broker);
+    bool is_single = exists && state->brokers->count == 1;
+    bool has_layer = state->schema_version >= DEFAULTS_BY_ID_LEVEL;
+
+    if (edit->asked == NULL && !(is_single && has_layer)) {
+        return ERR_NONE;
+    }
+    if (!is_single && !(exists && has_layer && str_is_null(edit->value))) {
+        return why_set(
+            why, ERR_INVALID_REQUEST,
+            "all brokers have the same defaults: use --entity-default, or an "
+            "empty name, instead of a broker's id");
+    }
+    if (!has_layer) {
+        return defaults_alter_shared(edit, why);
+    }
+    if (owner.len > 0 && !str_eq(owner, edit->broker)) {
+        if (defaults_alter_has_broker(state, owner)) {
+            return why_set(why, ERR_INVALID_REQUEST,
+                           "%s was set for broker %s, and all brokers use that "
+                           "value: delete it with --entity-name %s",
+                           defaults_broker_name(edit->name).ptr, owner.ptr,
+                           owner.ptr);
+        }
+        defaults_alter_put(edit, owner, STR_NULL);
+    }
+    defaults_alter_put(edit, edit->broker, edit->value);
+    return ERR_NONE;
+}
+
+/* Adds the changes of one default to the command. */
+static enum err defaults_alter_one(struct defaults_edit *edit, struct why *why)
+{
+    const struct topic_alter_spec *spec = edit->alter->spec;
+    enum err err;
 
     for (int32_t i = 0; i < spec->configs_count; i++) {
-        if (!str_eq(spec->configs[i].name, name)) {
+        if (!str_eq(spec->configs[i].name, edit->name)) {
             continue;
         }
-        if (found != NULL) {
+        if (edit->asked != NULL) {
             return why_set(why, ERR_INVALID_REQUEST,
                            "the request names %s more than once",
-                           defaults_broker_name(name).ptr);
+                           defaults_broker_name(edit->name).ptr);
         }
-        found = &spec->configs[i];
+        edit->asked = &spec->configs[i];
     }
-    *value = spec->replaces ? STR_NULL : *value;
-    return found == NULL ? ERR_NONE
-                         : defaults_alter_value(state, found, &how, value, why);
+    err = edit->asked == NULL ? ERR_NONE : defaults_alter_value(edit, why);
+    if (err || (edit->asked == NULL && !spec->replaces)) {
+        return err;
+    }
+    if (edit->broker.len > 0) {
+        return defaults_alter_broker(edit, why);
+    }
+    defaults_alter_cluster(edit);
+    return ERR_NONE;
 }
 
 static enum err
@@ -71,8 +202,11 @@ defaults_alter_check(const struct state *state,
     struct topic_settings defaults = state->topics.own_defaults;
 
     for (int32_t i = 0; i < command->configs_count; i++) {
-        defaults_put_dynamic(&after, command->configs[i].name,
-                             command->configs[i].value);
+        const struct command_alter_defaults_config *c = &command->configs[i];
+        struct cluster_config row =
+            defaults_dynamic_row(c->broker, c->name, c->value);
+
+        cluster_configs_put(&after, &row);
     }
     defaults_override(after, &defaults);
     cluster_configs_unref(after);
@@ -87,24 +221,28 @@ static enum err defaults_alter_prepare(struct controller_change *change,
     struct topic_alter *alter =
         container_of(change, struct topic_alter, change);
     struct command_alter_defaults *command = &change->command.alter_defaults;
+    bool is_by_client = strcmp(alter->spec->source, "client") == 0;
+    struct str broker = is_by_client ? alter->spec->topic : STR_NULL;
     struct str name;
+    int64_t id;
 
+    if (str_to_i64(broker, &id)) { /* "01" is broker 1 */
+        broker = arena_printf(&change->arena, "%lld", (long long)id);
+    }
     change->command.type = COMMAND_ALTER_DEFAULTS;
     *command = (struct command_alter_defaults){
         .source = str_of(alter->spec->source), .at_ms = alter->at_ms};
     AUTHOR_COPY(&command->by, &alter->spec->by);
     for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
-        struct str stored = defaults_in(state->configs, LAYER_DYNAMIC, name);
-        struct str value = stored;
-        enum err err = defaults_alter_one(alter, state, name, &value, why);
+        struct defaults_edit edit = {.alter = alter,
+                                     .state = state,
+                                     .name = name,
+                                     .broker = broker,
+                                     .is_by_client = is_by_client};
+        enum err err = defaults_alter_one(&edit, why);
 
         if (err) {
             return err;
-        }
-        if (!str_eq(value, stored)) {
-            *ARRAY_PUSH_LEAN(&change->arena, command->configs,
-                             command->configs_count) =
-                (struct command_alter_defaults_config){name, value};
         }
     }
     change->check_only = change->check_only || command->configs_count == 0;
@@ -164,7 +302,7 @@ static enum err defaults_alter_prepare_group(struct controller_change *change,
     }
     for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
         struct command_alter_defaults_config out = {
-            str_of(queue_configs[i].name), STR_NULL};
+            .name = str_of(queue_configs[i].name)};
         bool is_named = spec->replaces;
 
         for (int32_t j = 0; j < spec->configs_count; j++) {

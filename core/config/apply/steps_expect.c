@@ -103,7 +103,7 @@ static enum err expect_defaults(const struct step *step,
     for (int32_t i = 0; i < step->to.alter.configs_count; i++) {
         struct str name = step->to.alter.configs[i].name;
 
-        if (!str_eq(defaults_in(state->configs, LAYER_DYNAMIC, name),
+        if (!str_eq(defaults_dynamic(state->configs, name),
                     step->from.configs[i])) {
             return why_set(why, ERR_INVALID_REQUEST,
                            "the default of %.*s has changed since the plan; "

@@ -45,7 +45,7 @@ static bool plan_default_differs(const struct plan_work *work, struct str name,
 
     *out = (struct plan_config){
         .name = name,
-        .from = defaults_in(work->input->state->configs, LAYER_DYNAMIC, name)};
+        .from = defaults_dynamic(work->input->state->configs, name)};
     if (wanted == NULL) {
         out->is_reset = settings_find_config(&declared->resets, name) != NULL;
         out->to = out->is_reset ? initial : STR_NULL;

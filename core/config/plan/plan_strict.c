@@ -123,7 +123,7 @@ static void strict_reset_defaults(struct settings *settings,
     struct str name;
 
     for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
-        struct str value = defaults_in(configs, LAYER_DYNAMIC, name);
+        struct str value = defaults_dynamic(configs, name);
         struct cluster_config applied = {LAYER_APPLIED, value, name, value};
 
         if (!str_is_null(cluster_configs_find(configs, &applied)) &&

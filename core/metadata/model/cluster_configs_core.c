@@ -8,7 +8,8 @@ static const char *const layer_names[LAYER_COUNT] = {
     [LAYER_DYNAMIC] = "dynamic",
     [LAYER_MAJORITY] = "majority",
     [LAYER_BROKER] = "broker",
-    [LAYER_APPLIED] = "applied"};
+    [LAYER_APPLIED] = "applied",
+    [LAYER_BY_ID] = "by_id"};
 
 static bool cluster_config_has_key(const struct cluster_config *config,
                                    const struct cluster_config *key)

@@ -13,12 +13,14 @@ enum config_layer {
     LAYER_MAJORITY, /* the config files of most brokers have it */
     LAYER_BROKER,   /* one broker's config file has it */
     LAYER_APPLIED,  /* `tidemark apply` has set it since the files' last edit */
+    LAYER_BY_ID,    /* a client has set it by the id of the only broker */
     LAYER_COUNT,
 };
 
 struct cluster_config {
     enum config_layer layer;
-    /* Of LAYER_BROKER: its id. Of LAYER_APPLIED: the value. Else empty. */
+    /* Of LAYER_BROKER and LAYER_BY_ID: the broker's id. Of LAYER_APPLIED: the
+     * value. Else empty. */
     struct str resource;
     struct str name;
     struct str value;

@@ -142,9 +142,43 @@ struct str defaults_of_broker(const struct cluster_configs *configs,
         &(struct cluster_config){LAYER_BROKER, str_of(id), name, STR_NULL});
 }
 
+struct cluster_config defaults_by_id(const struct cluster_configs *configs,
+                                     struct str name)
+{
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        if (configs->items[i].layer == LAYER_BY_ID &&
+            str_eq(configs->items[i].name, name)) {
+            return configs->items[i];
+        }
+    }
+    return (struct cluster_config){LAYER_BY_ID, STR_LIT(""), name, STR_NULL};
+}
+
+struct str defaults_dynamic(const struct cluster_configs *configs,
+                            struct str name)
+{
+    struct str value = defaults_by_id(configs, name).value;
+
+    return str_is_null(value) ? defaults_in(configs, LAYER_DYNAMIC, name)
+                              : value;
+}
+
+struct cluster_config defaults_dynamic_row(struct str broker, struct str name,
+                                           struct str value)
+{
+    return broker.len > 0
+               ? (struct cluster_config){LAYER_BY_ID, broker, name, value}
+               : (struct cluster_config){LAYER_DYNAMIC, STR_LIT(""), name,
+                                         value};
+}
+
 void defaults_put_dynamic(struct cluster_configs **configs, struct str name,
                           struct str value)
 {
+    struct cluster_config by_id = defaults_by_id(*configs, name);
+
+    by_id.value = STR_NULL;
+    cluster_configs_put(configs, &by_id);
     cluster_configs_put(configs, &(struct cluster_config){
                                      LAYER_DYNAMIC, STR_LIT(""), name, value});
 }
@@ -165,7 +199,7 @@ bool defaults_are_agreed(const struct cluster_configs *configs)
 struct str defaults_in_force(const struct cluster_configs *configs,
                              struct str name, struct arena *arena)
 {
-    struct str value = defaults_in(configs, LAYER_DYNAMIC, name);
+    struct str value = defaults_dynamic(configs, name);
 
     if (!str_is_null(value) || !defaults_are_agreed(configs)) {
         return value;
@@ -197,4 +231,5 @@ void defaults_override(const struct cluster_configs *configs,
         defaults_set_layer(configs, LAYER_MAJORITY, settings);
     }
     defaults_set_layer(configs, LAYER_DYNAMIC, settings);
+    defaults_set_layer(configs, LAYER_BY_ID, settings);
 }

@@ -3,12 +3,18 @@
  *
  * A dynamic value comes first, then that of the majority's files, then the
  * built-in one. A broker's own file counts only until the brokers have *agreed*
- * for the first time, which needs feature level 9. Pure; any thread. */
+ * for the first time, which needs feature level 9.
+ *
+ * A client can set a dynamic value *by id*, for the only broker. That value
+ * hides the cluster's dynamic one. It counts on brokers that join later too, so
+ * that all replicas keep the same records. Pure; any thread. */
 #ifndef META_DEFAULTS_CORE_H
 #define META_DEFAULTS_CORE_H
 
 #include "metadata/model/cluster_configs_core.h"
 #include "metadata/model/topic_config_core.h"
+
+enum { DEFAULTS_BY_ID_LEVEL = 10 }; /* the feature level of LAYER_BY_ID */
 
 /* Not a default: it marks a broker's complete report, and their agreement. */
 #define DEFAULTS_COMPLETE "complete"
@@ -33,13 +39,23 @@ struct str defaults_built_in(struct str name, struct arena *arena);
 MUST_USE enum err defaults_normalize(struct str name, struct str *value,
                                      struct arena *arena, struct why *why);
 
-/* These give null if the layer has no value. layer: not LAYER_BROKER. */
+/* These give null if the layer has no value. layer: one without resources. */
 struct str defaults_in(const struct cluster_configs *configs,
                        enum config_layer layer, struct str name);
 struct str defaults_of_broker(const struct cluster_configs *configs,
                               int32_t broker_id, struct str name);
 
-/* As cluster_configs_put(). */
+/* The row of LAYER_BY_ID; its value is null if there is none. */
+struct cluster_config defaults_by_id(const struct cluster_configs *configs,
+                                     struct str name);
+/* The value by id, or else the cluster's dynamic one, or else null. */
+struct str defaults_dynamic(const struct cluster_configs *configs,
+                            struct str name);
+/* The row for a dynamic value. broker: its id; empty for the cluster. */
+struct cluster_config defaults_dynamic_row(struct str broker, struct str name,
+                                           struct str value);
+
+/* As cluster_configs_put(). Like an apply, it removes a value by id. */
 void defaults_put_dynamic(struct cluster_configs **configs, struct str name,
                           struct str value);
 

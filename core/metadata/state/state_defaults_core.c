@@ -64,7 +64,7 @@ static void edit_put(struct edit *edit, enum config_layer layer,
 static struct str edit_stored_value(const struct cluster_configs *configs,
                                     struct str name)
 {
-    struct str value = defaults_in(configs, LAYER_DYNAMIC, name);
+    struct str value = defaults_dynamic(configs, name);
 
     return str_is_null(value) ? defaults_in(configs, LAYER_MAJORITY, name)
                               : value;
@@ -137,13 +137,19 @@ enum err state_alter_defaults(struct state_step *step,
     edit = edit_begin(step, -1, c->at_ms, c->source);
     AUTHOR_COPY(&edit.history.by, &c->by);
     for (int32_t i = 0; i < c->configs_count; i++) {
-        edit_put(&edit, LAYER_DYNAMIC, c->configs[i].name, c->configs[i].value);
+        edit_store(&edit, defaults_dynamic_row(c->configs[i].broker,
+                                               c->configs[i].name,
+                                               c->configs[i].value));
         if (str_eq(c->source, STR_LIT("config.lua")) &&
             !str_is_null(c->configs[i].value)) {
             edit_put(&edit, LAYER_APPLIED, c->configs[i].name,
                      c->configs[i].value);
         }
-        edit_note(&edit, c->configs[i].name);
+        /* The changes of one default are neighbours, and count as one. */
+        if (i + 1 == c->configs_count ||
+            !str_eq(c->configs[i].name, c->configs[i + 1].name)) {
+            edit_note(&edit, c->configs[i].name);
+        }
     }
     edit_end(&edit);
     return ERR_NONE;
@@ -234,9 +240,14 @@ static void edit_replace_dynamic(struct edit *edit, const struct tally *tally)
     struct cluster_config applied = {LAYER_APPLIED, tally->value, tally->name,
                                      tally->value};
     struct str dynamic = defaults_in(edit->before, LAYER_DYNAMIC, tally->name);
+    struct cluster_config by_id = defaults_by_id(edit->before, tally->name);
+    bool is_new = str_is_null(cluster_configs_find(edit->before, &applied));
 
-    if (!str_eq(dynamic, tally->value) &&
-        str_is_null(cluster_configs_find(edit->before, &applied))) {
+    if (is_new && !str_eq(by_id.value, tally->value)) {
+        by_id.value = STR_NULL;
+        edit_store(edit, by_id);
+    }
+    if (is_new && !str_eq(dynamic, tally->value)) {
         dynamic = STR_NULL;
         edit_put(edit, LAYER_DYNAMIC, tally->name, dynamic);
     }

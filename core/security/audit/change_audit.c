@@ -100,10 +100,16 @@ static void change_note_defaults(struct change_note *note,
 
     AUTHOR_COPY(&note->by, &c->by);
     for (int32_t i = 0; i < c->configs_count; i++) {
-        change_note(
-            note, ACL_ALTER_CONFIGS, is_group ? ACL_GROUP : ACL_CLUSTER,
-            is_group ? c->group_id : STR_LIT(ACL_CLUSTER_NAME),
-            change_config_text(note, c->configs[i].name, c->configs[i].value));
+        struct str broker = c->configs[i].broker;
+        struct str text =
+            change_config_text(note, c->configs[i].name, c->configs[i].value);
+
+        if (broker.len > 0) {
+            text = arena_printf(&note->arena, "%.*s for broker %.*s",
+                                STR_ARG(text), STR_ARG(broker));
+        }
+        change_note(note, ACL_ALTER_CONFIGS, is_group ? ACL_GROUP : ACL_CLUSTER,
+                    is_group ? c->group_id : STR_LIT(ACL_CLUSTER_NAME), text);
     }
 }
 

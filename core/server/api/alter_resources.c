@@ -124,17 +124,6 @@ static bool alter_resources_name_defaults(struct api_request *r,
     return true;
 }
 
-static bool alter_resources_names_cluster(const struct api_request *r,
-                                          struct str name)
-{
-    const struct api_options *options = &r->api->options;
-    int64_t id;
-
-    return name.len == 0 ||
-           (controller_image(options->controller)->brokers->count == 1 &&
-            str_to_i64(name, &id) && id == options->node_id);
-}
-
 static void alter_resources_defaults(struct alter_resources *all,
                                      struct alter_resource *item)
 {
@@ -148,15 +137,6 @@ static void alter_resources_defaults(struct alter_resources *all,
     if (!alter_resources_name_defaults(r, item)) {
         return;
     }
-    if (!alter_resources_names_cluster(r, item->spec.topic)) {
-        alter_resources_refuse(
-            item, ERR_INVALID_REQUEST,
-            STR_LIT("all brokers have the same defaults: use --entity-default, "
-                    "or an empty name, instead of a broker's id"));
-        return;
-    }
-    /* In Kafka, the configs of one broker replace no default. */
-    item->spec.replaces = item->spec.replaces && item->spec.topic.len == 0;
     item->spec.source = "client";
     item->spec.by = api_author(r);
     defaults_alter_start(alter_resources_add(all, item),
@@ -167,11 +147,13 @@ static void alter_resources_broker(struct alter_resources *all,
                                    struct alter_resource *item)
 {
     const struct topic_alter_spec *spec = &item->spec;
+    bool has_defaults = alter_throttles_find_other(spec) != NULL;
 
-    if (alter_throttles_find_other(spec) != NULL ||
-        (spec->configs_count == 0 && spec->topic.len == 0)) {
+    /* An empty AlterConfigs removes a broker's configs of both kinds. */
+    if (has_defaults || spec->configs_count == 0) {
         alter_resources_defaults(all, item);
-    } else {
+    }
+    if (!has_defaults && (spec->configs_count > 0 || spec->topic.len > 0)) {
         alter_throttles_start(alter_resources_add(all, item));
     }
 }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CONFIGS_SYNONYMS_MAX = 4 };
+enum { CONFIGS_SYNONYMS_MAX = 5 };
 
 /* The settings are sorted by name. */
 enum err configs_authorize(struct api_request *r, int8_t type, struct str name,
@@ -136,6 +136,7 @@ static struct api_setting configs_in_force(const struct api *api,
         return setting;
     }
     setting.dynamic = defaults_in(image->configs, LAYER_DYNAMIC, name).ptr;
+    setting.by_id = defaults_by_id(image->configs, name).value.ptr;
     majority = defaults_in(image->configs, LAYER_MAJORITY, name);
     if (defaults_are_agreed(image->configs) &&
         !str_eq(majority, defaults_of_broker(image->configs,
@@ -151,34 +152,33 @@ static void configs_add_setting(const struct configs_ask *ask,
                                 struct arena *arena,
                                 struct describe_configs_response_resource *out)
 {
-    if (setting->dynamic != NULL) {
-        configs_add(ask, arena,
-                    (struct describe_configs_response_synonym){
-                        .name = str_of(setting->name),
-                        .value = configs_setting_text(ask, setting,
-                                                      setting->dynamic, arena),
-                        .source = CONFIGS_FROM_DYNAMIC_DEFAULT},
-                    out);
+    const struct {
+        bool exists;
+        int8_t source;
+        const char *name;
+        const char *value;
+    } layers[] = {
+        {setting->by_id != NULL, CONFIGS_FROM_DYNAMIC_BROKER, setting->name,
+         setting->by_id},
+        {setting->dynamic != NULL, CONFIGS_FROM_DYNAMIC_DEFAULT, setting->name,
+         setting->dynamic},
+        {setting->given != NULL, CONFIGS_FROM_BROKER, setting->given,
+         setting->value},
+        {true, CONFIGS_FROM_DEFAULT, setting->name, setting->initial}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(layers); i++) {
+        if (layers[i].exists &&
+            (!ask->only_dynamic ||
+             layers[i].source == CONFIGS_FROM_DYNAMIC_DEFAULT)) {
+            configs_add(ask, arena,
+                        (struct describe_configs_response_synonym){
+                            .name = str_of(layers[i].name),
+                            .value = configs_setting_text(
+                                ask, setting, layers[i].value, arena),
+                            .source = layers[i].source},
+                        out);
+        }
     }
-    if (ask->only_dynamic) {
-        return;
-    }
-    if (setting->given != NULL) {
-        configs_add(ask, arena,
-                    (struct describe_configs_response_synonym){
-                        .name = str_of(setting->given),
-                        .value = configs_setting_text(ask, setting,
-                                                      setting->value, arena),
-                        .source = CONFIGS_FROM_BROKER},
-                    out);
-    }
-    configs_add(ask, arena,
-                (struct describe_configs_response_synonym){
-                    .name = str_of(setting->name),
-                    .value = configs_setting_text(ask, setting,
-                                                  setting->initial, arena),
-                    .source = CONFIGS_FROM_DEFAULT},
-                out);
 }
 
 /* Writes the throttles that are set, and gives their number. */
@@ -219,11 +219,14 @@ static void configs_show_setting(const struct configs_ask *ask,
                                  struct arena *arena,
                                  struct describe_configs_response_resource *out)
 {
+    const char *dynamic = setting->by_id != NULL && !ask->only_dynamic
+                              ? setting->by_id
+                              : setting->dynamic;
+
     describe_configs_response_resource_init(out);
     out->name = str_of(setting->name);
     out->value = configs_setting_text(
-        ask, setting,
-        setting->dynamic != NULL ? setting->dynamic : setting->value, arena);
+        ask, setting, dynamic != NULL ? dynamic : setting->value, arena);
     out->read_only = str_is_null(setting->default_name);
     out->config_type = (int8_t)setting->type;
     if (ask->documentation) {

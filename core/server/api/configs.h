@@ -47,6 +47,7 @@ struct api_setting {
     enum topic_config_type type;
     struct str default_name; /* in defaults_core.h; null: it is not a default */
     const char *dynamic;     /* set by a client or an apply; may be NULL */
+    const char *by_id;       /* set by a broker's id; may be NULL */
 };
 
 /* The parts that the client asks for. */

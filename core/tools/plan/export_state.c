@@ -131,7 +131,7 @@ static void export_take_defaults(struct export *export)
     for (size_t at = 0; !str_is_null(name = defaults_next(&at));) {
         struct str value = defaults_in_force(configs, name, arena);
 
-        if (!str_is_null(defaults_in(configs, LAYER_DYNAMIC, name)) ||
+        if (!str_is_null(defaults_dynamic(configs, name)) ||
             (!str_is_null(value) &&
              !str_eq(value, defaults_built_in(name, arena)))) {
             *ARRAY_PUSH_LEAN(arena, export->defaults.items,
