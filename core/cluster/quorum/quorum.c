@@ -637,6 +637,11 @@ struct quorum_files quorum_files(const struct quorum *q)
     return storage_files(q->storage);
 }
 
+bool quorum_may_lack_entries(const struct quorum *q, bool is_alone)
+{
+    return storage_may_lack_entries(q->storage, is_alone);
+}
+
 bool quorum_was_clean(const struct quorum *q)
 {
     return storage_was_clean(q->storage);

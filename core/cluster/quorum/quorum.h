@@ -229,6 +229,9 @@ struct quorum_files {
 struct quorum_files quorum_files(const struct quorum *quorum);
 /* From open on: the last run was the one of options.clean_start. */
 bool quorum_was_clean(const struct quorum *quorum);
+/* Whether the start found a sign that committed entries may be lost. is_alone:
+ * no other voter can supply the end of the log. */
+bool quorum_may_lack_entries(const struct quorum *quorum, bool is_alone);
 /* In options.failed: whether the cause is a damaged entry on disk. */
 bool quorum_is_damaged(const struct quorum *quorum);
 /* The last index that was applied, and the log's last. */

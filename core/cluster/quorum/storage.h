@@ -56,6 +56,8 @@ uint64_t storage_starts(const struct storage *storage);
 struct quorum_files storage_files(const struct storage *storage);
 /* The run before this one was the one of options.clean_start. */
 bool storage_was_clean(const struct storage *storage);
+/* As quorum_may_lack_entries(). */
+bool storage_may_lack_entries(const struct storage *storage, bool is_alone);
 /* Nothing was ever kept here. */
 bool storage_is_new(const struct storage *storage);
 /* At open: up to here the machine has applied, barriers and all. */

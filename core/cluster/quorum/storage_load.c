@@ -39,6 +39,8 @@ static enum err storage_load_small(struct storage *storage, struct why *why)
     }
     storage->clean = storage->options.clean_start != 0 &&
                      storage->options.clean_start == storage->kept.starts;
+    storage->is_older =
+        !storage->is_new && storage->options.clean_start > storage->kept.starts;
     err = stable_load_checkpoint(disk, storage->folder,
                                  &storage->checkpoint_arena,
                                  &storage->checkpoint, why);
@@ -97,6 +99,7 @@ static enum err storage_check_log(struct storage *storage,
     if (report->end_offset < report->start_offset || report->start_offset < 1) {
         return why_set(why, ERR_DAMAGED, "the log of entries has no start");
     }
+    storage->was_cut = report->cut_bytes > 0;
     log_set_visible_end(storage->log, report->end_offset);
     tail_init(&storage->tail, (uint64_t)report->start_offset);
     storage->durable = (uint64_t)report->end_offset - 1;
