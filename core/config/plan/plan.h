@@ -162,7 +162,8 @@ struct plan_run {
     int32_t records;
     int32_t withheld; /* by a plugin of the source; they get no call */
     int32_t timers;
-    int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
+    int64_t emitted[PIPELINE_TARGETS_MAX];  /* in the order of the targets */
+    bool keeps_times[PIPELINE_TARGETS_MAX]; /* an emit is as old as its input */
     int32_t dead_letters;
     int32_t nil_fields; /* calls in which an emit got nil for a field */
     int32_t failed;

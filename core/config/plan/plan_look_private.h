@@ -4,6 +4,7 @@
 
 #include "storage/offline/peek.h"
 #include "config/plan/plan_look.h"
+#include "config/plan/plan_retention_core.h"
 #include "plugin/host/chain.h"
 #include "plugin/tm/asked.h"
 #include "security/acl/authorizer_core.h"
@@ -142,6 +143,50 @@ void plan_routers_try(const struct plan_look *look,
                       const struct look_queue *queue, size_t samples,
                       struct plan_item *item, struct arena *arena);
 
+/* Appends a remark to the item's line. */
+void plan_routers_note(struct plan_item *item, struct str text,
+                       struct arena *arena);
+
+enum expiry_kind {
+    EXPIRY_WAIT,    /* a queue's delay and back-off */
+    EXPIRY_BACKLOG, /* the age of a reader's unfinished records */
+    EXPIRY_OUTPUT,  /* the age of a pipeline's output when it is written */
+};
+/* A time of a queue or pipeline that a topic's retention must exceed. */
+struct expiry_check {
+    enum expiry_kind kind;
+    struct plan_item *item; /* gets the warning */
+    struct str group;
+    struct str reads;                /* a topic or a view */
+    const struct topic *stored;      /* has its records; NULL: not known yet */
+    const struct look_topic *used;   /* of `stored` */
+    struct str kept_in;              /* `stored`, or the pipeline's target */
+    int64_t retention_ms;            /* of that topic, after the plan */
+    const struct pipeline *pipeline; /* NULL: the reader is a queue */
+    int32_t target;
+    int32_t entry; /* of the queue, in the groups' lineup */
+};
+struct look_expiry {
+    const struct plan_look *look;
+    const struct config_changes *changes;
+    struct arena *arena;
+    struct expiry_check *checks; /* out from here on */
+    size_t count;
+    struct plan_item *groups;    /* NULL: their lineup does not change */
+    const struct lineup *lineup; /* of the groups, after the plan */
+    struct principal caller;
+};
+/* plan_expiry.c: lists the checks that the items need. */
+void plan_expiry_list(struct look_expiry *expiry, struct plan_item *items,
+                      size_t count);
+/* Call it after the trials, and with each check's `used`. */
+void plan_expiry_warn(struct look_expiry *expiry, struct arena *arena);
+/* plan_routers.c: the router's longest delay for the latest records; without
+ * records, for an empty one. */
+int64_t plan_routers_find_delay(const struct look_expiry *expiry,
+                                const struct expiry_check *check,
+                                const struct settings_plugin *router);
+
 /* plan_slips.c */
 void plan_slips_warn(const struct plan_look *look, struct plan_item *item,
                      struct arena *arena);
@@ -242,8 +287,11 @@ struct policy_plan plan_policy_compare(const struct plan_look *look,
 /* Adds the warnings of plan->policy: about clients, and about views. */
 void plan_policy_warn(const struct plan_look *look, struct plan *plan);
 
-/* plan_sample.c: ends with plan_sample_end(). In between, plugins log only
- * errors. */
+/* plan_sample.c: the existing topic that holds the records of a topic or view;
+ * or NULL. */
+const struct topic *plan_look_find_stored(const struct plan_look *look,
+                                          struct str name);
+/* Ends with plan_sample_end(). In between, plugins log only errors. */
 struct look_sample plan_sample_begin(const struct plan_look *look,
                                      const struct look_topic *used);
 void plan_sample_end(struct look_sample *sample);

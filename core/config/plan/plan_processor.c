@@ -184,6 +184,10 @@ static bool probe_take_record(struct look_feed *feed,
     }
     leaks_take_input(&probe->leaks, input->record);
     result = processor_on_record(probe->processor, input);
+    for (int32_t i = 0; i < result.emits_count; i++) {
+        probe->out->keeps_times[result.emits[i].target] |=
+            result.emits[i].record.timestamp <= input->timestamp_ms;
+    }
     return probe_count(probe, &result, false);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/trace.h"
 #include "config/settings/settings_stored.h"
+#include "plugin/view/topic_view_core.h"
 
 #include <time.h>
 
@@ -24,6 +25,17 @@ static int64_t sample_cpu_ms(void)
 
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+const struct topic *plan_look_find_stored(const struct plan_look *look,
+                                          struct str name)
+{
+    const struct topics *topics = &look->state.topics;
+    const struct settings_view *view = settings_find_view(look->settings, name);
+    const struct topic *topic = topics_find(topics, name);
+
+    return topic == NULL && view != NULL ? topics_find(topics, view->view->from)
+                                         : topics_resolve(topics, topic);
 }
 
 struct look_sample plan_sample_begin(const struct plan_look *look,

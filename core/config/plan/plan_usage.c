@@ -10,15 +10,14 @@
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
-#include "plugin/view/topic_view_core.h"
 
 struct usage {
     struct plan_look *look;
-    struct map topics;          /* struct look_topic, by name */
-    struct map disks;           /* of other brokers, by id */
-    struct plan_item *defaults; /* NULL: they do not change */
-    size_t trials;              /* items with a view or serializers to try */
-    struct look_queue *queues;  /* for the lineup of the groups */
+    struct map topics; /* struct look_topic, by name */
+    struct map disks;  /* of other brokers, by id */
+    struct config_changes changes;
+    size_t trials;             /* items with a view or serializers to try */
+    struct look_queue *queues; /* for the lineup of the groups */
     struct arena arena;
 };
 
@@ -51,52 +50,38 @@ static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
     }
 }
 
-/* item: the topic's own change of configs, or else that of the defaults. The
- * comparison has checked the values. */
+/* item: the topic's own change of configs, or else that of the defaults. */
 static void usage_add_configs(struct usage *usage, struct plan_item *item,
                               const struct topic *topic)
 {
-    const struct plan_item *defaults = usage->defaults;
-    struct topic_settings after = topic->settings;
+    struct topic_settings after =
+        config_changes_apply(&usage->changes, topic->name);
 
-    for (size_t i = 0; defaults != NULL && i < defaults->configs_count; i++) {
-        if (topic_config_find(defaults->configs[i].name) != NULL) {
-            (void)!topic_config_set(&after, defaults->configs[i].name,
-                                    defaults->configs[i].to, NULL);
-        }
-    }
-    topic_override_settings(topic, &after);
-    for (size_t i = 0; item != defaults && i < item->configs_count; i++) {
-        (void)!topic_config_set(&after, item->configs[i].name,
-                                item->configs[i].to, NULL);
-    }
     usage_add_cleanup(usage, item, topic, &after);
 }
 
 /* Adds the topics that only the defaults change. */
-static void usage_add_defaults(struct usage *usage, struct plan_item *items,
-                               size_t count)
+static void usage_add_defaults(struct usage *usage)
 {
-    struct map changed = {0};
+    const struct config_changes *changes = &usage->changes;
     struct topic *topic;
 
-    for (size_t i = 0; i < count; i++) {
-        if (items[i].kind != PLAN_CONFIGS) {
-            continue;
-        }
-        if (items[i].resource == RESOURCE_DEFAULTS) {
-            usage->defaults = &items[i];
-        } else {
-            (void)map_put(&changed, items[i].name, &items[i]);
+    for (size_t at = 0; changes->defaults != NULL &&
+                        topics_next(changes->topics, &at, &topic);) {
+        if (!topic->is_lanes &&
+            map_find(&changes->by_topic, topic->name) == NULL) {
+            usage_add_configs(usage, changes->defaults, topic);
         }
     }
-    for (size_t at = 0; usage->defaults != NULL &&
-                        topics_next(&usage->look->state.topics, &at, &topic);) {
-        if (!topic->is_lanes && map_find(&changed, topic->name) == NULL) {
-            usage_add_configs(usage, usage->defaults, topic);
+}
+
+static void usage_add_expiry(struct usage *usage, struct look_expiry *expiry)
+{
+    for (size_t i = 0; i < expiry->count; i++) {
+        if (expiry->checks[i].stored != NULL) {
+            expiry->checks[i].used = usage_add(usage, expiry->checks[i].stored);
         }
     }
-    map_fini(&changed);
 }
 
 /* dead_letter.retention becomes the retention.ms of NAME.dlq. */
@@ -132,19 +117,6 @@ static bool usage_is_tried(const struct plan_item *item)
             item->plugins_count > 0);
 }
 
-/* The existing topic that holds the records of a topic or view; or NULL. */
-static const struct topic *usage_find_stored(const struct usage *usage,
-                                             struct str name)
-{
-    const struct topics *topics = &usage->look->state.topics;
-    const struct settings_view *view =
-        settings_find_view(usage->look->settings, name);
-    const struct topic *topic = topics_find(topics, name);
-
-    return topic == NULL && view != NULL ? topics_find(topics, view->view->from)
-                                         : topics_resolve(topics, topic);
-}
-
 /* The existing topic that a pipeline begins to read, also through a view. */
 static const struct topic *usage_new_source(const struct usage *usage,
                                             const struct plan_item *item)
@@ -159,19 +131,20 @@ static const struct topic *usage_new_source(const struct usage *usage,
     now = pipelines_find(usage->look->state.topics.pipelines, item->name);
     return now != NULL && str_eq(now->from, from)
                ? NULL
-               : usage_find_stored(usage, from);
+               : plan_look_find_stored(usage->look, from);
 }
 
 static struct look_inputs usage_add_inputs(struct usage *usage,
                                            const struct plan_item *item)
 {
     const struct pipeline *pipeline = item->pipeline.wanted->pipeline;
-    const struct topic *topic = usage_find_stored(usage, pipeline->from);
+    const struct topic *topic =
+        plan_look_find_stored(usage->look, pipeline->from);
     struct look_inputs inputs = {
         .source = topic == NULL ? NULL : usage_add(usage, topic)};
 
     for (int32_t i = 0; i < pipeline->lookups_count; i++) {
-        topic = usage_find_stored(usage, pipeline->lookups[i]);
+        topic = plan_look_find_stored(usage->look, pipeline->lookups[i]);
         inputs.lookups[i] = topic == NULL ? NULL : usage_add(usage, topic);
     }
     return inputs;
@@ -512,11 +485,16 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
                         size_t count, struct arena *arena)
 {
     struct usage usage = {.look = look};
+    struct look_expiry expiry = {
+        .look = look, .changes = &usage.changes, .arena = &usage.arena};
 
     if (look->asker == NULL) {
         return;
     }
-    usage_add_defaults(&usage, items, count);
+    usage.changes = config_changes_of(&look->state.topics, items, count);
+    usage_add_defaults(&usage);
+    plan_expiry_list(&expiry, items, count);
+    usage_add_expiry(&usage, &expiry);
     for (size_t i = 0; i < count; i++) {
         usage_add_item(&usage, &items[i]);
     }
@@ -525,8 +503,9 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
         usage_find_committers(&usage);
         usage_read_records(&usage, arena);
     }
-    if (usage.defaults != NULL && usage.defaults->loss != NULL) {
-        plan_loss_sum(usage.defaults->loss, arena);
+    if (usage.changes.defaults != NULL &&
+        usage.changes.defaults->loss != NULL) {
+        plan_loss_sum(usage.changes.defaults->loss, arena);
     }
     for (size_t i = 0; i < count; i++) {
         const struct topic *source = usage_new_source(&usage, &items[i]);
@@ -538,6 +517,8 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
     if (usage.trials > 0) {
         usage_try(&usage, items, count, arena);
     }
+    plan_expiry_warn(&expiry, arena);
+    config_changes_fini(&usage.changes);
     map_fini(&usage.topics);
     map_fini(&usage.disks);
     arena_reset(&usage.arena);
