@@ -114,6 +114,21 @@ delete from queue_ranges where group_id = ? and topic = ? and partition = ?;
 -- QUEUE_FENCE_PUT: queue_fence put
 insert or replace into queue_fence values (1, ?);
 
+-- LOSS_PUT: losses put
+insert or replace into losses (reader, topic_id, partition, topic, first_offset,
+    end_offset, cause, at, accepted_at)
+values (?, ?, ?, ?, ?, ?, ?, ?, nullif(?, -1));
+
+-- LOSS_DELETE: losses delete
+delete from losses
+where reader = ? and topic_id = ? and partition = ? and first_offset = ?;
+
+-- LOSS_CHECK_PUT: loss_checks put
+insert or replace into loss_checks values (?, ?, ?, ?, ?, ?);
+
+-- LOSS_CHECK_DELETE: loss_checks delete
+delete from loss_checks where reader = ? and topic_id = ? and partition = ?;
+
 -- HISTORY_PUT: config_history put
 insert or replace into config_history (change, at, log_index, topic, name,
     old_value, new_value, source)

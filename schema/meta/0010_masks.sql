@@ -8,3 +8,28 @@ create table pipeline_checkpoints (
     pipeline   text primary key,
     checkpoint text not null
 ) without rowid;
+
+-- Offsets that a queue or a pipeline will never process.
+create table losses (
+    at           integer not null,
+    reader       text not null,
+    topic        text not null,
+    partition    integer not null,
+    first_offset integer not null,
+    end_offset   integer not null,
+    cause        text not null,
+    accepted_at  integer,
+    topic_id     text not null,
+    primary key (reader, topic_id, partition, first_offset)
+);
+
+-- How far `losses` is complete for a reader that a deletion has passed.
+create table loss_checks (
+    reader      text not null,
+    topic_id    text not null,
+    partition   integer not null,
+    topic       text not null,
+    records_end integer not null,
+    end_offset  integer not null,
+    primary key (reader, topic_id, partition)
+) without rowid;

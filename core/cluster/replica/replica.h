@@ -19,6 +19,7 @@
 struct wakeup;
 struct gate_joiner;
 struct gate_request;
+struct loss_checker;
 struct replica;
 struct replication;
 struct topic;
@@ -29,7 +30,8 @@ enum { REPLICA_PRODUCER_EXPIRATION_MS = 86400000 };
 struct replica_options {
     /* Connects it to the other copies; borrowed. NULL: there are none. */
     struct replication *replication;
-    struct gate_joiner *joiner; /* borrowed. NULL: no transaction can join */
+    struct gate_joiner *joiner;   /* borrowed. NULL: no transaction can join */
+    struct loss_checker *checker; /* borrowed. NULL: no deletion is checked */
     int32_t node_id;
     struct loops *loops;
     struct loop *loop; /* the owner */
@@ -231,7 +233,8 @@ bool replica_append_is_written(const struct replica_append *append);
 struct replica_trim {
     struct replica *replica;
     int64_t offset;
-    uint64_t client; /* see struct work; 0: it may wait for a second */
+    uint64_t client;   /* see struct work; 0: it may wait for a second */
+    bool is_retention; /* no user asked for it, so its losses are problems */
     void (*done)(struct replica_trim *trim); /* on the loop that asked */
     enum err err;                            /* out */
     int64_t start_offset; /* out: the lowest offset that is left */

@@ -9,6 +9,7 @@
  *   replica_damage.c  questions about damage in the log
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
+ *   replica_losses.c  has each deletion checked for unfinished work
  *   gate.c            transactions; gate_private.h has its calls
  *
  * copy.h has the part that only replicas with copies need. */
@@ -87,6 +88,9 @@ struct replica {
     struct waiter flushed;
     int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
     struct env_timer retention;
+    struct loss_checker *checker;
+    int64_t checked_end;  /* this leader may delete the records below it */
+    int64_t check_at_ms;  /* no check begins earlier; INT64_MAX: one runs */
     _Atomic bool read;    /* somebody asked for the log: was_read was sent */
     struct mail was_read; /* sent again only after read_is_known was cleared */
     bool read_is_known;   /* was_read has arrived; the owner loop's */
@@ -192,6 +196,18 @@ void replica_mark_records(struct replica *replica);
 void replica_check_folder(struct replica *replica);
 /* The same, unless the last check was a moment ago. Writes a due marker. */
 void replica_check_folder_maybe(struct replica *replica);
+
+/* replica_losses.c */
+struct loss_check;
+/* A check for a deletion up to `end`, which the caller starts and frees. NULL:
+ * the deletion needs none. */
+struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end);
+/* Takes the result of a check. Returns whether the deletion may proceed. */
+bool replica_losses_finish(struct replica *replica,
+                           const struct loss_check *check);
+/* How far retention may delete now, at most `end`. It checks the rest, and then
+ * runs retention again. */
+int64_t replica_losses_allow(struct replica *replica, int64_t end);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);

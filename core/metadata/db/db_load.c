@@ -689,6 +689,17 @@ static const struct db_table db_tables[] = {
      .each = db_load_queue,
      .since = STATE_SCHEMA_OF_QUEUES},
 
+    /* losses */
+    {.read = "select reader, topic_id, partition, topic, first_offset, "
+             "end_offset, cause, at, ifnull(accepted_at, -1) from losses",
+     .each = db_load_loss,
+     .since = STATE_SCHEMA_OF_LOSSES},
+
+    /* loss_checks */
+    {.read = "select * from loss_checks",
+     .each = db_load_loss_check,
+     .since = STATE_SCHEMA_OF_LOSSES},
+
     /* queue_fence */
     {.read = "select log_index from queue_fence",
      .each = db_load_queue_fence,

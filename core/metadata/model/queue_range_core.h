@@ -14,6 +14,7 @@ enum queue_death {
     QUEUE_DEATH_REJECTED, /* by a member */
     QUEUE_DEATH_VERDICT,  /* tm.dead_letter() */
     QUEUE_DEATH_FAILURE,  /* a router or a mask failed for it */
+    QUEUE_DEATH_DELETED,  /* only of a finished range: the log lacks it */
 };
 
 /* Records with consecutive offsets and the same history. */

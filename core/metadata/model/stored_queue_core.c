@@ -157,6 +157,23 @@ static struct stored_range *stored_queue_seek(const struct stored_queue *queue,
                : stored_range_of(treap_next(&item->node));
 }
 
+struct queue_range stored_queue_unfinished(const struct offset *offset,
+                                           int64_t from)
+{
+    const struct stored_queue *queue = offset == NULL ? NULL : offset->queue;
+    const struct stored_range *item =
+        queue == NULL ? NULL : stored_queue_seek(queue, from);
+    struct queue_range range = {.last = INT64_MAX};
+
+    if (item != NULL) {
+        range = item->range;
+    } else if (offset != NULL) {
+        range.first = queue != NULL ? queue->next : offset->offset;
+    }
+    range.first = MAX(range.first, from);
+    return range;
+}
+
 /* Whether b continues a with the same history. */
 static bool stored_queue_continues(struct queue_range a, struct queue_range b)
 {

@@ -46,6 +46,11 @@ void stored_queue_copy(const struct stored_queue *queue,
 int64_t stored_queue_count_dead(const struct stored_queue *queue,
                                 int32_t deliveries);
 
+/* The next unfinished offsets from `from` on. Unread ones end at INT64_MAX.
+ * offset: may be NULL, or have no queue. */
+struct queue_range stored_queue_unfinished(const struct offset *offset,
+                                           int64_t from);
+
 /* Opens records. None of them may be open already. */
 void stored_queue_add(const struct stored_queue_edit *edit,
                       struct queue_range range);

@@ -31,6 +31,8 @@ void state_fini(struct state *state)
     sorted_list_fini(&state->group_configs);
     topics_fini(&state->topics);
     offsets_fini(&state->offsets);
+    sorted_list_fini(&state->losses);
+    sorted_list_fini(&state->loss_checks);
     groups_fini(&state->groups);
     corrections_fini(&state->corrections);
     transactions_fini(&state->transactions);
@@ -70,7 +72,8 @@ int64_t state_digest(const struct state *state)
                    state->offsets.digest + state->groups.digest +
                    state->transactions.digest + auth_digest(state->auth) +
                    registry_digest(state->registry) +
-                   (uint64_t)state->queue_fence;
+                   (uint64_t)state->queue_fence + state->losses.digest +
+                   state->loss_checks.digest;
 
     sum += state->checkpoints.digest;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {

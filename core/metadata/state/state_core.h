@@ -36,6 +36,7 @@ enum {
     STATE_SCHEMA_OF_AGREEMENTS = 9, /* on start offsets and defaults */
     STATE_SCHEMA_OF_PIPELINES = 9,
     STATE_SCHEMA_OF_QUEUES = 9,
+    STATE_SCHEMA_OF_LOSSES = 10,
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
@@ -58,7 +59,9 @@ struct state {
     struct sorted_list group_configs;
     struct topics topics;
     struct offsets offsets;
-    int64_t queue_fence; /* the least generation of a new queue */
+    int64_t queue_fence;            /* the least generation of a new queue */
+    struct sorted_list losses;      /* see losses_core.h */
+    struct sorted_list loss_checks; /* see state_losses_core.c */
     struct groups groups;
     struct corrections corrections;
     struct transactions transactions;

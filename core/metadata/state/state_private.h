@@ -112,6 +112,23 @@ void state_start_queues(struct state_step *step, struct str group_id);
  * creates their queues again. */
 void state_fence_queues(struct state_step *step, struct str group_id);
 
+/* state_losses_core.c */
+enum err state_note_losses(struct state_step *step,
+                           const struct command_note_losses *c);
+enum err state_accept_losses(struct state_step *step,
+                             const struct command_accept_losses *c);
+/* Call these before the offset changes: by a queue's leader, by the commit of a
+ * transaction, or by a reset. They ignore consumer groups. */
+void state_losses_follow_queue(struct state_step *step,
+                               const struct offset_place *place, int64_t at_ms,
+                               const struct command_change_queues_queue *c);
+void state_losses_follow_commit(struct state_step *step,
+                                const struct offset_place *place,
+                                const struct txn_offset *commit);
+void state_losses_follow_reset(struct state_step *step,
+                               const struct offset_place *place, int64_t at_ms,
+                               int64_t offset);
+
 /* state_transactions_core.c */
 enum err state_change_transactions(struct state_step *step,
                                    const struct command_change_transactions *c);

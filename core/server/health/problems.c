@@ -45,6 +45,8 @@ static const struct {
     [PROBLEM_PIPELINE] = {"pipeline", false},
     [PROBLEM_MIRROR] = {"mirror", false},
     [PROBLEM_QUEUE] = {"queue", false},
+    [PROBLEM_LOST_WORK] = {"lost_work", false},
+    [PROBLEM_RETENTION] = {"retention", false},
     [PROBLEM_FOLDER] = {"folder", false},
     [PROBLEM_WAL] = {"wal", false},
     [PROBLEM_SECRET] = {"secret", false},

@@ -53,6 +53,8 @@ enum problem_kind {
     PROBLEM_PIPELINE,    /* the worker of a pipeline is failing */
     PROBLEM_MIRROR,      /* a mirrored topic is waiting or stopped */
     PROBLEM_QUEUE,       /* a queue cannot deliver some of its records */
+    PROBLEM_LOST_WORK,   /* the table `losses` has rows that are not accepted */
+    PROBLEM_RETENTION,   /* it will soon delete unfinished work */
     PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
@@ -125,6 +127,8 @@ void problems_find_plugins(struct problems *problems);
 void problems_find_pipelines(struct problems *problems);
 void problems_find_mirrors(struct problems *problems);
 void problems_find_queues(struct problems *problems);
+void problems_find_lost_work(struct problems *problems);
+void problems_find_expiring_work(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);

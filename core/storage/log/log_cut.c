@@ -398,6 +398,20 @@ static uint32_t log_note_expired(struct log *log, uint32_t count,
     return count;
 }
 
+/* How many of the count oldest segments log_expiry_limit() lets go. */
+static uint32_t log_count_allowed(struct log *log, uint32_t count,
+                                  int64_t *next_ms)
+{
+    int64_t limit = MAX(log->expiry.limit, log_start_offset(log));
+
+    for (; count > 0 && log_segment_end(log, count - 1) > limit; count--) {
+        log->expiry.wanted =
+            MAX(log->expiry.wanted, log_segment_end(log, count - 1));
+        *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
+    }
+    return count;
+}
+
 /* Asks retain_core which of the oldest may go, and lets them. */
 static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
                                 int64_t *next_ms, struct why *why)
@@ -434,6 +448,8 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     }
     if (retain && log->holds_expired) {
         count = log_note_expired(log, count, next_ms);
+    } else if (retain && log->expiry.is_limited) {
+        count = log_count_allowed(log, count, next_ms);
     }
     if ((retain || log->holds_expired) && count > LOG_RETAIN_TURN) {
         count = LOG_RETAIN_TURN;

@@ -173,6 +173,11 @@ struct log {
     bool drop_retains;  /* retention wants them gone, at this time: */
     int64_t drop_wall_ms;
     int64_t expired_end;
+    struct {
+        bool is_limited;
+        int64_t limit;
+        int64_t wanted;
+    } expiry; /* see log_expiry.h */
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
     struct log_repair_hooks *repair;   /* NULL: none is running */

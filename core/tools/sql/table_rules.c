@@ -16,6 +16,8 @@ static const struct table_rule table_rules[] = {
     {"group_configs", BY_ROW, false},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},
+    {"loss_checks", BY_ROW, false},
+    {"losses", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
     {"offsets", BY_ROW, false},
     {"offsets_history", BY_ROW, false},
@@ -78,6 +80,7 @@ static struct str *row_names_find(struct row_names *names, struct str column)
 {
     return str_eq(column, STR_LIT("topic"))      ? &names->topic
            : str_eq(column, STR_LIT("group_id")) ? &names->group_id
+           : str_eq(column, STR_LIT("reader"))   ? &names->group_id
            : str_eq(column, STR_LIT("transactional_id"))
                ? &names->transactional_id
            : str_eq(column, STR_LIT("resource_type")) ? &names->resource_type

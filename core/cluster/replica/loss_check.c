@@ -1,0 +1,194 @@
+/* loss_check.c - see loss_check.h. */
+#include "cluster/replica/loss_check.h"
+
+#include "base/array.h"
+#include "metadata/model/losses_core.h"
+#include "metadata/state/readers_core.h"
+#include "storage/log/log_txn.h"
+
+enum {
+    CHECKS_AT_ONCE = 1000,
+    CHECK_BATCHES_MAX = 1000000, /* any further ones count as records */
+};
+
+static void loss_check_schedule(struct loss_checker *checker)
+{
+    if (!list_is_empty(&checker->waiting)) {
+        env_soon(loop_env(controller_loop(checker->controller)),
+                 &checker->task);
+    }
+}
+
+static void loss_check_answer(struct loss_check *check, bool may_delete)
+{
+    list_remove(&check->node);
+    check->may_delete = may_delete;
+    call_return(&check->call);
+}
+
+/* Other errors, such as a full disk, must not stop a deletion. The state then
+ * notes the loss when the reader skips the offsets. */
+static void loss_check_noted(struct controller_change *change)
+{
+    struct loss_checker *checker =
+        container_of(change, struct loss_checker, change);
+    bool must_wait = change->err == ERR_NOT_CONTROLLER ||
+                     change->err == ERR_UNKNOWN_OUTCOME ||
+                     change->err == ERR_STOPPING;
+    uint32_t refused = 0;
+
+    for (uint32_t i = 0; !list_is_empty(&checker->running); i++) {
+        bool is_refused = refused < change->refusals_count &&
+                          change->refusals[refused].entry == i;
+
+        refused += is_refused;
+        loss_check_answer(
+            container_of(checker->running.next, struct loss_check, node),
+            !must_wait && !is_refused);
+    }
+    controller_change_end(change);
+    loss_check_schedule(checker);
+}
+
+static void loss_check_propose(struct loss_checker *checker)
+{
+    struct controller_change *change = &checker->change;
+    struct command_note_losses *command = &change->command.note_losses;
+
+    *change = (struct controller_change){.controller = checker->controller,
+                                         .done = loss_check_noted,
+                                         .command.type = COMMAND_NOTE_LOSSES};
+    *command = (struct command_note_losses){
+        .at_ms = env_wall_ms(loop_env(loop_current()))};
+    list_each(node, &checker->running)
+    {
+        *ARRAY_PUSH_LEAN(&change->arena, command->partitions,
+                         command->partitions_count) =
+            container_of(node, struct loss_check, node)->deletion;
+    }
+    controller_change(change);
+}
+
+/* On a reader thread. */
+static void loss_check_search(struct log_job *job)
+{
+    struct loss_check *check = container_of(job, struct loss_check, job);
+    struct command_note_losses_partition *p = &check->deletion;
+
+    log_expiry_find_old(job->log, &check->old);
+    p->records_end = log_find_hidden(job->log, p->end, (struct log_hidden){0},
+                                     CHECK_BATCHES_MAX)
+                         .from;
+    p->old_first = MAX(check->old.first, p->start);
+    p->old_end = MIN(check->old.end, p->records_end);
+}
+
+static void loss_check_searched(struct log_job *job)
+{
+    struct loss_check *check = container_of(job, struct loss_check, job);
+    struct loss_checker *checker = check->checker;
+
+    if (!check->has_readers && check->old.end == 0) {
+        loss_check_answer(check, true);
+    }
+    if (--checker->searches > 0) {
+        return;
+    }
+    if (list_is_empty(&checker->running)) {
+        loss_check_schedule(checker);
+    } else {
+        loss_check_propose(checker);
+    }
+}
+
+/* Returns whether the log must be searched. */
+static bool loss_check_plan(struct loss_check *check, const struct state *state,
+                            struct topic_readers all)
+{
+    const struct command_note_losses_partition *p = &check->deletion;
+    const struct topic *topic = topics_find_id(&state->topics, p->topic_id);
+    const struct pipelines *pipelines = state->topics.pipelines;
+    struct topic_readers readers = readers_of(all, p->topic_id);
+
+    if (topic == NULL || state->schema_version < STATE_SCHEMA_OF_LOSSES) {
+        return false;
+    }
+    for (int32_t i = 0; i < readers.count; i++) {
+        check->has_readers |= readers_position(state, &readers.items[i],
+                                               p->index, p->start) < p->end;
+    }
+    for (int32_t i = 0; i < pipelines_count(pipelines); i++) {
+        if (p->cause == LOSS_RETENTION && topic->settings.retention_ms > 0 &&
+            pipeline_writes(pipelines->items[i], topic->name)) {
+            check->old = (struct log_old_search){
+                .until = p->end,
+                .retention_ms = topic->settings.retention_ms,
+                .wall_ms = env_wall_ms(loop_env(loop_current()))};
+        }
+    }
+    return check->has_readers || check->old.until > 0;
+}
+
+/* Checks without a reader behind do not wait for a running command. */
+static void loss_check_sort(struct env_task *task)
+{
+    struct loss_checker *checker =
+        container_of(task, struct loss_checker, task);
+    const struct state *state = controller_state(checker->controller);
+    bool is_busy = !list_is_empty(&checker->running);
+    struct arena arena = {0};
+    struct topic_readers all = readers_list(state, &arena);
+
+    list_each_safe(node, &checker->waiting)
+    {
+        struct loss_check *check = container_of(node, struct loss_check, node);
+
+        if (!loss_check_plan(check, state, all)) {
+            loss_check_answer(check, true);
+        } else if (!is_busy && checker->searches < CHECKS_AT_ONCE) {
+            list_remove(node);
+            list_push(&checker->running, node);
+            checker->searches++;
+            check->job = (struct log_job){.log = check->log,
+                                          .run = loss_check_search,
+                                          .done = loss_check_searched};
+            log_job_submit(&check->job);
+        }
+    }
+    arena_reset(&arena);
+}
+
+static void loss_check_arrive(struct call *call)
+{
+    struct loss_check *check = container_of(call, struct loss_check, call);
+
+    list_init(&check->node);
+    list_push(&check->checker->waiting, &check->node);
+    loss_check_schedule(check->checker);
+}
+
+static void loss_check_returned(struct call *call)
+{
+    struct loss_check *check = container_of(call, struct loss_check, call);
+    struct log *log = check->log;
+
+    check->done(check); /* may free the check */
+    log_unpin(log);
+}
+
+void loss_check_start(struct loss_check *check)
+{
+    log_pin(check->log);
+    check->call.run = loss_check_arrive;
+    check->call.done = loss_check_returned;
+    call_start(&check->call, controller_loop(check->checker->controller));
+}
+
+void loss_check_init(struct loss_checker *checker,
+                     struct controller *controller)
+{
+    *checker = (struct loss_checker){.controller = controller,
+                                     .task.run = loss_check_sort};
+    list_init(&checker->waiting);
+    list_init(&checker->running);
+}

@@ -1,0 +1,46 @@
+/* loss_check.h - before a leader deletes records, the metadata notes the queues
+ * and pipelines that have not finished them.
+ *
+ * The checks of all partitions share one command. If no reader is behind, a
+ * check writes nothing. */
+#ifndef REPLICA_LOSS_CHECK_H
+#define REPLICA_LOSS_CHECK_H
+
+#include "cluster/controller/controller.h"
+#include "storage/log/log_expiry.h"
+#include "storage/log/log_job.h"
+
+/* One for each broker; belongs to the control loop. Each check pins its log, so
+ * it is idle once the logs have closed. */
+struct loss_checker {
+    struct controller *controller; /* private, all */
+    struct list waiting;
+    struct list running;
+    int32_t searches; /* on reader threads */
+    struct env_task task;
+    struct controller_change change;
+};
+
+/* Caller's memory, in use until done. */
+struct loss_check {
+    struct loss_checker *checker;
+    struct log *log; /* stays open until done has returned */
+    struct command_note_losses_partition
+        deletion;                           /* the check adds its finds */
+    void (*done)(struct loss_check *check); /* in a later turn */
+    void *arg;
+    /* Out. False: the leader was replaced, stops, or has no controller. */
+    bool may_delete;
+    struct call call; /* private from here on */
+    bool has_readers; /* that are behind */
+    struct log_old_search old;
+    struct log_job job;
+    struct list node;
+};
+
+void loss_check_init(struct loss_checker *checker,
+                     struct controller *controller);
+/* On the log's loop. */
+void loss_check_start(struct loss_check *check);
+
+#endif
