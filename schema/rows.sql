@@ -101,8 +101,13 @@ delete from queue_positions where group_id = ? and topic = ? and partition = ?;
 
 -- QUEUE_RANGE_PUT: queue_ranges put
 -- The key comes first among the cells, so last_offset precedes first_offset.
-insert or replace into queue_ranges
+insert or replace into queue_ranges (group_id, topic, partition, first_offset,
+    last_offset, deliveries, failed_at, skips_backoff, death)
 values (?, ?, ?, ?5, ?4, ?6, nullif(?7, 0), ?8, ?9);
+
+-- QUEUE_RANGE_EXCUSE: queue_ranges excuse
+update queue_ranges set excused = ?5
+where group_id = ?1 and topic = ?2 and partition = ?3 and last_offset = ?4;
 
 -- QUEUE_RANGE_DELETE: queue_ranges delete
 delete from queue_ranges

@@ -33,3 +33,6 @@ create table loss_checks (
     end_offset  integer not null,
     primary key (reader, topic_id, partition)
 ) without rowid;
+
+-- The deliveries of a range that do not count towards its limit.
+alter table queue_ranges add column excused integer not null default 0;

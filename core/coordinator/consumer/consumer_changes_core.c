@@ -31,6 +31,17 @@ void consumer_changes_add_left(struct consumer_group *group, struct str id)
     }
 }
 
+/* A member that does not fit into the list keeps its locks until they end. */
+void consumer_changes_add_expired(struct consumer_group *group, struct str id)
+{
+    struct consumer_storing *storing = &group->storing;
+
+    if (storing->left_bytes <= group->context->limits.bytes / 8 &&
+        map_put(&storing->expired, id, group) == NULL) {
+        storing->left_bytes += sizeof(id) + id.len;
+    }
+}
+
 void consumer_changes_clear(struct consumer_group *group)
 {
     struct consumer_storing *storing = &group->storing;
@@ -38,7 +49,8 @@ void consumer_changes_clear(struct consumer_group *group)
     while (list_pop(&storing->changed) != NULL) {
     }
     map_fini(&storing->left);
-    storing->left = (struct map){0};
+    map_fini(&storing->expired);
+    storing->left = storing->expired = (struct map){0};
     storing->left_bytes = 0;
 }
 

@@ -2,7 +2,7 @@
 #include "coordinator/consumer/consumer_command_core.h"
 
 /* Of a group in a command, beside its texts; of the length of a text. */
-enum { CONSUMER_COMMAND_HEAD_BYTES = 48, CONSUMER_COMMAND_LENGTH_BYTES = 4 };
+enum { CONSUMER_COMMAND_HEAD_BYTES = 52, CONSUMER_COMMAND_LENGTH_BYTES = 4 };
 
 static struct str consumer_command_write(const struct consumer_record *record,
                                          struct arena *arena)
@@ -57,11 +57,16 @@ size_t consumer_command_from_delta(struct str group_id,
         .is_whole = delta->is_whole,
         .left = delta->left,
         .left_count = delta->left_count,
+        .expired = delta->expired,
+        .expired_count = delta->expired_count,
         .members = arena_array(arena, (size_t)delta->members_count,
                                sizeof(*out->members)),
         .members_count = delta->members_count};
     for (int32_t i = 0; i < delta->left_count; i++) {
         bytes += CONSUMER_COMMAND_LENGTH_BYTES + delta->left[i].len;
+    }
+    for (int32_t i = 0; i < delta->expired_count; i++) {
+        bytes += CONSUMER_COMMAND_LENGTH_BYTES + delta->expired[i].len;
     }
     for (int32_t i = 0; i < delta->members_count; i++) {
         out->members[i].record =

@@ -184,7 +184,8 @@ struct consumer_storing {
     bool is_whole;       /* the next one replaces all stored members */
     struct list changed; /* members */
     struct map left;     /* a set of ids */
-    uint64_t left_bytes;
+    struct map expired;  /* those of a share group that have timed out */
+    uint64_t left_bytes; /* of both */
     struct consumer_tokens running; /* answers that wait for this store */
     struct consumer_tokens next;    /* and for the next one */
     struct consumer_timer pause;

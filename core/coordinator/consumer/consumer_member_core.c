@@ -250,6 +250,10 @@ void consumer_member_remove(struct consumer_group *group,
     consumer_topics_unsubscribe(group, member);
     consumer_member_withdraw(group, member);
     list_remove(&member->changed);
+    /* A member that leaves by itself may still acknowledge its records. */
+    if (group->is_share && reason == CONSUMER_REASON_SESSION_EXPIRED) {
+        consumer_changes_add_expired(group, member->record.profile.id);
+    }
     consumer_changes_add_left(group, member->record.profile.id);
     heap_remove(&group->timers, &member->session.node);
     heap_remove(&group->timers, &member->rebalance.node);

@@ -197,6 +197,7 @@ void consumer_changes_add(struct consumer_group *group,
                           struct consumer_member *member);
 /* The next store must delete this member id. */
 void consumer_changes_add_left(struct consumer_group *group, struct str id);
+void consumer_changes_add_expired(struct consumer_group *group, struct str id);
 /* Forgets the members and ids that were added. */
 void consumer_changes_clear(struct consumer_group *group);
 /* Holds the answer of the call unless the store with this number is durable. */

@@ -33,18 +33,26 @@ static void consumer_store_add_all(const struct consumer_group *group,
     }
 }
 
+static struct str *consumer_store_ids(const struct map *set,
+                                      struct arena *arena, int32_t *count)
+{
+    struct str *ids = arena_array(arena, map_count(set), sizeof(*ids));
+    struct str id;
+    void *unused;
+
+    for (size_t at = 0; map_next(set, &at, &id, &unused);) {
+        ids[(*count)++] = arena_str(arena, id);
+    }
+    return ids;
+}
+
 static void consumer_store_add_changes(const struct consumer_storing *storing,
                                        struct arena *arena,
                                        struct consumer_delta *delta)
 {
     size_t count = 0;
-    struct str id;
-    void *unused;
 
-    delta->left = arena_array(arena, map_count(&storing->left), sizeof(id));
-    for (size_t at = 0; map_next(&storing->left, &at, &id, &unused);) {
-        delta->left[delta->left_count++] = arena_str(arena, id);
-    }
+    delta->left = consumer_store_ids(&storing->left, arena, &delta->left_count);
     list_each(node, &storing->changed)
     {
         count++;
@@ -84,6 +92,8 @@ struct consumer_delta consumer_store_begin(struct consumer_group *group,
     } else {
         consumer_store_add_changes(storing, arena, &delta);
     }
+    delta.expired =
+        consumer_store_ids(&storing->expired, arena, &delta.expired_count);
     consumer_changes_clear(group);
     storing->running = storing->next;
     storing->next = none;

@@ -19,6 +19,8 @@ struct consumer_delta {
     bool is_whole;    /* delete all stored members, also classic ones */
     struct str *left; /* delete these ids; some may not be stored */
     int32_t left_count;
+    struct str *expired; /* members of a share group whose locks should end */
+    int32_t expired_count;
     struct consumer_record *members; /* add or replace these */
     int32_t members_count;
 };

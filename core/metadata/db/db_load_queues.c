@@ -31,6 +31,9 @@ enum err db_load_queue(struct db_loader *loader, sqlite3_stmt *row)
     if (offset == NULL) {
         return db_damaged(loader, "queue_positions", place.group_id);
     }
+    if (sqlite3_column_count(row) > 15) {
+        range.excused = (int8_t)sqlite3_column_int(row, 15);
+    }
     edit = stored_queue_begin(&state->offsets, &place, offset, NULL);
     edit.queue->next = sqlite3_column_int64(row, 3);
     edit.queue->next_epoch = sqlite3_column_int(row, 4);

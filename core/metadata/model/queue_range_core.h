@@ -26,7 +26,18 @@ struct queue_range {
     bool skips_backoff;   /* that delivery ended with its member's session */
     bool is_finished;     /* only in a change */
     enum queue_death death;
+    /* Those of `deliveries` that do not count towards the limit, because the
+     * member left and may never have worked on the record. */
+    int8_t excused;
 };
+
+/* Whether the records have used up this limit of deliveries. */
+static inline bool queue_range_is_spent(const struct queue_range *range,
+                                        int32_t limit)
+{
+    return range->deliveries - range->excused >= limit ||
+           range->deliveries == INT16_MAX;
+}
 
 /* They ascend and do not overlap. */
 struct queue_ranges {

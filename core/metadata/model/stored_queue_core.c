@@ -135,7 +135,8 @@ int64_t stored_queue_count_dead(const struct stored_queue *queue,
          node != NULL; node = treap_next(node)) {
         const struct queue_range *range = &stored_range_of(node)->range;
 
-        if (range->death != QUEUE_ALIVE || range->deliveries >= deliveries) {
+        if (range->death != QUEUE_ALIVE ||
+            queue_range_is_spent(range, deliveries)) {
             count += range->last - range->first + 1;
         }
     }
@@ -179,7 +180,7 @@ static bool stored_queue_continues(struct queue_range a, struct queue_range b)
 {
     return a.last + 1 == b.first && a.failed_at_ms == b.failed_at_ms &&
            a.deliveries == b.deliveries && a.skips_backoff == b.skips_backoff &&
-           a.death == b.death;
+           a.death == b.death && a.excused == b.excused;
 }
 
 static void stored_queue_insert(const struct stored_queue_edit *edit,
@@ -194,11 +195,16 @@ static void stored_queue_insert(const struct stored_queue_edit *edit,
     for (size_t i = 0; i < ARRAY_COUNT(cells); i++) {
         fingerprint_int(&item->fingerprint, cells[i]);
     }
+    stored_queue_row(edit, ROW_QUEUE_RANGE_PUT, cells, ARRAY_COUNT(cells));
+    if (range.excused != 0) {
+        fingerprint_int(&item->fingerprint, range.excused);
+        stored_queue_row(edit, ROW_QUEUE_RANGE_EXCUSE,
+                         (int64_t[]){range.last, range.excused}, 2);
+    }
     treap_insert(&edit->queue->ranges, &item->node, range.first);
     edit->queue->ranges_count++;
     edit->queue->ranges_digest += item->fingerprint;
     edit->queue->open += range.last - range.first + 1;
-    stored_queue_row(edit, ROW_QUEUE_RANGE_PUT, cells, ARRAY_COUNT(cells));
 }
 
 void stored_queue_add(const struct stored_queue_edit *edit,

@@ -37,6 +37,7 @@ enum {
     STATE_SCHEMA_OF_PIPELINES = 9,
     STATE_SCHEMA_OF_QUEUES = 9,
     STATE_SCHEMA_OF_LOSSES = 10,
+    STATE_SCHEMA_OF_EXCUSES = 10,    /* of deliveries in queues */
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
@@ -116,6 +117,8 @@ struct state_result {
     struct topic *lanes_before; /* deleted or grown with it; NULL: none */
     struct topic *lanes_after;  /* have grown with topic_after; NULL: none */
     struct str seal_key;        /* of create_seal_key; in the arena */
+    /* Of change_groups, until the next command. */
+    struct command_change_groups groups;
     /* Of change_queues, until the next command; and the broker that sent it. */
     struct command_change_queues queues;
     int32_t queues_leader;

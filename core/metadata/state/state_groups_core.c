@@ -300,6 +300,7 @@ static enum err state_change_group(struct state_step *step,
 enum err state_change_groups(struct state_step *step,
                              const struct command_change_groups *c)
 {
+    step->result->groups = *c;
     for (int32_t i = 0; i < c->groups_count; i++) {
         enum err err = state_change_group(step, &c->groups[i]);
 

@@ -100,12 +100,15 @@ static void state_apply_queue(struct state_step *step,
     stored_queue_set_next(&edit, c->next);
     for (int32_t i = 0; i < c->ranges_count; i++) {
         const struct command_change_queues_range *r = &c->ranges[i];
+        int8_t excused = step->state->schema_version >= STATE_SCHEMA_OF_EXCUSES
+                             ? r->excused
+                             : (int8_t)0;
 
         stored_queue_update(
-            &edit,
-            (struct queue_range){r->first, r->last, r->failed_at_ms,
-                                 r->deliveries, r->skips_backoff,
-                                 r->is_finished, (enum queue_death)r->death});
+            &edit, (struct queue_range){r->first, r->last, r->failed_at_ms,
+                                        r->deliveries, r->skips_backoff,
+                                        r->is_finished,
+                                        (enum queue_death)r->death, excused});
     }
     queue->next_epoch = c->next_epoch < 0 ? c->leader_epoch : c->next_epoch;
     queue->generation = c->generation;

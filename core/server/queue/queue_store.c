@@ -15,7 +15,7 @@
 enum {
     STORE_COMMAND_BYTES = 255 << 10, /* 256 KiB with its head and envelope */
     STORE_QUEUE_BYTES = 58,          /* without its group's id and its ranges */
-    STORE_RANGE_BYTES = 29,
+    STORE_RANGE_BYTES = 30,
     STORE_SHARE_MIN = 32, /* ranges of one queue in a command */
     STORE_RANGES_MAX = 1000000,
     STORE_RETRY_MS = 100,
@@ -196,7 +196,8 @@ static void store_add(struct queue_store *store, struct queue_writer *writer,
             .deliveries = r->deliveries,
             .skips_backoff = r->skips_backoff,
             .is_finished = r->is_finished,
-            .death = (int8_t)r->death};
+            .death = (int8_t)r->death,
+            .excused = r->excused};
     }
     *ARRAY_PUSH_LEAN(&store->arena, store->command.queues,
                      store->command.queues_count) =
