@@ -65,7 +65,7 @@ void treap_insert(struct treap *tree, struct treap_node *node, int64_t key)
     if (is_last) {
         tree->last = node;
     }
-    if (tree->first == NULL || key < tree->first->key) {
+    if (tree->first == NULL || key <= tree->first->key) {
         tree->first = node;
     }
     while (node->parent != NULL &&

@@ -1,4 +1,4 @@
-/* treap.h - an intrusive set that is ordered by distinct numbers.
+/* treap.h - an intrusive set that is ordered by numbers.
  *
  * A search or an insertion takes O(log n) on average. Appending, removing and
  * stepping take O(1). Zero is a valid empty tree. */
@@ -19,6 +19,7 @@ struct treap {
     struct treap_node *root; /* private */
 };
 
+/* The node comes before any others with the same key. */
 void treap_insert(struct treap *tree, struct treap_node *node, int64_t key);
 void treap_remove(struct treap *tree, struct treap_node *node);
 /* The last node at or below the key, or NULL. */
