@@ -395,6 +395,23 @@ static bool jsonscan_step(const struct jsonscan_value *in, struct str name,
     return false;
 }
 
+struct jsonscan_value jsonscan_get(struct str object, struct str name)
+{
+    struct jsonscan_value key, value;
+
+    if (object.len > 0) {
+        struct jsonscan scan = {.at = object.ptr,
+                                .end = object.ptr + object.len};
+
+        while (jsonscan_next(&scan, &key, &value)) {
+            if (str_eq(key.text, name)) {
+                return value;
+            }
+        }
+    }
+    return (struct jsonscan_value){0};
+}
+
 bool jsonscan_find(struct str text, struct str path, struct jsonscan_value *out,
                    bool *failed)
 {

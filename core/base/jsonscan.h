@@ -75,6 +75,9 @@ bool jsonscan_member(struct jsonscan *scan, struct jsonscan_level *level,
  * an OBJECT or ARRAY, it reads only the opening bracket. Returns false for a
  * closing bracket, and at the end. */
 bool jsonscan_token(struct jsonscan *scan, struct jsonscan_value *out);
+/* The first member of an object with this name, as it is written. The result's
+ * text is null if there is none, also for a null object. */
+struct jsonscan_value jsonscan_get(struct str object, struct str name);
 /* The value at "a.b.0.c"; an empty path is the whole text. Of a name that is
  * there twice the first counts. False: it is not there, or, with *failed, what
  * stands before it is not JSON. */

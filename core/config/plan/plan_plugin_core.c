@@ -11,16 +11,8 @@
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out)
 {
-    struct jsonscan scan = {.at = options.ptr,
-                            .end = options.ptr + options.len};
-    struct jsonscan_value key;
-
-    while (jsonscan_next(&scan, &key, out)) {
-        if (str_eq(key.text, name)) {
-            return true;
-        }
-    }
-    return false;
+    *out = jsonscan_get(options, name);
+    return !str_is_null(out->text);
 }
 
 struct str plan_member(struct str object, struct str name)

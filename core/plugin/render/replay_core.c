@@ -29,19 +29,6 @@ static struct jsonscan replay_scan(struct str text)
     return (struct jsonscan){.at = text.ptr, .end = text.ptr + text.len};
 }
 
-static struct jsonscan_value replay_member(struct str object, struct str name)
-{
-    struct jsonscan scan = replay_scan(object);
-    struct jsonscan_value key, value;
-
-    while (object.len > 0 && jsonscan_next(&scan, &key, &value)) {
-        if (str_eq(key.text, name)) {
-            return value;
-        }
-    }
-    return (struct jsonscan_value){0};
-}
-
 static struct jsonscan_value replay_next_item(struct jsonscan *array)
 {
     struct jsonscan_value item;
@@ -84,7 +71,7 @@ static bool replay_has_options(struct str options, struct str others)
 
     while (options.len > 0 && jsonscan_next(&scan, &name, &value)) {
         if (!str_eq(name.text, STR_LIT("except")) &&
-            !replay_is_same(value, replay_member(others, name.text))) {
+            !replay_is_same(value, jsonscan_get(others, name.text))) {
             return false;
         }
     }
@@ -97,7 +84,7 @@ static bool replay_lists(const struct attachment *a,
 {
     for (int32_t i = 0; traits->lists_all && i < traits->options_count; i++) {
         struct jsonscan_value list =
-            replay_member(a->options, traits->options[i]);
+            jsonscan_get(a->options, traits->options[i]);
         struct jsonscan scan = replay_scan(list.text);
         struct jsonscan_value path;
 
@@ -129,7 +116,7 @@ static bool replay_covers_fields(const struct lineup *serializers,
     }
     for (int32_t i = 0; is_covered && i < own.options_count; i++) {
         struct jsonscan_value list =
-            replay_member(mask->options, own.options[i]);
+            jsonscan_get(mask->options, own.options[i]);
         struct jsonscan scan = replay_scan(list.text);
         struct jsonscan_value field;
 
@@ -178,7 +165,7 @@ struct str replay_list_fields(const struct lineup *serializers,
 
         for (int32_t i = 0; i < own.options_count; i++) {
             struct jsonscan_value list =
-                replay_member(mask->options, own.options[i]);
+                jsonscan_get(mask->options, own.options[i]);
             struct jsonscan scan = replay_scan(list.text);
             struct jsonscan_value path;
 
@@ -234,7 +221,7 @@ static bool replay_field_is_confined(const struct replay_field *field)
     while (jsonscan_next(&scans[REPLAY_OUT], is_object ? &name : NULL,
                          &inner.forms[REPLAY_OUT])) {
         for (int i = REPLAY_OUT + 1; i < REPLAY_FORMS; i++) {
-            inner.forms[i] = is_object ? replay_member(forms[i].text, name.text)
+            inner.forms[i] = is_object ? jsonscan_get(forms[i].text, name.text)
                                        : replay_next_item(&scans[i]);
         }
         if (!replay_field_is_confined(&inner)) {

@@ -14,18 +14,11 @@ struct describer {
 /* The JSON of the member with this undecoded name; null: it is missing. */
 static struct str describe_member(struct str object, struct str name)
 {
-    struct jsonscan scan = {.at = object.ptr, .end = object.ptr + object.len};
-    struct jsonscan_value key;
-    struct jsonscan_value value;
+    struct jsonscan_value value = jsonscan_get(object, name);
 
-    while (jsonscan_next(&scan, &key, &value)) {
-        if (str_eq(key.text, name)) {
-            return value.kind == JSONSCAN_TEXT
-                       ? str_sub(value.text.ptr - 1, value.text.len + 2)
-                       : value.text;
-        }
-    }
-    return STR_NULL;
+    return value.kind == JSONSCAN_TEXT
+               ? str_sub(value.text.ptr - 1, value.text.len + 2)
+               : value.text;
 }
 
 static struct str describe_or(struct str text, const char *otherwise)

@@ -253,16 +253,7 @@ bool option_json_check_repeats(const char *const *given, size_t count,
 
 static bool option_has_member(struct str object, struct str name)
 {
-    struct jsonscan scan = {.at = object.ptr, .end = object.ptr + object.len};
-    struct jsonscan_value key;
-    struct jsonscan_value value;
-
-    while (jsonscan_next(&scan, &key, &value)) {
-        if (str_eq(key.text, name)) {
-            return true;
-        }
-    }
-    return false;
+    return !str_is_null(jsonscan_get(object, name).text);
 }
 
 /* A text that jsonscan has read lies between its quotes. */
