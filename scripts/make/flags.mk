@@ -31,6 +31,9 @@ CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
 # whose start takes longer than a call of memset() or memcpy().
 TUNE := $(shell $(CC) -mstringop-strategy=libcall -E - < /dev/null > /dev/null 2>&1 && \
     echo -mstringop-strategy=libcall)
+# gcc compiles ASan's checks a fifth faster as calls.
+TUNE += $(if $(filter address%,$(SAN)),$(if $(findstring gcc,$(CC)), \
+    --param asan-instrumentation-with-call-threshold=0))
 LTO := $(if $(SAN),,$(if $(findstring gcc,$(CC)),-flto=auto --param max-inline-insns-auto=60))
 
 # Linking.
