@@ -415,6 +415,12 @@ delete from transaction_offsets where transactional_id = ?;
 -- TXN_OFFSETS_SUPERSEDE: transaction_offsets supersede
 update transaction_offsets set superseded = 1 where group_id = ?;
 
+-- HOLD_PUT: backup_holds put
+insert or replace into backup_holds values (?, ?, ?);
+
+-- HOLD_DELETE: backup_holds delete
+delete from backup_holds where id = ?;
+
 -- REGISTRY_PUT: schema_registry put
 insert or replace into schema_registry values (1, ?, ?);
 

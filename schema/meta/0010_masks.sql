@@ -36,3 +36,10 @@ create table loss_checks (
 
 -- The deliveries of a range that do not count towards its limit.
 alter table queue_ranges add column excused integer not null default 0;
+
+-- The holds of running backups on compaction.
+create table backup_holds (
+    id            integer primary key,
+    renewed_index integer not null,
+    lease_ms      integer not null
+);

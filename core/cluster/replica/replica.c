@@ -39,6 +39,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->reconcile.deliver = replica_deliver_reconcile;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;
+    replica->controller = options->controller;
     replica->traffic = options->traffic;
     replica->failed = options->failed;
     replica->failed_arg = options->failed_arg;
@@ -100,6 +101,7 @@ enum err replica_open(const struct replica_options *options,
         .parent = options->parent,
         .clean = options->clean,
         .has_copies = options->has_copies,
+        .trusts_list = options->trusts_list,
         .has_agreed_start = topic_start_is_agreed(options->start),
         .agreed_start = options->start.offset,
         .failed = replica_log_failed,
@@ -129,6 +131,9 @@ enum err replica_open(const struct replica_options *options,
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     replica->core.start = options->start;
     log_hold_expired(replica->log, options->start.is_shared);
+    if (options->controller != NULL) {
+        log_limit_compaction(replica->log, replica_compaction_limit, replica);
+    }
     replica->core.is_unproven = !options->clean && !options->is_new;
     replica->core.is_unconfirmed =
         replica->core.is_unproven && options->has_copies;

@@ -32,6 +32,8 @@ struct replica_options {
     struct replication *replication;
     struct gate_joiner *joiner;   /* borrowed. NULL: no transaction can join */
     struct loss_checker *checker; /* borrowed. NULL: no deletion is checked */
+    /* Its image has the holds of backups; borrowed. NULL: there are none. */
+    const struct controller *controller;
     int32_t node_id;
     struct loops *loops;
     struct loop *loop; /* the owner */
@@ -53,6 +55,7 @@ struct replica_options {
     bool is_new;               /* its topic was created during this run */
     struct topic_start start;
     bool has_copies;      /* as in struct log_options */
+    bool trusts_list;     /* the same */
     bool saw_all_in_sync; /* see controller_saw_all_in_sync() */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);

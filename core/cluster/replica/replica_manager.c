@@ -260,6 +260,8 @@ replica_manager_open(struct controller *controller,
     manager->options = *options;
     manager->controller = controller;
     manager->began_empty = controller_state(controller)->index == 0;
+    manager->trusts_lists = controller_state(controller)->schema_version >=
+                            STATE_SCHEMA_OF_FEATURES;
     manager->env = loop_env(controller_loop(controller));
     manager->node_id = controller_node_id(controller);
     manager->log_folder = controller_log_folder(controller);

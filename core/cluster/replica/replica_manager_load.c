@@ -176,6 +176,8 @@ static void load_run(struct call *call)
         .is_new = part->is_new,
         .start = part->topic->partitions[part->partition].start,
         .has_copies = part->has_copies,
+        .trusts_list = part->manager->trusts_lists,
+        .controller = part->manager->controller,
         .saw_all_in_sync = part->saw_all_in_sync,
         .failed = options->failed,
         .failed_arg = options->arg,

@@ -19,6 +19,7 @@ struct replica_manager {
     struct replication *replication;
     struct gate_joiner joiner; /* its function belongs to the control loop */
     int32_t node_id;
+    bool trusts_lists; /* the last run kept the lists of segments */
 
     struct controller_report report;
     struct controller_replicas calls;

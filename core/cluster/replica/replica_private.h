@@ -16,6 +16,7 @@
 #ifndef REPLICA_REPLICA_PRIVATE_H
 #define REPLICA_REPLICA_PRIVATE_H
 
+#include "metadata/model/backup_holds_core.h"
 #include "base/counter.h"
 #include "base/meter.h"
 #include "io/loop/wakeup.h"
@@ -84,6 +85,8 @@ struct replica {
     bool removing;
     int64_t retention_check_ms;
     struct wall *wall;
+    const struct controller *controller;
+    struct backup_bound backup_bound;
     struct wakeup *traffic;
     struct waiter flushed;
     int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
@@ -212,6 +215,8 @@ int64_t replica_losses_allow(struct replica *replica, int64_t end);
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);
 void replica_retain(struct replica *replica);
+/* For log_limit_compaction(). arg: a replica with a controller. */
+int64_t replica_compaction_limit(void *arg);
 /* The start has risen, and segments may be left: runs retention soon. */
 void replica_continue_retention(struct replica *replica, int64_t pause_ms);
 /* The log has grown: retention looks at it within retention_check_ms. */

@@ -3,6 +3,9 @@
  * Leaders and followers each run it on their own log. An idle log has none. */
 #include "cluster/replica/replica_private.h"
 
+#include "cluster/controller/controller.h"
+#include "storage/log/log_txn.h"
+
 /* From one round to the next while more segments are due. A round renames files
  * for some milliseconds, and a request needs several turns of the loop: with a
  * shorter pause it would wait for a round in each of them. */
@@ -42,9 +45,9 @@ void replica_retain(struct replica *replica)
     int64_t due = log_retain(replica->log, wall_ms);
     bool has_uncommitted = log_expire_uncommitted(replica->log, wall_ms);
 
+    replica->retention_at_ms = INT64_MAX;
     log_compact(replica->log, wall_ms);
     replica_check_folder_maybe(replica);
-    replica->retention_at_ms = INT64_MAX;
     if (log_close_idle(replica->log) || replica_take_read(replica) ||
         has_uncommitted) {
         due = MIN(due, replica->retention_check_ms);
@@ -64,6 +67,21 @@ void replica_continue_retention(struct replica *replica, int64_t pause_ms)
 void replica_want_retention(struct replica *replica)
 {
     replica_retain_in(replica, replica->retention_check_ms);
+}
+
+int64_t replica_compaction_limit(void *arg)
+{
+    struct replica *replica = arg;
+    int64_t stable_end = log_stable_end(replica->log);
+    const struct image *image = controller_image(replica->controller);
+    int64_t limit =
+        backup_holds_limit(&replica->backup_bound, image->oldest_hold,
+                           (int64_t)image->index, stable_end);
+
+    if (limit < stable_end && replica_is_open(replica)) {
+        replica_want_retention(replica); /* to notice the end of the hold */
+    }
+    return limit;
 }
 
 /* Somebody reads, on any loop, and opens files. */

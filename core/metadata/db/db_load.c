@@ -438,6 +438,21 @@ static enum err db_load_producer_ids(struct db_loader *loader,
     return ERR_NONE;
 }
 
+static enum err db_load_hold(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct backup_holds *holds = &loader->state->holds;
+    int32_t slot = backup_holds_find(holds, 0);
+
+    if (slot < 0) {
+        return db_damaged(loader, "backup_holds", db_text(row, 0));
+    }
+    holds->slots[slot] =
+        (struct backup_hold){.id = sqlite3_column_int64(row, 0),
+                             .renewed_index = sqlite3_column_int64(row, 1),
+                             .lease_ms = db_i32(row, 2)};
+    return ERR_NONE;
+}
+
 static enum err db_load_coordinator(struct db_loader *loader, sqlite3_stmt *row)
 {
     int32_t slot = db_i32(row, 0);
@@ -667,6 +682,11 @@ static const struct db_table db_tables[] = {
     /* producer_ids */
     {.read = "select coalesce(max(first_id + id_count), 0) from producer_ids",
      .each = db_load_producer_ids},
+
+    /* backup_holds */
+    {.read = "select id, renewed_index, lease_ms from backup_holds",
+     .each = db_load_hold,
+     .since = STATE_SCHEMA_OF_HOLDS},
 
     /* coordinators */
     {.read = "select slot, broker_id, epoch from coordinators",

@@ -56,7 +56,8 @@
     COMMAND(35, CHANGE_REGISTRY, change_registry, 9, 0, false)                 \
     COMMAND(36, CHANGE_QUEUES, change_queues, 9, level >= 10, false)           \
     COMMAND(37, NOTE_LOSSES, note_losses, 10, 0, true)                         \
-    COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)
+    COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)                     \
+    COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

@@ -131,6 +131,7 @@ static void image_take_facts(struct image *image, const struct state *state)
 {
     image->index = state->index;
     image->feature_level = state->schema_version;
+    image->oldest_hold = backup_holds_oldest(&state->holds);
     memcpy(image->cluster_id, state->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, state->coordinators,
            sizeof(image->coordinators));
@@ -292,6 +293,7 @@ void images_apply(struct images *images, const struct state *state,
          !result->auth_changed && !result->pipelines_changed &&
          !result->defaults_changed && result->type != COMMAND_INIT_CLUSTER &&
          result->type != COMMAND_CHANGE_REGISTRY &&
+         result->type != COMMAND_CHANGE_HOLD &&
          result->type != COMMAND_ALTER_DEFAULTS &&
          result->type != COMMAND_SET_LINEUP &&
          result->type != COMMAND_MIGRATE)) {
@@ -330,6 +332,7 @@ static struct image *image_copy(const struct image *before)
     sorted_list_copy(&image->group_configs, &before->group_configs);
     image->index = before->index;
     image->feature_level = before->feature_level;
+    image->oldest_hold = before->oldest_hold;
     memcpy(image->cluster_id, before->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, before->coordinators,
            sizeof(image->coordinators));

@@ -73,7 +73,8 @@ int64_t state_digest(const struct state *state)
                    state->transactions.digest + auth_digest(state->auth) +
                    registry_digest(state->registry) +
                    (uint64_t)state->queue_fence + state->losses.digest +
-                   state->loss_checks.digest;
+                   state->loss_checks.digest +
+                   backup_holds_digest(&state->holds);
 
     sum += state->checkpoints.digest;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {

@@ -13,6 +13,7 @@
 #define META_STATE_CORE_H
 
 #include "metadata/model/auth_core.h"
+#include "metadata/model/backup_holds_core.h"
 #include "metadata/model/brokers_core.h"
 #include "metadata/model/cluster_configs_core.h"
 #include "metadata/model/corrections_core.h"
@@ -38,6 +39,7 @@ enum {
     STATE_SCHEMA_OF_QUEUES = 9,
     STATE_SCHEMA_OF_LOSSES = 10,
     STATE_SCHEMA_OF_EXCUSES = 10,    /* of deliveries in queues */
+    STATE_SCHEMA_OF_HOLDS = 10,
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
@@ -71,6 +73,7 @@ struct state {
     const struct auth *auth;         /* never NULL */
     const struct registry *registry; /* NULL: no schemas yet */
     int64_t producer_id_next;
+    struct backup_holds holds;
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     struct witness witness; /* of this node alone: not stored, not digested */
     struct arena arena;     /* private: of the command that is being applied */

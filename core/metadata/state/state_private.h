@@ -236,6 +236,10 @@ void state_audit_pipeline(struct state_step *step, const struct lineup *before,
                           const struct lineup *after,
                           const struct command_set_lineup *c);
 
+/* state_holds_core.c */
+enum err state_change_hold(struct state_step *step,
+                           const struct command_change_hold *c);
+
 /* state_lineups_core.c */
 enum err state_set_lineup(struct state_step *step,
                           const struct command_set_lineup *c);

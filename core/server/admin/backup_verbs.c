@@ -1,5 +1,6 @@
 /* backup_verbs.c - the verbs with which `tidemark backup` reads a broker.
  *
+ * backup.hold keeps compaction from replacing the records of its moment.
  * backup.partitions tells where the logs that this broker leads begin and end.
  * backup.read gives committed batches as they are stored. Trouble with one
  * partition is a row with a "problem"; only a bad request fails the call. */
@@ -7,6 +8,7 @@
 
 #include "base/mem.h"
 #include "storage/files/small_files.h"
+#include "storage/log/log_txn.h"
 
 enum {
     BACKUP_PIECE_BYTES_MAX = 8 << 20,
@@ -44,6 +46,52 @@ static struct replica *backup_find(const struct admin_call *call,
     return replica != NULL && replica_is_open(replica) ? replica : NULL;
 }
 
+/* --- backup.hold --- */
+
+struct backup_holding {
+    struct admin_call *call;
+    struct controller_change change;
+};
+
+static void backup_hold_done(struct controller_change *change)
+{
+    struct admin_call *call =
+        container_of(change, struct backup_holding, change)->call;
+    int64_t id = change->command.change_hold.id;
+    enum err err = change->err;
+    struct why why = change->why;
+
+    id = id == 0 ? (int64_t)change->index : id;
+    controller_change_end(change);
+    if (err && err != ERR_NOT_FOUND) {
+        admin_fail(call, "%s", why.text);
+        return;
+    }
+    ADMIN_ROW(call, JSON_NUMBER("id", err ? 0 : id));
+    admin_done(call);
+}
+
+static void backup_hold(struct admin_call *call)
+{
+    struct backup_holding *job = ARENA_NEW(&call->arena, struct backup_holding);
+    struct command_change_hold *hold = &job->change.command.change_hold;
+    struct why why = {{0}};
+    struct members members = admin_members(call, &why);
+
+    hold->id = members_number(&members, "id", 0, INT64_MAX);
+    hold->lease_ms =
+        (int32_t)members_number(&members, "lease_ms", 0, INT32_MAX);
+    if (members.err) {
+        admin_fail(call, "%s", why.text);
+        return;
+    }
+    job->call = call;
+    job->change.controller = call->options->controller;
+    job->change.command.type = COMMAND_CHANGE_HOLD;
+    job->change.done = backup_hold_done;
+    controller_change(&job->change);
+}
+
 /* --- backup.partitions --- */
 
 struct backup_ends {
@@ -51,10 +99,12 @@ struct backup_ends {
     const char *folder;
     int32_t leader_epoch;
     int64_t start;
+    int64_t stable;
     int64_t committed;
     int64_t written;
     int64_t epoch_end;
     int64_t compacted;
+    int64_t purged;
     int64_t damaged;
     int64_t bytes;
 };
@@ -78,6 +128,8 @@ static void backup_measure(struct replica *replica, int32_t known_epoch,
 
     ends->leader_epoch = replica_leader_epoch(replica);
     ends->start = log_start_offset(log);
+    ends->stable = log_stable_end(log);
+    ends->purged = log_purged_end(log);
     ends->committed = log_visible_end(log);
     ends->written = log_end_offset(log);
     ends->bytes = (int64_t)log_bytes(log);
@@ -145,10 +197,12 @@ static void backup_partitions_done(struct work *work)
             JSON_IF(ends->problem == NULL,
                     JSON_NUMBER_OR_NULL("leader_epoch", ends->leader_epoch),
                     JSON_NUMBER_OR_NULL("start", ends->start),
+                    JSON_NUMBER("stable", ends->stable),
                     JSON_NUMBER_OR_NULL("committed", ends->committed),
                     JSON_NUMBER_OR_NULL("written", ends->written),
                     JSON_NUMBER_OR_NULL("epoch_end", ends->epoch_end),
                     JSON_NUMBER_OR_NULL("compacted", ends->compacted),
+                    JSON_NUMBER("purged", ends->purged),
                     JSON_NUMBER_OR_NULL("damaged", ends->damaged),
                     JSON_NUMBER("bytes", ends->bytes)));
     }
@@ -194,6 +248,7 @@ struct backup_read {
     struct call owner; /* to the replica's loop */
     struct log_piece_read read;
     size_t skip;
+    int64_t reach; /* of compaction, after the read */
     const char *problem;
     struct str unsent;
 };
@@ -227,6 +282,9 @@ static void backup_read_answer(struct call *owner)
     ADMIN_ROW(call, JSON_NUMBER("attached", job->unsent.len),
               JSON_WORD("problem", job->problem), JSON_NUMBER("to", piece->to),
               JSON_NUMBER("bytes", piece->batches.len),
+              JSON_NUMBER("compacted", piece->compacted_end),
+              JSON_NUMBER("purged", piece->purged_end),
+              JSON_NUMBER("reach", MAX(job->reach, piece->compacted_end)),
               JSON_BOOL("deleted", piece->kind == LOG_PIECE_BELOW_START),
               JSON_BOOL("damaged", piece->kind == LOG_PIECE_DAMAGED));
     backup_read_send(call);
@@ -238,6 +296,8 @@ static void backup_read_done(struct log_piece_read *read)
 
     if (read->err || read->piece.kind == LOG_PIECE_ABOVE_END) {
         job->problem = "could not read its log";
+    } else {
+        job->reach = log_compact_reach(read->log);
     }
     call_return(&job->owner);
 }
@@ -296,6 +356,10 @@ static void backup_read(struct admin_call *call)
 }
 
 const struct admin_verb admin_backup_verbs[] = {
+    {"backup.hold",
+     "Holds compaction back for \"lease_ms\"; 0 ends the hold. An \"id\" of 0 "
+     "takes a new hold; in the answer, it means that the hold had ended.",
+     backup_hold, ADMIN_HERE, ADMIN_SUPERUSER},
     {"backup.partitions",
      "Tells where the logs of \"partitions\" that this broker leads begin and "
      "end.",

@@ -24,6 +24,7 @@
 #include "cluster/controller/auto_balance.h"
 #include "security/audit/change_audit.h"
 #include "cluster/controller/digest_check.h"
+#include "cluster/controller/hold_expiry.h"
 #include "server/metrics/history.h"
 #include "security/sasl/issuer.h"
 #include "config/settings/settings_create.h"
@@ -628,6 +629,7 @@ static void broker_start(void *arg)
     server->internal_topics = internal_topics_open(server->controller);
     server->digest_check = digest_check_open(server->controller);
     server->auto_balance = auto_balance_open(server->controller);
+    server->hold_expiry = hold_expiry_open(server->controller);
     if (controller_start(server->controller,
                          replica_manager_calls(server->replica_manager),
                          broker_metadata_ready, &why) != ERR_NONE) {

@@ -51,6 +51,7 @@ struct server {
     struct repair *repair;
     struct txn_link *txn_link;
     struct controller_task *auto_balance;
+    struct controller_task *hold_expiry;
     struct scrub *scrub;
     struct history *history;
     struct coordinator *coordinator;

@@ -114,6 +114,7 @@ static void broker_controller_closed(void *arg)
 static void broker_close_controller(struct server *server)
 {
     controller_task_close(server->auto_balance);
+    controller_task_close(server->hold_expiry);
     controller_task_close(server->digest_check);
     internal_topics_close(server->internal_topics);
     controller_close(server->controller, broker_controller_closed, server);

@@ -89,6 +89,9 @@ struct log_options {
     /* Other copies can repair it. So missing segments are damage, even where
      * an older version or Kafka may have removed them. */
     bool has_copies;
+    /* No version that ignores the file "segments" has used the folder since
+     * that file was written. So missing oldest segments are damage. */
+    bool trusts_list;
     /* The log should have all records from agreed_start on, whatever its own
      * files say. If it begins later, that is damage. */
     bool has_agreed_start;
@@ -391,6 +394,14 @@ int64_t log_expired_end(const struct log *log);
 /* Owner loop. Compacts the log on disk threads, now if that is due, else when
  * it is due by time. Call it again after appends. */
 void log_compact(struct log *log, int64_t retention_wall_ms);
+/* Owner loop. Before each compaction, the log asks limit for the offset from
+ * which records must replace no others. Call log_compact() when it has risen.
+ */
+void log_limit_compaction(struct log *log, int64_t (*limit)(void *arg),
+                          void *arg);
+/* Owner loop. Since the log was opened, only records below this offset have
+ * replaced others. A compaction that still runs counts too. */
+int64_t log_compact_reach(const struct log *log);
 /* Owner loop. Closes the files that nobody used since the last call; they are
  * opened again when they are needed. Gives whether some are open still: then
  * call again, a while later. */

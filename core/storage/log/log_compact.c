@@ -51,6 +51,7 @@ struct log_compaction {
     struct env_fence fence;
     struct env_timer timer; /* idle: to look again; else to go on */
     int64_t clean_end;      /* -1: unknown */
+    int64_t reach;          /* see log_compact_reach() */
     int64_t look_wall_ms;   /* of the last log_compact() ... */
     int64_t look_now_ms;
     pthread_mutex_t lock; /* held over a swap; guards is_void */
@@ -372,6 +373,11 @@ static void log_compact_look(struct log_compaction *c)
         log_is_damaged(log)) {
         return;
     }
+    if (log->compact_limit != NULL) {
+        int64_t limit = log->compact_limit(log->compact_limit_arg);
+
+        limits.safe_end = MIN(limits.safe_end, limit);
+    }
     sizes = mem_alloc(log->segment_count * sizeof(sizes[0]));
     count = log_compact_sizes(log, wall_ms, sizes);
     if (!compact_is_due(sizes, count, &limits, wall_ms, &choice)) {
@@ -386,6 +392,7 @@ static void log_compact_look(struct log_compaction *c)
             count--;
         }
         c->run = compact_run_open(log, count, sizes, choice.from, wall_ms);
+        c->reach = MAX(c->reach, choice.end);
         c->is_void = false;
         log_compact_enter(c, COMPACT_MAPS);
     }
@@ -428,6 +435,18 @@ void log_compact(struct log *log, int64_t retention_wall_ms)
     if (c->phase == COMPACT_IDLE) {
         log_compact_look(c);
     }
+}
+
+void log_limit_compaction(struct log *log, int64_t (*limit)(void *arg),
+                          void *arg)
+{
+    log->compact_limit = limit;
+    log->compact_limit_arg = arg;
+}
+
+int64_t log_compact_reach(const struct log *log)
+{
+    return log->compaction == NULL ? 0 : log->compaction->reach;
 }
 
 void log_allow_purging(struct log *log, bool is_allowed)
@@ -481,6 +500,7 @@ enum err log_compact_void(struct log *log, struct why *why)
     log->listed.clean_end = -1;
     if (c != NULL) {
         c->clean_end = -1;
+        c->reach = 0;
     }
     return err;
 }

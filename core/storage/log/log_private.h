@@ -197,6 +197,8 @@ struct log {
     bool replayed_damage; /* since it was opened: stored states may be wrong */
     bool doubts_state;    /* see log_doubts_producers() */
     bool keeps_expired;   /* see log_allow_purging() */
+    int64_t (*compact_limit)(void *arg); /* see log_limit_compaction() */
+    void *compact_limit_arg;
     bool has_uncommitted; /* see log_uncommitted_path() */
     bool defers_syncs;    /* this recovery or cut may leave them to the flush */
     bool needs_sync;      /* appends must wait for those syncs */

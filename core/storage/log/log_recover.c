@@ -508,8 +508,7 @@ static enum err log_recover_agreed_start(struct log_recover *r, int64_t agreed,
 
 /* Fills in the oldest segment and the newest one, if they are missing. The
  * mark tells missing oldest segments from those that retention has deleted. If
- * it is gone too, a log with copies goes by the agreed start, or by the list.
- */
+ * it is gone too, the log goes by the agreed start, or by the list. */
 static enum err log_recover_fill(struct log_recover *r,
                                  const struct log_options *options,
                                  struct why *why)
@@ -521,7 +520,8 @@ static enum err log_recover_fill(struct log_recover *r,
     enum err err = ERR_NONE;
 
     if (folder->mark < 0 && folder->count > 0 && !options->has_agreed_start) {
-        bool has_list = folder->has_copies && folder->list.count > 0;
+        bool has_list = (folder->has_copies || options->trusts_list) &&
+                        folder->list.count > 0;
 
         start = MAX(start, has_list ? MIN(folder->list.entries[0].base, first)
                                     : first);

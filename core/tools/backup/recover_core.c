@@ -671,6 +671,19 @@ static enum err rewrite_transactions(struct rewrite *r)
     return err;
 }
 
+/* The backups that took these holds read the old cluster. */
+static enum err rewrite_holds(struct rewrite *r)
+{
+    enum err err = ERR_NONE;
+    int64_t id;
+
+    while (!err && (id = backup_holds_oldest(&r->state->holds)) != 0) {
+        err = rewrite_apply(r, &(struct command){.type = COMMAND_CHANGE_HOLD,
+                                                 .change_hold.id = id});
+    }
+    return err;
+}
+
 /* A broker can be unregistered only while it has no replica, so the offline
  * partitions get theirs back afterwards. */
 static enum err rewrite_members(struct rewrite *r)
@@ -709,6 +722,7 @@ enum err recover_core_apply(struct state *state,
     rewrite_survey(&r);
     err = rewrite_members(&r);
     err = err ? err : rewrite_defaults(&r);
+    err = err ? err : rewrite_holds(&r);
     err = err ? err : rewrite_transactions(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);

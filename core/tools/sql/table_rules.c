@@ -42,6 +42,7 @@ static const struct table_rule table_rules[] = {
     {"brokers", ACL_DESCRIBE, false},
     {"cluster", ACL_DESCRIBE, false},
     {"coordinators", ACL_DESCRIBE, false},
+    {"backup_holds", ACL_DESCRIBE, false},
     {"digest", ACL_DESCRIBE, false},
     {"producer_ids", ACL_DESCRIBE, false},
     {"queue_fence", ACL_DESCRIBE, false},

@@ -26,7 +26,7 @@ PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "registry.decoder"}
 SUPERUSER = {"mirror.topics", "mirror.stop",
              "log.files", "log.render", "log.aborted", "backup.partitions",
-             "backup.read", "backup.key", "connect"}
+             "backup.read", "backup.key", "backup.hold", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
          "transactional_id": "hidden", "serial": 1,
