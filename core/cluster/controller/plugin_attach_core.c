@@ -94,3 +94,53 @@ void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
         snprintf(&sha256[2 * i], 3, "%02x", digest[i]);
     }
 }
+
+struct command plugin_attach_source_command(const struct attachment_spec *spec,
+                                            const struct plugin_sources *stored,
+                                            int64_t at_ms, struct arena *arena)
+{
+    struct command whole = {.type = COMMAND_PUT_PLUGIN};
+    struct command_put_plugin *command = &whole.put_plugin;
+    const struct plugin_source *newest =
+        plugin_sources_find(stored, spec->plugin, 0);
+    char *sha256 = arena_alloc(arena, PLUGIN_ATTACH_DIGEST_BYTES);
+
+    plugin_attach_digest(spec->files, spec->files_count, sha256);
+    *command = (struct command_put_plugin){
+        .name = spec->plugin,
+        .kind = str_of(attachment_kind_name(spec->stage)),
+        .plugin_version = spec->version,
+        .generation = newest == NULL ? 1 : newest->generation + 1,
+        .files = arena_array(arena, (size_t)spec->files_count,
+                             sizeof(*command->files)),
+        .files_count = spec->files_count,
+        .sha256 = str_of(sha256),
+        .at_ms = at_ms};
+    for (int32_t i = 0; i < spec->files_count; i++) {
+        command->files[i].name = spec->files[i].name;
+        command->files[i].text = spec->files[i].text;
+    }
+    AUTHOR_COPY(&command->by, &spec->by);
+    return whole;
+}
+
+struct command plugin_attach_command(const struct attachment_spec *spec,
+                                     int32_t generation, struct uuid topic_id,
+                                     int64_t at_ms)
+{
+    struct command command = {
+        .type = COMMAND_ATTACH_PLUGIN,
+        .attach_plugin = {.topic_id = topic_id,
+                          .stage = str_of(attachment_stage_name(spec->stage)),
+                          .plugin = spec->plugin,
+                          .generation = generation,
+                          .options = spec->options,
+                          .mode = spec->words.mode,
+                          .on_error = spec->words.on_error,
+                          .apply_to = spec->words.apply_to,
+                          .keep = spec->keep,
+                          .at_ms = at_ms}};
+
+    AUTHOR_COPY(&command.attach_plugin.by, &spec->by);
+    return command;
+}

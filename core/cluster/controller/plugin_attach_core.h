@@ -1,8 +1,11 @@
 /* plugin_attach_core.h - the rules of attachments: which topic may have which
- * plugin, and when two plugins are the same. Pure; any thread. */
+ * plugin, when two plugins are the same, and their commands. Pure; any thread.
+ */
 #ifndef CLUSTER_PLUGIN_ATTACH_CORE_H
 #define CLUSTER_PLUGIN_ATTACH_CORE_H
 
+#include "metadata/model/attachment_spec_core.h"
+#include "metadata/model/command_core.h"
 #include "metadata/model/plugin_sources_core.h"
 #include "metadata/model/topic_config_core.h"
 
@@ -25,5 +28,15 @@ MUST_USE enum err plugin_attach_allows_item(struct str topic, int32_t flags,
  * files. */
 void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
                           char sha256[PLUGIN_ATTACH_DIGEST_BYTES]);
+
+/* The put_plugin that stores the spec's files as the next generation. */
+struct command plugin_attach_source_command(const struct attachment_spec *spec,
+                                            const struct plugin_sources *stored,
+                                            int64_t at_ms, struct arena *arena);
+/* The attach_plugin for a partitioner or a shadow. Both borrow from the spec.
+ */
+struct command plugin_attach_command(const struct attachment_spec *spec,
+                                     int32_t generation, struct uuid topic_id,
+                                     int64_t at_ms);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/must.h"
+#include "cluster/controller/plugin_attach_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/placement_core.h"
 #include "metadata/model/defaults_core.h"
@@ -259,6 +260,51 @@ static int64_t topic_create_default(const struct state *state, const char *name,
                : own;
 }
 
+/* Adds the partitioner to the command, and its source unless that is stored. */
+static enum err topic_create_partitioner(struct topic_create *create,
+                                         const struct state *state,
+                                         struct command_create_topic *command,
+                                         struct why *why)
+{
+    const struct attachment_spec *spec = &create->spec->partitioner;
+    struct arena *arena = &create->change.arena;
+    int32_t level = state->schema_version;
+    int32_t generation = plugin_sources_match(state->plugins, spec->plugin,
+                                              spec->files, spec->files_count);
+    struct command part = plugin_attach_command(
+        spec, generation, create->topic_id, create->at_ms);
+    enum err err = plugin_attach_allows(command->name, &create->settings,
+                                        spec->is_by_key, why);
+
+    err =
+        err ? err : command_encode(&part, level, arena, &command->partitioner);
+    if (err || generation > 0) {
+        return err;
+    }
+    part = plugin_attach_source_command(spec, state->plugins, create->at_ms,
+                                        arena);
+    return command_encode(&part, level, arena, &command->plugin);
+}
+
+/* The last checks. A topic with a partitioner takes no records without its
+ * lanes, so they count against the limit too. */
+static enum err topic_create_admit(struct topic_create *create,
+                                   const struct state *state,
+                                   struct command_create_topic *command,
+                                   struct why *why)
+{
+    int32_t partitions = command->partitions_count;
+    enum err err = topics_check(&state->topics, command, why);
+
+    if (!err && !str_is_null(create->spec->partitioner.plugin) &&
+        state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS) {
+        err = topic_create_partitioner(create, state, command, why);
+        partitions *= 2;
+    }
+    return err ? err
+               : controller_promise(&create->change, state, partitions, why);
+}
+
 /* On the control loop. */
 static enum err topic_create_prepare(struct controller_change *change,
                                      const struct state *state, struct why *why)
@@ -303,12 +349,7 @@ static enum err topic_create_prepare(struct controller_change *change,
     command->at_ms = create->at_ms;
     AUTHOR_COPY(&command->by, &spec->by);
     err = topic_create_settle(create, state, command, why);
-    if (err == ERR_NONE) {
-        err = topics_check(&state->topics, command, why);
-    }
-    return err != ERR_NONE ? err
-                           : controller_promise(change, state,
-                                                command->partitions_count, why);
+    return err ? err : topic_create_admit(create, state, command, why);
 }
 
 void topic_create_start(struct topic_create *create, struct env *env)

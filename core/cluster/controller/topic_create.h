@@ -7,6 +7,7 @@
 #define CLUSTER_TOPIC_CREATE_H
 
 #include "cluster/controller/controller.h"
+#include "metadata/model/attachment_spec_core.h"
 
 /* The brokers of one partition, by its number. */
 struct topic_create_assignment {
@@ -26,6 +27,9 @@ struct topic_create_spec {
     int32_t configs_count;
     const char *source; /* "client", "auto", "config.lua" */
     struct author by;
+    /* Stored with the topic if the feature level allows it. Its plugin is null:
+     * none. */
+    struct attachment_spec partitioner;
 };
 
 struct topic_create_defaults {

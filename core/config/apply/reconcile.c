@@ -156,7 +156,10 @@ static void reconcile_add(struct reconcile *reconcile,
         change->plugins = item->topic.partitioner.wanted;
         change->plugins_count = 1;
         change->before_count = before != NULL;
-    } else if (missing->lacks_serializers) {
+    } else if (!missing->lacks_serializers) {
+        change->plugins = item->topic.wanted->partitioner;
+        change->plugins_count = change->plugins != NULL;
+    } else {
         change->step->err = ERR_INVALID;
         change->step->error =
             STR_LIT("serializers could not be stored, see above");
@@ -404,8 +407,8 @@ static void reconcile_finish(struct reconcile *reconcile,
     }
     if (step->err != ERR_NONE) {
         reconcile_fail_plugins(reconcile, change);
-    } else if (step->kind != STEP_CREATE) {
-        result->partitioners += step->kind == STEP_ATTACH;
+    } else if (step->kind != STEP_CREATE || step->has_changed) {
+        result->partitioners += step->kind != STEP_LINEUP;
         result->views += kind == PLAN_VIEW;
         result->pipelines += kind == PLAN_PIPELINE;
         result->lineups +=
@@ -558,7 +561,8 @@ static void reconcile_tried(struct work *work)
 }
 
 /* In a new cluster, another broker may have just created a topic, and attaches
- * its partitioner next. This broker should not be ready before that. */
+ * its shadow next, or below level 10 its partitioner. This broker should not be
+ * ready before that. */
 static bool reconcile_awaits_creator(const struct reconcile *reconcile,
                                      const struct plan *plan)
 {

@@ -119,7 +119,8 @@ void reconcile_log_error(const struct reconcile_change *change)
               change->step->topic.ptr,
               step->kind == STEP_ATTACH
                   ? attachment_stage_name(step->to.attach.wanted.stage)
-                  : "serializers",
+              : step->kind == STEP_CREATE && step->has_changed ? "partitioner"
+                                                               : "serializers",
               step->error.ptr);
     }
 }

@@ -30,9 +30,10 @@ struct step {
     /* A step before this one that gives the topic its plugin; NULL: none does.
      * steps_order_init() sets it. */
     const struct step *attached;
+    /* Likewise, the STEP_CREATE that takes over this step's partitioner. */
+    const struct step *creator;
     /* For steps_preflight(), where later runs make the rest of a topic. */
     int32_t declared_partitions; /* 0 or less: the default */
-    const struct attachment_spec *declared_partitioner; /* may be NULL */
     /* How the cluster was. */
     struct uuid topic_id; /* zero: the topic was not there yet */
     union {

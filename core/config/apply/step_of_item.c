@@ -23,9 +23,8 @@ static void step_of_create(const struct plan_item *item, struct arena *arena,
                                    .source = "config.lua",
                                    .by = step_stored_author(step, arena)};
     settings_create_fill(item->topic.wanted, arena, &step->to.create);
-    if (item->topic.wanted->partitioner != NULL) {
-        step->declared_partitioner = &item->topic.wanted->partitioner->spec;
-    }
+    settings_create_add_partitioner(item->topic.wanted, arena,
+                                    &step->to.create);
 }
 
 static void step_of_partitioner(const struct plan_item *item,

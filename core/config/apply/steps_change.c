@@ -38,11 +38,11 @@ static void steps_change_attached(struct plugin_attach *attach)
 {
     struct steps_change *own = attach->expect_arg;
 
-    own->step->has_changed = attach->changed;
+    own->step->has_changed |= attach->changed;
     steps_change_end(own, attach->err, &attach->why);
 }
 
-/* A topic with serializers that was created or grown gets its internal topics.
+/* A topic with plugins that was created or grown gets its internal topics.
  * A topic that was deleted loses its serializers. False: there is nothing to
  * do. */
 static bool steps_change_follow_up(struct steps_change *own)
@@ -51,8 +51,9 @@ static bool steps_change_follow_up(struct steps_change *own)
     const struct step *step = own->step;
 
     if (step->kind == STEP_CONFIGS || step->kind == STEP_COPIES ||
-        topics_find_lineup(&controller_state(controller)->topics,
-                           step->topic) == NULL) {
+        (!step->has_changed &&
+         topics_find_lineup(&controller_state(controller)->topics,
+                            step->topic) == NULL)) {
         return false;
     }
     own->none =
@@ -76,6 +77,9 @@ static void steps_change_changed(struct controller_change *change)
                               "partition %u: %s", change->refusals[0].entry,
                               err_text(change->refusals[0].err));
     }
+    own->step->has_changed = change->err == ERR_NONE &&
+                             own->step->kind == STEP_CREATE &&
+                             change->command.create_topic.partitioner.len > 0;
     controller_change_end(change);
     if (change->err != ERR_NONE || !steps_change_follow_up(own)) {
         steps_change_end(own, change->err, &change->why);

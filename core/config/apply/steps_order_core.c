@@ -78,6 +78,19 @@ static void steps_order_one(struct steps_item *item, struct map *topics,
     }
 }
 
+/* Lets the step that creates a topic store its partitioner too. */
+static void steps_join_partitioner(const struct steps_item *create)
+{
+    for (const struct steps_item *at = create->next;
+         at != NULL && at->step->kind != STEP_DELETE; at = at->next) {
+        if (at->step->kind == STEP_ATTACH && !step_is_shadow(at->step)) {
+            create->step->to.create.partitioner = at->step->to.attach.wanted;
+            at->step->creator = create->step;
+            return;
+        }
+    }
+}
+
 /* Creates a declared NAME.dlq before NAME, whose creation would otherwise add
  * it with default configs. */
 static void steps_order_dead_letters(struct steps_item *items, size_t count)
@@ -225,6 +238,9 @@ void steps_order_init(struct steps_order *order, struct step *steps,
     steps_order_pipelines(items, count);
     for (size_t i = 0; i < count; i++) {
         steps_order_view(&items[i], &topics, &lineups, stored);
+        if (steps[i].kind == STEP_CREATE) {
+            steps_join_partitioner(&items[i]);
+        }
     }
     for (size_t i = 0; i < count; i++) {
         steps_release(&items[i]);

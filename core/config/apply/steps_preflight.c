@@ -168,8 +168,8 @@ static void preflight_add_step(struct preflight *preflight, struct step *step)
     for (int32_t i = 0; i < count; i++) {
         preflight_add(preflight, step, specs[i]);
     }
-    if (step->declared_partitioner != NULL) {
-        preflight_add(preflight, step, *step->declared_partitioner);
+    if (step->kind == STEP_CREATE) {
+        preflight_add(preflight, step, step->to.create.partitioner);
     }
     if (step->kind == STEP_PARTITIONS) {
         preflight_add_attached(preflight, step);

@@ -1,6 +1,8 @@
 /* settings_create.c - see settings_create.h. */
 #include "config/settings/settings_create.h"
 
+#include "io/loop/file.h"
+
 struct topic_create_defaults
 settings_create_defaults(const struct settings *settings)
 {
@@ -36,5 +38,17 @@ void settings_create_specify(const struct settings *settings,
 
     if (wanted != NULL && !wanted->absent) {
         settings_create_fill(wanted, arena, spec);
+    }
+}
+
+void settings_create_add_partitioner(const struct settings_topic *wanted,
+                                     struct arena *arena,
+                                     struct topic_create_spec *spec)
+{
+    spec->partitioner = (struct attachment_spec){0};
+    if (wanted != NULL && !wanted->absent && wanted->partitioner != NULL) {
+        spec->partitioner = wanted->partitioner->spec;
+        spec->partitioner.by.file =
+            disk_full_path(spec->partitioner.by.file.ptr, arena);
     }
 }

@@ -17,4 +17,9 @@ void settings_create_specify(const struct settings *settings,
                              struct arena *arena,
                              struct topic_create_spec *spec);
 
+/* Adds the declared partitioner, if any. It borrows from the settings. */
+void settings_create_add_partitioner(const struct settings_topic *wanted,
+                                     struct arena *arena,
+                                     struct topic_create_spec *spec);
+
 #endif

@@ -67,6 +67,8 @@ enum err db_load_partitioner(struct db_loader *loader, sqlite3_stmt *row)
     struct topic *after;
 
     if (topic != NULL && !topic->is_lanes &&
+        (topics_find_lanes(topics, topic) != NULL ||
+         loader->state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS) &&
         db_read_attachment(loader, row, &attachment)) {
         before = topics_attach(topics, topic, &attachment, &after);
     }

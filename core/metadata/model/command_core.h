@@ -21,7 +21,7 @@
     COMMAND(1, MIGRATE, migrate, 0, 0, true)                                   \
     COMMAND(2, INIT_CLUSTER, init_cluster, 1, 0, true)                         \
     COMMAND(3, REGISTER_BROKER, register_broker, 1, level >= 8 ? 4 : 3, true)  \
-    COMMAND(4, CREATE_TOPIC, create_topic, 1, 2, false)                        \
+    COMMAND(4, CREATE_TOPIC, create_topic, 1, level >= 10 ? 3 : 2, false)      \
     COMMAND(5, DELETE_TOPIC, delete_topic, 1, 1, true)                         \
     COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 1, 0, false)      \
     COMMAND(7, SET_COORDINATORS, set_coordinators, 1, 0, true)                 \

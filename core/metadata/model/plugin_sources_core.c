@@ -147,3 +147,23 @@ struct plugin_source *plugin_sources_find(const struct plugin_sources *list,
     }
     return found;
 }
+
+int32_t plugin_sources_match(const struct plugin_sources *all, struct str name,
+                             const struct plugin_source_file *files,
+                             int32_t count)
+{
+    int32_t generation = 0;
+
+    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+        const struct plugin_source *source = all->items[i];
+        bool is_same =
+            str_eq(source->name, name) && source->files_count == count;
+
+        for (int32_t j = 0; is_same && j < count; j++) {
+            is_same = str_eq(source->files[j].name, files[j].name) &&
+                      str_eq(source->files[j].text, files[j].text);
+        }
+        generation = is_same ? source->generation : generation;
+    }
+    return generation;
+}

@@ -74,4 +74,9 @@ void plugin_sources_unref(struct plugin_sources *list);
 struct plugin_source *plugin_sources_find(const struct plugin_sources *list,
                                           struct str name, int32_t generation);
 
+/* The newest generation of the plugin that has these files; 0: none. */
+int32_t plugin_sources_match(const struct plugin_sources *all, struct str name,
+                             const struct plugin_source_file *files,
+                             int32_t count);
+
 #endif

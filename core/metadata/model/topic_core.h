@@ -168,17 +168,18 @@ static inline bool topic_has_lanes(const struct topic *topic)
     return !uuid_is_zero(topic->lanes_id);
 }
 
-/* A new topic with serializers takes no records until it has lanes. */
-static inline bool topic_awaits_lanes(const struct topic *topic)
-{
-    return lineup_count(topic->serializers) > 0 && !topic_has_lanes(topic) &&
-           !topic_is_view(topic);
-}
-
 static inline bool topic_has_partitioner(const struct topic *topic)
 {
     return topic->partitioner != NULL &&
            !str_is_null(topic->partitioner->plugin);
+}
+
+/* A new topic with plugins takes no records until it has lanes. */
+static inline bool topic_awaits_lanes(const struct topic *topic)
+{
+    return (lineup_count(topic->serializers) > 0 ||
+            topic_has_partitioner(topic)) &&
+           !topic_has_lanes(topic) && !topic_is_view(topic);
 }
 
 /* Whether a shadow_partitioner is attached now. */

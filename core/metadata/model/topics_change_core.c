@@ -275,10 +275,9 @@ struct topic *topics_attach(struct topics *topics, const struct topic *topic,
     const struct topic *lanes = topics_find_lanes(topics, topic);
     struct topic_parts parts = topic_parts_of(topic, &topics->defaults);
 
-    if (lanes == NULL) {
-        return NULL;
+    if (lanes != NULL) {
+        parts.lanes_id = lanes->id;
     }
-    parts.lanes_id = lanes->id;
     if (partitioner->stage == ATTACHMENT_PARTITIONER) {
         parts.partitioner = partitioner;
     } else {

@@ -114,8 +114,7 @@ struct topic *topics_find_lanes(const struct topics *topics,
 const struct topic *topics_find_owner(const struct topics *topics,
                                       const struct topic *topic);
 /* Replaces the topic by one with this attachment as its partitioner or shadow.
- * Gives the reference to the one before; NULL: it has no lanes, and nothing has
- * changed. *after: borrowed, as topics_find(). */
+ * Gives the reference to the one before. *after: borrowed, as topics_find(). */
 struct topic *topics_attach(struct topics *topics, const struct topic *topic,
                             struct attachment *partitioner,
                             struct topic **after);

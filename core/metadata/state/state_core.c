@@ -171,9 +171,13 @@ static enum err state_create_topic(struct state_step *step,
                                    const struct command_create_topic *c)
 {
     struct command_create_topic set = *c;
+    struct state_first_partitioner first;
     struct topic *topic;
-    enum err err;
+    enum err err = state_read_first_partitioner(step, c, &first);
 
+    if (err != ERR_NONE) {
+        return err;
+    }
     set.configs = arena_array(&step->state->arena, (size_t)c->configs_count,
                               sizeof(*set.configs));
     set.configs_count = 0;
@@ -196,8 +200,9 @@ static enum err state_create_topic(struct state_step *step,
         struct author by;
 
         AUTHOR_COPY(&by, &c->by);
-        step->result->topic_after = topic_ref(topic);
         state_note_created(step, topic, &by);
+        step->result->topic_after =
+            topic_ref(state_attach_first(step, topic, &first));
         state_settle_topic(step, c->replication_factor);
     }
     return err;

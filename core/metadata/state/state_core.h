@@ -38,8 +38,10 @@ enum {
     STATE_SCHEMA_OF_PIPELINES = 9,
     STATE_SCHEMA_OF_QUEUES = 9,
     STATE_SCHEMA_OF_LOSSES = 10,
-    STATE_SCHEMA_OF_EXCUSES = 10,    /* of deliveries in queues */
+    STATE_SCHEMA_OF_EXCUSES = 10, /* of deliveries in queues */
     STATE_SCHEMA_OF_HOLDS = 10,
+    STATE_SCHEMA_OF_FIRST_PARTITIONERS = 10, /* stored by create_topic */
+
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,

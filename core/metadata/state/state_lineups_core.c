@@ -405,7 +405,8 @@ void state_link_lanes(struct state_step *step)
                                     ? topics_find_owner(topics, lanes)
                                     : NULL;
 
-    if (owner != NULL && owner->serializers != NULL) {
+    if (owner != NULL &&
+        (owner->serializers != NULL || owner->partitioner != NULL)) {
         struct topic *before = topics_link(topics, owner);
 
         state_note_change(step->result, before,

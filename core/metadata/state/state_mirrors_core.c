@@ -114,6 +114,10 @@ enum err state_guard_mirrors(const struct state *state, const struct command *c,
                                           why)
                    : topic_check_mirror(topic, why);
     }
+    if (c->type == COMMAND_CREATE_TOPIC) {
+        return state_allows_plugins(
+            state, name, state_first_has_dead_letters(&c->create_topic), why);
+    }
     if (c->type == COMMAND_ATTACH_PLUGIN && c->attach_plugin.plugin.len > 0) {
         return state_allows_plugins(
             state, name,

@@ -51,6 +51,9 @@ static void guard_foresee(const struct command *c, struct pipeline_topic *topic)
     topic->exists = true;
     if (c->type == COMMAND_CREATE_TOPIC) {
         topic->partitions = c->create_topic.partitions_count;
+        topic->has_plugins |= c->create_topic.partitioner.len > 0;
+        topic->has_dead_letters |=
+            state_first_has_dead_letters(&c->create_topic);
         for (int32_t i = 0; i < c->create_topic.configs_count; i++) {
             pipeline_topic_set(topic, c->create_topic.configs[i].name,
                                c->create_topic.configs[i].value);

@@ -1,5 +1,6 @@
 /* state_plugins_core.c - plugins: their source, the topics that they work for,
  * and what went wrong in them. A part of state_core.c. */
+#include "base/must.h"
 #include "base/text.h"
 #include "metadata/state/state_private.h"
 
@@ -92,14 +93,25 @@ static void state_plugin_rows(const struct plugin_source *source,
     }
 }
 
+static struct plugin_source_file *
+state_plugin_files(struct state_step *step, const struct command_put_plugin *c)
+{
+    struct plugin_source_file *files = arena_array(
+        &step->state->arena, (size_t)c->files_count, sizeof(*files));
+
+    for (int32_t i = 0; i < c->files_count; i++) {
+        files[i].name = c->files[i].name;
+        files[i].text = c->files[i].text;
+    }
+    return files;
+}
+
 enum err state_put_plugin(struct state_step *step,
                           const struct command_put_plugin *c)
 {
     struct plugin_sources *before = step->state->plugins;
     const struct plugin_source *newest =
         plugin_sources_find(before, c->name, 0);
-    struct plugin_source_file *files = arena_array(
-        &step->state->arena, (size_t)c->files_count, sizeof(*files));
     struct plugin_source *source;
     struct author by;
 
@@ -114,10 +126,6 @@ enum err state_put_plugin(struct state_step *step,
                        (int)c->generation, STR_ARG(c->name),
                        newest == NULL ? 0 : (int)newest->generation);
     }
-    for (int32_t i = 0; i < c->files_count; i++) {
-        files[i].name = c->files[i].name;
-        files[i].text = c->files[i].text;
-    }
     source = plugin_source_new(
         &(struct plugin_source){.generation = c->generation,
                                 .name = c->name,
@@ -125,7 +133,7 @@ enum err state_put_plugin(struct state_step *step,
                                 .version = c->plugin_version,
                                 .sha256 = c->sha256,
                                 .put_at_ms = c->at_ms,
-                                .files = files,
+                                .files = state_plugin_files(step, c),
                                 .files_count = c->files_count});
     AUTHOR_COPY(&by, &c->by);
     state_plugin_rows(source, &by, step->rows);
@@ -179,7 +187,6 @@ static enum err state_read_attachment(struct state_step *step,
     struct why *why = &step->result->why;
     struct attachment_words words = {
         .mode = c->mode, .on_error = c->on_error, .apply_to = c->apply_to};
-    enum err err;
 
     *out = (struct attachment){.index = step->result->index,
                                .attached_at_ms = c->at_ms};
@@ -197,20 +204,43 @@ static enum err state_read_attachment(struct state_step *step,
     out->generation = c->generation;
     out->options = c->options;
     out->keep = c->keep;
-    err = state_check_source(step, out);
-    return err != ERR_NONE ? err : attachment_read_words(&words, out, why);
+    return attachment_read_words(&words, out, why);
+}
+
+/* As topics_attach(), with the rows. */
+static struct topic *state_store_partitioner(struct state_step *step,
+                                             const struct topic *topic,
+                                             struct attachment *attachment,
+                                             const struct author *by,
+                                             struct topic **after)
+{
+    struct topic *old =
+        topics_attach(&step->state->topics, topic, attachment, after);
+    const struct attachment *before =
+        topic_partitioner_at(old, attachment->stage);
+
+    rows_add(step->rows, ROW_ATTACHMENT_PUT);
+    state_attachment_cells(old->name, attachment, by, step->rows);
+    state_audit_partitioner(step, old->name, before, attachment, by);
+    state_keep_plugin_change(step, old->name, before, attachment, by);
+    if (before != NULL) {
+        state_prune_plugin(step, before->plugin);
+    }
+    return old;
 }
 
 enum err state_attach_plugin(struct state_step *step,
                              const struct command_attach_plugin *c)
 {
     struct topic *topic = topics_find_id(&step->state->topics, c->topic_id);
-    const struct attachment *before;
     struct attachment attachment;
     struct topic *after;
     struct author by;
     enum err err = state_read_attachment(step, c, &attachment);
 
+    if (err == ERR_NONE && !str_is_null(c->plugin)) {
+        err = state_check_source(step, &attachment);
+    }
     if (err != ERR_NONE) {
         return err;
     }
@@ -218,23 +248,100 @@ enum err state_attach_plugin(struct state_step *step,
         return why_set(&step->result->why, ERR_UNKNOWN_TOPIC_ID,
                        "no topic has this id");
     }
-    topic = topics_attach(&step->state->topics, topic, &attachment, &after);
-    if (topic == NULL) {
+    if (topic_partitioner_at(topic, attachment.stage) == NULL &&
+        topics_find_lanes(&step->state->topics, topic) == NULL) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "the topic has no lanes yet");
     }
-    step->result->topic_before = topic;
-    step->result->topic_after = topic_ref(after);
     AUTHOR_COPY(&by, &c->by);
-    rows_add(step->rows, ROW_ATTACHMENT_PUT);
-    state_attachment_cells(after->name, &attachment, &by, step->rows);
-    before = topic_partitioner_at(topic, attachment.stage);
-    state_audit_partitioner(step, after->name, before, &attachment, &by);
-    state_keep_plugin_change(step, after->name, before, &attachment, &by);
-    if (before != NULL) {
-        state_prune_plugin(step, before->plugin);
+    step->result->topic_before =
+        state_store_partitioner(step, topic, &attachment, &by, &after);
+    step->result->topic_after = topic_ref(after);
+    return ERR_NONE;
+}
+
+static bool state_decode_as(enum command_type type, struct str bytes,
+                            struct arena *arena, struct command *out)
+{
+    return bytes.len > 0 && !command_decode(bytes, arena, out, NULL) &&
+           out->type == type;
+}
+
+bool state_first_has_dead_letters(const struct command_create_topic *c)
+{
+    struct arena arena = {0};
+    struct command attach;
+    bool has = state_decode_as(COMMAND_ATTACH_PLUGIN, c->partitioner, &arena,
+                               &attach) &&
+               str_eq(attach.attach_plugin.on_error, STR_LIT("dead_letter"));
+
+    arena_reset(&arena);
+    return has;
+}
+
+/* Topics that are created at the same time may bring the same source, so the
+ * generation is chosen here. */
+static enum err state_read_first_source(struct state_step *step,
+                                        struct str bytes,
+                                        struct state_first_partitioner *first)
+{
+    const struct plugin_sources *all = step->state->plugins;
+    struct attachment *a = &first->attachment;
+    const struct plugin_source *newest = plugin_sources_find(all, a->plugin, 0);
+    struct command put;
+
+    if (!state_decode_as(COMMAND_PUT_PLUGIN, bytes, &step->state->arena,
+                         &put) ||
+        !str_eq(put.put_plugin.name, a->plugin) ||
+        put.put_plugin.files_count < 1) {
+        return state_check_source(step, a);
+    }
+    a->generation = plugin_sources_match(
+        all, a->plugin, state_plugin_files(step, &put.put_plugin),
+        put.put_plugin.files_count);
+    if (a->generation == 0) {
+        a->generation = newest == NULL ? 1 : newest->generation + 1;
+        first->source = put.put_plugin;
+        first->source.generation = a->generation;
     }
     return ERR_NONE;
+}
+
+enum err state_read_first_partitioner(struct state_step *step,
+                                      const struct command_create_topic *c,
+                                      struct state_first_partitioner *out)
+{
+    struct command attach;
+
+    *out = (struct state_first_partitioner){0};
+    if (c->partitioner.len == 0) {
+        return ERR_NONE;
+    }
+    if (step->state->schema_version < STATE_SCHEMA_OF_FIRST_PARTITIONERS ||
+        topic_name_is_reserved(c->name) ||
+        !state_decode_as(COMMAND_ATTACH_PLUGIN, c->partitioner,
+                         &step->state->arena, &attach) ||
+        state_read_attachment(step, &attach.attach_plugin, &out->attachment) ||
+        out->attachment.stage != ATTACHMENT_PARTITIONER ||
+        out->attachment.plugin.len == 0) {
+        return why_set(&step->result->why, ERR_INVALID_REQUEST,
+                       "the partitioner of the new topic is not valid");
+    }
+    AUTHOR_COPY(&out->by, &attach.attach_plugin.by);
+    return state_read_first_source(step, c->plugin, out);
+}
+
+struct topic *state_attach_first(struct state_step *step, struct topic *topic,
+                                 struct state_first_partitioner *first)
+{
+    if (first->source.files_count > 0) {
+        must(state_put_plugin(step, &first->source) == ERR_NONE);
+    }
+    if (!str_is_null(first->attachment.plugin)) {
+        topic_unref(state_store_partitioner(step, topic, &first->attachment,
+                                            &first->by, &topic));
+    }
+    return topic;
 }
 
 void state_detach_deleted(struct state_step *step, const struct topic *topic)
@@ -248,7 +355,7 @@ void state_detach_deleted(struct state_step *step, const struct topic *topic)
         state_delete_places(step->rows, topic->name, topic->shadow->stage);
         state_prune_plugin(step, topic->shadow->plugin);
     }
-    if (topic_has_lanes(topic)) {
+    if (topic_has_lanes(topic) || topic->partitioner != NULL) {
         state_forget_plugin_history(step, topic->name, topic);
     }
 }

@@ -176,6 +176,20 @@ enum err state_put_plugin(struct state_step *step,
                           const struct command_put_plugin *c);
 enum err state_attach_plugin(struct state_step *step,
                              const struct command_attach_plugin *c);
+/* The partitioner that a create_topic gives its topic. */
+struct state_first_partitioner {
+    struct attachment attachment;     /* its plugin is null: there is none */
+    struct command_put_plugin source; /* without files: it is stored already */
+    struct author by;
+};
+/* Checks it, and changes nothing. */
+enum err state_read_first_partitioner(struct state_step *step,
+                                      const struct command_create_topic *c,
+                                      struct state_first_partitioner *out);
+/* Gives the topic with its partitioner, borrowed. */
+struct topic *state_attach_first(struct state_step *step, struct topic *topic,
+                                 struct state_first_partitioner *first);
+bool state_first_has_dead_letters(const struct command_create_topic *c);
 enum err state_note_plugin_errors(struct state_step *step,
                                   const struct command_note_plugin_errors *c);
 /* The topic is deleted: it loses its partitioner. */

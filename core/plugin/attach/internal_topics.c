@@ -41,7 +41,7 @@ struct internal_topics internal_topics_of(const struct topic *topic)
 
     return (struct internal_topics){
         .topic = topic,
-        .has_lanes = lineup_count(lineup) > 0 && !topic_is_view(topic),
+        .has_lanes = topic_awaits_lanes(topic),
         .has_dead_letters = topic_has_dead_letters(topic),
         .retention_ms = lineup == NULL ? 0 : lineup->dead_letter_retention_ms};
 }

@@ -38,18 +38,6 @@ static struct str plugin_attach_name(const struct plugin_attach *attach)
     return attach->spec != NULL ? attach->spec->topic : attach->lineup->topic;
 }
 
-static bool plugin_attach_keeps(const struct plugin_attach *attach,
-                                const struct state *state)
-{
-    if (!attach->keeps_lineup) {
-        return false;
-    }
-    return attach->lineup->view != NULL
-               ? topics_find(&state->topics, attach->lineup->topic) != NULL
-               : topics_find_lineup(&state->topics, attach->lineup->topic) !=
-                     NULL;
-}
-
 /* Refuses a plugin that an older broker could not run. That broker
  * would apply on_error to every record, and so place records differently. */
 static enum err plugin_attach_check_level(const struct attachment_spec *spec,
@@ -189,36 +177,18 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
                                       why);
 }
 
-static bool plugin_attach_has_files(const struct plugin_source *source,
-                                    const struct attachment_spec *spec)
-{
-    bool has = source->files_count == spec->files_count;
-
-    for (int32_t i = 0; has && i < spec->files_count; i++) {
-        has = str_eq(source->files[i].name, spec->files[i].name) &&
-              str_eq(source->files[i].text, spec->files[i].text);
-    }
-    return has;
-}
-
 /* The attachment that the spec asks for; generation 0: it is not stored yet. */
 static enum err plugin_attach_read(const struct attachment_spec *spec,
                                    const struct state *state,
                                    struct attachment *out, struct why *why)
 {
-    const struct plugin_sources *all = state->plugins;
-
     *out = (struct attachment){
         .stage = spec->stage, .pattern = spec->pattern, .queue = spec->queue};
     if (str_is_null(spec->plugin)) {
         return ERR_NONE;
     }
-    for (int32_t i = 0; all != NULL && i < all->count; i++) {
-        if (str_eq(all->items[i]->name, spec->plugin) &&
-            plugin_attach_has_files(all->items[i], spec)) {
-            out->generation = all->items[i]->generation;
-        }
-    }
+    out->generation = plugin_sources_match(state->plugins, spec->plugin,
+                                           spec->files, spec->files_count);
     out->plugin = spec->plugin;
     out->options = spec->options;
     out->keep = spec->keep;
@@ -226,39 +196,10 @@ static enum err plugin_attach_read(const struct attachment_spec *spec,
     return attachment_read_words(&spec->words, out, why);
 }
 
-static void plugin_attach_fill_source(struct plugin_attach *attach,
-                                      const struct attachment_spec *spec,
-                                      const struct state *state)
-{
-    struct controller_change *change = &attach->change;
-    struct command_put_plugin *command = &change->command.put_plugin;
-    const struct plugin_source *newest =
-        plugin_sources_find(state->plugins, spec->plugin, 0);
-    char *sha256 = arena_alloc(&change->arena, PLUGIN_ATTACH_DIGEST_BYTES);
-
-    plugin_attach_digest(spec->files, spec->files_count, sha256);
-    change->command.type = COMMAND_PUT_PLUGIN;
-    command->name = spec->plugin;
-    command->kind = str_of(attachment_kind_name(spec->stage));
-    command->plugin_version = spec->version;
-    command->generation = newest == NULL ? 1 : newest->generation + 1;
-    command->files = arena_array(&change->arena, (size_t)spec->files_count,
-                                 sizeof(*command->files));
-    command->files_count = spec->files_count;
-    for (int32_t i = 0; i < spec->files_count; i++) {
-        command->files[i].name = spec->files[i].name;
-        command->files[i].text = spec->files[i].text;
-    }
-    command->sha256 = str_of(sha256);
-    command->at_ms = attach->at_ms;
-    AUTHOR_COPY(&command->by, &spec->by);
-}
-
 static enum err plugin_attach_put(struct plugin_attach *attach,
                                   const struct state *state, struct why *why)
 {
-    int32_t count =
-        plugin_attach_keeps(attach, state) ? 0 : plugin_attach_count(attach);
+    int32_t count = attach->keeps_lineup ? 0 : plugin_attach_count(attach);
 
     for (; attach->item < count; attach->item++) {
         const struct attachment_spec *spec =
@@ -271,7 +212,8 @@ static enum err plugin_attach_put(struct plugin_attach *attach,
             return err;
         }
         if (!str_is_null(spec->plugin) && wanted.generation == 0) {
-            plugin_attach_fill_source(attach, spec, state);
+            attach->change.command = plugin_attach_source_command(
+                spec, state->plugins, attach->at_ms, &attach->change.arena);
             return ERR_NONE;
         }
     }
@@ -322,7 +264,7 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
             attach->spec->wanted.stage == ATTACHMENT_PARTITIONER &&
             str_eq(attach->spec->wanted.words.on_error, STR_LIT("dead_letter"));
         wanted.by = attach->spec->wanted.by;
-    } else if (!plugin_attach_keeps(attach, state)) {
+    } else if (!attach->keeps_lineup) {
         wanted.has_lanes = lineup->count > 0;
         wanted.has_dead_letters = lineup->has_dead_letters;
         wanted.alters_retention =
@@ -350,19 +292,8 @@ static enum err plugin_attach_partitioner(struct plugin_attach *attach,
     enum err err = plugin_attach_read(spec, state, &wanted, why);
 
     change->check_only = attachment_is_same(&wanted, now == NULL ? &none : now);
-    change->command.type = COMMAND_ATTACH_PLUGIN;
-    change->command.attach_plugin = (struct command_attach_plugin){
-        .topic_id = topic->id,
-        .stage = str_of(attachment_stage_name(spec->stage)),
-        .plugin = spec->plugin,
-        .generation = wanted.generation,
-        .options = spec->options,
-        .mode = spec->words.mode,
-        .on_error = spec->words.on_error,
-        .apply_to = spec->words.apply_to,
-        .keep = spec->keep,
-        .at_ms = attach->at_ms};
-    AUTHOR_COPY(&change->command.attach_plugin.by, &spec->by);
+    change->command = plugin_attach_command(spec, wanted.generation, topic->id,
+                                            attach->at_ms);
     return err;
 }
 
@@ -410,7 +341,7 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
             .on_fetch_error = spec->words.on_fetch_error,
             .flags = a.flags};
     }
-    change->check_only = is_same || plugin_attach_keeps(attach, state);
+    change->check_only = is_same || attach->keeps_lineup;
     return err;
 }
 
@@ -423,7 +354,7 @@ static enum err plugin_attach_view(struct plugin_attach *attach,
         topics_find(&state->topics, attach->lineup->topic);
     enum err err = plugin_attach_items(attach, state, why);
 
-    if (!plugin_attach_keeps(attach, state) &&
+    if (!attach->keeps_lineup &&
         (now == NULL || !str_eq(now->view_definition, wanted->definition))) {
         change->check_only = false;
     }

@@ -43,9 +43,7 @@ struct plugin_attach {
     struct controller *controller;
     const struct plugin_attach_spec *spec; /* a partitioner, or NULL and ... */
     const struct plugin_attach_lineup *lineup;
-    /* A lineup that was ever set stays as it is, and only gets its internal
-     * topics. A view that exists stays as it is.
-     */
+    /* The topic keeps its plugins, and only gets their internal topics. */
     bool keeps_lineup;
     /* As in struct controller_change, before each of the changes. */
     enum err (*expect)(void *arg, const struct state *state, struct why *why);

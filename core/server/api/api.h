@@ -55,8 +55,10 @@ struct api_options {
                     struct topic_create_spec *spec);
     const struct settings *settings; /* of specify */
     /* Control loop. False: the topic cannot be auto-created yet, so its client
-     * gets a retriable error. NULL: it always can. */
-    bool (*prepare_auto_create)(void *arg, struct str topic);
+     * gets a retriable error. NULL: it always can. Adds the declared
+     * partitioner, which is valid in this turn. */
+    bool (*prepare_auto_create)(void *arg, struct topic_create_spec *spec,
+                                struct arena *arena);
     /* Control loop. Returns the call when the auto-created topic has its
      * declared plugins. NULL: topics have none. */
     void (*await_auto_create)(void *arg, struct str topic, struct call *call);

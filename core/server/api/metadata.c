@@ -13,6 +13,7 @@
 #include "cluster/controller/topic_create.h"
 #include "wire/metadata.h"
 #include "metadata/model/defaults_core.h"
+#include "plugin/attach/plugin_attach.h"
 
 /* Topics that one request may make by asking for them; for the others it is
  * asked again. */
@@ -25,6 +26,8 @@ struct metadata_create {
     struct metadata *metadata;
     struct topic_create create;
     struct topic_create_spec spec;
+    struct plugin_attach lanes; /* of a topic with a partitioner */
+    struct plugin_attach_lineup none;
     struct call plugins; /* waits for the topic's declared partitioner */
     enum err err;
 };
@@ -185,6 +188,17 @@ static void metadata_create_done(struct call *call)
     }
 }
 
+/* After an error, the controller creates the lanes later. */
+static void metadata_made_lanes(struct plugin_attach *lanes)
+{
+    struct metadata_create *make =
+        container_of(lanes, struct metadata_create, lanes);
+
+    make->plugins.run = metadata_await_plugins;
+    make->plugins.done = metadata_create_done;
+    call_start(&make->plugins, controller_loop(lanes->controller));
+}
+
 static void metadata_made(struct controller_change *change)
 {
     struct metadata_create *make =
@@ -195,20 +209,30 @@ static void metadata_made(struct controller_change *change)
     make->err =
         change->err == ERR_TOPIC_ALREADY_EXISTS ? ERR_NONE : change->err;
     controller_change_end(change);
-    make->plugins.run = metadata_await_plugins;
-    make->plugins.done = metadata_create_done;
-    call_start(&make->plugins, controller_loop(controller));
+    make->none = (struct plugin_attach_lineup){.topic = make->spec.name};
+    make->lanes = (struct plugin_attach){.controller = controller,
+                                         .lineup = &make->none,
+                                         .keeps_lineup = true,
+                                         .done = metadata_made_lanes};
+    if (make->err || str_is_null(make->spec.partitioner.plugin)) {
+        metadata_made_lanes(&make->lanes);
+    } else {
+        plugin_attach_start(
+            &make->lanes,
+            loop_env(conn_loop(make->metadata->r->request->conn)));
+    }
 }
 
 static enum err metadata_expect(void *arg, const struct state *state,
                                 struct why *why)
 {
-    const struct metadata_create *make = arg;
+    struct metadata_create *make = arg;
     const struct api_options *options = &make->metadata->r->api->options;
 
     (void)state;
     if (options->prepare_auto_create == NULL ||
-        options->prepare_auto_create(options->arg, make->spec.name)) {
+        options->prepare_auto_create(options->arg, &make->spec,
+                                     &make->create.change.arena)) {
         return ERR_NONE;
     }
     return why_set(why, ERR_LEADER_NOT_AVAILABLE,

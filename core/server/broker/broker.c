@@ -230,9 +230,12 @@ static void broker_show_settings(struct server *server)
                                          &server->shown, &server->shown_items);
 }
 
-static bool broker_prepare_auto_create(void *arg, struct str topic)
+static bool broker_prepare_auto_create(void *arg,
+                                       struct topic_create_spec *spec,
+                                       struct arena *arena)
 {
-    return reload_prepare_auto_create(((struct server *)arg)->reload, topic);
+    return reload_prepare_auto_create(((struct server *)arg)->reload, spec,
+                                      arena);
 }
 
 static void broker_await_auto_create(void *arg, struct str topic,

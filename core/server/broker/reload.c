@@ -15,6 +15,7 @@
 #include "base/trace.h"
 #include "config/plan/declared_file.h"
 #include "config/apply/reconcile.h"
+#include "config/settings/settings_create.h"
 #include "cluster/rpc/mesh.h"
 #include "server/workers/mirror_workers.h"
 
@@ -499,8 +500,11 @@ static void reload_attached(void *arg, const struct reconcile_result *result)
     reload_end(reload);
 }
 
-bool reload_prepare_auto_create(struct reload *reload, struct str topic)
+bool reload_prepare_auto_create(struct reload *reload,
+                                struct topic_create_spec *spec,
+                                struct arena *arena)
 {
+    struct str topic = spec->name;
     const struct state *state = controller_state(reload->options.controller);
     const struct settings_topic *wanted =
         settings_find_topic(reload_applied(reload), topic);
@@ -511,6 +515,7 @@ bool reload_prepare_auto_create(struct reload *reload, struct str topic)
     if (view != NULL) {
         return view->absent;
     }
+    settings_create_add_partitioner(wanted, arena, spec);
     if (wanted == NULL || wanted->absent || wanted->serializers == NULL ||
         wanted->serializers->count == 0 ||
         topics_find_lineup(&state->topics, topic) != NULL) {

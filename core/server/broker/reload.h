@@ -7,6 +7,7 @@
 #ifndef BROKER_RELOAD_H
 #define BROKER_RELOAD_H
 
+#include "cluster/controller/topic_create.h"
 #include "plugin/attach/plugin_manager.h"
 #include "server/broker/notify.h"
 #include "cluster/controller/controller.h"
@@ -44,8 +45,10 @@ const struct settings *reload_applied(const struct reload *reload);
 /* Whether a client may auto-create the topic now. False: its declared
  * serializers are not stored, as after an apply has deleted the topic. This
  * call then starts to store them. Also false for the name of a declared view.
- */
-bool reload_prepare_auto_create(struct reload *reload, struct str topic);
+ * Adds the declared partitioner to the spec; it is valid in this turn. */
+bool reload_prepare_auto_create(struct reload *reload,
+                                struct topic_create_spec *spec,
+                                struct arena *arena);
 /* Returns the call when this broker has attached the declared partitioner of an
  * auto-created topic, or has failed to; perhaps at once. */
 void reload_await_auto_create(struct reload *reload, struct str topic,
