@@ -2,6 +2,7 @@
 #include "storage/files/epochs_core.h"
 
 #include "base/array.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include <stdio.h>
 
@@ -209,6 +210,20 @@ char *epochs_encode(const struct epochs *epochs, size_t *bytes)
     }
     *bytes = (size_t)at;
     return text;
+}
+
+bool epochs_extend(const struct epochs *epochs, uint32_t crc, int64_t offset)
+{
+    for (struct epochs front = *epochs;; front.count--) {
+        size_t bytes = 0;
+        char *text = epochs_encode(&front, &bytes);
+        bool matches = crc32c(0, text, bytes) == crc;
+
+        mem_free(text);
+        if (matches || front.count == 0 || epochs_last_start(&front) < offset) {
+            return matches;
+        }
+    }
 }
 
 /* The number up to the byte end, which is stepped over. */

@@ -77,6 +77,9 @@ void epochs_end(const struct epochs *epochs, int32_t epoch, int64_t log_end,
 
 /* From mem_. */
 char *epochs_encode(const struct epochs *epochs, size_t *bytes);
+/* Whether the list is the one whose text has this checksum, apart from epochs
+ * that begin at offset or above. */
+bool epochs_extend(const struct epochs *epochs, uint32_t crc, int64_t offset);
 /* Replaces what is there. Errors: ERR_CORRUPT (nothing changed). */
 MUST_USE enum err epochs_decode(struct epochs *epochs, struct str text);
 

@@ -368,7 +368,7 @@ static void log_describe(void *arg, struct small_files_point *point)
         point_cuts(&log->flush.point) == 0) {
         point->visible = MAX(point->visible, log->loaded.visible);
     }
-    point->epochs_crc = log->epochs_crc;
+    point->epochs_crc = log_vouched_epochs(log);
     if (segment != NULL) {
         point->indexes_crc = point->seal == SMALL_FILES_SEALED
                                  ? segment_indexes_crc(segment)

@@ -239,6 +239,8 @@ static enum err log_folder_load_epochs(struct log_folder *folder,
         log->loaded.epochs_crc != 0
             ? log->loaded.epochs_crc != log->epochs_crc
             : !err && log->loaded.offset < 0 && folder->has_copies;
+    /* The list may be as old as a point that had to be raised. */
+    folder->doubts_epochs |= !err && folder->vouched_end < log->loaded.offset;
     if (!err &&
         epochs_decode(folder->doubts_epochs ? &folder->doubted : &log->epochs,
                       str_sub(text, bytes))) {
@@ -326,6 +328,7 @@ enum err log_folder_load(struct log_folder *folder, struct why *why)
         err = small_files_load_purged(log->env->disk, log->folder, &end, why);
         atomic_store(&log->purged_end, end);
     }
+    folder->vouched_end = MAX(point->offset, 0);
     if (folder->mark >= 0) {
         small_files_raise_point(point, &folder->list,
                                 log_folder_base_behind_list(folder));

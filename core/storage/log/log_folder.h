@@ -19,7 +19,8 @@ struct log_folder {
     struct recover_list list;   /* the closed segments, as last recorded */
     struct damage_list *damage; /* as stored; NULL: none */
     struct epochs doubted;      /* if doubts_epochs: those of the file */
-    bool doubts_epochs;         /* the point has another checksum for them */
+    int64_t vouched_end;        /* of the point as it was stored; 0: none */
+    bool doubts_epochs;         /* the point does not vouch for them */
     bool has_copies;            /* as in struct log_options */
     bool reads_all;             /* the list of damage cannot be read */
     bool may_have_gaps;         /* compacted, and nothing records its gaps */

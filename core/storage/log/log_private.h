@@ -256,6 +256,12 @@ bool log_assign_epoch(struct log *log, int32_t epoch, int64_t offset);
 bool log_cut_epochs(struct log *log, int64_t start, int64_t end);
 /* In an open log, call it under point_lock_files(). */
 MUST_USE enum err log_save_epochs(struct log *log, struct why *why);
+/* The checksum of the epochs for a point. It never matches a guessed list, so
+ * each start guesses again, even if the file of the guess is missing. */
+static inline uint32_t log_vouched_epochs(const struct log *log)
+{
+    return log->guessed_end > 0 ? ~log->epochs_crc : log->epochs_crc;
+}
 /* An epoch is on the disk before a batch of it counts as flushed, and need not
  * be before: the next sync saves what has changed. With each write, for a sync
  * that was asked for before may be the one that takes it. */

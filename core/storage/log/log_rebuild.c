@@ -2,7 +2,6 @@
  * indexes, its batches, and what is to be done about those that are bad. */
 #include "storage/log/log_rebuild.h"
 
-#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -771,7 +770,9 @@ static enum err log_rebuild_epoch_end(struct log *log,
 }
 
 /* Reads the header of a damaged batch, if the damage lies in the bytes that the
- * CRC covers. Its offset and epoch are then as credible as any batch's. */
+ * CRC covers. Its offset and epoch are then as credible as any batch's. A
+ * header without records may be a repair's placeholder, whose epoch is a guess.
+ */
 static bool log_rebuild_damaged_header(struct file *file,
                                        const struct segment_damage *damage,
                                        struct batch_header *out)
@@ -784,7 +785,8 @@ static bool log_rebuild_damaged_header(struct file *file,
     if (room < sizeof(head) ||
         file_read_whole(file, damage->position, head, sizeof(head), NULL) ||
         batch_header_parse(head, MIN(room, DAMAGED_BATCH_BYTES_MAX), out) ||
-        out->base_offset != damage->offset) {
+        out->base_offset != damage->offset ||
+        out->bytes == BATCH_HEADER_BYTES) {
         return false;
     }
     batch = mem_alloc((size_t)out->bytes);
@@ -858,17 +860,6 @@ static enum err log_rebuild_read_epochs(struct log *log, int64_t to,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-/* Whether the rebuilt list has the checksum of the lost one. */
-static bool log_rebuild_matches_point(const struct log *log)
-{
-    size_t bytes = 0;
-    char *text = epochs_encode(&log->epochs, &bytes);
-    bool matches = crc32c(0, text, bytes) == log->loaded.epochs_crc;
-
-    mem_free(text);
-    return matches;
-}
-
 /* The offset behind the last unread range in which an epoch may begin; 0: there
  * is no such range. */
 static int64_t log_rebuild_guessed_end(struct log *log,
@@ -907,9 +898,10 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted,
         log_rebuild_damaged_epochs(log, log->segments[i], &unread);
     }
     (void)epochs_cut_end(&log->epochs, log->end_offset);
-    *guessed_end = agrees || log_rebuild_matches_point(log)
-                       ? 0
-                       : log_rebuild_guessed_end(log, &unread);
+    *guessed_end =
+        agrees || epochs_extend(&log->epochs, log->loaded.epochs_crc, INT64_MAX)
+            ? 0
+            : log_rebuild_guessed_end(log, &unread);
     damage_fini(&unread);
     r->changed = true;
     r->epochs_changed = true;

@@ -619,8 +619,25 @@ static enum err log_recover_clean_end(const struct log_recover *r,
     return err == ERR_FULL ? log_compact_void(log, why) : err;
 }
 
-/* Rebuilds a lost or doubted list of epochs. A guess is stored before the list,
- * which the next start would trust. */
+/* Takes the list of epochs for lost if damage may hide that it is an older one.
+ * The point vouches only for the offsets below it. */
+static void log_recover_check_epochs(struct log_recover *r)
+{
+    struct log_folder *folder = &r->folder;
+    struct log *log = r->b.log;
+
+    if (log_damage_in(log, folder->vouched_end, INT64_MAX, NULL)) {
+        folder->doubts_epochs = true;
+        log->loaded.epochs_crc = 0;
+    }
+    if (log_is_damaged(log) &&
+        !epochs_extend(&folder->doubted, log->loaded.epochs_crc,
+                       folder->vouched_end)) {
+        epochs_fini(&folder->doubted);
+    }
+}
+
+/* Rebuilds a lost or doubted list of epochs. */
 static enum err log_recover_epochs(struct log_recover *r, struct why *why)
 {
     struct log *log = r->b.log;
@@ -632,6 +649,9 @@ static enum err log_recover_epochs(struct log_recover *r, struct why *why)
         int64_t stored = small_files_load_guessed(log->env->disk, log->folder);
 
         log->guessed_end = stored > 0 ? stored : log->end_offset;
+    }
+    if (has_copies) {
+        log_recover_check_epochs(r);
     }
     if (r->folder.doubts_epochs || (has_copies && r->b.learns_epochs &&
                                     log->end_offset > log_start_offset(log))) {
@@ -734,7 +754,7 @@ static enum err log_recover_store(struct log_recover *r, const char *sibling,
     point->base = end.base;
     point->position = end.position;
     point->hole = 0;
-    point->epochs_crc = log->epochs_crc;
+    point->epochs_crc = log_vouched_epochs(log);
     point->indexes_crc = 0;
     point->seal = SMALL_FILES_OPEN;
     point->first_timestamp = log_active(log)->first_timestamp;

@@ -61,6 +61,7 @@ struct dump {
     int64_t start;             /* of the log; -1: not stored */
     int64_t expected;          /* the lowest offset that may come */
     int64_t replay_end;        /* of the write-ahead log; -1: none */
+    int64_t replay_start;      /* see redo_start_of() */
     int64_t swap;     /* the base of a segment that is replacing others ... */
     bool is_swapping; /* ... if there is one */
     enum err err;
@@ -709,6 +710,12 @@ static void dump_replay(struct dump *d)
     int64_t from = MAX(d->expected, d->point.offset);
     char text[DUMP_TEXT_BYTES];
 
+    if (MAX(from, 0) < d->replay_start) {
+        dump_loss(d, MAX(d->last_base, 0), 0, from,
+                  MAX(from + 1, MIN(d->replay_start, d->replay_end)),
+                  "the folder is older than the write-ahead log");
+        from = d->replay_start;
+    }
     if (from >= d->replay_end) {
         return;
     }
@@ -811,7 +818,8 @@ static void dump_begin(struct dump *d)
     }
     d->replay_end = d->options->replay_end == NULL
                         ? -1
-                        : d->options->replay_end(d->options->arg, d->folder);
+                        : d->options->replay_end(d->options->arg, d->folder,
+                                                 &d->replay_start);
     dump_epochs(d);
     dump_start(d);
     dump_lists(d);

@@ -51,8 +51,9 @@ struct dump_options {
     /* Whether those of this partition are told in any case; may be NULL. */
     bool (*wants_records)(struct str partition);
     /* The offset up to which a start replays the write-ahead log into the
-     * partition in this folder; -1: not at all. May be NULL. */
-    int64_t (*replay_end)(void *arg, const char *folder);
+     * partition in this folder; -1: not at all. *start: as redo_start_of(). May
+     * be NULL. */
+    int64_t (*replay_end)(void *arg, const char *folder, int64_t *start);
     void (*each)(void *arg, const struct dump_event *event);
     void *arg;
 };

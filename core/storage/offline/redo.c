@@ -12,17 +12,17 @@
  *
  * An append is skipped if it lies below the log's flushed point, or if its
  * segment or folder is gone. It is also skipped if the folder is another
- * topic's, or older than the append's leader epoch. */
+ * topic's, or, in a cluster, older than the append's leader epoch. */
 #include "storage/offline/redo.h"
 
 #include "base/array.h"
-#include "base/crc32c.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/trace.h"
-#include "storage/files/epochs_core.h"
 #include "storage/files/names.h"
+#include "storage/files/scan.h"
 #include "storage/files/small_files.h"
+#include "storage/offline/older_core.h"
 #include "storage/wal/wal_files.h"
 #include "storage/wal/wal_policy_core.h"
 #include "storage/wal/wal_record_core.h"
@@ -46,9 +46,11 @@ struct redo_log {
     struct wal_point end; /* of the appends so far */
     int64_t visible;      /* the highest, also of appends below the point */
     bool has_appends;
-    bool lacks_segment;   /* of an append above the point */
-    uint32_t checked_crc; /* of the newest epochs that the folder has */
-    bool is_unsynced;     /* the segment at end.base */
+    bool lacks_segment;  /* of an append above the point */
+    bool is_older;       /* than the leader epoch of an append */
+    int64_t checked_end; /* the epochs below this one are compared */
+    int64_t from;        /* the first offset that is replayed */
+    bool is_unsynced;    /* the segment at end.base */
 };
 
 struct redo_file {
@@ -73,7 +75,7 @@ struct redo {
     struct file *volume; /* NULL: each file is synced */
     bool has_failed_volume;
     bool has_replicas;   /* other brokers supply what missing files had */
-    bool keeps_files;    /* appends to an older folder were skipped */
+    bool keeps_files;    /* an older folder was found */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
     struct {
@@ -266,55 +268,110 @@ static enum err redo_load_log(struct redo *redo, struct redo_log *log,
     return small_files_load_point(redo->disk, log->folder, &log->stored, why);
 }
 
-/* Whether the folder's list of epochs ends before the epoch of the append. An
- * epoch is synced before its appends, so the folder is an older copy then. The
- * point must confirm the list, or one wrong digit would cost the appends. */
-static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
-                          const struct wal_record *record)
+/* The epoch of the segment's last good batch up to offset; -1: there is none.
+ */
+static int32_t redo_stored_epoch(const struct redo *redo,
+                                 const struct redo_log *log, int64_t base,
+                                 int64_t offset)
 {
     char path[NAMES_PATH_BYTES];
-    struct epochs epochs = {0};
-    struct batch_header first;
+    struct file *file = NULL;
+    struct scan_batch batch;
+    struct scan scan;
+    uint64_t bytes = 0;
+    int32_t epoch = -1;
+    enum err err;
+
+    names_path(path, log->folder, base, NAMES_LOG);
+    err = file_open(redo->disk, path, FILE_READ, &file, NULL);
+    err = err ? err : file_size(file, &bytes, NULL);
+    scan_init(&scan, file, 0, bytes);
+    while (!err) {
+        err = scan_next_in(&scan, base, INT64_MAX, &batch, NULL);
+        if (err == ERR_CORRUPT || err == ERR_TORN) {
+            err = scan_resync(&scan, base, INT64_MAX, NULL);
+        } else if (!err && batch.header.base_offset <= offset) {
+            epoch = batch.header.leader_epoch;
+            base = batch_last_offset(&batch.header) + 1;
+        } else {
+            break;
+        }
+    }
+    scan_fini(&scan);
+    file_close(file);
+    return epoch;
+}
+
+/* Whether the folder is from before the epoch of this append. The segment is
+ * read only if the list of epochs disagrees. */
+static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
+                          const struct wal_point *point,
+                          const struct batch_header *first)
+{
+    char path[NAMES_PATH_BYTES];
+    struct epochs list = {0};
     char *text = NULL;
     size_t count = 0;
-    bool is_older;
+    bool is_older = false;
 
     names_join(path, log->folder, NAMES_EPOCHS);
-    is_older =
-        !batch_header_parse(record->batches.ptr, record->batches.len, &first) &&
-        !disk_read_all(redo->disk, path, EPOCHS_FILE_BYTES_MAX, &text, &count,
-                       NULL) &&
-        crc32c(0, text, count) == log->stored.epochs_crc &&
-        !epochs_decode(&epochs, str_sub(text, count)) &&
-        epochs_last(&epochs) < first.leader_epoch;
-    epochs_fini(&epochs);
+    if (disk_read_all(redo->disk, path, EPOCHS_FILE_BYTES_MAX, &text, &count,
+                      NULL) ||
+        epochs_decode(&list, str_sub(text, count)) ||
+        !older_list_has(&list, first->base_offset, first->leader_epoch)) {
+        is_older = older_judge((struct older_facts){
+            .appended = first->leader_epoch,
+            .stored =
+                redo_stored_epoch(redo, log, point->base, first->base_offset),
+            .listed = epochs_last(&list),
+            .has_same_checksum = point->epochs_crc == log->stored.epochs_crc});
+    }
+    epochs_fini(&list);
     mem_free(text);
     return is_older;
 }
 
-/* Whether the record belongs to the folder's history. An older folder may end
- * with uncommitted batches. Behind a newer epoch, no leader would cut them. */
+/* An older folder may end with uncommitted batches. Behind a newer epoch, no
+ * leader would cut them. Without other replicas, the appends matter more. */
+static void redo_note_older(struct redo *redo, struct redo_log *log,
+                            struct str name)
+{
+    log->is_older = redo->keeps_files = true;
+    log->is_foreign = redo->has_replicas;
+    map_put(&redo->replayed, name, log);
+    if (!redo->is_preview) {
+        trace(TRACE_WARN,
+              "\"%s\" is older than the write-ahead log, so %s: keep the files "
+              "*.wal.cut, which have the last ones",
+              log->folder,
+              redo->has_replicas
+                  ? "nothing is replayed into it. Its newer records come from "
+                    "the other replicas. If it has none, they are missing"
+                  : "records are missing");
+    }
+}
+
+/* Whether to replay the record. */
 static bool redo_check_history(struct redo *redo, struct redo_log *log,
                                const struct wal_record *record)
 {
-    uint32_t crc = record->point.epochs_crc;
+    struct batch_header first;
 
-    if (!redo->has_replicas || crc == log->stored.epochs_crc ||
-        crc == log->checked_crc) {
+    if (record->batches.len == 0) { /* a watermark alone names no epoch */
+        return !redo->has_replicas || log->has_appends ||
+               record->point.epochs_crc == log->stored.epochs_crc;
+    }
+    if (batch_header_parse(record->batches.ptr, record->batches.len, &first)) {
         return true;
     }
-    if (record->batches.len == 0) {
-        return log->has_appends; /* a watermark alone names no epoch */
+    if (log->end.offset == 0 && record->point.offset > log->stored.offset) {
+        log->from = first.base_offset;
     }
-    log->checked_crc = crc;
-    if (redo_is_older(redo, log, record)) {
-        trace(TRACE_WARN,
-              "\"%s\" is older than the write-ahead log, so nothing is "
-              "replayed into it. Its newer records come from the other "
-              "replicas. If it has none, they are missing: keep the files "
-              "*.wal.cut, which have the last ones",
-              log->folder);
-        log->is_foreign = redo->keeps_files = true;
+    if (!log->is_older && first.leader_epoch >= log->checked_end) {
+        log->checked_end = (int64_t)first.leader_epoch + 1;
+        if (redo_is_older(redo, log, &record->point, &first)) {
+            redo_note_older(redo, log, record->name);
+        }
     }
     return !log->is_foreign;
 }
@@ -593,6 +650,18 @@ int64_t redo_end_of(const struct redo *redo, struct str name)
     const struct redo_log *log = map_find(&redo->replayed, name);
 
     return log == NULL ? -1 : log->end.offset;
+}
+
+int64_t redo_start_of(const struct redo *redo, struct str name)
+{
+    const struct redo_log *log = map_find(&redo->replayed, name);
+
+    if (log != NULL && log->is_older) {
+        return INT64_MAX;
+    }
+    return log == NULL || redo->has_loss || redo_count_missing(redo) > 0
+               ? -1
+               : log->from;
 }
 
 static enum err redo_tell_reader(struct redo *redo, struct redo_log *log,

@@ -35,6 +35,9 @@ MUST_USE enum err redo_preview(struct disk *disk, const char *folder,
 /* The offset up to which a replay fills the log with this folder name; -1: it
  * has nothing for that log. */
 int64_t redo_end_of(const struct redo *redo, struct str name);
+/* A folder that ends below this offset is older than the write-ahead log.
+ * INT64_MAX: its leader epochs show that. -1: unknown. */
+int64_t redo_start_of(const struct redo *redo, struct str name);
 typedef void (*redo_batches_cb)(void *arg, struct str batches);
 /* Gives the batches that a replay would write to that log, in order. Reads the
  * files again. Errors: as redo_preview(). */

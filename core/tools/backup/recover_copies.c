@@ -3,11 +3,14 @@
 #include "tools/backup/recover_private.h"
 
 #include "base/mem.h"
+#include "cluster/controller/disk_record_core.h"
 #include "storage/offline/extent.h"
 #include "storage/files/small_files.h"
 #include "storage/offline/redo.h"
 
 #include <stdlib.h>
+
+enum { LISTING_RECORD_BYTES_MAX = 4096 };
 
 struct listing {
     struct recovery *recovery;
@@ -16,6 +19,7 @@ struct listing {
     struct recover_copy *copies;
     size_t count;
     size_t capacity;
+    bool is_older; /* all of log/ */
     enum err err;
     struct why *why;
 };
@@ -71,6 +75,8 @@ static void listing_add(void *arg, const char *name, bool is_folder)
         copy.end = MAX(extent.end, redo_end_of(listing->redo, str_of(name)));
         copy.last_epoch = extent.last_epoch;
         copy.is_damaged = extent.is_damaged;
+        copy.is_older = listing->is_older ||
+                        extent.end < redo_start_of(listing->redo, str_of(name));
         listing->err = recover_find_ahead(
             listing->recovery, path,
             copy.end > extent.end ? listing->redo : NULL, &copy, listing->why);
@@ -79,11 +85,34 @@ static void listing_add(void *arg, const char *name, bool is_folder)
     mem_free(path);
 }
 
+/* Whether log/ is from before the broker's last run in a cluster. */
+static bool listing_misses_run(struct recovery *recovery)
+{
+    const struct broker *self =
+        recovery->peers_count == 0 || recovery->state.brokers == NULL
+            ? NULL
+            : brokers_find(recovery->state.brokers, recovery->node_id);
+    struct disk_record record;
+    char *bytes = NULL;
+    size_t count = 0;
+    bool misses =
+        self != NULL &&
+        !disk_read_all(disk_real(), recover_path(recovery, "log/.disk"),
+                       LISTING_RECORD_BYTES_MAX, &bytes, &count, NULL) &&
+        disk_record_decode(str_sub(bytes, count), &record) &&
+        record.epoch < self->epoch &&
+        !disk_record_has_run(&record, self->incarnation);
+
+    mem_free(bytes);
+    return misses;
+}
+
 enum err recover_list_copies(struct recovery *recovery,
                              struct recover_input *input, struct why *why)
 {
     struct listing listing = {.recovery = recovery,
                               .folder = recover_path(recovery, "log"),
+                              .is_older = listing_misses_run(recovery),
                               .why = why};
     struct disk *disk = disk_real();
     enum err err =

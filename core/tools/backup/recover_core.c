@@ -251,6 +251,9 @@ static enum recover_fate rewrite_fate(const struct rewrite *r,
     if (copy->is_damaged) {
         return RECOVER_DAMAGED;
     }
+    if (is_complete && copy->is_older) {
+        return RECOVER_OLDER;
+    }
     return is_complete ? RECOVER_IN_SYNC : RECOVER_BEHIND;
 }
 

@@ -20,6 +20,7 @@ struct recover_copy {
     int64_t end;
     int32_t last_epoch; /* -1: unknown */
     bool is_damaged;
+    bool is_older; /* than the write-ahead log, or than the broker's last run */
     /* Clients that the state has in PrepareCommit, while this copy has their
      * markers, and open records of a later transaction. */
     const int64_t *ahead;
@@ -41,6 +42,7 @@ enum recover_fate {
     RECOVER_OFFLINE, /* only other brokers have copies */
     RECOVER_EMPTY,   /* the only copy is gone: it starts empty */
     RECOVER_DAMAGED,
+    RECOVER_OLDER,  /* it was in sync, but an older folder has replaced it */
     RECOVER_BEHIND, /* the copy here was not in sync */
     RECOVER_IN_SYNC,
 };

@@ -22,6 +22,7 @@ static const struct {
     [RECOVER_OFFLINE] = {"offline", "no copy here: stays offline"},
     [RECOVER_EMPTY] = {"empty", "its only copy is gone: starts empty"},
     [RECOVER_DAMAGED] = {"damaged", "damaged: see `tidemark log check`"},
+    [RECOVER_OLDER] = {"older", "an older folder: prefer another broker"},
     [RECOVER_BEHIND] = {"behind", "was not in sync: may lack later records"},
     [RECOVER_IN_SYNC] = {"in_sync", NULL},
 };

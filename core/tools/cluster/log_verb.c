@@ -303,10 +303,12 @@ static void log_verb_each(void *arg, const struct dump_event *event)
 }
 
 /* All partitions of a run are in one folder, beside the write-ahead files. */
-static int64_t log_verb_replay_end(void *arg, const char *folder)
+static int64_t log_verb_replay_end(void *arg, const char *folder,
+                                   int64_t *start)
 {
     struct log_verb *verb = arg;
     const char *slash = strrchr(folder, '/');
+    struct str name = str_of(slash == NULL ? folder : slash + 1);
 
     if (verb->redo == NULL) {
         char *parent = slash == NULL
@@ -317,7 +319,8 @@ static int64_t log_verb_replay_end(void *arg, const char *folder)
             redo_preview(disk_real(), parent, &verb->redo, &verb->redo_why);
         mem_free(parent);
     }
-    return redo_end_of(verb->redo, str_of(slash == NULL ? folder : slash + 1));
+    *start = redo_start_of(verb->redo, name);
+    return redo_end_of(verb->redo, name);
 }
 
 static struct str log_verb_count(struct log_verb *verb, uint64_t count,

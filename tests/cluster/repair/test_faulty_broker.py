@@ -12,6 +12,8 @@ from placing import create_on, elect, moves, reassign
 from cluster import until
 from damage import (ALL, MIB, delete_files, fill, overwrite, problems, restart,
                     segments, wait_whole)
+from forks import (BIG, FORKS, fork_on_three, try_to_elect,
+                   write_ahead_on_follower)
 from partitioning import BY_NUMBER
 from power_cuts import cut_power
 from producers import write_error
@@ -322,29 +324,6 @@ def test_a_new_log_folder_survives_a_power_cut(new_cluster):
     assert values(cluster.start(), "t") == [b"a"]
 
 
-def write_ahead_on_follower(cluster, value):
-    """Writes to "t" and to many other topics, all led by broker 2, until broker
-    1 has used its write-ahead log for "t". Gives the values of "t"."""
-    others = [f"u{number}" for number in range(24)]
-    for topic in others:
-        create_on(cluster[1], topic, [2, 1])
-    cluster.wait_in_sync()
-    written = []
-
-    def is_written_ahead():
-        answers = cluster[2].call(
-            "Produce", 9, Acks=-1, TimeoutMs=30000, TopicData=[
-                calls.to_produce(topic, records.batch(
-                    [value if topic == "t" else b"x"]))["TopicData"][0]
-                for topic in (*others, "t")])["Responses"]
-        assert not any(a["PartitionResponses"][0]["ErrorCode"] for a in answers)
-        written.append(value)
-        return any(value in path.read_bytes()
-                   for path in cluster[1].data.glob("log/*.wal"))
-    until("the write-ahead log has the value", is_written_ahead)
-    return written
-
-
 def test_no_replay_hides_the_uncommitted_end_of_an_older_folder(cluster):
     one, two, _ = cluster
     stop_with_uncommitted_record(cluster)
@@ -403,40 +382,6 @@ def test_a_repaired_batch_with_an_old_timestamp_is_not_doubled(new_cluster):
     wait_for_retention(cluster)
     answer = cluster.at_leader("t", 0, lambda c: calls.produce(c, "t", batch))
     assert (answer["ErrorCode"], answer["BaseOffset"]) == (0, 0)
-
-
-def try_to_elect(node):
-    return node.cli("cluster", "elect", "t", "--partition", 0, "--broker",
-                    node.id, "--yes", status=None).returncode == 0
-
-
-def fork_on_three(cluster, before, after):
-    """Broker 3 has an uncommitted record behind `before`, where the others have
-    `after`. All are stopped, and broker 2 has led last."""
-    one, two, three = cluster
-    create_on(one, "t", [3, 1, 2], **{"segment.bytes": MIB})
-    for value in before:
-        cluster.produce("t", [value])
-    wait_equal(cluster, "t")
-    with three.connect() as connection:
-        one.pause()
-        two.pause()
-        calls.produce(connection, "t", records.batch([b"fork"]), acks=1)
-    for node in cluster:
-        node.kill()
-    cluster.start(one, two)
-    for value in after:
-        cluster.produce("t", [value])
-    elect(cluster, 2)
-    one.stop()
-    two.stop()
-
-
-BIG = bytes(700_000)  # a segment holds one
-FORKS = {"first": (0, [b"a"], [b"b", BIG, BIG]),
-         "middle": (1, [BIG, BIG], [b"b", b"c", BIG]),
-         "last": (1, [BIG, BIG], [b"b"]),
-         "only": (0, [b"a"], [b"b"])}
 
 
 @pytest.mark.slow
