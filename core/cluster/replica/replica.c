@@ -29,6 +29,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->env = loop_env(options->loop);
     replica->replication = options->replication;
     replica->joiner = options->joiner;
+    replica->checker = options->checker;
     replica->gates_epoch = -1;
     replica->markers_written = replica_markers_written;
     replica->topic_name = str_dup(options->topic);

@@ -293,6 +293,7 @@ replica_manager_open(struct controller *controller,
     list_init(&manager->openings);
     list_init(&manager->unsynced);
     list_init(&manager->droppings);
+    loss_check_init(&manager->checker, controller);
     manager->joiner = (struct gate_joiner){.loop = controller_loop(controller),
                                            .replicas = options->replicas};
     replica_manager_installed(&manager->calls);

@@ -156,6 +156,7 @@ static void load_run(struct call *call)
         .records_marker = records_marker,
         .replication = part->manager->replication,
         .joiner = &part->manager->joiner,
+        .checker = part->topic->is_lanes ? NULL : &part->manager->checker,
         .node_id = part->manager->node_id,
         .loops = options->loops,
         .loop = loop_current(),

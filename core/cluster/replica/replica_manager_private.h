@@ -3,6 +3,7 @@
 #ifndef REPLICA_REPLICA_MANAGER_PRIVATE_H
 #define REPLICA_REPLICA_MANAGER_PRIVATE_H
 
+#include "cluster/replica/loss_check.h"
 #include "cluster/replica/gate.h"
 #include "cluster/replica/replica_manager.h"
 #include "storage/wal/wals.h"
@@ -18,6 +19,7 @@ struct replica_manager {
     struct wals *wals;
     struct replication *replication;
     struct gate_joiner joiner; /* its function belongs to the control loop */
+    struct loss_checker checker;
     int32_t node_id;
     bool trusts_lists; /* the last run kept the lists of segments */
 

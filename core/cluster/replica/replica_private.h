@@ -208,8 +208,8 @@ struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end);
 /* Takes the result of a check. Returns whether the deletion may proceed. */
 bool replica_losses_finish(struct replica *replica,
                            const struct loss_check *check);
-/* How far retention may delete now, at most `end`. It checks the rest, and then
- * runs retention again. */
+/* How far retention may delete now. If `end` is higher, it starts a check,
+ * after which retention continues. */
 int64_t replica_losses_allow(struct replica *replica, int64_t end);
 
 /* replica_retain.c */

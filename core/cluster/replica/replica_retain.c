@@ -5,6 +5,7 @@
 
 #include "cluster/controller/controller.h"
 #include "storage/log/log_txn.h"
+#include "storage/log/log_expiry.h"
 
 /* From one round to the next while more segments are due. A round renames files
  * for some milliseconds, and a request needs several turns of the loop: with a
@@ -35,6 +36,16 @@ static bool replica_take_read(struct replica *replica)
     return was_read;
 }
 
+static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
+{
+    int64_t due;
+
+    log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
+    due = log_retain(replica->log, wall_ms);
+    (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
+    return due;
+}
+
 /* Deletes old segments, compacts the log and closes idle files. Runs again
  * while a file is open, and once more after somebody asked for the log, since
  * readers open files. */
@@ -42,7 +53,7 @@ void replica_retain(struct replica *replica)
 {
     int64_t wall_ms =
         env_expiry_time(replica->env, wall_look(replica->wall, replica->env));
-    int64_t due = log_retain(replica->log, wall_ms);
+    int64_t due = replica_delete_expired(replica, wall_ms);
     bool has_uncommitted = log_expire_uncommitted(replica->log, wall_ms);
 
     replica->retention_at_ms = INT64_MAX;

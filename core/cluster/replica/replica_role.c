@@ -217,6 +217,9 @@ void replica_take_role(struct replica *replica,
     is_new =
         replica_core_assign(core, partition, log_next_offset(replica->log));
     log_hold_expired(replica->log, core->start.is_shared);
+    if (is_new) {
+        replica->checked_end = 0;
+    }
     if (!was_writable) {
         replica->writable_at_ms = env_now_ms(replica->env);
     }

@@ -8,6 +8,8 @@
 #include "cluster/replica/copy.h"
 
 #include "base/mem.h"
+#include "cluster/replica/loss_check.h"
+#include "metadata/model/losses_core.h"
 #include "storage/log/log_change.h"
 
 enum { TRIM_WAIT_MS = 15000, TRIM_RETRY_MS = 1000 };
@@ -119,6 +121,46 @@ static void replica_trim_queue(struct call *call)
     }
 }
 
+static void replica_trim_begin(struct replica_trim *trim)
+{
+    if (trim->replica->core.start.is_shared) {
+        replica_trim_order(trim);
+    } else {
+        replica_trim_queue(&trim->call);
+    }
+}
+
+static void replica_trim_checked(struct loss_check *check)
+{
+    struct replica_trim *trim = check->arg;
+
+    trim->err = replica_refusal(trim->replica);
+    if (!trim->err && !replica_losses_finish(trim->replica, check)) {
+        trim->err = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    mem_free(check);
+    if (trim->err) {
+        call_return(&trim->call);
+    } else {
+        replica_trim_begin(trim);
+    }
+}
+
+static void replica_trim_check(struct replica_trim *trim)
+{
+    struct loss_check *check =
+        replica_losses_prepare(trim->replica, trim->offset);
+
+    if (check == NULL) {
+        replica_trim_begin(trim);
+        return;
+    }
+    check->deletion.cause = trim->is_retention ? LOSS_RETENTION : LOSS_TRIM;
+    check->done = replica_trim_checked;
+    check->arg = trim;
+    loss_check_start(check);
+}
+
 static void replica_trim_run(struct call *call)
 {
     struct replica_trim *trim = container_of(call, struct replica_trim, call);
@@ -132,10 +174,8 @@ static void replica_trim_run(struct call *call)
     }
     if (trim->err) {
         call_return(call);
-    } else if (trim->replica->core.start.is_shared) {
-        replica_trim_order(trim);
     } else {
-        replica_trim_queue(call);
+        replica_trim_check(trim);
     }
 }
 

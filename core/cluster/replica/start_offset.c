@@ -21,8 +21,16 @@ static void start_offset_schedule(struct copies *copies)
 
 void start_offset_review(struct copy *copy, const struct replica_ends *ends)
 {
-    if (!start_offset_core_propose(&copy->replica->core, ends,
-                                   &copy->proposed_start)) {
+    const struct replica_core *core = &copy->replica->core;
+    int64_t wanted;
+
+    copy->proposed_start = core->start.offset;
+    if (start_offset_core_propose(core, ends, &wanted)) {
+        int64_t allowed = replica_losses_allow(copy->replica, wanted);
+
+        copy->proposed_start = MIN(wanted, allowed);
+    }
+    if (copy->proposed_start <= core->start.offset) {
         list_remove(&copy->raising);
     } else if (list_is_empty(&copy->raising)) {
         list_push(&copy->copies->raising, &copy->raising);

@@ -157,6 +157,7 @@ static void correct_offset(struct state_step *step, struct correcting *c,
             offsets_find(offsets, c->group_id, topic->id, p->index))) {
         return;
     }
+    state_losses_follow_reset(step, &place, c->at_ms, p->offset);
     correcting_note(c, topic, p->index, p->committed, p->offset);
     if (p->offset < 0) {
         state_fence_queues(step, c->group_id);

@@ -79,6 +79,8 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
     }
     if (!commit->is_reset) {
         value.pace = state_pace(state, &place, &value);
+    } else if (!is_copied) {
+        state_losses_follow_reset(commit->step, &place, c->at_ms, p->offset);
     }
     state_put_offset(commit->step, &place, &value, p->metadata);
     if (topic_is_view(topic) && !commit->is_reset && !is_copied) {

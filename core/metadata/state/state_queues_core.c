@@ -160,6 +160,7 @@ static enum err state_change_queue(struct state_step *step, int64_t at_ms,
                              &(struct offset){.offset = -1}, STR_LIT(""), NULL);
     }
     step->result->queues_leader = source->partitions[c->partition].leader;
+    state_losses_follow_queue(step, &place, at_ms, c);
     state_apply_queue(step, &place, offset, at_ms, c);
     return ERR_NONE;
 }

@@ -169,6 +169,7 @@ static void state_txn_commit_offset(struct state_step *step,
                                   .topic_id = topic->id,
                                   .topic_name = topic->name,
                                   .partition = offset->partition.index};
+    state_losses_follow_commit(step, &place, offset);
     value.pace = state_pace(step->state, &place, &value);
     state_put_offset(step, &place, &value,
                      state_commit_checkpoint(step->state, offset, step->rows));

@@ -365,6 +365,10 @@ static void change_note_cluster(struct change_note *note,
     case COMMAND_ALTER_DEFAULTS:
         change_note_defaults(note, &c->alter_defaults);
         break;
+    case COMMAND_ACCEPT_LOSSES:
+        change_note(note, ACL_ALTER, ACL_TOPIC, c->accept_losses.topic,
+                    STR_LIT("accept lost work"));
+        break;
     case COMMAND_SET_THROTTLES:
         change_note_throttles(note, &c->set_throttles);
         break;

@@ -158,6 +158,19 @@ static void cluster_propose(struct cluster_change *c)
     }
 }
 
+static void cluster_accept_lost_work(struct admin_call *call)
+{
+    struct cluster_change *c = cluster_begin(call, COMMAND_ACCEPT_LOSSES);
+    struct command_accept_losses *out = &c->change.command.accept_losses;
+
+    out->topic = members_text(&c->members, "topic");
+    out->partition =
+        (int32_t)members_number(&c->members, "partition", 0, INT32_MAX);
+    out->end = members_number(&c->members, "end_offset", 0, INT64_MAX);
+    out->at_ms = env_wall_ms(loop_env(loop_current()));
+    cluster_propose(c);
+}
+
 static void cluster_leave(struct admin_call *call)
 {
     struct cluster_change *c = cluster_begin(call, COMMAND_CHANGE_BROKER);
@@ -300,5 +313,9 @@ const struct admin_verb admin_cluster_verbs[] = {
      "from \"first_offset\" to \"last_offset\"; with \"force\":true also if a "
      "replica is down.",
      cluster_accept_loss, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"cluster.accept_lost_work",
+     "Accepts the rows of the table `losses` for \"topic\" and \"partition\", "
+     "below \"end_offset\".",
+     cluster_accept_lost_work, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {0},
 };

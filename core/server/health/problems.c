@@ -27,6 +27,8 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_moved_brokers,
     problems_find_listeners,
     problems_find_missing_login,
+    problems_find_lost_work,
+    problems_find_expiring_work,
 };
 
 static const struct {

@@ -261,8 +261,13 @@ static void hosted_queue_letters_done(struct queue_letters *attempt)
 {
     struct hosted_queue *queue =
         container_of(attempt, struct hosted_letters, attempt)->queue;
+    struct queue_source source;
 
     if (queue->core != NULL) {
+        /* The attempt also ends behind deleted records, which got no letter. */
+        if (!queue_source_find(attempt->options, attempt->place, &source)) {
+            queue_trim(queue->core, replica_start_offset(source.replica));
+        }
         queue_finish_dead(queue->core, attempt->dead.ranges, attempt->end);
     }
     mem_free(queue->letters_problem);

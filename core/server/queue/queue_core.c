@@ -206,6 +206,31 @@ void queue_trim(struct queue *queue, int64_t log_start)
     }
 }
 
+bool queue_next_delay(const struct queue *queue, int64_t after_ms, size_t *at,
+                      struct queue_delay *out)
+{
+    size_t count = queue->early.count + queue->timers.count;
+
+    /* A heap has its latest times at its end. */
+    while (*at < count) {
+        size_t i = count - ++*at;
+        bool is_early = i >= queue->timers.count;
+        struct heap_node *node =
+            is_early ? queue->early.nodes[i - queue->timers.count]
+                     : queue->timers.nodes[i];
+        const struct span *span = SPAN_OF(node, timer);
+
+        out->due_ms = node->key +
+                      (is_early ? 0 : queue->time.wall_ms - queue->time.now_ms);
+        if (out->due_ms > after_ms &&
+            (is_early || span->stage == SPAN_BACKING_OFF)) {
+            out->offset = span->range.first;
+            return true;
+        }
+    }
+    return false;
+}
+
 int64_t queue_next(const struct queue *queue)
 {
     return queue->next;

@@ -4,8 +4,10 @@
 #include "base/array.h"
 #include "base/escape.h"
 #include "server/queue/queues_private.h"
+#include "storage/log/log_expiry.h"
 
 enum { SURVEY_PORTION = 500 }; /* queues and rows */
+enum { SURVEY_DELAYS = 1000 }; /* of one queue, that are looked up in its log */
 
 const char *const queue_states[QUEUE_STATE_COUNT] = {
     "ready", "held", "delayed", "blocked", "failed", "dead"};
@@ -61,6 +63,41 @@ static void survey_diagnose(const struct hosted_queue *queue,
     }
 }
 
+/* The retention that a job needs which is due after its record expires; 0: no
+ * such job was found. */
+static int64_t survey_find_late_job(const struct hosted_queue *queue,
+                                    const struct queue_source *source,
+                                    const struct queue_stats *stats)
+{
+    const struct topic_settings *settings = &source->topic->settings;
+    int64_t now_ms = queues_time(queue->group->loop).wall_ms;
+    int64_t needed_ms = 0;
+    struct queue_delay delay;
+    struct log *log;
+    int64_t safe_ms; /* no open record expires earlier */
+    size_t at = 0;
+
+    if (stats->states[QUEUE_DELAYED] == 0 || settings->retention_ms < 0 ||
+        (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) == 0) {
+        return 0;
+    }
+    log = replica_log(source->replica);
+    safe_ms = log_expiry_of(log, stats->start, now_ms).newest_ms;
+    safe_ms += MIN(settings->retention_ms, INT64_MAX - safe_ms);
+    for (int i = 0; i < SURVEY_DELAYS &&
+                    queue_next_delay(queue->core, safe_ms, &at, &delay);
+         i++) {
+        int64_t ms =
+            delay.due_ms - log_expiry_of(log, delay.offset, now_ms).newest_ms;
+
+        if (ms > settings->retention_ms &&
+            delay.offset >= log_start_offset(log)) {
+            needed_ms = MAX(needed_ms, ms);
+        }
+    }
+    return needed_ms;
+}
+
 /* Returns the offset at which the next portion begins; 0: all are copied. */
 static int64_t survey_copy_rows(const struct queue_survey *survey,
                                 const struct hosted_queue *queue, int *room)
@@ -105,6 +142,8 @@ static bool survey_report(struct queue_survey *survey,
     for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
         survey->states[i] += report->stats.states[i];
     }
+    report->needed_retention_ms =
+        survey_find_late_job(queue, &source, &report->stats);
     survey_diagnose(queue, survey->arena, report);
     report->next = survey->first;
     survey->first = report;

@@ -16,7 +16,8 @@ struct queue_report {
     struct queue_stats stats;
     const char *problem; /* the worst; NULL: none */
     const char *remedy;
-    struct queue_row *rows; /* a later report may have more of them */
+    int64_t needed_retention_ms; /* of a job that expires too early; 0: none */
+    struct queue_row *rows;      /* a later report may have more of them */
     int32_t rows_count;
     struct queue_report *next;
 };

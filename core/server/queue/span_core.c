@@ -339,6 +339,11 @@ void span_finish(struct queue *queue, struct span *span, enum queue_event event)
     span->range = (struct queue_range){.first = span->range.first,
                                        .last = span->range.last,
                                        .is_finished = true};
+    /* The metadata withdraws the loss of any other finished record. */
+    if (span->range.last < queue->log_start &&
+        (event == QUEUE_LOST || event == QUEUE_UNCOUNTED)) {
+        span->range.death = QUEUE_DEATH_DELETED;
+    }
     span_journal(queue, span, SPAN_FINISHED);
     /* The span's key is unknown, so any record may be the next with that key.
      * All deliveries wait until this change is stored. */

@@ -398,18 +398,26 @@ static uint32_t log_note_expired(struct log *log, uint32_t count,
     return count;
 }
 
-/* How many of the count oldest segments log_expiry_limit() lets go. */
+/* How many of the count oldest segments log_expiry_limit() lets go. If none, it
+ * notes their end, and closes the active one so that this end stays. */
 static uint32_t log_count_allowed(struct log *log, uint32_t count,
                                   int64_t *next_ms)
 {
     int64_t limit = MAX(log->expiry.limit, log_start_offset(log));
+    uint32_t allowed = count;
+    struct why why;
 
-    for (; count > 0 && log_segment_end(log, count - 1) > limit; count--) {
-        log->expiry.wanted =
-            MAX(log->expiry.wanted, log_segment_end(log, count - 1));
+    while (allowed > 0 && log_segment_end(log, allowed - 1) > limit) {
+        allowed--;
         *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
     }
-    return count;
+    if (allowed == 0 && count > 0) {
+        log->expiry.wanted = log_segment_end(log, count - 1);
+        if (count == log->segment_count) {
+            (void)!log_roll(log, &why); /* the deletion tries again */
+        }
+    }
+    return allowed;
 }
 
 /* Asks retain_core which of the oldest may go, and lets them. */

@@ -241,6 +241,8 @@ static enum err receiver_out_of_range(struct receiver *receiver,
                 "tidemark: \"%.*s-%" PRId32 "\" begins at offset %" PRId64
                 " by now: the records from %" PRId64 " on were deleted\n",
                 STR_ARG(receiver->topic), part->index, first, part->position);
+        part->gap_first = part->gap_end > 0 ? part->gap_first : part->position;
+        part->gap_end = first;
         part->missed += first - part->position;
         part->position = first;
     }

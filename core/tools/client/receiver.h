@@ -28,6 +28,10 @@ struct receiver_partition {
     int64_t missed; /* out: offsets that were deleted before they were read */
     /* Private: since when an open transaction holds it; 0: none does. */
     int64_t held_since_ms;
+    /* Out: all missed offsets lie between these, since the caller has set
+     * gap_end to 0. */
+    int64_t gap_first;
+    int64_t gap_end;
 };
 
 struct receiver_record {

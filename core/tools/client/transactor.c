@@ -115,7 +115,7 @@ static enum err transactor_ask_offsets(struct transactor_call *call,
         txn_offset_commit_request_partition_init(&topic.partitions[i]);
         topic.partitions[i].partition_index = call->offsets[i].partition;
         topic.partitions[i].committed_offset = call->offsets[i].offset;
-        topic.partitions[i].committed_metadata = STR_LIT("");
+        topic.partitions[i].committed_metadata = call->offsets[i].metadata;
     }
     err = EXCHANGE_ASK(txn_offset_commit, x, &request, &response, why);
     for (int32_t t = 0; !err && t < response.topics_count; t++) {

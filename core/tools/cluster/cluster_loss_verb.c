@@ -4,6 +4,7 @@
  * Only leaders are asked. A leader that lacks a range asks all other replicas
  * for it, and followers copy the gap from their leader. */
 #include "tools/client/ask.h"
+#include "tools/cluster/cluster_lost_work.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 
@@ -24,8 +25,9 @@ struct loss_range {
 struct loss {
     struct cluster_verb *job;
     const struct topic *topic;
-    int64_t partition; /* -1: all */
-    int32_t broker;    /* that is being asked */
+    int64_t partition;  /* -1: all */
+    int32_t broker;     /* that is being asked */
+    bool has_lost_work; /* rows of the table `losses` */
     bool asks_followers;
     struct loss_range *first;
     struct loss_range **end;
@@ -239,11 +241,19 @@ static enum err loss_run(struct loss *loss)
     bool is_forced = args_has(job->cli.args, "force");
     enum err err = cluster_view_read(&job->view, &job->cli.why);
 
+    err = err ? err
+              : cluster_lost_work_accept(job, loss->partition,
+                                         &loss->has_lost_work);
+    if (loss->has_lost_work &&
+        cluster_view_find(&job->view, str_of(job->cli.args->operands[0]), 0) ==
+            NULL) {
+        return err; /* a view, or a deleted topic */
+    }
     err = err ? err : loss_find_topic(loss);
     err = err ? err : loss_gather(loss);
     loss->asks_followers = true;
     err = err ? err : loss_gather(loss);
-    if (!err && loss->first == NULL && !job->is_json) {
+    if (!err && loss->first == NULL && !loss->has_lost_work && !job->is_json) {
         printf("No offsets of %s%s are lost.\n",
                loss->partition < 0 ? "" : "this partition of ",
                loss->topic->name.ptr);

@@ -226,15 +226,14 @@ static bool status_print_problems(const struct status *s)
 {
     const struct cluster_problem *at = cluster_health_problems(s->view);
     bool is_fatal = false;
+    bool is_sound = true;
     int count = 0;
 
-    if (at == NULL && !s->is_json) {
-        puts(s->counts[CLUSTER_MOVING] > 0
-                 ? "Partitions are moving; clients are served meanwhile."
-                 : "All copies are in sync.");
-    }
     for (; at != NULL; at = at->next) {
         is_fatal |= at->is_fatal;
+        /* A rolling restart waits for the last line, but not for readers. */
+        is_sound &= str_eq(at->kind, STR_LIT("lost_work")) ||
+                    str_eq(at->kind, STR_LIT("retention"));
         if (s->is_json) {
             status_print_problem_json(at);
         } else if (count++ < CLUSTER_PROBLEMS_SHOWN) {
@@ -244,6 +243,11 @@ static bool status_print_problems(const struct status *s)
     if (count > CLUSTER_PROBLEMS_SHOWN) {
         printf("and %d more problems: --json prints them\n",
                count - CLUSTER_PROBLEMS_SHOWN);
+    }
+    if (is_sound && !s->is_json) {
+        puts(s->counts[CLUSTER_MOVING] > 0
+                 ? "Partitions are moving; clients are served meanwhile."
+                 : "All copies are in sync.");
     }
     return is_fatal;
 }

@@ -67,9 +67,13 @@ static const char groups_query[] =
     "  not in (select topic from topic_configs where name = 'tidemark.mirror') "
     "group by group_id, topic order by group_id, topic";
 
+/* The brokers report the deletions that they have checked. */
 static const char lost_query[] =
     "select group_id, topic, sum(lost), " LOCAL_IS_SHARE
-    "from lag where lost > 0 "
+    "from lag l where lost > 0 and not exists (select 1 from loss_checks c"
+    "  where c.reader = l.group_id and c.topic = l.topic"
+    "  and c.partition = l.partition"
+    "  and c.end_offset >= live_log_start(l.topic, l.partition)) "
     "group by group_id, topic order by group_id, topic";
 
 struct local {

@@ -3,6 +3,7 @@
 #include "tools/pipeline/worker_private.h"
 
 #include "base/mem.h"
+#include "metadata/model/losses_core.h"
 #include "base/murmur2.h"
 #include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
@@ -132,11 +133,25 @@ static enum err worker_flush(struct worker *worker)
     return err;
 }
 
+/* The table `losses` takes all other offsets of a commit for processed. */
+static struct str worker_mark_gap(struct receiver_partition *part,
+                                  struct str metadata, struct arena *arena)
+{
+    long long end = part->gap_end;
+
+    part->gap_end = 0;
+    return end == 0 ? metadata
+                    : arena_printf(arena, "%.*s" LOSS_GAP_MARK "%lld-%lld",
+                                   STR_ARG(metadata),
+                                   (long long)part->gap_first, end);
+}
+
 static enum err worker_end_transaction(struct worker *worker)
 {
     const struct receiver *source = &worker->source;
     struct member_offset *offsets =
         mem_alloc((size_t)source->partition_count * sizeof(*offsets));
+    struct arena arena = {0};
     int32_t count = 0;
     enum err err;
 
@@ -144,11 +159,15 @@ static enum err worker_end_transaction(struct worker *worker)
         if (source->partitions[i].position != worker->committed[i]) {
             worker->committed[i] = source->partitions[i].position;
             offsets[count++] = (struct member_offset){
-                .partition = i, .offset = worker->committed[i]};
+                .partition = i,
+                .offset = worker->committed[i],
+                .metadata = worker_mark_gap(&source->partitions[i], STR_LIT(""),
+                                            &arena)};
         }
     }
     err = transactor_commit(&worker->transactor, offsets, count, &worker->why);
     mem_free(offsets);
+    arena_reset(&arena);
     return err;
 }
 

@@ -114,6 +114,8 @@ static enum err worker_seek(struct worker *worker,
         worker->source.partitions[i].position =
             worker->committed[i] < 0 ? starts[i] : worker->committed[i];
         worker->clock[i].newest_ms = CLOCK_HELD;
+        worker->source.partitions[i].gap_end =
+            worker->committed[i] < 0 ? starts[i] : 0;
     }
     return err;
 }

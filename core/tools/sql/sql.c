@@ -123,19 +123,26 @@ static void sql_restrict(struct sql *sql, int64_t memory_bytes)
     }
 }
 
-/* `lag` reads this table, which meta.db lacks below feature level 9. */
-static int sql_supply_queue_positions(sqlite3 *db)
+/* Our own queries read these tables, which meta.db lacks at lower feature
+ * levels. */
+static int sql_supply_tables(sqlite3 *db)
 {
-    int rc = sqlite3_table_column_metadata(db, "main", "queue_positions", NULL,
-                                           NULL, NULL, NULL, NULL, NULL);
+    static const char *const tables[][2] = {
+        {"queue_positions", "create temp table queue_positions "
+                            "(group_id text, topic text, partition integer, "
+                            "next_offset integer, open_records integer)"},
+        {"loss_checks", "create temp table loss_checks (reader text, "
+                        "topic text, partition integer, end_offset integer)"}};
+    int rc = SQLITE_OK;
 
-    return rc != SQLITE_ERROR
-               ? rc
-               : sqlite3_exec(db,
-                              "create temp table queue_positions "
-                              "(group_id text, topic text, partition integer, "
-                              "next_offset integer, open_records integer)",
-                              NULL, NULL, NULL);
+    for (size_t i = 0; rc == SQLITE_OK && i < ARRAY_COUNT(tables); i++) {
+        rc = sqlite3_table_column_metadata(db, "main", tables[i][0], NULL, NULL,
+                                           NULL, NULL, NULL, NULL);
+        if (rc == SQLITE_ERROR) {
+            rc = sqlite3_exec(db, tables[i][1], NULL, NULL, NULL);
+        }
+    }
+    return rc;
 }
 
 /* Functions and live tables. */
@@ -188,7 +195,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
                      "pragma_table_info('x'), pragma_table_xinfo('x'), "
                      "pragma_table_list",
                      NULL, NULL, NULL) != SQLITE_OK ||
-        sql_supply_queue_positions(sql->db) != SQLITE_OK ||
+        sql_supply_tables(sql->db) != SQLITE_OK ||
         sqlite3_exec(sql->db, sql_texts[SQL_TEXT_LIVE], NULL, NULL, NULL) !=
             SQLITE_OK) {
         return sql_error(sql, "could not define the live tables", why);

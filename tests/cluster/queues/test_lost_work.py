@@ -1,0 +1,75 @@
+"""The table `losses` while leaders fail, and across an upgrade."""
+import random
+import time
+
+import pytest
+
+import share
+
+from cluster import until
+
+CONFIG = 'groups = { q = { queue = { start = "earliest" } } }'
+LOSSES = ("select first_offset, end_offset, cause, accepted_at is not null "
+          "from losses")
+SETTINGS = {"storage.retention_check": "100ms"}
+
+
+def visit(cluster, offset):
+    """A worker comes, finds no job, and leaves."""
+    with share.Member(cluster.bootstrap, "q", "t") as member:
+        until("the queue has moved", lambda: not member.fetch() and
+              cluster.running()[0].sql("select offset from offsets")
+              == [(offset,)])
+
+
+def put_expired(cluster):
+    return cluster.produce("t", [b"x"] * 5, timestamp=1000) + 5
+
+
+def await_start(cluster, offset):
+    until("retention", lambda: cluster.leader("t").cli(
+        "sql", f"select live_log_start('t', 0) = {offset} as ok", "--json",
+        status=None).stdout.strip() == '{"ok":1}')
+
+
+@pytest.mark.parametrize("brokers, kills", [
+    (3, 1), pytest.param(3, 10, marks=pytest.mark.slow),
+    pytest.param(1, 30, marks=pytest.mark.slow)])
+def test_no_kill_of_the_leader_hides_a_loss(new_cluster, brokers, kills):
+    cluster = new_cluster(brokers, CONFIG, **SETTINGS).start()
+    cluster.create("t")
+    visit(cluster, 0)
+    for _ in range(kills):
+        cluster.start().wait_in_sync()
+        end = put_expired(cluster)
+        time.sleep(random.random() / 5)
+        cluster.leader("t").kill()
+        if brokers == 1:
+            cluster.start()
+        await_start(cluster, end)
+    visit(cluster, end)
+    cluster.start().wait_in_sync()
+    for node in cluster:
+        assert node.sql(LOSSES) == [(0, end, "retention", 0)]
+    assert cluster[1].cli("cluster", "status").stdout.count("lost work") == 1
+    cluster[brokers].cli("cluster", "accept-loss", "t", "--yes")
+    assert cluster[1].sql(LOSSES) == [(0, end, "retention", 1)]
+
+
+def test_a_deletion_without_a_check_is_noted_when_the_reader_skips_it(
+        new_cluster):
+    cluster = new_cluster(1, CONFIG, **SETTINGS,
+                          **{"cluster.max_feature_level": 9}).start()
+    node = cluster[1]
+    cluster.create("t")
+    visit(cluster, 0)
+    await_start(cluster, put_expired(cluster))
+    assert "behind the first record" in node.cli("doctor", status=1).stdout
+    node.stop()
+    del node.settings["cluster.max_feature_level"]
+    cluster.start()
+    until("level 10", lambda: node.sql(
+        "select 1 from sqlite_master where name = 'losses'"))
+    assert "behind the first record" in node.cli("doctor", status=1).stdout
+    visit(cluster, 5)
+    assert node.sql(LOSSES) == [(0, 5, "unknown", 0)]

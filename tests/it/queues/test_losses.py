@@ -1,0 +1,305 @@
+"""Deleted work of queues and pipelines: the warnings before, and the table
+`losses` afterwards."""
+import os
+import signal
+import time
+
+import pytest
+
+import calls
+import share
+import txn
+from http_clients import LISTENER, Pages, value
+from pipelines import Operator
+from records import batch
+from secure import Secure
+from waiting import until
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+HOUR_MS = 3_600_000
+PIPELINE = "tidemark.pipeline.p"
+SETTINGS = {"storage.retention_check": "100ms", **LISTENER}
+PICKY = """return { api = 1, on_record = function(record)
+  assert(record.value ~= "bad")
+  if record.value == "slow" then
+    if record.offset == 0 then tm.log.warn("it has begun") end
+    for _ = 1, 30000 do end
+  end
+end }"""
+
+
+class Site(Operator):
+    """The topic t, with the queue q or the pipeline p."""
+
+    def __init__(self, path, broker):
+        super().__init__(path, broker.dir())
+        self.broker = broker
+        self.parts = {"hours": 100, "topic": "", "queue": "", "pipeline": None}
+        self.declare()
+
+    def declare(self, **parts):
+        self.parts |= parts
+        hours, topic, queue, pipeline = self.parts.values()
+        self.apply(
+            f"topics = {{ out = {{}}, t = {{ partitions = 1, config = {{ "
+            f"['retention.ms'] = '{hours}h', {topic} }} }} }}\n"
+            f"groups = {{ q = {{ queue = {{ start = 'earliest', lock = '1h', "
+            f"{queue} }} }} }}\n"
+            + ("" if pipeline is None else
+               "pipelines = { p = { from = 't', to = 'out', "
+               + pipeline + " } }"), picky=PICKY)
+
+    def call(self, request, *args, **more):
+        with Connection(self.broker.bootstrap) as raw:
+            return request(raw, *args, **more)
+
+    def put(self, count, hours=10, text=b"x"):
+        at = int(time.time() * 1000 - hours * HOUR_MS)
+        self.call(calls.append, "t", batch([text] * count, timestamp=at))
+
+    def query(self, text):
+        return [tuple(row.values()) for row in self.rows("sql", text)]
+
+    def await_start(self, offset):
+        until(lambda: self.query("select live_log_start('t', 0)")
+              == [(offset,)])
+
+    def expire(self, end):
+        self.declare(hours=1)
+        self.await_start(end)
+
+    def member(self):
+        return share.Member(self.broker.bootstrap, "q", "t")
+
+    def await_offset(self, group, offset, member=None):
+        def is_there():
+            assert not member or not member.fetch(wait=20)
+            return self.call(calls.committed, group).get(("t", 0)) == offset
+        until(is_there)
+
+    def visit(self, offset=0):
+        """A worker comes, finds no job, and leaves."""
+        with self.member() as member:
+            self.await_offset("q", offset, member)
+
+    def losses(self):
+        return self.query(
+            "select reader, first_offset, end_offset, cause, "
+            "accepted_at is not null from losses order by 1, 2, 3")
+
+    def problems(self):
+        return [(row["problem"], row["cause"])
+                for row in self.rows("cluster", "status")
+                if row.get("problem") in ("lost_work", "retention")]
+
+    def doctor(self, code):
+        return " ".join(self.run("doctor", code=code).split())
+
+    def accept(self, topic="t", *flags):
+        self.run("cluster", "accept-loss", topic, "--yes", *flags)
+
+    def crash(self):
+        self.broker.kill()
+        self.broker.restart()
+
+
+@pytest.fixture
+def site(start_broker, tmp_path):
+    return Site(tmp_path, start_broker(**SETTINGS))
+
+
+def test_a_queue_without_workers_is_warned_and_its_loss_is_kept(site):
+    pages = Pages(site.broker)
+    site.put(10)
+    with site.member() as member:
+        jobs = member.take(6)
+        member.acknowledge(jobs[:2] + jobs[3:5])
+    site.declare(hours=13)
+    assert site.problems() == []
+    site.declare(hours=12)
+    assert 'queue "q" has unfinished records in "t-0"' in site.doctor(1)
+    assert value(pages.metrics(), "problems", kind="retention") == 1
+    site.expire(10)
+    assert value(pages.metrics(), "problems", kind="lost_work") == 1
+    assert pages.get("/health")[0] == 200
+    assert site.run("cluster", "status").endswith("All copies are in sync.\n")
+    site.crash()
+    site.put(5)
+    site.await_start(15)
+    site.visit(15)
+    assert site.losses() == [("q", 2, 3, "retention", 0),
+                             ("q", 5, 15, "retention", 0)]
+    assert 'queue "q" has lost work: 11 offsets' in site.doctor(1)
+    site.accept()
+    assert site.problems() == []
+    site.put(1)
+    site.await_start(16)
+    assert site.losses()[1:] == [("q", 5, 15, "retention", 1),
+                                 ("q", 15, 16, "retention", 0)]
+    site.accept()
+    site.crash()
+    site.doctor(0)
+
+
+def test_retention_does_not_cure_a_failing_pipeline_in_silence(site):
+    site.put(3)
+    site.declare(pipeline="processor = 'picky'")
+    site.await_offset(PIPELINE, 3)
+    site.put(4, text=b"bad")
+    site.declare(hours=12)
+    assert site.problems() == [("retention", "time")]
+    site.expire(7)
+    site.crash()
+    site.put(1, hours=0)
+    site.await_offset(PIPELINE, 8)
+    assert site.losses() == [(PIPELINE, 3, 7, "retention", 0)]
+    assert "tidemark cluster accept-loss t" in site.doctor(1)
+
+
+def test_a_pipeline_that_never_ran_loses_its_backlog(site):
+    site.put(3)
+    site.declare(pipeline="paused = true")
+    site.expire(3)
+    assert site.problems() == [("lost_work", "retention")]
+    site.declare(pipeline="")
+    site.await_offset(PIPELINE, 3)
+    assert site.losses() == [(PIPELINE, 0, 3, "retention", 0)]
+
+
+@pytest.mark.parametrize("queue", [
+    "router = { 'not-before', delay = '200h' }", "backoff = { '200h' }"])
+def test_a_job_that_is_due_after_its_record_expires(site, queue):
+    site.declare(queue=queue)
+    site.put(2)
+    with site.member() as member:
+        if "backoff" in queue:
+            member.acknowledge(member.take(2), share.RELEASE)
+        until(lambda: not member.fetch()
+              and site.problems() == [("retention", "due")], 20)
+        site.declare(hours=220)
+        assert site.problems() == []
+        site.expire(2)
+        site.await_offset("q", 2, member)
+    assert site.losses() == [("q", 0, 2, "retention", 0)]
+
+
+def test_retention_by_size_is_announced_too(site):
+    site.declare(topic="['segment.bytes'] = 1048576, "
+                       "['retention.bytes'] = 2000000")
+    site.visit()
+    for _ in range(4):
+        assert site.problems() == []
+        site.put(1, text=b"x" * 600_000)
+    assert site.problems() == [("retention", "size")]
+    site.put(1, text=b"x" * 600_000)
+    site.await_start(1)
+    assert site.losses() == [("q", 0, 1, "retention", 0)]
+
+
+def test_markers_and_aborted_records_are_not_work(site):
+    site.declare(pipeline="")
+    site.await_offset(PIPELINE, 0)
+    site.visit()
+    site.declare(pipeline="paused = true", hours=0)
+    site.status(state="paused", pid=None)
+    with txn.Producer(site.broker.bootstrap, "id") as producer:
+        producer.init()
+        producer.send("t", b"a", b"b")
+        producer.abort()
+        site.await_start(3)
+        site.doctor(0)
+        site.declare(pipeline="")
+        site.await_offset(PIPELINE, 3)
+        site.visit(3)
+        assert site.losses() == []
+        for end in 5, 7:
+            producer.send("t", b"c")
+            producer.commit()
+            site.await_start(end)
+    assert [row for row in site.losses() if row[0] == "q"] == [
+        ("q", 3, 6, "retention", 0)]
+
+
+def test_a_job_that_is_finished_after_its_deletion_is_not_lost(site):
+    site.put(3)
+    with site.member() as member:
+        jobs = member.take(3)
+        site.expire(3)
+        member.acknowledge([jobs[0], jobs[2]])
+    site.visit(3)
+    assert site.losses() == [("q", 1, 2, "retention", 0)]
+
+
+@pytest.mark.slow
+def test_records_that_a_pipeline_has_fetched_are_not_lost(site):
+    site.declare(pipeline="processor = 'picky'")
+    pid = site.pid()
+    site.put(20_000, text=b"slow")
+    until(lambda: "it has begun" in site.broker.log())
+    os.kill(pid, signal.SIGSTOP)
+    site.expire(20_000)
+    assert site.losses()
+    os.kill(pid, signal.SIGCONT)
+    site.await_offset(PIPELINE, 20_000)
+    assert site.losses() == []
+
+
+def test_trims_and_resets_are_accepted_already(site):
+    site.visit()
+    site.put(10)
+    site.call(calls.commit, "consumers", "t", 0)
+    site.call(calls.delete_records, "t", 3)
+    site.run("group", "reset", "q", "--to", "end", "--yes")
+    assert site.losses() == [("q", 0, 3, "trim", 1), ("q", 3, 10, "reset", 1)]
+    assert site.problems() == []
+    site.run("group", "reset", "q", "--shift", "-4", "--yes")
+    site.expire(10)
+    assert site.losses()[1:] == [("q", 3, 6, "reset", 1),
+                                 ("q", 6, 10, "retention", 0)]
+
+
+def test_a_loss_outlives_its_topic_and_the_next_one_of_that_name(site):
+    site.visit()
+    site.put(3)
+    site.expire(3)
+    site.call(calls.delete, "t")
+    site.call(calls.create, "t")
+    site.put(3)
+    with site.member() as member:
+        member.acknowledge(member.take(3))
+    site.call(calls.delete, "t")
+    assert site.problems() == [("lost_work", "retention")]
+    site.accept()
+    assert site.losses() == [("q", 0, 3, "retention", 1)]
+
+
+def test_output_that_is_too_old_for_its_target_is_reported(site):
+    site.declare(hours=2000, pipeline="")
+    time.sleep(1.1)  # a younger segment would also take the new commit marker
+    site.put(5, hours=1000)
+    until(lambda: site.problems() == [("lost_work", "old_output")], 20)
+    assert site.losses() == [(PIPELINE, 0, 5, "old_output", 0)]
+    site.accept("out")
+    site.doctor(0)
+
+
+def test_a_user_sees_only_the_losses_of_its_groups(start_broker):
+    secure = Secure(start_broker(SECURE="1"))
+    secure.add_user("boss", "--superuser")
+    with secure.connect("boss") as raw:
+        calls.create(raw, "t")
+        calls.append(raw, "t", batch([b"x"]))
+        for group in "mine", "other":
+            share.configure(raw, group, start="earliest")
+            with share.Member(secure.bootstrap, group, "t",
+                              connect=lambda _: secure.connect("boss")) as one:
+                one.take(1)
+        calls.delete_records(raw, "t", 1)
+    secure.add_user("ann")
+    secure.run("acl", "allow", "ann", "--consume", "t", "--group", "mine")
+    ann = secure.remote("ann")
+    for table in "losses", "loss_checks":
+        assert ann.rows(f"select reader from {table}") == [{"reader": "mine"}]
+    ann.run("cluster", "accept-loss", "t", "--yes", code=1)
