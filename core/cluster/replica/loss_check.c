@@ -8,6 +8,7 @@
 
 enum {
     CHECKS_AT_ONCE = 1000,
+    CHECK_WAIT_MS = 5000,
     CHECK_BATCHES_MAX = 1000000, /* any further ones count as records */
 };
 
@@ -26,27 +27,66 @@ static void loss_check_answer(struct loss_check *check, bool may_delete)
     call_return(&check->call);
 }
 
-/* Other errors, such as a full disk, must not stop a deletion. The state then
- * notes the loss when the reader skips the offsets. */
+static void loss_check_warn(struct loss_checker *checker,
+                            struct topic_readers all,
+                            const struct command_note_losses_partition *p)
+{
+    const struct state *state = controller_state(checker->controller);
+    struct topic_readers readers = readers_of(all, p->topic_id);
+
+    for (int32_t i = 0; p->cause == LOSS_RETENTION && i < readers.count; i++) {
+        const struct topic_reader *r = &readers.items[i];
+
+        if (readers_position(state, r, p->index, p->start) < p->records_end) {
+            trace_gated(
+                &checker->warnings, env_now_ms(loop_env(loop_current())), 2,
+                "retention is deleting records of \"%s-%d\" that %s "
+                "has not finished; see `tidemark doctor`",
+                r->source->name.ptr, p->index,
+                readers_name(&checker->change.arena, r->place.group_id));
+        }
+    }
+}
+
+/* A full disk fails the command, and must not stop the deletion that frees it.
+ * The state then notes the loss when the reader skips the offsets. */
 static void loss_check_noted(struct controller_change *change)
 {
     struct loss_checker *checker =
         container_of(change, struct loss_checker, change);
-    bool must_wait = change->err == ERR_NOT_CONTROLLER ||
-                     change->err == ERR_UNKNOWN_OUTCOME ||
-                     change->err == ERR_STOPPING;
+    struct topic_readers all =
+        readers_list(controller_state(checker->controller), &change->arena);
     uint32_t refused = 0;
 
     for (uint32_t i = 0; !list_is_empty(&checker->running); i++) {
+        struct loss_check *check =
+            container_of(checker->running.next, struct loss_check, node);
         bool is_refused = refused < change->refusals_count &&
                           change->refusals[refused].entry == i;
+        bool must_wait = is_refused || change->err == ERR_STOPPING ||
+                         (change->err && check->is_shared);
 
         refused += is_refused;
-        loss_check_answer(
-            container_of(checker->running.next, struct loss_check, node),
-            !must_wait && !is_refused);
+        if (!must_wait) {
+            loss_check_warn(checker, all, &check->deletion);
+        }
+        loss_check_answer(check, !must_wait);
     }
     controller_change_end(change);
+    env_timer_stop(loop_env(loop_current()), &checker->deadline);
+    checker->is_proposing = false;
+    checker->is_overdue = false;
+    loss_check_schedule(checker);
+}
+
+/* On a single node, a command waits for space without a time limit. */
+static void loss_check_give_up(struct env_timer *timer)
+{
+    struct loss_checker *checker =
+        container_of(timer, struct loss_checker, deadline);
+
+    checker->is_overdue = true;
+    list_move(&checker->running, &checker->waiting);
     loss_check_schedule(checker);
 }
 
@@ -65,6 +105,11 @@ static void loss_check_propose(struct loss_checker *checker)
         *ARRAY_PUSH_LEAN(&change->arena, command->partitions,
                          command->partitions_count) =
             container_of(node, struct loss_check, node)->deletion;
+    }
+    checker->is_proposing = true;
+    if (!controller_is_clustered(checker->controller)) {
+        env_timer_set(loop_env(loop_current()), &checker->deadline,
+                      CHECK_WAIT_MS);
     }
     controller_change(change);
 }
@@ -135,7 +180,7 @@ static void loss_check_sort(struct env_task *task)
     struct loss_checker *checker =
         container_of(task, struct loss_checker, task);
     const struct state *state = controller_state(checker->controller);
-    bool is_busy = !list_is_empty(&checker->running);
+    bool is_busy = checker->is_proposing || checker->searches > 0;
     struct arena arena = {0};
     struct topic_readers all = readers_list(state, &arena);
 
@@ -143,7 +188,7 @@ static void loss_check_sort(struct env_task *task)
     {
         struct loss_check *check = container_of(node, struct loss_check, node);
 
-        if (!loss_check_plan(check, state, all)) {
+        if (checker->is_overdue || !loss_check_plan(check, state, all)) {
             loss_check_answer(check, true);
         } else if (!is_busy && checker->searches < CHECKS_AT_ONCE) {
             list_remove(node);
@@ -188,6 +233,7 @@ void loss_check_init(struct loss_checker *checker,
                      struct controller *controller)
 {
     *checker = (struct loss_checker){.controller = controller,
+                                     .deadline.fire = loss_check_give_up,
                                      .task.run = loss_check_sort};
     list_init(&checker->waiting);
     list_init(&checker->running);

@@ -6,17 +6,22 @@
 #ifndef REPLICA_LOSS_CHECK_H
 #define REPLICA_LOSS_CHECK_H
 
+#include "base/trace.h"
 #include "cluster/controller/controller.h"
 #include "storage/log/log_expiry.h"
 #include "storage/log/log_job.h"
 
 /* One for each broker; belongs to the control loop. Each check pins its log, so
- * it is idle once the logs have closed. */
+ * it is idle once the logs have closed and all changes have ended. */
 struct loss_checker {
     struct controller *controller; /* private, all */
     struct list waiting;
     struct list running;
     int32_t searches; /* on reader threads */
+    bool is_proposing;
+    bool is_overdue;
+    struct env_timer deadline;
+    struct trace_gate warnings;
     struct env_task task;
     struct controller_change change;
 };
@@ -29,6 +34,7 @@ struct loss_check {
         deletion;                           /* the check adds its finds */
     void (*done)(struct loss_check *check); /* in a later turn */
     void *arg;
+    bool is_shared; /* the start, so the deletion needs a controller anyway */
     /* Out. False: the leader was replaced, stops, or has no controller. */
     bool may_delete;
     struct call call; /* private from here on */

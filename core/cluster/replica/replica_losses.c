@@ -24,6 +24,7 @@ struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end)
     check = MEM_NEW(struct loss_check);
     check->checker = replica->checker;
     check->log = replica_log(replica);
+    check->is_shared = replica->core.start.is_shared;
     check->deletion = (struct command_note_losses_partition){
         .topic_id = replica->topic_id,
         .index = replica->partition,

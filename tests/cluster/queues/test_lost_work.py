@@ -22,6 +22,10 @@ def visit(cluster, offset):
               == [(offset,)])
 
 
+def doctor(node):
+    return node.cli("doctor", "--data", node.data, status=1).stdout
+
+
 def put_expired(cluster):
     return cluster.produce("t", [b"x"] * 5, timestamp=1000) + 5
 
@@ -64,12 +68,29 @@ def test_a_deletion_without_a_check_is_noted_when_the_reader_skips_it(
     cluster.create("t")
     visit(cluster, 0)
     await_start(cluster, put_expired(cluster))
-    assert "behind the first record" in node.cli("doctor", status=1).stdout
+    assert "behind the first record" in doctor(node)
     node.stop()
     del node.settings["cluster.max_feature_level"]
     cluster.start()
     until("level 10", lambda: node.sql(
         "select 1 from sqlite_master where name = 'losses'"))
-    assert "behind the first record" in node.cli("doctor", status=1).stdout
+    assert "behind the first record" in doctor(node)
     visit(cluster, 5)
     assert node.sql(LOSSES) == [(0, 5, "unknown", 0)]
+
+
+@pytest.mark.slow
+def test_retention_frees_a_disk_that_is_too_full_for_the_report(new_cluster):
+    cluster = new_cluster(1, CONFIG, **SETTINGS)
+    node = cluster[1]
+    node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=64 << 20)
+    cluster.wait_brokers()
+    cluster.create("t", **{"retention.ms": "5000"})
+    visit(cluster, 0)
+    cluster.produce("t", [b"x"] * 5)
+    (node.disk / "other").write_bytes(bytes(64 << 20))
+    until("the segment is gone",
+          lambda: not (node.data / "log/t-0" / f"{0:020}.log").exists())
+    (node.disk / "other").unlink()
+    visit(cluster, 5)
+    assert [row[:2] for row in node.sql(LOSSES)] == [(0, 5)]

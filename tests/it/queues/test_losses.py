@@ -36,19 +36,21 @@ class Site(Operator):
     def __init__(self, path, broker):
         super().__init__(path, broker.dir())
         self.broker = broker
-        self.parts = {"hours": 100, "topic": "", "queue": "", "pipeline": None}
+        self.parts = {"hours": 100, "topic": "", "queue": "", "more": "",
+                      "pipeline": None}
         self.declare()
 
     def declare(self, **parts):
         self.parts |= parts
-        hours, topic, queue, pipeline = self.parts.values()
+        hours, topic, queue, more, pipeline = self.parts.values()
         self.apply(
             f"topics = {{ out = {{}}, t = {{ partitions = 1, config = {{ "
-            f"['retention.ms'] = '{hours}h', {topic} }} }} }}\n"
+            f"['retention.ms'] = '{hours}h', {topic} }} }} }} {more}\n"
             f"groups = {{ q = {{ queue = {{ start = 'earliest', lock = '1h', "
             f"{queue} }} }} }}\n"
             + ("" if pipeline is None else
-               "pipelines = { p = { from = 't', to = 'out', "
+               "pipelines = { p = { to = 'out', "
+               + ("" if "from" in pipeline else "from = 't', ")
                + pipeline + " } }"), picky=PICKY)
 
     def call(self, request, *args, **more):
@@ -123,6 +125,7 @@ def test_a_queue_without_workers_is_warned_and_its_loss_is_kept(site):
     assert value(pages.metrics(), "problems", kind="retention") == 1
     site.expire(10)
     assert value(pages.metrics(), "problems", kind="lost_work") == 1
+    assert 'that queue "q" has not finished' in site.broker.log()
     assert pages.get("/health")[0] == 200
     assert site.run("cluster", "status").endswith("All copies are in sync.\n")
     site.crash()
@@ -246,6 +249,20 @@ def test_records_that_a_pipeline_has_fetched_are_not_lost(site):
     assert site.losses() == []
 
 
+def test_a_reader_of_a_view_loses_no_records_that_it_has_passed(site):
+    site.declare(
+        more="views = { v = { from = 't', where = { key = 'wanted' } } }",
+        pipeline="from = 'v'")
+    site.put(3)
+    until(lambda: site.call(calls.committed, PIPELINE) == {("v", 0): 3}, 20)
+    site.declare(pipeline="from = 'v', paused = true")
+    site.status(state="paused", pid=None)
+    site.put(1)
+    site.expire(4)
+    site.accept("v")
+    assert site.losses() == [(PIPELINE, 3, 4, "retention", 1)]
+
+
 def test_trims_and_resets_are_accepted_already(site):
     site.visit()
     site.put(10)
@@ -298,7 +315,8 @@ def test_a_user_sees_only_the_losses_of_its_groups(start_broker):
                 one.take(1)
         calls.delete_records(raw, "t", 1)
     secure.add_user("ann")
-    secure.run("acl", "allow", "ann", "--consume", "t", "--group", "mine")
+    secure.run("acl", "allow", "User:ann", "describe", "--topic", "t")
+    secure.run("acl", "allow", "User:ann", "describe", "--group", "mine")
     ann = secure.remote("ann")
     for table in "losses", "loss_checks":
         assert ann.rows(f"select reader from {table}") == [{"reader": "mine"}]
