@@ -9,9 +9,12 @@ enum { LOSSES_RETRY_MS = 1000 };
 
 static int64_t replica_losses_checked_end(const struct replica *replica)
 {
+    int64_t start = log_start_offset(replica->log);
+
+    start = MAX(start, atomic_load(&replica->skipped_end));
     return replica->checker == NULL || replica->core.role == REPLICA_FOLLOWER
                ? INT64_MAX
-               : MAX(replica->checked_end, replica_start_offset(replica));
+               : MAX(replica->checked_end, start);
 }
 
 struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end)
@@ -38,7 +41,7 @@ struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end)
 bool replica_losses_finish(struct replica *replica,
                            const struct loss_check *check)
 {
-    if (!check->may_delete || !replica_is_open(replica) ||
+    if (!check->may_delete || !atomic_load(&replica->open) ||
         check->deletion.leader_epoch != replica->core.leader_epoch) {
         return false;
     }
@@ -54,14 +57,15 @@ static void replica_losses_checked(struct loss_check *check)
 
     mem_free(check);
     replica->check_at_ms = env_now_ms(replica->env) + pause_ms;
-    if (pause_ms == 0 && replica->core.start.is_shared) {
-        replica_advance(replica); /* proposes the start */
-    } else if (replica_is_open(replica)) {
+    if (pause_ms == 0 && replica->checked != NULL) {
+        replica->checked(replica);
+    } else if (atomic_load(&replica->open)) {
         replica_continue_retention(replica, pause_ms);
     }
 }
 
-int64_t replica_losses_allow(struct replica *replica, int64_t end)
+int64_t replica_losses_allow(struct replica *replica, int64_t end,
+                             void (*checked)(struct replica *replica))
 {
     struct loss_check *check = env_now_ms(replica->env) < replica->check_at_ms
                                    ? NULL
@@ -69,6 +73,7 @@ int64_t replica_losses_allow(struct replica *replica, int64_t end)
 
     if (check != NULL) {
         replica->check_at_ms = INT64_MAX;
+        replica->checked = checked;
         check->done = replica_losses_checked;
         check->arg = replica;
         loss_check_start(check);

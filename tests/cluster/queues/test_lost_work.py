@@ -5,6 +5,7 @@ import time
 import pytest
 
 import share
+from slow import SlowDisk
 
 from cluster import until
 
@@ -40,7 +41,10 @@ def await_start(cluster, offset):
     (3, 1), pytest.param(3, 10, marks=pytest.mark.slow),
     pytest.param(1, 30, marks=pytest.mark.slow)])
 def test_no_kill_of_the_leader_hides_a_loss(new_cluster, brokers, kills):
-    cluster = new_cluster(brokers, CONFIG, **SETTINGS).start()
+    cluster = new_cluster(brokers, CONFIG, **SETTINGS)
+    for node in cluster:
+        node.spawn(**SlowDisk(node.folder, sync_ms=20, logs=False).env)
+    cluster.wait_brokers()
     cluster.create("t")
     visit(cluster, 0)
     for _ in range(kills):
@@ -85,12 +89,15 @@ def test_retention_frees_a_disk_that_is_too_full_for_the_report(new_cluster):
     node = cluster[1]
     node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=64 << 20)
     cluster.wait_brokers()
-    cluster.create("t", **{"retention.ms": "5000"})
+    cluster.create("t", **{"retention.ms": "5000", "segment.bytes": "1048576"})
     visit(cluster, 0)
-    cluster.produce("t", [b"x"] * 5)
+    for _ in range(5):
+        cluster.produce("t", [b"x" * 600_000])
     (node.disk / "other").write_bytes(bytes(64 << 20))
     until("the segment is gone",
           lambda: not (node.data / "log/t-0" / f"{0:020}.log").exists())
     (node.disk / "other").unlink()
+    await_start(cluster, 5)
     visit(cluster, 5)
-    assert [row[:2] for row in node.sql(LOSSES)] == [(0, 5)]
+    assert node.sql("select sum(end_offset - first_offset) from losses") == [
+        (5,)]
