@@ -311,7 +311,9 @@ static const struct args_command ops_table[] = {
      .operands_max = 1,
      .about = "Gives up the offsets that no replica has. Consumers and new "
               "replicas can then\npass them. Shows the offsets and asks first. "
-              "Refuses while a replica that may\nhave them is down.",
+              "Refuses while a replica that may\nhave them is down."
+              "\nAlso accepts the topic's lost work, which the SQL table "
+              "`losses` lists.",
      .example = "tidemark cluster accept-loss orders --partition 0",
      OPTIONS(cluster_loss_options),
      .run = cluster_verb_accept_loss},

@@ -349,7 +349,7 @@ static void retention_spares_held_records_until_they_fail(void **state)
     queue_trim(queue, 8);
     ack(ann, 0, 1, "ar");
     is(store(9), "8:0. 1x1 2-7!.");
-    is(store(9), "8:1.");
+    is(store(9), "8:1!.");
     assert_int_equal(queue_stats(queue).events[QUEUE_LOST], 4);
 }
 
