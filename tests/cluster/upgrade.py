@@ -19,6 +19,7 @@ import securing
 import pytest
 import share
 import slow
+from histories import Tally
 from node import PROGRAM
 from registries import AdminRegistry, record
 from sifting import write_plugins
@@ -709,6 +710,24 @@ def test_a_plugin_that_an_old_broker_cannot_load_is_taken_back(
     declaring.declare(cluster, "'one'")
     assert not cluster[1].cli("apply", "--yes").stderr
     assert declaring.states(cluster[1]) == [("one", "works")]
+
+
+@only_if(OLD >= 9)
+def test_a_pipeline_counts_on_through_an_upgrade(new_cluster, tmp_path):
+    cluster = new_cluster()
+    released(cluster)
+    cluster[1].program = PROGRAM
+    cluster.start()
+    op = Tally(tmp_path, cluster[1].data)
+    op.topics = "src = { partitions = 3 }, out = { partitions = 3 }"
+    op.declare().count_to(10)
+    for turn, node in enumerate(cluster, 2):
+        Rolling(cluster).restart(node, PROGRAM)
+        op.count_to(10 * turn)
+    until("the level rises", lambda: stored_levels(cluster) == {NEW})
+    until("a checkpoint",
+          lambda: cluster[1].sql("select * from pipeline_checkpoints"))
+    op.count_to(50)
 
 
 def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):

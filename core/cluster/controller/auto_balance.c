@@ -48,10 +48,10 @@ static bool auto_balance_move(struct auto_balance *balance,
     change->command.reassign.at_ms = env_wall_ms(balance->task.env);
     change->command.reassign.source = STR_LIT("broker");
     count = change->command.reassign.partitions_count;
-    trace(
-        TRACE_INFO,
-        "changing the replicas of %d partition%s because brokers join or leave",
-        count, count == 1 ? "" : "s");
+    trace(TRACE_INFO,
+          "changing the replicas of %d partition%s because brokers join or "
+          "leave, or to match the source of a pipeline",
+          count, count == 1 ? "" : "s");
     return true;
 }
 
@@ -140,7 +140,8 @@ static void auto_balance_applied(struct controller_watch *watch,
         result->type == COMMAND_REASSIGN) {
         balance->patience_ms = PATIENCE_MS_MIN;
     }
-    if (result->brokers_changed || result->changes_count > 0) {
+    if (result->brokers_changed || result->pipelines_changed ||
+        result->changes_count > 0) {
         auto_balance_schedule(balance, PAUSE_MS);
     }
 }

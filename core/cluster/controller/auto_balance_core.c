@@ -12,6 +12,7 @@ struct walk {
 };
 
 struct mover {
+    const struct topics *topics;
     const struct brokers *brokers;
     int32_t staying;
     int64_t *loads; /* replicas of each broker once all moves are complete */
@@ -51,6 +52,7 @@ static struct mover auto_balance_survey(const struct state *state,
 {
     const struct brokers *brokers = state->brokers;
     struct mover mover = {
+        .topics = &state->topics,
         .brokers = brokers,
         .staying = brokers_count_staying(brokers),
         .loads = arena_array(arena, (size_t)brokers->count, sizeof(int64_t))};
@@ -102,6 +104,25 @@ static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
     return true;
 }
 
+/* A pipeline's own topics get as many replicas as its source, except for dead
+ * letters whose number an operator has chosen. 0 for other topics. */
+static int32_t auto_balance_inherit(const struct topics *topics,
+                                    const struct topic *topic)
+{
+    const struct pipeline *owner =
+        pipelines_find_owner(topics->pipelines, topic->name);
+    const struct topic *source =
+        owner == NULL ? NULL : topics_find(topics, owner->from);
+
+    if (source == NULL || (pipeline_writes(owner, topic->name) &&
+                           (topic->replication_factor == TOPIC_FACTOR_BY_HAND ||
+                            !str_eq(topic->source, STR_LIT("plugin"))))) {
+        return 0;
+    }
+    return topic_partition_target_count(
+        &topics_resolve(topics, source)->partitions[0]);
+}
+
 /* Writes the replicas that the partition should move to, and returns their
  * number; 0: it stays as it is. A leaving broker keeps its replica while the
  * broker that must replace it is down. */
@@ -114,7 +135,8 @@ static int32_t auto_balance_choose(struct mover *mover,
     int32_t factor = topic->replication_factor == TOPIC_FACTOR_UNSET
                          ? placement_default_replicas(mover->staying)
                          : topic->replication_factor;
-    int32_t wanted = MAX(factor, present);
+    int32_t inherited = auto_balance_inherit(mover->topics, topic);
+    int32_t wanted = MAX(MAX(factor, inherited), present);
     int32_t count = 0;
 
     for (int32_t i = 0; i < present; i++) {

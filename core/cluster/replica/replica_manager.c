@@ -100,23 +100,6 @@ static void replica_manager_note(struct replica_manager *manager,
         local != NULL ? local : replica_manager_add_topic(manager, topic));
 }
 
-static void replica_manager_follow(struct controller_replicas *calls,
-                                   const struct state_result *result)
-{
-    struct replica_manager *manager = replica_manager_of(calls);
-
-    replica_manager_allow_wals(manager);
-    for (uint32_t i = 0; i < result->changes_count; i++) {
-        const struct state_change *change = &result->changes[i];
-
-        replica_manager_note(manager, change->after != NULL ? change->after
-                                                            : change->before);
-    }
-    if (result->txn_changes_count > 0) {
-        replica_manager_change_gates(manager, result);
-    }
-}
-
 static void replica_manager_follow_all(struct controller_replicas *calls)
 {
     struct replica_manager *manager = replica_manager_of(calls);
@@ -131,6 +114,26 @@ static void replica_manager_follow_all(struct controller_replicas *calls)
     }
     for (size_t at = 0; topics_next(topics, &at, &topic);) {
         replica_manager_note(manager, topic);
+    }
+}
+
+static void replica_manager_follow(struct controller_replicas *calls,
+                                   const struct state_result *result)
+{
+    struct replica_manager *manager = replica_manager_of(calls);
+
+    replica_manager_allow_wals(manager);
+    for (uint32_t i = 0; i < result->changes_count; i++) {
+        const struct state_change *change = &result->changes[i];
+
+        replica_manager_note(manager, change->after != NULL ? change->after
+                                                            : change->before);
+    }
+    if (result->pipelines_changed) {
+        replica_manager_follow_all(calls);
+    }
+    if (result->txn_changes_count > 0) {
+        replica_manager_change_gates(manager, result);
     }
 }
 

@@ -20,13 +20,15 @@ struct role_update {
     const struct replica_manager *manager;
     struct topic *topic;
     bool has_new_settings;
+    bool is_output;
     int32_t count;
     struct role_update_item items[];
 };
 
 struct log_config
 replica_manager_log_config(const struct replica_manager *manager,
-                           const struct topic_settings *settings)
+                           const struct topic_settings *settings,
+                           bool is_output)
 {
     bool compact = (settings->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
 
@@ -44,7 +46,7 @@ replica_manager_log_config(const struct replica_manager *manager,
         .flush_messages = settings->flush_messages,
         .flush_ms = settings->flush_ms,
         .reserve_bytes = (int64_t)manager->options.reserve_bytes,
-        .flush_commit = settings->flush == TOPIC_FLUSH_COMMIT,
+        .flush_commit = settings->flush == TOPIC_FLUSH_COMMIT || is_output,
         /* A mirrored topic follows the start of its source instead. */
         .retain = (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) != 0 &&
                   !mirror_is_read_only(settings->mirror),
@@ -59,8 +61,8 @@ replica_manager_log_config(const struct replica_manager *manager,
 static void assign_run(struct call *call)
 {
     struct role_update *update = container_of(call, struct role_update, call);
-    struct log_config config =
-        replica_manager_log_config(update->manager, &update->topic->settings);
+    struct log_config config = replica_manager_log_config(
+        update->manager, &update->topic->settings, update->is_output);
 
     for (int32_t i = 0; i < update->count; i++) {
         struct role_update_item *item = &update->items[i];
@@ -118,12 +120,13 @@ static struct role_update *assign_gather(const struct local_topic *local,
 }
 
 void replica_manager_assign(struct local_topic *local,
-                            const struct topic *before, int32_t first,
-                            int32_t count)
+                            const struct topic *before, bool was_output,
+                            int32_t first, int32_t count)
 {
     const struct replica_manager *manager = local->manager;
     struct loops *loops = manager->options.loops;
-    bool has_new_settings = memcmp(&before->settings, &local->topic->settings,
+    bool has_new_settings = was_output != local->is_output ||
+                            memcmp(&before->settings, &local->topic->settings,
                                    sizeof(before->settings)) != 0;
 
     for (unsigned i = 0; i < loops_count(loops); i++) {
@@ -139,6 +142,7 @@ void replica_manager_assign(struct local_topic *local,
         update->manager = manager;
         update->topic = topic_ref(local->topic);
         update->has_new_settings = has_new_settings;
+        update->is_output = local->is_output;
         local->assigning_count++;
         call_start(&update->call, loops_at(loops, i));
     }

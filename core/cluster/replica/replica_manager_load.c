@@ -35,6 +35,7 @@ struct opening {
     struct topic *topic;
     int32_t partition;
     bool takes_role;
+    bool is_output;
     bool is_new;
     bool has_copies;
     bool saw_all_in_sync;
@@ -165,8 +166,8 @@ static void load_run(struct call *call)
         .topic_id = part->topic->id,
         .partition = part->partition,
         .leader_epoch = -1,
-        .config =
-            replica_manager_log_config(part->manager, &part->topic->settings),
+        .config = replica_manager_log_config(
+            part->manager, &part->topic->settings, part->is_output),
         .retention_check_ms = options->retention_check_ms,
         .wall = part->manager->wall,
         .traffic = replicas_traffic_wakeup(options->replicas),
@@ -268,10 +269,11 @@ static void load_done(struct call *call)
         load_report(part->manager, part);
         replica_manager_review_lost(local, part->partition);
     }
-    if (part->topic != local->topic ||
+    if (part->topic != local->topic || part->is_output != local->is_output ||
         part->takes_role !=
             replica_manager_takes_role(local, part->partition)) {
-        replica_manager_assign(local, part->topic, part->partition, 1);
+        replica_manager_assign(local, part->topic, part->is_output,
+                               part->partition, 1);
     } else if (part->txn_commands != local->manager->txn_commands) {
         replica_manager_resend_gates(local, part->partition);
     }
@@ -321,6 +323,7 @@ static void load_start(struct local_topic *local, int32_t partition)
     part->topic = topic_ref(local->topic);
     part->partition = partition;
     part->takes_role = replica_manager_takes_role(local, partition);
+    part->is_output = local->is_output;
     part->is_new = !local->is_from_start;
     part->has_copies = local->topic->partitions[partition].replicas_count > 1 &&
                        controller_state(controller)->schema_version >=

@@ -82,6 +82,7 @@ struct local_topic {
     uint8_t *states;           /* by partition: enum local_partition_state */
     bool is_published;         /* the topic has a row in replicas.h */
     bool may_lead;       /* controller_may_lead(), as the replicas know it */
+    bool is_output;      /* an async topic that is synced for a pipeline */
     bool is_starting;    /* counted in manager->starting_count */
     bool is_from_start;  /* the name existed when the manager started */
     bool is_settled;     /* it matches the state */
@@ -179,8 +180,8 @@ bool replica_manager_drop(struct local_topic *local,
 /* Hands local->topic to the open replicas of `count` partitions from `first`
  * on. before: the version that they know. */
 void replica_manager_assign(struct local_topic *local,
-                            const struct topic *before, int32_t first,
-                            int32_t count);
+                            const struct topic *before, bool was_output,
+                            int32_t first, int32_t count);
 /* Whether the replica of a partition gets the role that the topic gives it. A
  * node that may not lead still follows. */
 bool replica_manager_takes_role(const struct local_topic *local,
@@ -188,7 +189,8 @@ bool replica_manager_takes_role(const struct local_topic *local,
 /* The settings of a topic, as a log needs them. Any loop. */
 struct log_config
 replica_manager_log_config(const struct replica_manager *manager,
-                           const struct topic_settings *settings);
+                           const struct topic_settings *settings,
+                           bool is_output);
 
 /* replica_manager_gates.c */
 /* The transactions that have joined a partition. */

@@ -174,6 +174,23 @@ static void local_topic_complete(struct local_topic *local)
     local_topic_settle(local, false);
 }
 
+/* A pipeline's offsets are always synced. So its output must be synced too,
+ * with the markers, or a power cut would lose it for good. */
+static bool local_topic_is_output(const struct local_topic *local,
+                                  const struct topic *topic)
+{
+    const struct pipelines *all = local_topic_wanted(local)->pipelines;
+
+    for (int32_t i = 0;
+         topic->settings.flush == TOPIC_FLUSH_ASYNC && i < pipelines_count(all);
+         i++) {
+        if (pipeline_writes(all->items[i], topic->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void replica_manager_reconcile(struct local_topic *local)
 {
     struct topic *named =
@@ -183,16 +200,18 @@ void replica_manager_reconcile(struct local_topic *local)
     bool is_closing = local->manager->is_closing;
     bool may_lead = controller_may_lead(local->manager->controller);
     bool is_outdated = wanted != local->topic || may_lead != local->may_lead;
+    bool was_output = local->is_output;
 
     local->may_lead = may_lead;
-    if (exists && is_outdated) {
+    local->is_output = exists && local_topic_is_output(local, wanted);
+    if (exists && (is_outdated || was_output != local->is_output)) {
         int32_t count = local->topic->partitions_count;
         struct topic *before = local_topic_set(local, wanted, count);
 
         for (int32_t i = 0; i < count; i++) {
             replica_manager_review_lost(local, i);
         }
-        replica_manager_assign(local, before, 0, count);
+        replica_manager_assign(local, before, was_output, 0, count);
         topic_unref(before);
         replica_manager_touch(local);
         return;

@@ -574,6 +574,11 @@ static enum err committed_check_partition(
         !str_eq(topic_mirror(topic).name, commit->mirror)) {
         return ERR_POLICY_VIOLATION;
     }
+    /* No setting may refuse the checkpoint of a pipeline. */
+    if (!str_is_null(pipeline_of_group(commit->ask.group_id)) &&
+        partition->metadata.len <= INT16_MAX) {
+        return ERR_NONE;
+    }
     return partition->metadata.len > coordinator->options.offset_metadata_bytes
                ? ERR_OFFSET_METADATA_TOO_LARGE
                : ERR_NONE;

@@ -1,5 +1,6 @@
 /* state_brokers_core.c - applies the commands for brokers, and the elections
  * that follow from them. */
+#include "metadata/state/state_checkpoints_core.h"
 #include "metadata/state/draft_core.h"
 #include "metadata/model/defaults_core.h"
 
@@ -109,6 +110,7 @@ static void state_restart_partitions(struct draft *draft,
     const struct command_register_broker_missing *missing =
         map_find(&restart->missing, str_sub(&topic->id, sizeof(topic->id)));
     enum election_loss loss = state_loss(restart, topic);
+    bool is_in_checkpoints = state_is_in_checkpoints(draft->step->state, topic);
     int32_t next = 0;
     int32_t next_lost = 0;
     int32_t next_copied = 0;
@@ -144,6 +146,12 @@ static void state_restart_partitions(struct draft *draft,
                          is_lost || restart->lost_disk ? ELECTION_LOST_ALL
                          : is_missing                  ? ELECTION_LOST_TAIL
                                                        : loss);
+        /* The only copy may have been replaced by an older one. In a new epoch,
+         * a pipeline can tell new records from those that it knew. */
+        if (is_in_checkpoints && e.partition->replicas_count == 1 &&
+            e.partition->replicas[0] == broker_id) {
+            election_renew(&e);
+        }
     }
 }
 

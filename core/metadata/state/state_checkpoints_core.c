@@ -53,3 +53,23 @@ struct str state_commit_checkpoint(struct state *state,
     }
     return text;
 }
+
+bool state_is_in_checkpoints(const struct state *state,
+                             const struct topic *topic)
+{
+    const struct topics *topics = &state->topics;
+
+    for (int32_t i = 0; state->schema_version >= STATE_SCHEMA_OF_CHECKPOINTS &&
+                        i < pipelines_count(topics->pipelines);
+         i++) {
+        const struct pipeline *pipeline = topics->pipelines->items[i];
+        const struct topic *from = topics_find(topics, pipeline->from);
+
+        if (pipeline_writes(pipeline, topic->name) ||
+            (from != NULL &&
+             uuid_eq(topics_resolve(topics, from)->id, topic->id))) {
+            return true;
+        }
+    }
+    return false;
+}

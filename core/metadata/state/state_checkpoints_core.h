@@ -21,5 +21,8 @@ void state_put_checkpoint(struct state *state, struct str pipeline,
 struct str state_commit_checkpoint(struct state *state,
                                    const struct txn_offset *offset,
                                    struct rows *rows);
+/* Whether checkpoints name offsets and leader epochs of this topic. */
+bool state_is_in_checkpoints(const struct state *state,
+                             const struct topic *topic);
 
 #endif

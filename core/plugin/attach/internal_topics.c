@@ -188,6 +188,12 @@ internal_topics_describe(const struct internal_topics *wanted, bool is_state,
                              is_state ? PIPELINE_STATE_SUFFIX : ".dlq"),
         .replication_factor = topic->replication_factor};
 
+    /* Nobody has chosen the new topic's replicas, so they follow the source. */
+    if (wanted->pipeline != NULL &&
+        topic->replication_factor == TOPIC_FACTOR_BY_HAND) {
+        command.replication_factor =
+            (int16_t)topic_partition_target_count(&topic->partitions[0]);
+    }
     /* A default of "compact" would lose letters with equal keys. */
     internal_topics_add_config(&command, arena, "cleanup.policy",
                                str_of(is_state ? "compact" : "delete"));

@@ -5,6 +5,8 @@
  * deleted key keeps a node until store_take_change() has reported it. */
 #include "plugin/tm/store_core.h"
 
+#include "base/crc32c.h"
+#include "base/fingerprint.h"
 #include "base/heap.h"
 #include "base/list.h"
 #include "base/map.h"
@@ -38,6 +40,7 @@ struct store {
     size_t count;
     size_t bytes;
     size_t changed_bytes;
+    uint64_t checksum;
     struct heap timers;
     struct list changed;
     struct store_node *taken; /* the deleted key that was reported last */
@@ -60,6 +63,18 @@ static struct store_entry store_entry_of(const struct store_node *node)
                                             node->value_bytes),
         .is_json = node->is_json,
         .due_ms = node->due.key};
+}
+
+/* Checkpoints store the sum of these, so the result must never change. */
+static uint64_t store_fingerprint(const struct store_node *node)
+{
+    uint64_t h = (uint64_t)node->key_bytes << 33 | (uint64_t)node->is_json
+                                                       << 32;
+
+    fingerprint_int(&h, crc32c(0, node->bytes,
+                               (size_t)node->key_bytes + node->value_bytes));
+    fingerprint_int(&h, node->due.key);
+    return h;
 }
 
 static bool store_has_lower_key(struct heap_node *a, struct heap_node *b)
@@ -161,6 +176,7 @@ static void store_insert(struct store *store, struct store_node *node)
     store->changed_bytes += list_is_empty(&node->link) ? 0 : MAX(bytes, 1);
     if (!node->is_deleted) {
         store->count++;
+        store->checksum += store_fingerprint(node);
         store->bytes += bytes + STORE_OVERHEAD_BYTES;
     }
     if (node->due.key != STORE_NEVER) {
@@ -187,6 +203,7 @@ static struct store_node *store_remove(struct store *store,
     store->changed_bytes -= list_is_empty(&node->link) ? 0 : MAX(bytes, 1);
     if (!node->is_deleted) {
         store->count--;
+        store->checksum -= store_fingerprint(node);
         store->bytes -= bytes + STORE_OVERHEAD_BYTES;
     }
     heap_remove(&store->timers, &node->due);
@@ -345,4 +362,9 @@ size_t store_count(const struct store *store)
 size_t store_bytes(const struct store *store)
 {
     return store->bytes;
+}
+
+uint64_t store_checksum(const struct store *store)
+{
+    return store->checksum;
 }

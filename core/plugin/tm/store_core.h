@@ -49,5 +49,7 @@ size_t store_count(const struct store *store);
 /* The memory of the entries with their overhead. It depends only on the present
  * entries, so a restored state has the size that it had before. */
 size_t store_bytes(const struct store *store);
+/* Of the present entries, whatever their order and history. */
+uint64_t store_checksum(const struct store *store);
 
 #endif

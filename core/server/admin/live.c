@@ -265,6 +265,14 @@ const struct admin_verb admin_live_verbs[] = {
      "Reads \"bytes\" from \"offset\" of a \"partition\" of a \"topic\", as "
      "its serializers give them to consumers.",
      log_render, ADMIN_HERE, ADMIN_SUPERUSER | ADMIN_OR_JOB},
+    {"pipeline.checkpoint",
+     "Gives the last checkpoint of a \"pipeline\", and the ids of \"topics\".",
+     pipeline_checkpoint, ADMIN_HERE, ADMIN_SUPERUSER},
+    {"pipeline.accept_loss",
+     "On the broker of its worker: lets a \"pipeline\" continue in spite of "
+     "the "
+     "\"loss\" that live.pipelines shows.",
+     pipeline_accept_loss, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"registry.decoder",
      "Gives the schema of an \"id\", and whether readers of a \"topic\" decode "
      "with it.",

@@ -79,7 +79,10 @@ static void pipelines_add_worker(struct admin_call *call, struct json *row,
         JSON_NUMBER("state_at", worker->since_ms),
         JSON_NUMBER("broker", controller_node_id(call->options->controller)),
         JSON_NULL_IF(worker->pid == 0, JSON_NUMBER("pid", worker->pid)),
-        JSON_TEXT_OR_NULL("error", str_of(worker->error.text)),
+        JSON_TEXT_OR_NULL("error",
+                          workers_explain(worker, pipeline, &call->arena)),
+        JSON_IF(worker->mismatch > MISMATCH_OFFSETS,
+                JSON_WORD("loss", worker->error.text)),
         JSON_NUMBER("state_keys", worker->state_keys),
         JSON_NUMBER("memory_bytes", worker->memory_bytes));
     for (enum worker_counter i = 0; i < WORKER_COUNTERS; i++) {

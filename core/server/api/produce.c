@@ -483,6 +483,23 @@ produce_disguise_rejection(struct arena *arena,
     out->record_errors_count = count + 1;
 }
 
+/* A pipeline's worker notes the leader epoch of its output, so that it finds a
+ * later cut. The present epoch is never below that of the batch. */
+static void produce_tell_epoch(const struct produce *p,
+                               const struct produce_part *part,
+                               struct produce_response_partition *out)
+{
+    struct lookup_topic named = {.name = part->topic->name};
+    struct lookup_partition found;
+
+    if (!str_is_null(pipeline_of_group(p->body.transactional_id)) &&
+        named.name.len > 0 &&
+        lookup_partition(p->r, &named, out->index, &found) == ERR_NONE) {
+        out->current_leader.leader_id = found.partition->leader;
+        out->current_leader.leader_epoch = replica_leader_epoch(found.replica);
+    }
+}
+
 static void produce_answer_part(struct produce *p,
                                 const struct produce_part *part,
                                 const struct produce_request_partition *in,
@@ -509,6 +526,7 @@ static void produce_answer_part(struct produce *p,
         }
         out->log_append_time_ms = part->append_time_ms;
         out->log_start_offset = part->append.log_start_offset;
+        produce_tell_epoch(p, part, out);
         return;
     }
     out->error_message = str_of(

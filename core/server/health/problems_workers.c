@@ -43,6 +43,11 @@ void problems_find_pipelines(struct problems *problems)
             "remove the cause, and run `tidemark apply` if you change the "
             "script or the config; the pipeline retries automatically from "
             "its last commit");
+        if (worker->mismatch != MISMATCH_NONE) {
+            problem.cause = mismatch_name(worker->mismatch);
+            problem.remedy = mismatch_remedy(worker->mismatch, all->items[i],
+                                             problems->arena);
+        }
         problems_add(problems, &problem);
     }
 }

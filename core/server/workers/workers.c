@@ -36,6 +36,7 @@ struct workers_survey {
     const struct image *image;
     uint64_t fingerprint;
     bool lacks_topic; /* the controller is about to create it */
+    bool is_offline;  /* a partition has no leader */
 };
 
 static void workers_survey_topic(struct workers_survey *survey, struct str name)
@@ -49,6 +50,12 @@ static void workers_survey_topic(struct workers_survey *survey, struct str name)
     }
     fingerprint_uuid(&survey->fingerprint, topic->id);
     fingerprint_int(&survey->fingerprint, topic->partitions_count);
+    /* A forced election can lose records, which a new worker notices. */
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        fingerprint_int(&survey->fingerprint,
+                        topic->partitions[i].forced_epoch);
+        survey->is_offline |= topic->partitions[i].leader < 0;
+    }
 }
 
 static struct workers_survey workers_survey(const struct pipeline *pipeline,
@@ -59,6 +66,7 @@ static struct workers_survey workers_survey(const struct pipeline *pipeline,
     struct str name;
 
     fingerprint_int(&survey.fingerprint, (int64_t)pipeline->index);
+    fingerprint_int(&survey.fingerprint, image->feature_level);
     for (int32_t i = 0; !str_is_null(name = pipeline_topic_at(pipeline, i));
          i++) {
         workers_survey_topic(&survey, name);
@@ -107,11 +115,17 @@ static void workers_follow(struct workers_entry *entry,
     bool has_changed = survey.fingerprint != entry->fingerprint;
     struct worker_process *process = &entry->process;
 
+    /* A partition that was offline may return with fewer records. */
+    entry->must_renew |=
+        has_changed || (entry->was_offline && !survey.is_offline);
+    entry->was_offline = survey.is_offline;
     /* The old process must end before its successor starts. */
-    if (worker_process_watch(process, has_changed)) {
+    if (worker_process_watch(process, entry->must_renew)) {
         return;
     }
-    if (has_changed) {
+    if (entry->must_renew) {
+        entry->accepted = has_changed ? 0 : entry->accepted;
+        entry->must_renew = false;
         entry->fingerprint = survey.fingerprint;
         workers_renew(entry, pipeline);
     }
@@ -314,4 +328,13 @@ const struct worker_status *workers_find(const struct workers *workers,
     entry->status.pid = entry->process.pid;
     entry->status.counters[WORKER_RESTARTS] = entry->process.restarts;
     return &entry->status;
+}
+
+void workers_accept_mismatch(struct workers *workers, struct str pipeline)
+{
+    struct workers_entry *entry = map_find(&workers->by_name, pipeline);
+
+    entry->accepted |= entry->status.mismatch;
+    entry->must_renew = true;
+    controller_task_schedule(&workers->task, 0);
 }

@@ -9,6 +9,7 @@
 #include "metadata/model/pipeline_core.h"
 #include "plugin/host/plugin.h"
 #include "security/acl/principal_core.h"
+#include "server/workers/mismatch_core.h"
 
 #define WORKER_ARGUMENT "--pipeline" /* the name follows, for `ps` */
 
@@ -71,10 +72,11 @@ enum worker_counter {
 
 struct worker_status {
     enum worker_state state;
-    int64_t since_ms;   /* wall time of the last change of state */
-    int pid;            /* 0: no process runs */
-    struct why error;   /* with its remedy; empty unless it is failing */
-    struct why warning; /* about the present script; may be empty */
+    int64_t since_ms;       /* wall time of the last change of state */
+    int pid;                /* 0: no process runs */
+    struct why error;       /* with its remedy; empty unless it is failing */
+    struct why warning;     /* about the present script; may be empty */
+    enum mismatch mismatch; /* if set, mismatch_remedy() has the remedy */
     int64_t counters[WORKER_COUNTERS];
     int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
     int64_t state_keys;
@@ -90,5 +92,12 @@ const char *worker_state_name(enum worker_state state);
  * workers: NULL is accepted. */
 const struct worker_status *workers_find(const struct workers *workers,
                                          struct str pipeline);
+/* Lets the next worker pass the mismatch in the pipeline's status, and starts
+ * it at once. Its first checkpoint makes the acceptance durable. */
+void workers_accept_mismatch(struct workers *workers, struct str pipeline);
+/* The error with its remedy. pipeline: may be NULL. */
+struct str workers_explain(const struct worker_status *status,
+                           const struct pipeline *pipeline,
+                           struct arena *arena);
 
 #endif

@@ -72,6 +72,7 @@ struct str workers_input(struct workers_entry *entry,
         JSON_NUMBER("memory_bytes", pipeline->memory_bytes),
         JSON_NUMBER("session_ms", options->session_ms),
         JSON_NUMBER("transaction_ms", options->transaction_ms),
+        JSON_NUMBER("accepted", entry->accepted),
         JSON_NUMBER("failed_partition", entry->failed_at.partition),
         JSON_NUMBER("failed_offset", entry->failed_at.offset));
     struct str copy;

@@ -17,6 +17,9 @@ struct workers_entry {
     struct worker_process process;
     struct attachment processor; /* of the running process, in its arena */
     struct worker_place failed_at;
+    unsigned accepted; /* bits of enum mismatch, for the next worker */
+    bool must_renew;   /* a new worker starts, without delay */
+    bool was_offline;  /* a partition of its topics had no leader */
     struct worker_status status;
     struct arena metrics_arena;
 };

@@ -33,26 +33,57 @@ static bool workers_status_enter(struct workers_entry *entry,
 void workers_status_set(struct workers_entry *entry, enum worker_state state)
 {
     entry->status.error.text[0] = '\0';
+    entry->status.mismatch = MISMATCH_NONE;
     if (workers_status_enter(entry, state) && state != WORKER_STARTING) {
         trace(TRACE_INFO, "pipeline \"%s\" is %s", entry->name,
               worker_state_name(state));
     }
 }
 
+struct str workers_explain(const struct worker_status *status,
+                           const struct pipeline *pipeline, struct arena *arena)
+{
+    return status->mismatch == MISMATCH_NONE || pipeline == NULL
+               ? str_of(status->error.text)
+               : arena_printf(
+                     arena, "%s; %s", status->error.text,
+                     mismatch_remedy(status->mismatch, pipeline, arena).ptr);
+}
+
 /* Makes the pipeline failing, and logs a new reason. */
+static void workers_status_stop(struct workers_entry *entry, struct str reason,
+                                enum mismatch mismatch)
+{
+    const struct pipeline *pipeline = pipelines_find(
+        controller_image(entry->workers->task.controller)->pipelines,
+        str_of(entry->name));
+    struct worker_status *status = &entry->status;
+    struct arena arena = {0};
+
+    if (workers_status_enter(entry, WORKER_FAILING) ||
+        !str_eq(reason, str_of(status->error.text)) ||
+        mismatch != status->mismatch) {
+        (void)why_set(&status->error, ERR_INVALID, "%.*s", STR_ARG(reason));
+        status->mismatch = mismatch;
+        trace(TRACE_WARN, "pipeline \"%s\" is failing, and will be retried: %s",
+              entry->name, workers_explain(status, pipeline, &arena).ptr);
+    }
+    arena_reset(&arena);
+}
+
 static void workers_status_fail(struct worker_process *process,
                                 struct str reason)
 {
-    struct workers_entry *entry =
-        container_of(process, struct workers_entry, process);
-    struct why *error = &entry->status.error;
+    workers_status_stop(container_of(process, struct workers_entry, process),
+                        reason, MISMATCH_NONE);
+}
 
-    if (workers_status_enter(entry, WORKER_FAILING) ||
-        !str_eq(reason, str_of(error->text))) {
-        (void)why_set(error, ERR_INVALID, "%.*s", STR_ARG(reason));
-        trace(TRACE_WARN, "pipeline \"%s\" is failing, and will be retried: %s",
-              entry->name, error->text);
-    }
+/* The worker's checkpoint fits now, so an acceptance is used up. */
+static void workers_status_checked(struct workers_entry *entry,
+                                   const struct jsontree *row)
+{
+    (void)row;
+    entry->accepted = 0;
 }
 
 static void workers_status_add(int64_t *sums, size_t count,
@@ -173,7 +204,8 @@ static void workers_status_failure(struct workers_entry *entry,
         (struct worker_place){(int32_t)jsontree_number(row, "partition"),
                               jsontree_number(row, "offset")};
     if (!workers_status_may_leak(entry, row)) {
-        workers_status_fail(&entry->process, row->first->text);
+        workers_status_stop(entry, row->first->text,
+                            (enum mismatch)jsontree_number(row, "mismatch"));
         return;
     }
     if (has_script && jsontree_member(row, "rejected_by")->text.len > 0) {
@@ -229,6 +261,7 @@ static void workers_status_row(struct worker_process *process, struct str line)
         void (*take)(struct workers_entry *entry, const struct jsontree *row);
     } kinds[] = {
         {"emitted", workers_status_counted},
+        {"checked", workers_status_checked},
         {"restored", workers_status_restored},
         {"passed", workers_status_passed},
         {"failure", workers_status_failure},

@@ -2,6 +2,7 @@
 #include "storage/log/compact_batch_core.h"
 
 #include "base/must.h"
+#include "wire/checkpoint_record.h"
 
 enum { COMPACT_PAYLOAD_MAX = 256 << 20, COMPACT_NO_TIME = -1 };
 
@@ -63,6 +64,12 @@ bool compact_is_past_horizon(const struct compact_rules *rules,
            rules->wall_ms >= h->base_timestamp;
 }
 
+static bool compact_expires(const struct record *record)
+{
+    return record->value.ptr == NULL &&
+           str_is_null(checkpoint_record_text(record));
+}
+
 static bool compact_keeps(const struct compact_rules *rules,
                           const struct batch_header *h,
                           const struct record *record)
@@ -82,7 +89,7 @@ static bool compact_keeps(const struct compact_rules *rules,
         compact_map_find(&rules->map, record->key) > offset) {
         return false;
     }
-    return record->value.ptr != NULL || !compact_is_past_horizon(rules, h);
+    return !compact_expires(record) || !compact_is_past_horizon(rules, h);
 }
 
 /* The decisions about a batch, before it is rebuilt. */
@@ -107,7 +114,7 @@ static enum err compact_decide(const struct compact_rules *rules,
         if (compact_keeps(rules, h, &record)) {
             plan->keeps[i / 8] |= (uint8_t)(1 << i % 8);
             plan->kept++;
-            has_tombstone = has_tombstone || record.value.ptr == NULL;
+            has_tombstone = has_tombstone || compact_expires(&record);
         }
     }
     if (plan->kept == 0 && batch_last_offset(h) == rules->last_offset) {

@@ -395,6 +395,7 @@ member_take_committed(struct member *member,
 
             if (out->partition == in->partition_index) {
                 out->offset = in->committed_offset;
+                out->leader_epoch = MAX(in->committed_leader_epoch, -1);
                 out->metadata = arena_str(into, in->metadata);
                 break;
             }

@@ -43,8 +43,9 @@ bool member_is_passing(enum err err);
 
 struct member_offset {
     int32_t partition;
-    int64_t offset;      /* -1: none is committed */
-    struct str metadata; /* may be null */
+    int64_t offset;       /* -1: none is committed */
+    struct str metadata;  /* may be null */
+    int32_t leader_epoch; /* -1: none; member_commit() ignores it */
 };
 
 /* The committed offsets of the given partitions, filled in. Their metadata is

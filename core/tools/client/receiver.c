@@ -144,6 +144,38 @@ static void receiver_skip(struct receiver *receiver,
     }
 }
 
+/* The leader's epoch ends before the fetched offset, or it has only an earlier
+ * epoch (KIP-320). */
+static void receiver_diverge(struct receiver_partition *part, int32_t epoch,
+                             int64_t end)
+{
+    part->is_cut = end < part->position;
+    if (part->is_cut) {
+        part->cut_epoch = epoch;
+        part->cut_offset = end;
+    } else {
+        part->epoch = epoch;
+    }
+}
+
+/* The position goes back only when a newer batch has replaced the lost ones.
+ * Until then they can return with another leader, and must not count twice. */
+static void receiver_note_epoch(struct receiver_partition *part,
+                                const struct batch_header *header)
+{
+    if (part->is_cut && header->base_offset < part->position) {
+        if (header->leader_epoch > part->epoch) {
+            part->lost = part->position - part->cut_offset;
+            part->position = part->cut_offset;
+        }
+        part->epoch = -1;
+    }
+    part->is_cut = false;
+    if (batch_last_offset(header) + 1 >= part->position) {
+        part->epoch = MAX(header->leader_epoch, -1);
+    }
+}
+
 enum err receiver_records(struct receiver *receiver,
                           struct receiver_partition *part,
                           const struct wire_records *records,
@@ -171,6 +203,7 @@ enum err receiver_records(struct receiver *receiver,
                           err_text(err));
             break;
         }
+        receiver_note_epoch(part, &header);
         if (isolation_hides(isolation, at, &header)) {
             receiver_skip(receiver, part, &header);
         } else {
@@ -228,6 +261,12 @@ static enum err receiver_out_of_range(struct receiver *receiver,
     if (err) {
         return err;
     }
+    if (part->is_cut && part->cut_offset < first) {
+        part->is_cut = false;
+        part->position = part->cut_offset;
+    }
+    /* A replaced leader does not know the epoch. */
+    receiver->stale |= receiver->checks_epochs && part->position >= first;
     if (part->position > end) {
         return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
                        "\"%.*s-%" PRId32 "\" has no offset %" PRId64
@@ -245,6 +284,7 @@ static enum err receiver_out_of_range(struct receiver *receiver,
         part->gap_end = first;
         part->missed += first - part->position;
         part->position = first;
+        part->epoch = -1;
     }
     return ERR_NONE;
 }
@@ -286,6 +326,11 @@ static enum err receiver_partition(struct receiver *receiver,
         part->asked_ms = asked_ms;
         part->high_watermark = in->high_watermark;
         part->stable_end = in->last_stable_offset;
+        if (receiver->checks_epochs && in->diverging_epoch.epoch >= 0) {
+            receiver_diverge(part, in->diverging_epoch.epoch,
+                             in->diverging_epoch.end_offset);
+            part->asked_ms = 0; /* unread records may follow the cut */
+        }
         isolation_init(&isolation, in);
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
@@ -341,7 +386,11 @@ static void receiver_request(const struct receiver *receiver,
         fetch_request_partition_init(out);
         out->partition = part->index;
         out->current_leader_epoch = -1;
-        out->fetch_offset = part->position;
+        out->fetch_offset = part->is_cut ? part->cut_offset : part->position;
+        if (receiver->checks_epochs) {
+            out->last_fetched_epoch =
+                part->is_cut ? part->cut_epoch : part->epoch;
+        }
         out->partition_max_bytes = receiver->partition_bytes > 0
                                        ? receiver->partition_bytes
                                        : RECEIVER_PARTITION_BYTES_MAX;

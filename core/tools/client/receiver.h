@@ -26,6 +26,14 @@ struct receiver_partition {
     int64_t high_watermark;
     int64_t stable_end;
     int64_t missed; /* out: offsets that were deleted before they were read */
+    /* With checks_epochs. No record before the position has a higher leader
+     * epoch than this; -1: unknown. */
+    int32_t epoch;
+    /* Out: the log was cut below the position, and has no new record yet. */
+    bool is_cut;
+    int32_t cut_epoch;
+    int64_t cut_offset;
+    int64_t lost; /* out: how far the position went back, to cut_offset */
     /* Private: since when an open transaction holds it; 0: none does. */
     int64_t held_since_ms;
     /* Out: all missed offsets lie between these, since the caller has set
@@ -51,6 +59,7 @@ struct receiver {
     struct receiver_partition *partitions;
     int32_t partition_count;
     bool reads_uncommitted;  /* also open and aborted transactions */
+    bool checks_epochs;      /* a log that was cut is read again from the cut */
     int32_t partition_bytes; /* of one fetch; 0: 1 MiB */
     receiver_cb take;
     /* Gets the header of each marker and aborted batch. May be NULL. */

@@ -65,6 +65,8 @@ struct sender_part {
     size_t unpacked_bytes; /* of the batch before compression */
     int32_t sequence;      /* of the next batch */
     int64_t first_offset;
+    int64_t last_base_offset;
+    int32_t last_epoch;
     int64_t records;
 };
 
@@ -105,6 +107,7 @@ static enum err sender_refresh(struct sender *sender, struct why *why)
             sender->parts[i].index = i;
             sender->parts[i].leader = -1;
             sender->parts[i].first_offset = -1;
+            sender->parts[i].last_base_offset = -1;
         }
     }
     for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
@@ -460,6 +463,10 @@ static enum err sender_answer(struct sender *sender,
             part = &sender->parts[answer->index];
             if (str_is_null(part->batch)) {
                 continue;
+            }
+            if (!err && answer->base_offset >= 0) {
+                part->last_base_offset = answer->base_offset;
+                part->last_epoch = answer->current_leader.leader_epoch;
             }
             if (!err || err == ERR_DUPLICATE_SEQUENCE_NUMBER) {
                 sender_delivered(sender, part, answer->base_offset);
@@ -838,6 +845,8 @@ bool sender_partition_totals(const struct sender *sender, int32_t index,
         .partition = sender->parts[index].index,
         .first_offset = sender->parts[index].first_offset,
         .records = sender->parts[index].records,
+        .last_base_offset = sender->parts[index].last_base_offset,
+        .last_epoch = sender->parts[index].last_epoch,
     };
     return true;
 }

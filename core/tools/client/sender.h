@@ -79,6 +79,8 @@ struct sender_partition_totals {
     int32_t partition;
     int64_t first_offset; /* negative: unknown (acks=0, or records moved) */
     int64_t records;
+    int64_t last_base_offset; /* of the last batch that got one; -1: none */
+    int32_t last_epoch; /* of its leader; only a pipeline's worker learns it */
 };
 MUST_USE bool sender_partition_totals(const struct sender *sender,
                                       int32_t index,

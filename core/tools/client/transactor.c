@@ -115,6 +115,8 @@ static enum err transactor_ask_offsets(struct transactor_call *call,
         txn_offset_commit_request_partition_init(&topic.partitions[i]);
         topic.partitions[i].partition_index = call->offsets[i].partition;
         topic.partitions[i].committed_offset = call->offsets[i].offset;
+        topic.partitions[i].committed_leader_epoch =
+            call->offsets[i].leader_epoch;
         topic.partitions[i].committed_metadata = call->offsets[i].metadata;
     }
     err = EXCHANGE_ASK(txn_offset_commit, x, &request, &response, why);
@@ -171,13 +173,23 @@ enum err transactor_commit(struct transactor *transactor,
                                    .ask = transactor_ask_offsets,
                                    .action = "commit the transaction",
                                    .offsets = offsets,
-                                   .count = count,
-                                   .commits = true};
+                                   .count = count};
     enum err err = count == 0 ? ERR_NONE : transactor_run(&call, why);
 
-    call.key = API_END_TXN;
-    call.ask = transactor_ask_end;
-    return err ? err : transactor_run(&call, why);
+    return err ? err : transactor_end(transactor, true, why);
+}
+
+enum err transactor_end(struct transactor *transactor, bool commits,
+                        struct why *why)
+{
+    return transactor_run(
+        &(struct transactor_call){.transactor = transactor,
+                                  .key = API_END_TXN,
+                                  .ask = transactor_ask_end,
+                                  .action = commits ? "commit the transaction"
+                                                    : "abort the transaction",
+                                  .commits = commits},
+        why);
 }
 
 void transactor_abandon(struct transactor *transactor)

@@ -30,5 +30,8 @@ MUST_USE enum err transactor_commit(struct transactor *transactor,
 /* The last call after a failure. Tries once to abort, so that readers need not
  * wait for the timeout. */
 void transactor_abandon(struct transactor *transactor);
+/* Commits without offsets, or aborts. The next transaction can follow. */
+MUST_USE enum err transactor_end(struct transactor *transactor, bool commits,
+                                 struct why *why);
 
 #endif

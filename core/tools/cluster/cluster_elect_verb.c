@@ -3,6 +3,7 @@
  * This is the only way to a leader that may lack acknowledged records. */
 #include "tools/cli/print.h"
 #include "tools/client/ask.h"
+#include "tools/cluster/cluster_pipeline_loss.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 
@@ -171,6 +172,9 @@ static enum err elect_run(struct cluster_verb *job, int64_t partition,
     err = err ? err : elect_must_force(job, p, id, &is_forced);
     if (!err && (p->is->leader != id || is_forced)) {
         elect_explain(job, p, id);
+        if (p->is->leader < 0 || is_forced) {
+            cluster_pipeline_loss_warn(&job->view, p->topic->name);
+        }
         if (!cluster_agree(&job->cli, "change the leader?")) {
             return ERR_NONE;
         }

@@ -5,6 +5,7 @@
  * for it, and followers copy the gap from their leader. */
 #include "tools/client/ask.h"
 #include "tools/cluster/cluster_lost_work.h"
+#include "tools/cluster/cluster_pipeline_loss.h"
 #include "tools/cluster/cluster_verb.h"
 #include "tools/cluster/ops_commands.h"
 
@@ -160,6 +161,7 @@ static enum err loss_explain(const struct loss *loss, bool is_forced)
               "offsets.\n",
               stderr);
     }
+    cluster_pipeline_loss_warn(&loss->job->view, loss->topic->name);
     if (has_journal) {
         fputs("With a gap in a journal, restart the producers of this topic: "
               "their retries may be duplicated or dropped.\n",
@@ -239,14 +241,17 @@ static enum err loss_run(struct loss *loss)
 {
     struct cluster_verb *job = loss->job;
     bool is_forced = args_has(job->cli.args, "force");
+    struct str name = str_of(job->cli.args->operands[0]);
     enum err err = cluster_view_read(&job->view, &job->cli.why);
 
+    if (!err &&
+        pipelines_find(job->view.state.topics.pipelines, name) != NULL) {
+        return cluster_pipeline_loss_accept(job, name);
+    }
     err = err ? err
               : cluster_lost_work_accept(job, loss->partition,
                                          &loss->has_lost_work);
-    if (loss->has_lost_work &&
-        cluster_view_find(&job->view, str_of(job->cli.args->operands[0]), 0) ==
-            NULL) {
+    if (loss->has_lost_work && cluster_view_find(&job->view, name, 0) == NULL) {
         return err; /* a view, or a deleted topic */
     }
     err = err ? err : loss_find_topic(loss);

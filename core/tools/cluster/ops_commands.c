@@ -313,7 +313,9 @@ static const struct args_command ops_table[] = {
               "replicas can then\npass them. Shows the offsets and asks first. "
               "Refuses while a replica that may\nhave them is down."
               "\nAlso accepts the topic's lost work, which the SQL table "
-              "`losses` lists.",
+              "`losses` lists.\n\n"
+              "With a pipeline's name as TOPIC, lets that pipeline continue "
+              "after it has\nstopped for lost state or output.",
      .example = "tidemark cluster accept-loss orders --partition 0",
      OPTIONS(cluster_loss_options),
      .run = cluster_verb_accept_loss},

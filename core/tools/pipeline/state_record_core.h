@@ -5,7 +5,8 @@
  *   header "type"   "json"; without it, the value is a string
  *   header "due"    milliseconds since 1970, as text; without it, never
  *
- * A tombstone with the empty key marks the start of a worker. Pure. */
+ * A tombstone with the empty key marks the start of a worker, or has a
+ * checkpoint (wire/checkpoint_record.h). Pure. */
 #ifndef PIPELINE_STATE_RECORD_CORE_H
 #define PIPELINE_STATE_RECORD_CORE_H
 

@@ -137,6 +137,7 @@ static enum err worker_fetch(struct worker *worker)
         return why_set(&worker->why, err, "%s", why.text);
     }
     for (int32_t i = 0; i < worker->source.partition_count; i++) {
+        worker_source_note_cut(worker, &worker->source.partitions[i]);
         if (worker->source.partitions[i].missed > 0) {
             worker_note_missed(worker, &worker->source.partitions[i]);
         }

@@ -2,11 +2,11 @@
  * state and its offsets. */
 #include "tools/pipeline/worker_private.h"
 
-#include "base/mem.h"
 #include "metadata/model/losses_core.h"
 #include "base/murmur2.h"
 #include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
+#include "wire/checkpoint_record.h"
 
 /* The estimated size of a record without its key, value and headers. */
 enum { WORKER_RECORD_BYTES = 40 };
@@ -98,22 +98,55 @@ enum err worker_output_add(struct worker_output *output,
     return worker_output_result(worker, err, &why);
 }
 
+enum err worker_output_flush(struct worker_output *output)
+{
+    struct why why = {""};
+
+    return worker_output_result(output->worker,
+                                sender_flush(output->sender, &why), &why);
+}
+
+/* After a cut, the same offset can come again in another epoch. */
+static bool worker_has_moved(const struct worker *worker, int32_t partition)
+{
+    const struct receiver_partition *part =
+        &worker->source.partitions[partition];
+    struct checkpoint_mark committed = worker->committed[partition].mark;
+
+    return part->position != committed.offset ||
+           (worker->has_checkpoints && part->epoch != committed.epoch);
+}
+
 bool worker_has_changes(const struct worker *worker)
 {
     for (int32_t i = 0; i < worker->source.partition_count; i++) {
-        if (worker->source.partitions[i].position != worker->committed[i]) {
+        if (worker_has_moved(worker, i)) {
             return true;
         }
     }
-    return worker->output_bytes > 0 ||
+    return worker->output_bytes > 0 || worker->needs_checkpoint ||
            store_changed_bytes(worker->state.store) > 0;
 }
 
-/* Sends the last value of each changed key, and all queued records. */
-static enum err worker_flush(struct worker *worker)
+static enum err worker_queue_checkpoint(struct worker *worker,
+                                        struct arena *arena)
+{
+    struct record_header header = {STR_LIT(CHECKPOINT_HEADER),
+                                   worker_checkpoint_text(worker, true, arena)};
+
+    return worker_output_add(worker->state_output,
+                             &(struct batch_record){.timestamp = input_now_ms(),
+                                                    .key = STR_LIT(""),
+                                                    .headers = &header,
+                                                    .headers_count = 1},
+                             0, WORKER_NOWHERE);
+}
+
+/* Sends the last value of each changed key, and all queued records. The state
+ * comes last, because its checkpoint has the ends of the other outputs. */
+static enum err worker_flush(struct worker *worker, struct arena *arena)
 {
     int64_t now_ms = input_now_ms();
-    struct why why = {""};
     struct store_entry entry;
     enum err err = ERR_NONE;
 
@@ -124,10 +157,17 @@ static enum err worker_flush(struct worker *worker)
         err = worker_output_add(worker->state_output, &stored.record, 0,
                                 WORKER_NOWHERE);
     }
-    for (size_t i = 0; !err && i < ARRAY_COUNT(worker->outputs); i++) {
-        if (worker->outputs[i].sender != NULL) {
-            err = worker_output_result(
-                worker, sender_flush(worker->outputs[i].sender, &why), &why);
+    for (struct worker_output *at = worker->outputs;
+         !err && at <= worker->state_output; at++) {
+        if (at->sender == NULL) {
+            continue;
+        }
+        if (worker->has_checkpoints && at == worker->state_output) {
+            err = worker_queue_checkpoint(worker, arena);
+        }
+        err = err ? err : worker_output_flush(at);
+        if (!err && worker->has_checkpoints) {
+            err = worker_checkpoint_note_output(at);
         }
     }
     return err;
@@ -146,37 +186,50 @@ static struct str worker_mark_gap(struct receiver_partition *part,
                                    (long long)part->gap_first, end);
 }
 
-static enum err worker_end_transaction(struct worker *worker)
+/* The offset of partition 0 carries the checkpoint, so each commit has it. */
+static enum err worker_end_transaction(struct worker *worker,
+                                       struct arena *arena)
 {
     const struct receiver *source = &worker->source;
     struct member_offset *offsets =
-        mem_alloc((size_t)source->partition_count * sizeof(*offsets));
-    struct arena arena = {0};
+        arena_array(arena, (size_t)source->partition_count, sizeof(*offsets));
     int32_t count = 0;
-    enum err err;
 
     for (int32_t i = 0; i < source->partition_count; i++) {
-        if (source->partitions[i].position != worker->committed[i]) {
-            worker->committed[i] = source->partitions[i].position;
-            offsets[count++] = (struct member_offset){
-                .partition = i,
-                .offset = worker->committed[i],
-                .metadata = worker_mark_gap(&source->partitions[i], STR_LIT(""),
-                                            &arena)};
+        struct receiver_partition *part = &source->partitions[i];
+        struct member_offset offset = {.partition = i,
+                                       .offset = part->position,
+                                       .leader_epoch = -1,
+                                       .metadata = STR_LIT("")};
+
+        if (worker->has_checkpoints) {
+            offset.leader_epoch = part->epoch;
+            offset.metadata = i == 0
+                                  ? worker_checkpoint_text(worker, false, arena)
+                                  : STR_LIT(PIPELINE_CHECKPOINT);
+        }
+        if (worker_has_moved(worker, i) ||
+            (i == 0 && worker->has_checkpoints)) {
+            worker->committed[i].mark =
+                (struct checkpoint_mark){part->position, part->epoch};
+            offset.metadata = worker_mark_gap(part, offset.metadata, arena);
+            offsets[count++] = offset;
         }
     }
-    err = transactor_commit(&worker->transactor, offsets, count, &worker->why);
-    mem_free(offsets);
-    arena_reset(&arena);
-    return err;
+    return transactor_commit(&worker->transactor, offsets, count, &worker->why);
 }
 
 enum err worker_commit(struct worker *worker)
 {
     if (worker_has_changes(worker)) {
-        enum err err = worker_flush(worker);
+        struct arena arena = {0};
+        enum err err;
 
-        err = err ? err : worker_end_transaction(worker);
+        worker->checkpoint_number++;
+        worker->needs_checkpoint = false;
+        err = worker_flush(worker, &arena);
+        err = err ? err : worker_end_transaction(worker, &arena);
+        arena_reset(&arena);
         if (err) {
             return err;
         }

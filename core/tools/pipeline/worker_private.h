@@ -13,6 +13,7 @@
 #include "tools/client/sender.h"
 #include "tools/client/transactor.h"
 #include "tools/pipeline/clock_core.h"
+#include "tools/pipeline/history_core.h"
 #include "tools/client/schema_lookup.h"
 
 #include <signal.h>
@@ -21,8 +22,9 @@
 struct worker_output {
     struct worker *worker;
     struct str topic;
-    struct sender *sender; /* NULL: not opened */
-    int64_t emitted;       /* since the last commit */
+    struct sender *sender;        /* NULL: not opened */
+    int64_t emitted;              /* since the last commit */
+    struct checkpoint_topic ends; /* without partitions if it is missing */
 };
 
 /* A topic that the worker holds in memory: its state, or a lookup. */
@@ -31,6 +33,7 @@ struct worker_table {
     struct receiver receiver;
     struct store *store;
     bool has_logged_withheld;
+    char *checkpoint; /* of the state's last record with the empty key */
 };
 
 /* The facts that the broker has not heard yet. */
@@ -56,8 +59,8 @@ struct worker {
     struct transactor transactor;
 
     struct receiver source;
-    int64_t *committed;            /* by partition; -1: none */
-    struct clock_partition *clock; /* by partition */
+    struct history_offset *committed; /* by partition */
+    struct clock_partition *clock;    /* by partition */
     size_t state_bytes_mark; /* beyond it, the rest of an answer is dropped */
 
     struct plugin_program *program; /* NULL: records are copied */
@@ -72,11 +75,19 @@ struct worker {
     /* The targets, then the two below. */
     struct worker_output outputs[PIPELINE_TARGETS_MAX + 2];
     int32_t targets_count;
-    struct worker_output *state_output;
     struct worker_output *letters_output;
+    struct worker_output *state_output;
     size_t output_bytes;  /* since the last commit */
     int64_t begun_ms;     /* the first call since the last commit; 0: none */
     int64_t committed_ms; /* the last commit */
+
+    bool has_state;
+    bool has_checkpoints;  /* the feature level allows them */
+    bool needs_checkpoint; /* although no record was read or written */
+    int64_t checkpoint_number;
+    struct history history;
+    struct checkpoint_topic positions; /* in the source */
+    enum mismatch mismatch;            /* that `why` describes */
 
     struct worker_place suspect; /* where the last worker has failed */
     bool has_passed;             /* that failure */
@@ -108,10 +119,34 @@ MUST_USE enum err worker_script_due(struct worker *worker);
 /* worker_source.c: prepares a receiver for all partitions, from offset 0. */
 MUST_USE enum err worker_open_receiver(struct worker *worker,
                                        struct receiver *receiver);
-/* Joins the group, and moves to its offsets. */
+/* Joins the group, and reads its offsets. */
 MUST_USE enum err worker_source_open(struct worker *worker);
+/* Moves to the offsets at which the worker continues. */
+MUST_USE enum err worker_source_seek(struct worker *worker);
+/* Logs that the partition was cut, if part->lost says so. */
+void worker_source_note_cut(struct worker *worker,
+                            struct receiver_partition *part);
 /* Tells the group and the broker that it is alive. Long loops call it often. */
 MUST_USE enum err worker_heartbeat(struct worker *worker);
+
+/* worker_checkpoint.c: asks for the stored checkpoint and the topics' ids. */
+MUST_USE enum err worker_checkpoint_load(struct worker *worker);
+/* Compares the restored state and the outputs with the last checkpoint. */
+MUST_USE enum err worker_checkpoint_check(struct worker *worker);
+/* After a flush: moves the output's marks. Fails if earlier output is lost. */
+MUST_USE enum err worker_checkpoint_note_output(struct worker_output *output);
+/* The present checkpoint, for NAME.state or for the metadata of an offset. */
+struct str worker_checkpoint_text(struct worker *worker, bool is_for_state,
+                                  struct arena *arena);
+/* At the start: whether a new checkpoint would only repeat the last one. */
+bool worker_checkpoint_is_stored(struct worker *worker);
+
+/* worker_epochs.c: finds where the epoch of each mark ends; for a mark without
+ * one, the present epoch and the log's end. out: by partition, in the arena. */
+MUST_USE enum err worker_find_epoch_ends(struct worker *worker, struct str name,
+                                         const struct checkpoint_topic *marked,
+                                         struct arena *arena,
+                                         struct checkpoint_mark **out);
 
 /* worker_clock.c: STORE_NEVER if no entry has a time. */
 int64_t worker_next_due_ms(const struct worker *worker);
@@ -133,6 +168,8 @@ MUST_USE enum err worker_output_add(struct worker_output *output,
                                     const struct batch_record *record,
                                     int32_t partition,
                                     struct worker_place cause);
+/* Sends the queued records, and waits for the answers. */
+MUST_USE enum err worker_output_flush(struct worker_output *output);
 /* Whether worker_commit() would write anything. */
 bool worker_has_changes(const struct worker *worker);
 /* Commits the output, the changed state and the offsets together. */
@@ -142,7 +179,7 @@ MUST_USE enum err worker_commit(struct worker *worker);
 size_t worker_tables_bytes(const struct worker *worker);
 /* After a commit. */
 void worker_report_counters(struct worker *worker);
-/* name: "restored", "passed" or "alive". */
+/* name: "checked", "restored", "passed" or "alive". */
 void worker_report_event(const char *name);
 /* A tm_log_cb. */
 void worker_report_log(void *arg, enum trace_level level, struct str text);

@@ -165,6 +165,7 @@ void worker_report_end(struct worker *worker, enum err err)
     JSON_ROW(memtext_open(&text), JSON_WORD("failure", worker->why.text),
              JSON_WORD("unquoted", worker->unquoted.text),
              JSON_TEXT("rejected_by", worker->rejected_by),
+             JSON_NUMBER("mismatch", (int)worker->mismatch),
              JSON_NUMBER("count", 1), JSON_NUMBER("partition", at.partition),
              JSON_NUMBER("offset", at.offset));
     worker_report_send(&text);

@@ -37,17 +37,17 @@ static void worker_name_topics(struct worker *worker)
         *output++ = (struct worker_output){.worker = worker, .topic = at->text};
         worker->targets_count++;
     }
-    output[0] = (struct worker_output){
+    output[1] = (struct worker_output){
         .worker = worker,
         .topic = arena_printf(&worker->arena, "%.*s" PIPELINE_STATE_SUFFIX,
                               STR_ARG(worker->name))};
-    output[1] =
+    output[0] =
         (struct worker_output){.worker = worker,
                                .topic = arena_printf(&worker->arena, "%.*s.dlq",
                                                      STR_ARG(worker->name))};
-    worker->state_output = &output[0];
-    worker->letters_output = &output[1];
-    worker->state = worker_table_of(worker, output[0].topic);
+    worker->state_output = &output[1];
+    worker->letters_output = &output[0];
+    worker->state = worker_table_of(worker, output[1].topic);
 }
 
 static void worker_read_input(struct worker *worker)
@@ -71,6 +71,7 @@ static void worker_read_input(struct worker *worker)
                                              .is_required = true,
                                              .syncs = true};
     worker->memory_bytes = (size_t)jsontree_number(input, "memory_bytes");
+    worker->has_state = jsontree_member(input, "has_state")->whole != 0;
     worker->suspect = (struct worker_place){
         (int32_t)jsontree_number(input, "failed_partition"),
         jsontree_number(input, "failed_offset")};
@@ -96,6 +97,33 @@ static enum err worker_fence(struct worker *worker)
     return transactor_init(&worker->transactor, &worker->why);
 }
 
+/* Commits nothing unless offsets, state and output belong together. */
+static enum err worker_resume(struct worker *worker)
+{
+    enum err err = worker_source_open(worker);
+
+    err = err ? err : worker_checkpoint_load(worker);
+    if (!err && worker->has_state) {
+        err = worker_restore_state(worker);
+    }
+    if (!err && worker->has_checkpoints) {
+        err = worker_checkpoint_check(worker);
+    }
+    err = err ? err : worker_source_seek(worker);
+    if (err) {
+        return err;
+    }
+    worker->needs_checkpoint =
+        worker->has_checkpoints && !worker_checkpoint_is_stored(worker);
+    /* Stores the offsets of a first start at once. With start = "end", a
+     * restart would otherwise skip the records that have arrived since. */
+    err = worker_commit(worker);
+    if (!err) {
+        worker_report_event("checked");
+    }
+    return err;
+}
+
 enum err worker_start(struct worker *worker)
 {
     enum err err;
@@ -106,17 +134,11 @@ enum err worker_start(struct worker *worker)
     mem_keep_freed();
     worker_read_input(worker);
     err = worker_fence(worker);
-    err = err ? err : worker_source_open(worker);
-    /* Stores the offsets of a first start at once. With start = "end", a
-     * restart would otherwise skip the records that have arrived since. */
-    err = err ? err : worker_commit(worker);
+    err = err ? err : worker_resume(worker);
     for (int32_t i = 0; !err && i < worker->targets_count; i++) {
         err = worker_output_open(&worker->outputs[i]);
     }
     err = err ? err : worker_script_open(worker);
-    if (!err && jsontree_member(worker->input, "has_state")->whole != 0) {
-        err = worker_restore_state(worker);
-    }
     err = err ? err : worker_read_lookups(worker);
     if (!err) {
         worker_report_counters(worker);
@@ -137,6 +159,7 @@ void worker_close(struct worker *worker)
         store_free(worker->lookups[i].store);
     }
     store_free(worker->state.store);
+    mem_free(worker->state.checkpoint);
     schema_lookup_fini(&worker->schemas);
     receiver_fini(&worker->source);
     client_close(worker->client);

@@ -1,10 +1,12 @@
 /* worker_tables.c - reads the state and the lookups into memory. */
 #include "tools/pipeline/worker_private.h"
 
+#include "base/mem.h"
 #include "base/units.h"
 #include "plugin/host/withheld_core.h"
 #include "tools/cli/input.h"
 #include "tools/pipeline/state_record_core.h"
+#include "wire/checkpoint_record.h"
 #include <inttypes.h>
 
 /* A topic's history may hold keys that its later records delete. So the limit
@@ -24,8 +26,16 @@ static bool worker_table_load(const struct worker_table *table,
 static bool worker_take_state(void *arg, const struct receiver_record *record)
 {
     struct store_entry entry = state_record_read(record->record);
+    struct worker_table *table = arg;
 
-    return worker_table_load(arg, &entry);
+    if (str_eq(entry.key, STR_LIT(""))) {
+        struct str text = checkpoint_record_text(record->record);
+
+        mem_free(table->checkpoint);
+        table->checkpoint = str_dup(str_is_null(text) ? STR_LIT("") : text);
+        return true;
+    }
+    return worker_table_load(table, &entry);
 }
 
 static void worker_table_log_withheld(struct worker_table *table,
@@ -105,9 +115,12 @@ static enum err worker_table_open(struct worker_table *table, receiver_cb take)
     return worker_open_receiver(table->worker, &table->receiver);
 }
 
-/* Commits a mark to the state topic, and reads up to that mark, which follows
+/* Writes a mark to the state topic, and reads up to that mark, which follows
  * all earlier state. Asking for the end offset is not safe: a replaced leader
- * could report too low an end, and the newest state would be missed. */
+ * could report too low an end, and the newest state would be missed.
+ *
+ * The mark has the key of the checkpoints. So a worker with checkpoints aborts
+ * it. Another worker commits it, which voids a mirrored checkpoint. */
 enum err worker_restore_state(struct worker *worker)
 {
     struct batch_record mark = {.timestamp = input_now_ms(),
@@ -116,7 +129,11 @@ enum err worker_restore_state(struct worker *worker)
     enum err err =
         worker_output_add(worker->state_output, &mark, 0, WORKER_NOWHERE);
 
-    err = err ? err : worker_commit(worker);
+    err = err ? err : worker_output_flush(worker->state_output);
+    err = err ? err
+              : transactor_end(&worker->transactor, !worker->has_checkpoints,
+                               &worker->why);
+    worker->output_bytes = 0;
     err = err ? err : worker_table_open(&worker->state, worker_take_state);
     if (err) {
         return err;
@@ -130,7 +147,11 @@ enum err worker_restore_state(struct worker *worker)
     }
     worker->state.receiver.partition_count = 1;
     worker->state.receiver.partitions[0].end = written.first_offset + 1;
-    return worker_table_read(&worker->state);
+    err = worker_table_read(&worker->state);
+    worker->history.has_empty_key = worker->state.checkpoint != NULL;
+    worker->history.in_state =
+        checkpoint_read(str_of(worker->state.checkpoint), &worker->arena);
+    return err;
 }
 
 enum err worker_read_lookups(struct worker *worker)
