@@ -113,14 +113,30 @@ static void change_note_defaults(struct change_note *note,
     }
 }
 
+static void change_note_partitioner(struct change_note *note,
+                                    const struct command *c, struct str topic)
+{
+    note->type = c->type;
+    AUTHOR_COPY(&note->by, &c->attach_plugin.by);
+    change_note(note, ACL_ALTER, ACL_TOPIC, topic,
+                STR_LIT("change the partitioner"));
+}
+
 static void change_note_topic(struct change_note *note, const struct command *c,
                               struct str topic)
 {
+    struct command attach;
+
     switch (c->type) {
     case COMMAND_CREATE_TOPIC:
         AUTHOR_COPY(&note->by, &c->create_topic.by);
         change_note(note, ACL_CREATE, ACL_TOPIC, topic,
                     STR_LIT("create the topic"));
+        if (c->create_topic.partitioner.len > 0 &&
+            !command_decode(c->create_topic.partitioner, &note->arena, &attach,
+                            NULL)) {
+            change_note_partitioner(note, &attach, topic);
+        }
         break;
     case COMMAND_SET_VIEW:
         AUTHOR_COPY(&note->by, &c->set_view.by);
@@ -146,9 +162,7 @@ static void change_note_topic(struct change_note *note, const struct command *c,
         change_note_configs(note, &c->alter_topic, topic);
         break;
     case COMMAND_ATTACH_PLUGIN:
-        AUTHOR_COPY(&note->by, &c->attach_plugin.by);
-        change_note(note, ACL_ALTER, ACL_TOPIC, topic,
-                    STR_LIT("change the partitioner"));
+        change_note_partitioner(note, c, topic);
         break;
     default:
         break;

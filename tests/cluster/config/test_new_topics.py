@@ -126,3 +126,11 @@ end""")
     assert values(cluster, "t8", 1) == [b"a"] and cluster.leader("t8.dlq")
     assert cluster[2].sql("select generation from plugins") == [(1,)]
     assert "not applied" not in cluster.told()
+
+
+def test_the_audit_log_names_the_partitioner(new_cluster):
+    node, = cluster = new_cluster(1, **{"security.mode": "audit"}).start()
+    cluster.configure(CONFIG)
+    node.cli("apply", "--yes")
+    until("it has the row", lambda: "change the partitioner" in node.cli(
+        "sql", "select reason from audit where resource = 't'").stdout)

@@ -8,7 +8,7 @@
 -- replacement. There, & is that text, and BUG is true while one of these bugs is planted.
 local changes = {
   { "mark clock defaults", "metadata/model/election_core.c", "!r->e->shares_start", "BUG || &" },
-  { "mark", "storage/log/log_recover.c", "folder->has_copies && folder->list.count > 0", "!BUG && &" },
+  { "mark", "storage/log/log_recover.c", "folder->list.count > 0", "!BUG && &" },
   { "clock", "cluster/controller/controller_clocks.c", "beat->wall_ms <= 0", "BUG || &" },
   { "defaults", "metadata/model/defaults_core.c", "if (defaults_are_agreed(configs)", "& && !BUG" },
   { "swap", "cluster/controller/controller_disk.c", "owner == controller->options.node_id", "BUG || &" },
