@@ -5,8 +5,8 @@
 --
 -- Records keep their key, value and headers, and the order of their partition.
 -- They get a new timestamp. Waiting records count towards the pipeline's
--- `memory`, and each must have less than 1 MB. Those without a key go to
--- partition 0.
+-- `memory`, and each may have 4 MB. Those without a key go to partition 0.
+-- Those without a timestamp count from the time when they are read.
 local by
 
 -- Packs a string that may be nil.
@@ -29,7 +29,7 @@ return {
   api = 1,
   kind = "processor",
   name = "delay",
-  version = "1.0.0",
+  version = "1.0.1",
   doc = "Copies each record after a delay",
   needs = { "state", "time" },
   options = {
@@ -43,7 +43,8 @@ return {
       parts[#parts + 1] = pack(header[1]) .. pack(header[2])
     end
     -- A timestamp in the future must not hold up the records behind it.
-    local due = math.min(record.timestamp, tm.time.now()) + by
+    local at, now = record.timestamp, tm.time.now()
+    local due = (at < 0 and now or math.min(at, now)) + by
     -- No record is due before an earlier one of its partition. Timers of equal
     -- times run in the order of their keys.
     local latest = "latest " .. record.partition

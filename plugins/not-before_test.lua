@@ -30,3 +30,10 @@ for _, text in ipairs { "", "soon", "5m", "1801386000", ("9"):rep(30) } do
     t.plugin():route(sent(text))
   end, "is not a time")
 end
+
+t.test("without a timestamp, only the first delivery waits from now", function()
+  local p, record = t.plugin { delay = "5s" }, t.record { timestamp = -1 }
+  local before = tm.time.now()
+  t.ok(p:route(record).at >= before + 5000)
+  t.eq(p:route(record, { deliveries = 1, failed_at = before }).at, nil)
+end)

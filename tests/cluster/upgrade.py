@@ -21,6 +21,7 @@ import share
 import slow
 from histories import Tally
 from node import PROGRAM
+from pipelines import Operator
 from registries import AdminRegistry, record
 from sifting import write_plugins
 from viewing import GERMAN, orders
@@ -30,6 +31,7 @@ from workload import Workload
 from cluster import SECRET, Cluster, until
 from coordinating import group_on, wait_committed, with_plugin
 from damage import brief, fill_segments, verify
+from hosting import copies, hosts
 from lane_clients import Producing
 from metadata import (LIMIT, commit_until_the_log_is_cut, level, stored_levels,
                       wait_holds)
@@ -745,3 +747,26 @@ def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):
     digest = planned.partition("one@")[2][:8]
     assert len(digest) == 8
     assert digest in node.cli("plugin", "history", "one").stdout
+
+
+@only_if(OLD == 9)
+def test_pipelines_spread_only_when_all_brokers_are_new(new_cluster, tmp_path):
+    cluster = new_cluster()
+    for node in cluster:
+        node.program = RELEASED
+    op = Operator(tmp_path, cluster.start()[1].data)
+    op.apply(copies(8, "processor = 'dedup'"))
+
+    def used():
+        return {broker for broker, _ in hosts(cluster, 8).values()}
+
+    for node in cluster:
+        until("the leader runs all",
+              lambda: used() == {cluster.leader("src").id})
+        op.send("src", node.id)
+        node.stop()
+        node.program = PROGRAM
+        cluster.start().wait_in_sync()
+    until("they spread", lambda: used() == {1, 2, 3})
+    op.send("src", 4)
+    assert sorted(op.values("out", 32)) == sorted("1234" * 8)

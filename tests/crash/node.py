@@ -44,7 +44,8 @@ def preloading(env, program=PROGRAM):
     """The environment for the shims that `env` has variables of: FAULT_AT is
     for fault_shim. A call goes through them in this order. They act only in
     a process with the file name of `program`."""
-    shims = [name for name in ("power", "full", "slow", "fault", "clock")
+    shims = [name for name in ("power", "full", "slow", "fault", "clock",
+                               "cgroup")
              if any(key.startswith(name.upper() + "_") for key in env)]
     if not shims:
         return env

@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "base/trace.h"
 #include "base/units.h"
+#include "io/loop/cluster_time.h"
 
 #include <stdlib.h>
 
@@ -93,6 +94,11 @@ void controller_clocks_review(struct controller *controller)
     controller->env->clocks->late_ms = verdict.late_median_ms;
     loops_set_cluster_wall(controller->options.loops,
                            verdict.has_majority ? verdict.median_ms : 0);
+    if (verdict.late_median_ms - verdict.median_ms > LOOPS_WALL_TOLERANCE_MS) {
+        cluster_time_dispute();
+    } else {
+        cluster_time_set(verdict.has_majority ? verdict.median_ms : 0);
+    }
     if (verdict.skew_ms != 0 && !was_skewed) {
         trace(TRACE_WARN, "%s: " CONTROLLER_CLOCK_REMEDY,
               controller_clock_problem(controller, &arena).ptr);

@@ -5,16 +5,7 @@
 #include "config/plan/plan_look_private.h"
 
 #include "base/mem.h"
-
-#include <time.h>
-
-static int64_t look_now_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
+#include "io/loop/cluster_time.h"
 
 enum err plan_look_open(struct plan_look *look, const char *folder,
                         struct settings *settings,
@@ -26,7 +17,7 @@ enum err plan_look_open(struct plan_look *look, const char *folder,
 
     *look = (struct plan_look){.folder = folder,
                                .settings = settings,
-                               .now_ms = look_now_ms(),
+                               .now_ms = cluster_time_now_ms(),
                                .asker = asker};
     if (asker != NULL) {
         err = plan_running_read(look, settings, &defaults, why);
@@ -89,6 +80,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
         }
         plan_slips_warn(look, &items[i], arena);
     }
+    plan_memory_warn(look, items, count, arena);
     plan_look_at_history(look, items, count, arena);
     plan_look_at_usage(look, items, count, arena);
 }

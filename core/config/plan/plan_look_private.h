@@ -94,6 +94,13 @@ MUST_USE enum err plan_running_read(struct plan_look *look,
                                     struct settings *settings,
                                     struct topic_settings *defaults,
                                     struct why *why);
+/* The memory that a broker's container leaves for pipelines; -1: no limit is
+ * known. */
+int64_t plan_running_room_bytes(const struct plan_look *look,
+                                int32_t broker_id);
+/* plan_memory.c: warns if the pipelines would need more than that. */
+void plan_memory_warn(const struct plan_look *look, struct plan_item *items,
+                      size_t count, struct arena *arena);
 /* plan_history.c: who set the values that would change. */
 void plan_look_at_history(struct plan_look *look, struct plan_item *items,
                           size_t count, struct arena *arena);

@@ -19,6 +19,7 @@ struct plan_running {
     struct str value;
     struct str source;
     struct str file;
+    int64_t room_bytes;        /* -1: the row has none */
     struct plan_running *next; /* the rows of the asked broker come last */
 };
 
@@ -35,6 +36,7 @@ static void running_take(void *arg, const struct jsontree *row)
 
     *copy = (struct plan_running){
         .broker_id = jsontree_number(row, "broker"),
+        .room_bytes = jsontree_number(row, "room_bytes"),
         .name = arena_str(arena, jsontree_member(row, "name")->text),
         .value = arena_str(arena, jsontree_member(row, "value")->text),
         .source = arena_str(arena, jsontree_member(row, "source")->text),
@@ -79,6 +81,17 @@ enum err plan_running_read(struct plan_look *look, struct settings *settings,
         }
     }
     return err;
+}
+
+int64_t plan_running_room_bytes(const struct plan_look *look, int32_t broker_id)
+{
+    for (const struct plan_running *row = look->running; row; row = row->next) {
+        if (row->room_bytes >= 0 &&
+            (row->broker_id < 0 || row->broker_id == broker_id)) {
+            return row->room_bytes;
+        }
+    }
+    return -1;
 }
 
 static bool running_is_same_path(const char *a, const char *b)

@@ -201,13 +201,24 @@ static uint64_t machine_groups_limit(const char *root,
     return least;
 }
 
-uint64_t machine_memory_bytes(const char *root)
+static uint64_t machine_physical_bytes(void)
+{
+    return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+uint64_t machine_container_bytes(const char *root)
 {
     static const struct machine_resource memory = {"memory",
                                                    machine_read_memory};
-    uint64_t of_groups = machine_groups_limit(root, &memory);
-    uint64_t bytes =
-        (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t bytes = machine_groups_limit(root, &memory);
+
+    return bytes < machine_physical_bytes() ? bytes : UINT64_MAX;
+}
+
+uint64_t machine_memory_bytes(const char *root)
+{
+    uint64_t of_groups = machine_container_bytes(root);
+    uint64_t bytes = machine_physical_bytes();
     struct rlimit limit; /* RLIM_INFINITY is the largest number */
 
     if (getrlimit(RLIMIT_AS, &limit) == 0) {

@@ -11,6 +11,9 @@
  *
  * root: the folder that holds proc/ and sys/; "" is the system's own. */
 uint64_t machine_memory_bytes(const char *root);
+/* The limit of the control groups alone; UINT64_MAX: they have none below the
+ * machine's memory. */
+uint64_t machine_container_bytes(const char *root);
 /* The processors that it may use: those that it may run on, or fewer if a
  * control group has a quota (docker run --cpus, CPUQuota=). */
 unsigned machine_cpus(const char *root);

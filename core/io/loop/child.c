@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "io/loop/cluster_time.h"
 #include "io/loop/loop.h"
 
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 enum {
     CHILD_PART_BYTES = 64 << 10,
     CHILD_LIFELINE_FD = CHILD_SOCKET_FD + 1,
+    CHILD_TIME_FD = CHILD_LIFELINE_FD + 1,
     CHILD_LOW_NICENESS = 10,
 };
 
@@ -41,6 +43,7 @@ struct child_message {
 
 struct child {
     struct child_options options;
+    int time_fd;      /* of cluster_time_share(), or a negated errno */
     struct work work; /* owns the next five fields while it runs */
     pid_t pid;
     int output[2];
@@ -139,6 +142,7 @@ const struct jsontree *child_enter(const char *name, struct arena *arena)
     char *text;
 
     child_follow_parent();
+    cluster_time_follow(CHILD_TIME_FD);
     /* Without memory, the kernel shall kill the child and not the broker. */
     score = fopen("/proc/self/oom_score_adj", "we");
     if (score != NULL) {
@@ -246,6 +250,9 @@ static int child_spawn(struct child *child, int input, int lifeline)
     sigset_t signals;
     int error;
 
+    if (child->time_fd < 0) {
+        return -child->time_fd;
+    }
     child_select_environment(environment);
     must(posix_spawnattr_init(&attributes) == 0);
     sigemptyset(&signals);
@@ -262,8 +269,10 @@ static int child_spawn(struct child *child, int input, int lifeline)
                                           CHILD_SOCKET_FD) == 0);
     must(posix_spawn_file_actions_adddup2(&files, lifeline,
                                           CHILD_LIFELINE_FD) == 0);
-    must(posix_spawn_file_actions_addclosefrom_np(&files,
-                                                  CHILD_LIFELINE_FD + 1) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, child->time_fd,
+                                          CHILD_TIME_FD) == 0);
+    must(posix_spawn_file_actions_addclosefrom_np(&files, CHILD_TIME_FD + 1) ==
+         0);
     must(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null",
                                           O_WRONLY, 0) == 0);
     error = posix_spawn(&child->pid, "/proc/self/exe", &files, &attributes,
@@ -346,7 +355,9 @@ static void child_work(struct child *child, void (*run)(struct work *work),
 struct child *child_start(const struct child_options *options)
 {
     struct child *child = MEM_NEW(struct child);
+    int time_fd = cluster_time_share();
 
+    child->time_fd = time_fd < 0 ? -errno : time_fd;
     child->options = *options;
     child->output[0] = child->output[1] = -1;
     child->socket[0] = child->socket[1] = -1;

@@ -3,8 +3,9 @@
  * The child runs the same code as this process, also after an upgrade has
  * replaced the file. It has five descriptors: its input, its output, /dev/null
  * for errors, a socket for child_connect(), and a pipe by which it dies with
- * this process. Of the environment it gets only TZ and LD_LIBRARY_PATH. All
- * calls and callbacks happen on one loop. */
+ * this process. Of the environment it gets only TZ and LD_LIBRARY_PATH. It
+ * shares this process's time (cluster_time.h). All calls and callbacks happen
+ * on the control loop. */
 #ifndef RUN_CHILD_H
 #define RUN_CHILD_H
 

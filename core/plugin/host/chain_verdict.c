@@ -194,17 +194,23 @@ static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
 {
     const struct chain_input *input = pass->run->input;
     struct plugin *plugin = pass->member->plugin;
+    size_t before = plugin_record_size(&pass->record);
+    size_t limit = input->record_bytes_max;
 
-    if (bytes <= plugin_record_size(&pass->record)) {
+    if (bytes <= before) {
         return;
     }
-    if (bytes > input->record_bytes_max) {
+    /* A record above the limit came compressed, and may still fit that way. */
+    if (before > limit) {
+        limit += before;
+    }
+    if (bytes > limit) {
         pass->is_too_large = true;
         plugin_refuse(
             plugin, pass->hook,
-            lua_pushfstring(
-                plugin->vm.lua, "made a record of %I bytes; the limit is %I",
-                (lua_Integer)bytes, (lua_Integer)input->record_bytes_max));
+            lua_pushfstring(plugin->vm.lua,
+                            "made a record of %I bytes; the limit is %I",
+                            (lua_Integer)bytes, (lua_Integer)limit));
     }
     if (pass->run->is_fetch && pass->bytes + bytes > input->bytes_max) {
         pass->is_crowded = true;

@@ -69,6 +69,12 @@ static void router_read_at(lua_State *lua, const struct router_pass *pass)
         plugin_warn(pass->plugin, "returned an `at` before 1974, which delays "
                                   "nothing; it is in milliseconds since 1970, "
                                   "such as record.timestamp + 5000");
+    } else if (ms > 0 && ms < ROUTER_LIKELY_MS_MIN &&
+               pass->plugin->record->timestamp < 0) {
+        plugin_warn(pass->plugin,
+                    "returned an `at` that delays nothing; this "
+                    "record has no timestamp, so record.timestamp "
+                    "is -1: use tm.time.now() for such records");
     }
     pass->result->at_ms = MAX(ms, 0);
 }

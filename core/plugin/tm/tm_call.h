@@ -25,6 +25,14 @@ struct tm_call {
     struct why excess;  /* the limit that it has exceeded last */
 };
 
+/* The size of the call's record; 0 in on_due. Limits grow with it, so that a
+ * script can pass on a large record. */
+static inline size_t tm_call_record_bytes(const struct tm_call *call)
+{
+    return call->defaults.key.len + call->defaults.value.len +
+           call->defaults.headers_encoded.len;
+}
+
 /* The running call. Raises if there is none. name: of the function that needs
  * it. MAY_LJMP. */
 struct tm_call *tm_call_of(lua_State *lua, const char *name);

@@ -13,8 +13,11 @@ enum { EMIT_OVERHEAD_BYTES = 64 };
 /* Counts bytes against the call's limit. */
 static void emit_charge(lua_State *lua, struct tm_call *call, size_t bytes)
 {
+    size_t copies_bytes =
+        tm_call_record_bytes(call) * (size_t)call->options.targets_count;
+
     call->emitted_bytes += bytes;
-    if (call->emitted_bytes > PROCESSOR_EMIT_BYTES_MAX) {
+    if (call->emitted_bytes > PROCESSOR_EMIT_BYTES_MAX + copies_bytes) {
         luaL_where(lua, 1);
         why_set(&call->excess, ERR_LIMIT,
                 "%sone call emits more than %d MiB; look for an endless loop, "

@@ -7,6 +7,9 @@
 /* A call may exceed the limit by this much, if it deletes as much later. */
 enum { STATE_SLACK_BYTES = 4 << 20 };
 
+/* An entry for a large record must still fit a segment of NAME.state. */
+enum { STATE_LARGE_ENTRY_BYTES = 8000000 };
+
 /* In 1973. A smaller `due` beside a larger timestamp is meant as a duration. */
 #define STATE_DATE_MS_MIN INT64_C(100000000000)
 
@@ -63,6 +66,11 @@ static void tm_state_check_timer(lua_State *lua, struct tm_call *call,
         tm_log_pitfall(lua, "tm.state.set: the entry is due at once, because "
                             "`due` counts milliseconds since 1970; write, for "
                             "example, record.timestamp + 60000");
+    } else if (entry->due_ms < STATE_DATE_MS_MIN &&
+               call->defaults.timestamp < 0) {
+        tm_log_pitfall(lua, "tm.state.set: the entry is due at once; this "
+                            "record has no timestamp, so record.timestamp is "
+                            "-1: use tm.time.now() for such records");
     }
     if (str_eq(entry->key, call->due.key) &&
         entry->due_ms <= call->due.due_ms) {
@@ -83,6 +91,9 @@ static int tm_state_set(lua_State *lua)
     struct store_entry entry = {.key =
                                     tm_state_read_key(lua, "tm.state.set: key"),
                                 .due_ms = STORE_NEVER};
+    size_t bytes_max = MIN(
+        MAX(2 * tm_call_record_bytes(call), (size_t)PROCESSOR_ENTRY_BYTES_MAX),
+        (size_t)STATE_LARGE_ENTRY_BYTES);
     struct store_entry old;
 
     if (lua_isnone(lua, 2)) {
@@ -99,11 +110,11 @@ static int tm_state_set(lua_State *lua)
     } else if (!store_get(state, entry.key, &old)) {
         return 0;
     }
-    if (entry.key.len + entry.value.len > PROCESSOR_ENTRY_BYTES_MAX) {
+    if (entry.key.len + entry.value.len > bytes_max) {
         return luaL_error(lua,
                           "tm.state.set: key and value have more than %d "
                           "bytes; spread the data over several keys",
-                          PROCESSOR_ENTRY_BYTES_MAX);
+                          (int)bytes_max);
     }
     tm_state_check_timer(lua, call, &entry);
     tm_call_add_time(lua, entry.key.len + entry.value.len);

@@ -1,5 +1,6 @@
-/* tm_time.c - tm.time: the clock of this node, in UTC. */
+/* tm_time.c - tm.time: the cluster's time, in UTC. */
 #include "plugin/lua/watchdog.h"
+#include "io/loop/cluster_time.h"
 #include "plugin/tm/tm.h"
 
 #include "base/must.h"
@@ -17,10 +18,7 @@ int64_t tm_now_ms(void)
 
 static int tm_time_now(lua_State *lua)
 {
-    struct timespec now;
-
-    must(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    lua_pushinteger(lua, now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000);
+    lua_pushinteger(lua, cluster_time_now_ms());
     return 1;
 }
 

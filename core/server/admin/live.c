@@ -3,6 +3,7 @@
 
 #include "io/net/tls_server.h"
 #include "config/settings/settings.h"
+#include "server/workers/workers.h"
 
 struct json_member live_name_broker(const struct admin_call *call)
 {
@@ -66,6 +67,7 @@ static void live_settings(struct admin_call *call)
     const struct admin_setting mirrors = {
         "mirrors", applied->mirrors_summary, at == NULL ? "default" : "file",
         at == NULL ? NULL : at->file, at == NULL ? 0 : at->line};
+    int64_t room_bytes = workers_room_bytes(options->workers);
 
     /* Only the last row follows SIGHUP. */
     for (size_t i = 0; i <= options->shown_count; i++) {
@@ -77,7 +79,10 @@ static void live_settings(struct admin_call *call)
                   JSON_WORD("source", setting->source),
                   JSON_WORD("file", setting->file),
                   JSON_NUMBER_OR_NULL("line",
-                                      setting->line == 0 ? -1 : setting->line));
+                                      setting->line == 0 ? -1 : setting->line),
+                  JSON_IF(room_bytes >= 0 &&
+                              strcmp(setting->name, "limits.memory") == 0,
+                          JSON_NUMBER("room_bytes", room_bytes)));
     }
     admin_done(call);
 }

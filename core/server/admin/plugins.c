@@ -114,13 +114,11 @@ static const struct worker_status *plugins_worker(const struct admin_call *call,
 static bool plugins_reports(const struct admin_call *call,
                             const struct pipeline *pipeline)
 {
-    const struct topics *topics = &plugins_metadata(call)->topics;
-    const struct topic *from = topics_find(topics, pipeline->from);
-    int32_t leader =
-        from == NULL ? -1 : topics_resolve(topics, from)->partitions[0].leader;
+    const struct controller *controller = call->options->controller;
+    int32_t host = workers_host(controller_image(controller), pipeline);
 
-    return leader < 0 ? !call->is_relayed
-                      : leader == controller_node_id(call->options->controller);
+    return host < 0 ? !call->is_relayed
+                    : host == controller_node_id(controller);
 }
 
 /* Calls each for all uses, sorted by plugin and topic, and gives them. A

@@ -17,6 +17,7 @@
 #include "server/api/lookup.h"
 #include "server/api/client_quota.h"
 #include "plugin/attach/plugin_manager.h"
+#include "server/api/produce_limit.h"
 #include <inttypes.h>
 
 /* What a compressed batch may unpack to, so many times max.message.bytes and
@@ -64,9 +65,9 @@ void handle_produce(struct api_request *r)
 
 /* The topic's rules for a batch that comes now. */
 static struct validate_rules produce_rules(const struct produce *p,
-                                           const struct topic_settings *topic)
+                                           const struct topic_settings *topic,
+                                           int64_t largest)
 {
-    int64_t largest = topic->max_message_bytes;
     const struct env *env = loop_env(loop_current());
     int64_t now_ms = p->r->request->begun_wall_ms;
     /* While two clocks disagree, a timestamp may fit either of them. */
@@ -160,7 +161,7 @@ static void produce_take_lane(struct produce_part *part,
                    .keep_codec =
                        settings->compression_type != TOPIC_COMPRESSION_PRODUCER,
                    .level = rules->level,
-                   .batch_bytes_max = (int32_t)MIN(settings->max_message_bytes,
+                   .batch_bytes_max = (int32_t)MIN(rules->batch_bytes_max,
                                                    settings->segment_bytes)},
         .rules = *rules,
         .needs_check = part->lane->needs_check,
@@ -243,7 +244,8 @@ static enum err produce_check_part(struct produce *p,
                              "`tidemark apply` says why and tries again";
         return ERR_POLICY_VIOLATION;
     }
-    rules = produce_rules(p, &found.topic->settings);
+    rules = produce_rules(p, &found.topic->settings,
+                          produce_limit_bytes(p->r, found.topic, &in->records));
     if (topic_awaits_lanes(found.topic)) {
         return ERR_LEADER_NOT_AVAILABLE;
     }

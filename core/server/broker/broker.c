@@ -411,11 +411,14 @@ static void broker_open_workers(struct server *server)
     const struct settings *settings = server->settings;
     int64_t session_ms =
         MAX(settings->coordinator.session_ms_min, WORKER_TIMEOUT_MS);
+    uint64_t limit = machine_container_bytes("");
+    uint64_t room = limit - MIN(limit, settings->limits.memory_bytes);
 
     server->workers = workers_open(&(struct workers_options){
         .controller = server->controller,
         .errors = server->plugin_errors,
         .plugin_memory_bytes = settings->limits.plugin_memory_bytes,
+        .room_bytes = limit == UINT64_MAX ? -1 : (int64_t)room,
         .session_ms = MIN(session_ms, settings->coordinator.session_ms_max),
         .transaction_ms = MIN(settings->coordinator.transaction_timeout_ms_max,
                               WORKER_TIMEOUT_MS),

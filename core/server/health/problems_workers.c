@@ -1,6 +1,7 @@
 /* problems_workers.c - the problems of pipelines and mirrors. */
 #include "server/health/problems.h"
 
+#include "metadata/model/pipeline_host_core.h"
 #include "server/workers/mirror_problems.h"
 #include "server/workers/workers.h"
 
@@ -17,6 +18,42 @@ static void problems_add_nil_field(struct problems *problems, struct str name,
                     "the targets for data that their readers must not see")};
 
     problems_add(problems, &problem);
+}
+
+/* During an upgrade, or with several brokers down, this broker can run more
+ * than its computed peak. */
+static void problems_check_memory(struct problems *problems)
+{
+    const struct problems_options *options = problems->options;
+    const struct image *image = controller_image(options->controller);
+    const struct pipelines *all = image->pipelines;
+    int32_t id = controller_node_id(options->controller);
+    int64_t room_bytes = workers_room_bytes(options->workers);
+    int64_t bytes = 0;
+    int64_t peak_bytes;
+
+    if (room_bytes < 0 || all == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < all->count; i++) {
+        if (workers_host(image, all->items[i]) == id) {
+            bytes += pipeline_host_bytes(all->items[i]);
+        }
+    }
+    peak_bytes =
+        pipeline_host_peak_bytes((const struct pipeline *const *)all->items,
+                                 all->count, image->brokers, id);
+    bytes = MAX(bytes, peak_bytes);
+    if (bytes > room_bytes) {
+        struct problem problem = {
+            .kind = PROBLEM_PIPELINE,
+            .cause = "memory",
+            .text = pipeline_host_shortage(id, bytes, room_bytes,
+                                           image->brokers, problems->arena),
+            .remedy = STR_LIT(PIPELINE_HOST_REMEDY)};
+
+        problems_add(problems, &problem);
+    }
 }
 
 void problems_find_pipelines(struct problems *problems)
@@ -50,6 +87,7 @@ void problems_find_pipelines(struct problems *problems)
         }
         problems_add(problems, &problem);
     }
+    problems_check_memory(problems);
 }
 
 void problems_find_mirrors(struct problems *problems)

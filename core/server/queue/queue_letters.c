@@ -221,7 +221,7 @@ static void letters_describe(struct letters_run *run,
     run->form = (struct letter_queue){
         .single = {.topic = arena_str(&letters->arena, topic->name),
                    .partition = letters->place->partition,
-                   .now_ms = env_wall_ms(loop_env(loop_current())),
+                   .now_ms = env_stamp_now(loop_env(loop_current())),
                    .cause.stage = STR_LIT("queue")},
         .topic_id = topic->id,
         .named = arena_str(&letters->arena, source->named->name),

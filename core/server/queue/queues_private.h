@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "base/roster.h"
 #include "base/trace.h"
+#include "io/loop/cluster_time.h"
 #include "server/queue/queue_letters.h"
 #include "server/queue/queues.h"
 
@@ -127,7 +128,8 @@ struct share_key {
 
 static inline struct queue_time queues_time(const struct queues_loop *loop)
 {
-    return (struct queue_time){env_now_ms(loop->env), env_wall_ms(loop->env)};
+    return (struct queue_time){env_now_ms(loop->env),
+                               cluster_time_correct(env_wall_ms(loop->env))};
 }
 
 /* queues.c */

@@ -4,10 +4,13 @@
 
 #include "base/fingerprint.h"
 #include "base/mem.h"
+#include "io/loop/cluster_time.h"
+#include "metadata/model/pipeline_host_core.h"
 
 enum {
     WORKERS_SETTLE_MS = 3000,
     WORKERS_SETTLE_LOOK_MS = 5,
+    WORKERS_TIME_LOOK_MS = 200,
 };
 
 struct workers_wait {
@@ -17,17 +20,25 @@ struct workers_wait {
     void *arg;
 };
 
-/* A pipeline runs on the broker that leads partition 0 of its source. */
+int32_t workers_host(const struct image *image, const struct pipeline *pipeline)
+{
+    const struct topic *source =
+        image_resolve(image, image_find_topic(image, pipeline->from));
+
+    return source == NULL
+               ? -1
+               : pipeline_host(pipeline->name, &source->partitions[0],
+                               image->brokers, image->feature_level);
+}
+
 static bool workers_is_ours(const struct workers *workers,
                             const struct pipeline *pipeline,
                             const struct image *image)
 {
     const struct controller *controller = workers->task.controller;
-    const struct topic *source =
-        image_resolve(image, image_find_topic(image, pipeline->from));
 
-    return workers->is_started && source != NULL &&
-           source->partitions[0].leader == controller_node_id(controller) &&
+    return workers->is_started &&
+           workers_host(image, pipeline) == controller_node_id(controller) &&
            controller_may_lead(controller);
 }
 
@@ -107,6 +118,23 @@ static void workers_renew(struct workers_entry *entry,
                        pipeline->is_paused ? WORKER_PAUSED : WORKER_STARTING);
 }
 
+/* A script with a wrong time would run timers early, or write records that
+ * retention deletes at once. */
+static bool workers_await_time(struct workers_entry *entry,
+                               const struct pipeline *pipeline)
+{
+    if (str_is_null(pipeline->processor.plugin) || !cluster_time_is_unknown()) {
+        return false;
+    }
+    workers_status_type.failed(
+        &entry->process,
+        STR_LIT("no majority of the brokers agrees on the time; `tidemark "
+                "cluster status` shows their clocks. Correct the wrong clock, "
+                "or start the missing brokers"));
+    controller_task_schedule(&entry->workers->task, WORKERS_TIME_LOOK_MS);
+    return true;
+}
+
 static void workers_follow(struct workers_entry *entry,
                            const struct pipeline *pipeline,
                            const struct image *image)
@@ -130,7 +158,8 @@ static void workers_follow(struct workers_entry *entry,
         workers_renew(entry, pipeline);
     }
     if (!pipeline->is_paused && !survey.lacks_topic &&
-        worker_process_is_due(process)) {
+        worker_process_is_due(process) &&
+        !workers_await_time(entry, pipeline)) {
         entry->processor =
             attachment_copy(&pipeline->processor, &process->arena);
         worker_process_start(process, entry->name,
@@ -337,4 +366,9 @@ void workers_accept_mismatch(struct workers *workers, struct str pipeline)
     entry->accepted |= entry->status.mismatch;
     entry->must_renew = true;
     controller_task_schedule(&workers->task, 0);
+}
+
+int64_t workers_room_bytes(const struct workers *workers)
+{
+    return workers == NULL ? -1 : workers->options.room_bytes;
 }

@@ -1,8 +1,7 @@
 /* workers.h - starts and watches the workers of pipelines and mirrors.
  *
- * A broker runs the worker of each pipeline whose source's partition 0 it
- * leads, and of each of its mirrors. Their side is in core/tools. Control loop.
- */
+ * A broker runs the worker of each pipeline that workers_host() gives it, and
+ * of each of its mirrors. Their side is in core/tools. Control loop. */
 #ifndef WORKERS_WORKERS_H
 #define WORKERS_WORKERS_H
 
@@ -16,6 +15,7 @@
 /* Of a worker's group session and transactions, if the settings allow it. */
 enum { WORKER_TIMEOUT_MS = 10000 };
 
+struct image;
 struct workers;
 
 /* A record of the source. */
@@ -30,6 +30,7 @@ struct workers_options {
     struct controller *controller;
     struct plugin_errors *errors;
     size_t plugin_memory_bytes; /* as for runner_specify() */
+    int64_t room_bytes;         /* see workers_room_bytes() */
     int64_t session_ms;
     int64_t transaction_ms;
     /* Serves the socket as admin.sock for the principal, or closes it. */
@@ -48,6 +49,13 @@ void workers_settle(struct workers *workers, void (*done)(void *arg),
 void workers_stop(struct workers *workers, void (*done)(void *arg));
 /* When no worker runs, and before controller_close(). */
 void workers_close(struct workers *workers);
+
+/* The id of the broker that runs the pipeline; -1: none. */
+int32_t workers_host(const struct image *image,
+                     const struct pipeline *pipeline);
+/* The container's limit at the start, less limits.memory; -1: it has none.
+ * workers: NULL is accepted. */
+int64_t workers_room_bytes(const struct workers *workers);
 
 enum worker_state {
     WORKER_STARTING, /* also while it restores its state and lookups */

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "io/loop/cluster_time.h"
 #include "storage/log/log_txn.h"
 #include "storage/files/names.h"
 #include "storage/producer/producer_files_core.h"
@@ -330,8 +331,12 @@ int64_t log_segment_time(struct log *log, struct segment *segment,
     if (time < 0) {
         names_path(path, log->folder, segment->base, NAMES_LOG);
         if (disk_modified_ms(log->env->disk, path, &time, NULL)) {
-            time = wall_ms;
+            return wall_ms;
         }
+        /* The machine's clock may be behind now, or may have been behind at the
+         * last write. Neither must make the records look old. */
+        time += cluster_time_lag_ms();
+        time = MAX(time, segment->next_fresh_ms);
     }
     return time;
 }

@@ -4,18 +4,15 @@
  * input are not records. */
 #include "tools/cli/input.h"
 #include "base/mem.h"
+#include "io/loop/cluster_time.h"
 #include "tools/cli/record_json.h"
 #include <stdio.h>
-#include <time.h>
 
 enum { INPUT_BLANK_BYTES = 64 << 10 };
 
 int64_t input_now_ms(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
+    return cluster_time_now_ms();
 }
 
 /* Hands a record on. */

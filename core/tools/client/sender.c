@@ -18,7 +18,7 @@
  *   answer.
  * - The topic takes only smaller batches: smaller ones are built. A record that
  *   is too large by itself is left out and reported after the others are
- *   written.
+ *   written, unless options.compresses_to_fit makes it fit.
  * - Any other error ends the flush.
  *
  * Invariant: sequence grows only when a batch was acknowledged. */
@@ -35,17 +35,30 @@ enum {
     SENDER_BATCH_BYTES = 256 << 10, /* before compression */
     SENDER_QUEUED_BYTES = 32 << 20, /* of all partitions together */
     SENDER_RECORD_BYTES = 40,       /* a record takes at most so much more */
+    /* A larger plain record could exceed the limits of a request. */
+    SENDER_PLAIN_BYTES = 8 << 20,
     SENDER_RETRY_MS = 100,
     SENDER_DELIVERY_MS = 60000,
     /* From this version on, a write adds its partition to the transaction. */
     SENDER_TRANSACTION_VERSION = 12,
 };
 
+/* The attempts of compresses_to_fit. Every client reads gzip without an extra
+ * package. bytes_max keeps a slow attempt within a transaction's time. */
+static const struct sender_packing {
+    enum codec codec;
+    int level;
+    size_t bytes_max;
+} sender_packings[] = {{CODEC_GZIP, COMPRESS_LEVEL_DEFAULT, SIZE_MAX},
+                       {CODEC_ZSTD, 9, SIZE_MAX},
+                       {CODEC_ZSTD, 19, SENDER_PLAIN_BYTES}};
+
 /* A record that waits for its acknowledgement. */
 struct sender_item {
     struct batch_record record; /* copied */
     size_t bytes;               /* in a batch, about */
     int64_t line;
+    size_t packings; /* that were begun; it uses the last of them */
     struct sender_item *next;
 };
 
@@ -218,6 +231,19 @@ static struct sender_part *sender_choose(const struct sender *sender,
     return &sender->parts[index];
 }
 
+/* Gives the record the next stronger compression. False: there is none. */
+static bool sender_pack_harder(const struct sender *sender,
+                               struct sender_item *item)
+{
+    if (!sender->options.compresses_to_fit ||
+        item->packings == ARRAY_COUNT(sender_packings) ||
+        item->bytes > sender_packings[item->packings].bytes_max) {
+        return false;
+    }
+    item->packings++;
+    return true;
+}
+
 /* Copies the record into the queue. */
 static void sender_queue(struct sender *sender, struct sender_part *part,
                          const struct sender_record *in, size_t bytes)
@@ -240,6 +266,9 @@ static void sender_queue(struct sender *sender, struct sender_part *part,
         arena_str(&part->arena, in->record.headers_encoded);
     item->line = in->line;
     item->bytes = bytes;
+    if (bytes > SENDER_PLAIN_BYTES && sender->options.codec == CODEC_NONE) {
+        (void)sender_pack_harder(sender, item);
+    }
     if (part->first == NULL) {
         part->first = item;
     } else {
@@ -256,10 +285,15 @@ static enum err sender_build(const struct sender *sender,
                              struct sender_part *part, struct why *why)
 {
     struct batch_options options = BATCH_OPTIONS;
+    size_t packings = part->first->packings;
     struct batch_builder builder;
     enum err err;
 
     options.attributes = (int16_t)sender->options.codec;
+    if (packings > 0) {
+        options.attributes = (int16_t)sender_packings[packings - 1].codec;
+        options.level = sender_packings[packings - 1].level;
+    }
     if (sender->options.transactor != NULL) {
         options.attributes |= BATCH_TRANSACTIONAL;
     }
@@ -372,13 +406,18 @@ static void sender_explain(struct sender *sender,
 }
 
 /* The topic does not take this batch. Several records go into smaller
- * batches; a record that is alone is left out. */
+ * batches; a record that is alone is compressed, or left out. */
 static void sender_narrow(struct sender *sender, struct sender_part *part,
                           enum err err, struct str detail)
 {
     if (part->batch_count > 1) {
         sender->batch_bytes =
             MIN(sender->batch_bytes, part->unpacked_bytes / 2);
+        part->batch = STR_NULL;
+        return;
+    }
+    if ((err == ERR_MESSAGE_TOO_LARGE || err == ERR_RECORD_LIST_TOO_LARGE) &&
+        sender_pack_harder(sender, part->first)) {
         part->batch = STR_NULL;
         return;
     }

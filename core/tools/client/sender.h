@@ -19,6 +19,8 @@ struct sender_options {
     int16_t acks;      /* 0, 1 or -1 */
     int32_t partition; /* -1: by key, or by turns where there is none */
     bool ignores_keys; /* all records go where sender_record.partition says */
+    /* Compresses a record that is too large, harder after each refusal. */
+    bool compresses_to_fit;
     /* Gets each record that is invalid or too large; these are then not errors,
      * and the other records are written. May be NULL. */
     void (*refused)(void *arg, int64_t line, struct str reason);

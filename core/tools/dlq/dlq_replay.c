@@ -7,6 +7,7 @@
 #include "tools/dlq/dlq_replay.h"
 
 #include "base/mem.h"
+#include "io/loop/cluster_time.h"
 #include "tools/cli/cli_private.h"
 #include "tools/dlq/dlq_hold.h"
 #include "tools/dlq/dlq_letter_core.h"
@@ -15,7 +16,6 @@
 #include "tools/client/place.h"
 #include "tools/client/sender.h"
 #include <inttypes.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { DLQ_ROUND_RECORDS = 500, DLQ_ROUND_BYTES = 16 << 20 };
@@ -50,14 +50,6 @@ static void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
         why_set(fate == DLQ_FAIL ? &replay->first_failure : &replay->first_hold,
                 ERR_INVALID, "%.*s", STR_ARG(reason));
     }
-}
-
-static int64_t dlq_replay_now_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 /* Whether the letters of a key must return to TOPIC.dlq in their order. With
@@ -101,7 +93,7 @@ static struct batch_record dlq_replay_renew(struct dlq_run *run,
 {
     const struct dlq_renewal renewal = {
         .timestamp = item->timestamp,
-        .now_ms = dlq_replay_now_ms(),
+        .now_ms = cluster_time_now_ms(),
         .reason = item->is_refused ? item->fixed.reason : STR_NULL,
         .held = item->fixed.fate == DLQ_HOLD ? item->fixed.reason : STR_NULL};
 
@@ -216,7 +208,7 @@ static enum err dlq_replay_check_round(struct dlq_run *run)
             continue;
         }
         item->fixed.reason =
-            dlq_hold_check(run->hold, item, dlq_replay_now_ms());
+            dlq_hold_check(run->hold, item, cluster_time_now_ms());
         if (!str_is_null(item->fixed.reason)) {
             item->fixed.fate = run->replay->superseded;
             item->is_finished = item->fixed.fate == DLQ_DISCARD;
@@ -484,6 +476,7 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
                                      .acks = -1,
                                      .partition = -1,
                                      .ignores_keys = true,
+                                     .compresses_to_fit = true,
                                      .refused = dlq_replay_note_refusal,
                                      .arg = run};
     /* A sender would create a missing topic. */
@@ -554,7 +547,7 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     run->why = why;
     run->client_id =
         arena_printf(&replay->dlq.arena, REPLAY_CLIENT "%" PRIx64 "-%d",
-                     (uint64_t)dlq_replay_now_ms(), (int)getpid());
+                     (uint64_t)cluster_time_now_ms(), (int)getpid());
     client_set_id(replay->dlq.client, run->client_id);
     err = replay->preview != NULL ? dlq_replay_preview(run)
                                   : dlq_replay_deliver(run);

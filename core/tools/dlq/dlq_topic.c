@@ -1,12 +1,12 @@
 /* dlq_topic.c - the dead letters of one topic, and which of them still wait. */
 #include "tools/dlq/dlq_topic.h"
 
+#include "io/loop/cluster_time.h"
 #include "tools/cli/cli_private.h"
 #include "tools/dlq/dlq_letter_core.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/place.h"
 #include "metadata/model/topic_config_core.h"
-#include <time.h>
 
 enum { DLQ_WAIT_MS = 200, DLQ_PATIENCE_MS = 60000 };
 
@@ -16,7 +16,7 @@ bool dlq_topic_connect(struct cli *cli, struct dlq_topic *dlq)
     struct place place = {.number = 0};
 
     if (text != NULL &&
-        (place_parse(text, (int64_t)time(NULL) * 1000, &place, NULL) ||
+        (place_parse(text, cluster_time_now_ms(), &place, NULL) ||
          place.kind == PLACE_LAST ||
          place.number < (place.kind == PLACE_TIME ? 0 : PLACE_TIME_MIN))) {
         cli_misuse(cli,

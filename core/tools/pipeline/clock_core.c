@@ -1,13 +1,15 @@
 /* clock_core.c - see clock_core.h. */
 #include "tools/pipeline/clock_core.h"
 
-enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000 };
+enum { CLOCK_OLD_MS = 60000, CLOCK_QUIET_MS = 2000, CLOCK_NO_TIMESTAMP = -1 };
 
 /* A partition that is read to its end follows the wall time, or an idle
- * partition would keep all timers from running. */
+ * partition would keep all timers from running. So does a partition whose
+ * records have no timestamps. */
 static int64_t clock_time_of(const struct clock_partition *part)
 {
-    return part->is_at_end && part->asked_ms >= part->quiet_at_ms
+    return (part->is_at_end && part->asked_ms >= part->quiet_at_ms) ||
+                   part->newest_ms == CLOCK_NO_TIMESTAMP
                ? part->asked_ms
                : part->newest_ms;
 }
@@ -43,6 +45,8 @@ int64_t clock_advance(struct clock_partition *partitions, int32_t count,
                                     ? wall_ms + CLOCK_QUIET_MS
                                     : 0;
         }
+        /* The wall time may have gone back. */
+        part->quiet_at_ms = MIN(part->quiet_at_ms, wall_ms + CLOCK_QUIET_MS);
     }
     time_ms = clock_time_of(&partitions[clock_find_slowest(partitions, count)]);
     /* A timestamp in the future must not make entries due early. */

@@ -9,7 +9,25 @@
 
 #include "tools/cli/input.h"
 
+#include <time.h>
+
 enum { WORKER_GROWTH_SHARE = 8 }; /* of the memory, between runs of timers */
+
+/* Timers distrust a large jump ahead, as retention does. CLOCK_BOOTTIME runs on
+ * while a machine sleeps, so waking up is not a jump. */
+static int64_t worker_wall_ms(struct worker *worker)
+{
+    int64_t wall_ms = input_now_ms();
+    struct timespec up;
+    int64_t up_ms;
+
+    (void)clock_gettime(CLOCK_BOOTTIME, &up);
+    up_ms = up.tv_sec * INT64_C(1000) + up.tv_nsec / 1000000;
+    if (worker->wall.trusted_ms == 0) {
+        wall_core_init(&worker->wall, 0, wall_ms, up_ms);
+    }
+    return wall_core_look(&worker->wall, wall_ms, up_ms);
+}
 
 int64_t worker_next_due_ms(const struct worker *worker)
 {
@@ -21,7 +39,7 @@ int64_t worker_next_due_ms(const struct worker *worker)
 
 int64_t worker_clock_advance(struct worker *worker)
 {
-    int64_t wall_ms = input_now_ms();
+    int64_t wall_ms = worker_wall_ms(worker);
     int64_t now_ms = client_now_ms();
 
     for (int32_t i = 0; i < worker->source.partition_count; i++) {
@@ -48,7 +66,7 @@ int worker_clock_pace(struct worker *worker)
     bool is_tight = due_ms != STORE_NEVER && state_bytes > room_bytes / 2;
     const struct clock_partition *slowest =
         &worker->clock[clock_find_slowest(worker->clock, count)];
-    int64_t wall_ms = input_now_ms();
+    int64_t wall_ms = worker_wall_ms(worker);
     size_t waiting = 0;
 
     for (int32_t i = 0; i < count; i++) {

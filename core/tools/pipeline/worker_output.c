@@ -60,6 +60,7 @@ enum err worker_output_open(struct worker_output *output)
                                  .acks = -1,
                                  .partition = -1,
                                  .ignores_keys = true,
+                                 .compresses_to_fit = true,
                                  .refused = worker_output_refused,
                                  .arg = output,
                                  .transactor = &worker->transactor},

@@ -7,6 +7,7 @@
 
 #include "base/jsontree.h"
 #include "base/trace.h"
+#include "cluster/replica/wall_core.h"
 #include "plugin/host/processor.h"
 #include "server/workers/workers.h"
 #include "tools/client/receiver.h"
@@ -61,6 +62,7 @@ struct worker {
     struct receiver source;
     struct history_offset *committed; /* by partition */
     struct clock_partition *clock;    /* by partition */
+    struct wall_core wall;
     size_t state_bytes_mark; /* beyond it, the rest of an answer is dropped */
 
     struct plugin_program *program; /* NULL: records are copied */

@@ -3,6 +3,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/must.h"
+#include "io/loop/cluster_time.h"
 #include "tools/cli/print.h"
 #include "tools/plugin/live_group.h"
 #include "coordinator/group/round_core.h"
@@ -10,7 +11,6 @@
 #include "plugin/lua/source.h"
 #include "plugin/lua/watchdog.h"
 #include <inttypes.h>
-#include <time.h>
 
 enum {
     KIT_MEMBERS = 3,
@@ -30,7 +30,7 @@ bool kit_is_assignor(const struct kit *kit)
 static void kit_invent_members(struct arena *arena, struct seating *seating)
 {
     int digits = snprintf(NULL, 0, "%" PRId32, seating->members_count);
-    int64_t begin_ms = (int64_t)time(NULL) * 1000 - seating->members_count;
+    int64_t begin_ms = cluster_time_now_ms() - seating->members_count;
 
     seating->members = arena_array(arena, (size_t)seating->members_count,
                                    sizeof(*seating->members));

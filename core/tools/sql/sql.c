@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/units.h"
+#include "io/loop/cluster_time.h"
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
 #include "tools/sql/history_live.h"
@@ -27,7 +28,6 @@
 #include "base/args.h"
 
 #include <sqlite3.h>
-#include <time.h>
 
 enum {
     SQL_BUSY_MS = 5000,
@@ -436,10 +436,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
  * read. */
 static enum err sql_begin(struct sql *sql, struct why *why)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    sql->now_ms = now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    sql->now_ms = cluster_time_now_ms();
     sql->read.column = NULL;
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;

@@ -41,8 +41,9 @@ def test_any_broker_shows_the_pipelines_of_the_cluster(cluster):
     for index in range(3):
         cluster.produce("orders", [b"x"] * 10 ** index, index)
     home = cluster.leader("orders")
-    await_all(cluster, "works", ("idle", "paused", home.id, 0, 111, 0),
-              ("live", "running", home.id, 111, 0, 0))
+    idle, live = (row["broker"] for row in rows(home, "sql", QUERY))
+    await_all(cluster, "works", ("idle", "paused", idle, 0, 111, 0),
+              ("live", "running", live, 111, 0, 0))
 
     home.kill()
     await_all(cluster, "waiting", ("idle", "paused", None, None, None, 1),
@@ -50,7 +51,7 @@ def test_any_broker_shows_the_pipelines_of_the_cluster(cluster):
 
     cluster.start(home)
     cluster.produce("orders", [b"bad"], 1)
-    await_all(cluster, "failing", ("idle", "paused", home.id, 0, 112, 0),
-              ("live", "failing", home.id, 0, 1, 0))
+    await_all(cluster, "failing", ("idle", "paused", idle, 0, 112, 0),
+              ("live", "failing", live, 0, 1, 0))
     told = cluster.others(home)[0].cli("cluster", "status", status=None).stdout
-    assert told.count(f'pipeline "live" is failing on broker {home.id}') == 1
+    assert told.count(f'pipeline "live" is failing on broker {live}') == 1

@@ -1,4 +1,4 @@
-"""The worker of a pipeline follows its leader among three brokers."""
+"""The worker of a pipeline moves among three brokers."""
 import os
 import signal
 
@@ -20,7 +20,7 @@ def begin(cluster, path):
     op.send_ones(1000)
     op.check_sums(1000)
     cluster.wait_in_sync()
-    host = cluster.leader("src")
+    host = cluster[op.status(state="running")["broker"]]
     op.data = cluster.others(host)[0].data
     assert op.status()["broker"] == host.id
     return op, host

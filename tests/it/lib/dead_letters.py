@@ -13,7 +13,11 @@ PLUGINS = {
         assert(r.headers["tidemark.dlq.reason"])
         if r.value == "junk" then return tm.drop("junk") end
         if r.value == "odd" then error("too odd") end
-        if r.value == "huge" then return ("good"):rep(2000) end
+        if r.value == "huge" then -- also after compression
+          local parts = { "good" }
+          for i = 2, 2000 do parts[i] = tm.hash.crc32(tostring(i)) end
+          return table.concat(parts)
+        end
         return (r.value:gsub(word, "good"))
       end }""",
 }

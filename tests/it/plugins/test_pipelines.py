@@ -429,7 +429,7 @@ def test_a_lookup_beyond_the_memory_stops(op):
     "serializers = { { 'json-schema', schema = { type = 'number' } } }"])
 def test_a_rejected_record_stops_exactly_there_and_a_reset_skips_it(op, out):
     op.apply(config("", out=out))
-    op.send("src", *range(500), "x" * 3000, 500)
+    op.send("src", *range(500), "x" + os.urandom(3000).hex(), 500)
     error = op.status(state="failing", lag=2)["error"]
     assert 'at offset 500 of "src-0": topic "out" rejects' in error
     op.apply(config("paused = true", out=out))

@@ -170,6 +170,14 @@ def test_a_reload_and_a_rollback_route_open_records_again(queue):
     queue.cli("plan")
 
 
+def test_a_record_without_a_timestamp_is_delayed_too(queue):
+    queue.serve("{ 'not-before', delay = '1h' }")
+    queue.send(b"none", timestamp=-1)
+    queue.send(b"old", timestamp=now() - HOUR)
+    with queue.member() as member:
+        gets(member, 1)
+
+
 @pytest.mark.slow
 def test_a_restart_does_not_begin_a_delay_again(queue):
     queue.serve("{ 'not-before', delay = '1h' }")

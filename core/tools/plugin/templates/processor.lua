@@ -18,7 +18,7 @@ return {
   kind = "processor",
   name = "%s",
   version = "1.0.0",
-  needs = { "state" },
+  needs = { "state", "time" },
 
   -- The options that config.lua may set.
   options = {
@@ -33,7 +33,9 @@ return {
   -- Runs for each record. It may call tm.emit { ... } any number of
   -- times; tm.forward() copies the record.
   on_record = function(record)
-    local start = record.timestamp // window * window
+    local at = record.timestamp
+    if at < 0 then at = tm.time.now() end -- no timestamp
+    local start = at // window * window
     local entry = start .. " " .. (record.key or "")
     local count = (tm.state.get(entry) or 0) + 1
     tm.state.set(entry, count, start + window + GRACE_MS)

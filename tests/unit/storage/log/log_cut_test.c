@@ -244,6 +244,7 @@ static void log_retains_by_the_files_time_when_batches_have_none(void **state)
     one_init(&one, 10);
     one.config.segment_bytes = 3000;
     one.config.retention_ms = 1000;
+    one.clock.wall_start_ms = 40000;
     simdisk_wall_ms(one.sim, 50000);
     one_open(&one, false);
     for (int i = 0; i < 6; i++) {

@@ -53,6 +53,25 @@ static void old_records_hold_the_clock_while_they_keep_coming(void **state)
     assert_int_equal(clock_advance(&part, 1, 106000), 106000);
 }
 
+static void a_backlog_without_timestamps_follows_the_wall_time(void **state)
+{
+    struct clock_partition part = {.newest_ms = -1, .asked_ms = 900};
+
+    (void)state;
+    assert_int_equal(clock_advance(&part, 1, 1000), 900);
+}
+
+static void a_wall_time_that_goes_back_does_not_hold_the_clock(void **state)
+{
+    struct clock_partition part = {.newest_ms = 5, .is_at_end = true, .end = 1};
+
+    (void)state;
+    assert_int_equal(clock_advance(&part, 1, 900000), 5);
+    assert_int_equal(clock_advance(&part, 1, 100000), 5);
+    part.asked_ms = 102000;
+    assert_int_equal(clock_advance(&part, 1, 102000), 102000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -60,6 +79,8 @@ int main(void)
         cmocka_unit_test(a_record_from_the_future_does_not_pass_the_wall_time),
         cmocka_unit_test(fetches_are_short_only_around_a_due_time),
         cmocka_unit_test(old_records_hold_the_clock_while_they_keep_coming),
+        cmocka_unit_test(a_backlog_without_timestamps_follows_the_wall_time),
+        cmocka_unit_test(a_wall_time_that_goes_back_does_not_hold_the_clock),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -169,7 +169,7 @@ function detailsOf(row, steps) {
   const neighbours = steps.filter(({ edges }) => edges.some(({ to }) => to.key === row.source) || row.edges.some(({ to }) => to.key === edges[0].from.key));
   return [
     h("div", row.error && errorOf(row), state === "waiting" && notice({ tone: "warn", title: "No broker reports a worker" },
-      "The worker runs on the leader of partition 0 of ", link(row.source, href(["topics", row.source], { tab: "partitions" })), ".")),
+      "The worker's broker does not answer, or no broker leads partition 0 of ", link(row.source, href(["topics", row.source], { tab: "partitions" })), ".")),
     card({ flush: true }, graphOf([row, ...neighbours].slice(0, STEPS_A_PAGE))),
     columns(
       card({ title: "Worker" }, facts([

@@ -101,9 +101,11 @@ return {
     source: `-- Counts the records of each key and minute.
 return {
   api = 2,
-  needs = { "state" },
+  needs = { "state", "time" },
   on_record = function(record)
-    local minute = record.timestamp // 60000 * 60000
+    local at = record.timestamp
+    if at < 0 then at = tm.time.now() end -- no timestamp
+    local minute = at // 60000 * 60000
     local key = (record.key or "") .. " " .. minute
     local count = (tm.state.get(key) or 0) + 1
     tm.state.set(key, count, minute + 65000)
@@ -121,8 +123,11 @@ return {
     source: `-- Delivers the records of a key in order, 5 s late.
 return {
   api = 1,
+  needs = { "time" },
   route = function(record)
-    return { key = record.key, at = record.timestamp + 5000 }
+    local at = record.timestamp
+    if at < 0 then at = tm.time.now() end -- no timestamp
+    return { key = record.key, at = at + 5000 }
   end,
 }
 `,
