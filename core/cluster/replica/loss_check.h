@@ -44,6 +44,7 @@ struct loss_check {
     struct list node;
 };
 
+/* controller: borrowed. */
 void loss_check_init(struct loss_checker *checker,
                      struct controller *controller);
 /* On the log's loop. */

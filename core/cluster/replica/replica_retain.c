@@ -89,7 +89,7 @@ int64_t replica_compaction_limit(void *arg)
         backup_holds_limit(&replica->backup_bound, image->oldest_hold,
                            (int64_t)image->index, stable_end);
 
-    if (limit < stable_end && replica_is_open(replica)) {
+    if (limit < stable_end && atomic_load(&replica->open)) {
         replica_want_retention(replica); /* to notice the end of the hold */
     }
     return limit;
