@@ -57,15 +57,14 @@ static void replica_losses_checked(struct loss_check *check)
 
     mem_free(check);
     replica->check_at_ms = env_now_ms(replica->env) + pause_ms;
-    if (pause_ms == 0 && replica->checked != NULL) {
-        replica->checked(replica);
+    if (pause_ms == 0 && replica->core.start.is_shared) {
+        replica->advance(replica); /* proposes the start */
     } else if (atomic_load(&replica->open)) {
         replica_continue_retention(replica, pause_ms);
     }
 }
 
-int64_t replica_losses_allow(struct replica *replica, int64_t end,
-                             void (*checked)(struct replica *replica))
+int64_t replica_losses_allow(struct replica *replica, int64_t end)
 {
     struct loss_check *check = env_now_ms(replica->env) < replica->check_at_ms
                                    ? NULL
@@ -73,7 +72,6 @@ int64_t replica_losses_allow(struct replica *replica, int64_t end,
 
     if (check != NULL) {
         replica->check_at_ms = INT64_MAX;
-        replica->checked = checked;
         check->done = replica_losses_checked;
         check->arg = replica;
         loss_check_start(check);

@@ -94,7 +94,8 @@ struct replica {
     struct loss_checker *checker;
     int64_t checked_end; /* this leader may delete the records below it */
     int64_t check_at_ms; /* no check begins earlier; INT64_MAX: one runs */
-    void (*checked)(struct replica *replica);
+    /* replica_advance(): retention calls nothing that calls it. */
+    void (*advance)(struct replica *replica);
     _Atomic bool read;    /* somebody asked for the log: was_read was sent */
     struct mail was_read; /* sent again only after read_is_known was cleared */
     bool read_is_known;   /* was_read has arrived; the owner loop's */
@@ -210,9 +211,8 @@ struct loss_check *replica_losses_prepare(struct replica *replica, int64_t end);
 bool replica_losses_finish(struct replica *replica,
                            const struct loss_check *check);
 /* How far retention may delete now. If `end` is higher, it starts a check,
- * and calls `checked` after its success; with NULL, retention runs again. */
-int64_t replica_losses_allow(struct replica *replica, int64_t end,
-                             void (*checked)(struct replica *replica));
+ * after which retention continues. */
+int64_t replica_losses_allow(struct replica *replica, int64_t end);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);

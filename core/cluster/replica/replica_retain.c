@@ -40,9 +40,9 @@ static int64_t replica_delete_expired(struct replica *replica, int64_t wall_ms)
 {
     int64_t due;
 
-    log_expiry_limit(replica->log, replica_losses_allow(replica, 0, NULL));
+    log_expiry_limit(replica->log, replica_losses_allow(replica, 0));
     due = log_retain(replica->log, wall_ms);
-    (void)replica_losses_allow(replica, log_expiry_wanted(replica->log), NULL);
+    (void)replica_losses_allow(replica, log_expiry_wanted(replica->log));
     return due;
 }
 

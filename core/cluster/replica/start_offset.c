@@ -26,8 +26,7 @@ void start_offset_review(struct copy *copy, const struct replica_ends *ends)
 
     copy->proposed_start = core->start.offset;
     if (start_offset_core_propose(core, ends, &wanted)) {
-        int64_t allowed =
-            replica_losses_allow(copy->replica, wanted, replica_advance);
+        int64_t allowed = replica_losses_allow(copy->replica, wanted);
 
         copy->proposed_start = MIN(wanted, allowed);
     }

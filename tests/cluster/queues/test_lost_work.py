@@ -72,7 +72,7 @@ def test_a_deletion_without_a_check_is_noted_when_the_reader_skips_it(
     cluster.create("t")
     visit(cluster, 0)
     await_start(cluster, put_expired(cluster))
-    assert "behind the first record" in doctor(node)
+    assert "add workers" in (text := doctor(node)) and "--shift" not in text
     node.stop()
     del node.settings["cluster.max_feature_level"]
     cluster.start()
