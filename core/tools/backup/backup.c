@@ -1,19 +1,20 @@
 /* backup.c - a run from its beginning to its commit.
  *
  * 1. Lock the backup, and check that it is of this cluster.
- * 2. List the partitions, each with the files that earlier runs have copied.
- * 3. Check these files.
- * 4. Copy the new batches (backup_copy.c) and schemas (backup_registry.c).
- * 5. Commit; or, after a failure, store the progress for the next run.
- *
- * meta.db is copied before step 2, so its offsets are older than the ends of
- * the copied partitions. */
+ * 2. Hold compaction back.
+ * 3. Fix the moment: copy meta.db, then ask where the partitions end. So the
+ *    committed offsets are older than these ends.
+ * 4. Check the files that earlier runs have copied.
+ * 5. Copy the new batches (backup_copy.c) and schemas (backup_registry.c).
+ * 6. Commit; or, after a failure, store the progress for the next run. */
 #include "tools/backup/backup_private.h"
 
+#include "tools/client/ask.h"
 #include "tools/client/ask_files.h"
 #include "metadata/model/seal_key.h"
 #include "tools/backup/reread.h"
 #include "base/mem.h"
+#include "base/memtext.h"
 #include "tools/client/client_topic.h"
 #include <inttypes.h>
 #include <limits.h>
@@ -108,6 +109,36 @@ static enum err backup_open(struct backup *b, struct why *why)
     return ERR_NONE;
 }
 
+static bool backup_is_compacted(const struct topic *topic)
+{
+    return (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+}
+
+/* A run without a hold goes on, and notices if compaction overtakes it. */
+static enum err backup_hold(struct backup *b, struct why *why)
+{
+    const struct report *report = &b->options->report;
+    const struct state *state = &b->origin.state;
+    struct why cause = {"the cluster's upgrade is not finished"};
+    bool is_needed = false;
+    struct topic *topic;
+
+    b->is_upgrading = state->schema_version < STATE_SCHEMA_OF_HOLDS;
+    for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
+        is_needed |= backup_is_compacted(topic);
+    }
+    if (!is_needed) {
+        return ERR_NONE;
+    }
+    if (b->is_upgrading || hold_take(&b->hold, state->brokers, &cause)) {
+        why_wrap(&cause, ERR_UNSUPPORTED,
+                 "they may lose keys in the backup, because the run cannot "
+                 "hold compaction back");
+        report->note(report->arg, false, "compacted topics", cause.text);
+    }
+    return ask_sync(b->options->data_folder, why);
+}
+
 /* Copies meta.db into the backup, and loads the copy. */
 static enum err backup_copy_meta(struct backup *b, struct state *state,
                                  struct why *why)
@@ -168,8 +199,7 @@ static enum err backup_add(struct backup *b, const struct topic *topic,
         .topic_id = topic->id,
         .index = index,
         .known_epoch = topic->partitions[index].leader_epoch};
-    job->is_compacted =
-        (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+    job->is_compacted = backup_is_compacted(topic);
     if (old != NULL && uuid_eq(old->topic_id, topic->id)) {
         job->files = manifest_add_copy(&b->run, old);
     } else {
@@ -224,6 +254,7 @@ static enum err backup_check(struct backup *b)
 {
     struct reread reread = {.store = &b->store,
                             .report = &b->options->report,
+                            .hold = &b->hold,
                             .total_bytes = manifest_bytes(&b->run)};
 
     for (size_t i = 0; i < b->run.count; i++) {
@@ -260,8 +291,8 @@ backup_choose_files(const struct backup *b, const struct backup_job *job)
                : job->files;
 }
 
-static enum err backup_commit(struct backup *b, struct report_summary *summary,
-                              struct why *why)
+static enum err backup_commit(struct backup *b, struct str lacks,
+                              struct report_summary *summary, struct why *why)
 {
     struct manifest final = b->run;
     enum err err;
@@ -274,10 +305,12 @@ static enum err backup_commit(struct backup *b, struct report_summary *summary,
 
         if (job->state != BACKUP_DELETED) {
             manifest_add_copy(&final, backup_choose_files(b, job))
-                ->is_incomplete = job->state == BACKUP_PENDING;
+                ->is_incomplete =
+                job->state == BACKUP_PENDING || backup_has_lost_tail(job);
         }
     }
-    err = store_commit(&b->store, &final, why);
+    err = store_save_lacks(&b->store, &final, lacks, why);
+    err = err ? err : store_commit(&b->store, &final, why);
     if (!err) {
         store_summarize(&final, summary);
         summary->copied_bytes = b->copied_bytes;
@@ -313,17 +346,11 @@ static enum err backup_report_failed(struct backup *b, struct why *why)
                        : " (--partial finishes the backup without them)");
 }
 
-static enum err backup_finish(struct backup *b, enum err err,
-                              struct report_summary *summary, struct why *why)
+/* Keeps the progress of a run that has failed with err. */
+static enum err backup_suspend(struct backup *b, enum err err, struct why *why)
 {
     struct why cause;
 
-    if (!err || (err == ERR_TIMEOUT && b->options->is_partial)) {
-        enum err failed = backup_update_registry(b, why);
-
-        failed = failed ? failed : backup_commit(b, summary, why);
-        return failed || !err ? failed : backup_report_failed(b, why);
-    }
     if (err == ERR_TIMEOUT) {
         (void)backup_report_failed(b, why);
     } else if (err == ERR_CANCELLED) {
@@ -342,20 +369,52 @@ static enum err backup_finish(struct backup *b, enum err err,
                          "continues it");
 }
 
+/* has_failed: some partitions are still pending. */
+static enum err backup_finish(struct backup *b, bool has_failed,
+                              struct report_summary *summary, struct why *why)
+{
+    struct memtext lacks;
+    struct why cause;
+    enum err missed =
+        backup_report_lacks(b, memtext_open(&lacks), &summary->lacking, &cause);
+    enum err err = ERR_NONE;
+
+    if (!missed || b->options->is_partial) {
+        err = backup_update_registry(b, why);
+        err = err ? err : backup_commit(b, memtext_get(&lacks), summary, why);
+    }
+    memtext_free(&lacks);
+    if (!err && has_failed) {
+        return backup_report_failed(b, why);
+    }
+    if (!err && missed) {
+        *why = cause;
+        return b->options->is_partial ? missed : backup_suspend(b, missed, why);
+    }
+    return err;
+}
+
 enum err backup_run(const struct backup_options *options,
                     struct report_summary *summary, struct why *why)
 {
     struct backup b = {.options = options,
                        .origin.data_folder = options->data_folder,
+                       .hold = {.place = options->data_folder,
+                                .timeout_ms = options->timeout_ms},
                        .store.lock_fd = -1};
     enum err err = backup_open(&b, why);
 
+    err = err ? err : backup_hold(&b, why);
     err = err ? err : backup_list(&b, why);
     if (!err) {
-        err = backup_check(&b);
+        err = backup_look(&b, why);
+        err = err ? err : backup_check(&b);
         err = err ? err : backup_copy(&b, why);
-        err = backup_finish(&b, err, summary, why);
+        err = !err || (err == ERR_TIMEOUT && options->is_partial)
+                  ? backup_finish(&b, err != ERR_NONE, summary, why)
+                  : backup_suspend(&b, err, why);
     }
+    hold_release(&b.hold);
     for (size_t i = 0; i < b.run.count; i++) {
         mem_free(b.jobs[i].origin.problem);
     }

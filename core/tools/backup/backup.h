@@ -19,6 +19,7 @@ struct backup_options {
 /* Blocks; client_stop interrupts it. summary->began_ms stays 0 unless the run
  * has become the backup.
  * Errors: ERR_TIMEOUT (partitions failed; each was reported), ERR_CANCELLED,
+ *         ERR_DAMAGED (it missed its moment), ERR_NOT_FOUND (its hold lapsed),
  *         ERR_UNSUPPORTED, and those of ask() and store_open_writer(). */
 MUST_USE enum err backup_run(const struct backup_options *options,
                              struct report_summary *summary, struct why *why);

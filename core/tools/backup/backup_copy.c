@@ -1,9 +1,9 @@
 /* backup_copy.c - brings the partitions of a run up to date.
  *
- * A round reads the current leaders, asks them where their logs end, and copies
- * each partition up to there. A partition that fails keeps the bytes that it
- * has got, and waits for the next round. Only a failure of the backup's own
- * disk ends the run at once. */
+ * A round reads the current leaders, and copies each partition up to the end
+ * that it had at the run's moment. Compacted partitions come first, so that the
+ * hold ends early. A partition that fails keeps the bytes that it has got, and
+ * waits for the next round. */
 #include "tools/backup/backup_private.h"
 
 #include "tools/client/ask.h"
@@ -20,13 +20,15 @@ enum {
     COPY_COMMIT_WAIT_MS = 5000, /* for records that were written with acks=1 */
     COPY_PAUSE_MS = 20,
     COPY_ROUND_PAUSE_MS = 200,
+    COPY_RESTARTS_MAX = 3,
 };
 
-static void copy_sleep_until(int64_t until_ms)
+static void copy_sleep_until(struct backup *b, int64_t until_ms)
 {
     for (int64_t now_ms = client_now_ms(); now_ms < until_ms && !client_stop;
          now_ms = client_now_ms()) {
         poll(NULL, 0, (int)MIN(until_ms - now_ms, (int64_t)1000));
+        hold_renew(&b->hold);
     }
 }
 
@@ -48,7 +50,7 @@ static enum err copy_count(struct backup *b, size_t bytes, struct why *why)
     if (b->options->rate > 0) {
         b->rate_us = MAX(b->rate_us, (now_ms - 100) * 1000) +
                      (int64_t)bytes * 1000000 / b->options->rate;
-        copy_sleep_until(b->rate_us / 1000);
+        copy_sleep_until(b, b->rate_us / 1000);
     }
     b->advanced_ms = client_now_ms();
     return err;
@@ -76,7 +78,7 @@ static enum err copy_restart(struct backup *b, struct backup_job *job,
     return store_restart(&b->store, p, keeps_old, why);
 }
 
-/* Follows the leader's start, compaction and truncation. */
+/* Follows the moment's start, and the leader's compaction and truncation. */
 static enum err copy_follow(struct backup *b, struct backup_job *job,
                             bool is_cut, struct why *why)
 {
@@ -88,7 +90,7 @@ static enum err copy_follow(struct backup *b, struct backup_job *job,
     if (verdict != BACKUP_APPEND || job->is_damaged) {
         err = copy_restart(b, job, verdict == BACKUP_CUT, why);
     }
-    manifest_raise_start(p, leader->start);
+    manifest_raise_start(p, job->moment.start);
     if (p->count == 0) {
         p->compacted = leader->compacted;
     }
@@ -168,6 +170,39 @@ static enum err copy_store(struct backup *b, struct manifest_partition *p,
     return err ? err : copy_count(b, batches.len, why);
 }
 
+/* Checks that compaction has left the moment's state in the piece's source.
+ * Errors: ERR_BUSY (the next round copies the partition again). */
+static enum err copy_check_compaction(struct backup_job *job,
+                                      const struct origin_piece *piece,
+                                      struct why *why)
+{
+    if (piece->is_deleted || piece->to == piece->from) {
+        return ERR_NONE;
+    }
+    job->is_overtaken |= piece->reach > job->moment.stable;
+    if (backup_join_piece(job->files, piece->from, piece->compacted,
+                          piece->purged)) {
+        return ERR_NONE;
+    }
+    job->is_overtaken |= ++job->restarts > COPY_RESTARTS_MAX;
+    if (job->is_overtaken) {
+        return ERR_NONE;
+    }
+    job->is_damaged = true;
+    return why_set(why, ERR_BUSY, "its tombstones expired during the run");
+}
+
+/* Older brokers do not tell with each piece how far they have compacted. */
+static enum err copy_ask_compaction(struct backup *b, struct backup_job *job,
+                                    struct why *why)
+{
+    struct origin_partition *origin = &job->origin;
+    enum err err = origin_look(&b->origin, &origin, 1, why);
+
+    job->is_overtaken |= origin->leader.compacted > job->moment.stable;
+    return err;
+}
+
 static enum err copy_batches(struct backup *b, struct backup_job *job,
                              struct why *why)
 {
@@ -178,14 +213,17 @@ static enum err copy_batches(struct backup *b, struct backup_job *job,
                             : MAX(MIN(rate / 8, (int64_t)COPY_PIECE_BYTES_MAX),
                                   (int64_t)COPY_PIECE_BYTES_MIN);
     int64_t next = job->files->end;
+    int64_t end = MIN(leader->written, job->moment.written);
     enum err err = ERR_NONE;
 
-    while (!err && next < leader->written) {
+    while (!err && next < end) {
         struct origin_piece piece = {
-            .from = next, .to = leader->written, .max_bytes = max_bytes};
+            .from = next, .to = end, .max_bytes = max_bytes};
 
-        err = client_stop ? ERR_CANCELLED
-                          : origin_read(&b->origin, &job->origin, &piece, why);
+        hold_renew(&b->hold);
+        err = client_stop ? ERR_CANCELLED : hold_check(&b->hold, NULL, why);
+        err = err ? err : origin_read(&b->origin, &job->origin, &piece, why);
+        err = err ? err : copy_check_compaction(job, &piece, why);
         err = err ? err : copy_store(b, job->files, &piece, why);
         mem_free(piece.bytes);
         if (err || piece.to > next) {
@@ -195,7 +233,7 @@ static enum err copy_batches(struct backup *b, struct backup_job *job,
         } else if (client_now_ms() - b->looked_ms >= COPY_COMMIT_WAIT_MS) {
             break;
         } else {
-            copy_sleep_until(client_now_ms() + COPY_PAUSE_MS);
+            copy_sleep_until(b, client_now_ms() + COPY_PAUSE_MS);
         }
     }
     return err;
@@ -211,6 +249,9 @@ static enum err copy_partition(struct backup *b, struct backup_job *job,
         err = copy_follow(b, job, true, why);
     }
     err = err ? err : copy_batches(b, job, why);
+    if (!err && b->is_upgrading && job->is_compacted) {
+        err = copy_ask_compaction(b, job, why);
+    }
     if (!err) {
         job->state = BACKUP_DONE;
         b->advanced_ms = client_now_ms();
@@ -280,21 +321,18 @@ static enum err copy_look(struct backup *b, struct why *why)
         err = copy_look_at(b, brokers->items[i].id, why);
     }
     b->looked_ms = client_now_ms();
-    b->expected_bytes = b->copied_bytes;
-    for (size_t i = 0; !err && i < b->run.count; i++) {
+    for (size_t i = 0; i < b->run.count; i++) {
         struct backup_job *job = &b->jobs[i];
 
-        if (job->origin.is_known) {
-            err = copy_follow(b, job, false, why);
-            b->expected_bytes += MAX(job->origin.leader.bytes -
-                                         manifest_partition_bytes(job->files),
-                                     (int64_t)0);
+        if (job->origin.is_known && !job->has_moment) {
+            job->has_moment = true;
+            job->moment = job->origin.leader;
         }
     }
     return err;
 }
 
-static enum err copy_round(struct backup *b, struct why *why)
+enum err backup_look(struct backup *b, struct why *why)
 {
     enum err err = origin_refresh(&b->origin, why);
 
@@ -309,23 +347,60 @@ static enum err copy_round(struct backup *b, struct why *why)
         return why_set(why, ERR_EXISTS,
                        "the broker has restarted with another data folder");
     }
-    err = copy_look(b, why);
+    err = hold_check(&b->hold, &b->origin.state, why);
+    return err ? err : copy_look(b, why);
+}
+
+static bool copy_is_done(const struct backup *b, bool only_compacted)
+{
+    for (size_t i = 0; i < b->run.count; i++) {
+        if (b->jobs[i].state == BACKUP_PENDING &&
+            (b->jobs[i].is_compacted || !only_compacted)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err copy_partitions(struct backup *b, bool are_compacted,
+                                struct why *why)
+{
+    enum err err = ERR_NONE;
+
     for (size_t i = 0; !err && i < b->run.count; i++) {
-        if (b->jobs[i].origin.is_known) {
-            err = copy_partition(b, &b->jobs[i], why);
+        struct backup_job *job = &b->jobs[i];
+
+        if (job->origin.is_known && job->is_compacted == are_compacted) {
+            hold_renew(&b->hold);
+            err = copy_partition(b, job, why);
         }
     }
     return err;
 }
 
-static bool copy_is_done(const struct backup *b)
+static enum err copy_round(struct backup *b, struct why *why)
 {
-    for (size_t i = 0; i < b->run.count; i++) {
-        if (b->jobs[i].state == BACKUP_PENDING) {
-            return false;
+    enum err err = backup_look(b, why);
+
+    if (!b->origin.has_state) {
+        return err;
+    }
+    b->expected_bytes = b->copied_bytes;
+    for (size_t i = 0; !err && i < b->run.count; i++) {
+        struct backup_job *job = &b->jobs[i];
+
+        if (job->origin.is_known) {
+            err = copy_follow(b, job, false, why);
+            b->expected_bytes += MAX(job->origin.leader.bytes -
+                                         manifest_partition_bytes(job->files),
+                                     (int64_t)0);
         }
     }
-    return true;
+    err = err ? err : copy_partitions(b, true, why);
+    if (!err && copy_is_done(b, true)) {
+        err = hold_finish(&b->hold, why);
+    }
+    return err ? err : copy_partitions(b, false, why);
 }
 
 enum err backup_copy(struct backup *b, struct why *why)
@@ -334,13 +409,13 @@ enum err backup_copy(struct backup *b, struct why *why)
     b->checkpoint_ms = b->advanced_ms + COPY_CHECKPOINT_MS;
     for (;;) {
         int64_t began_ms = client_now_ms();
-        bool was_done = copy_is_done(b);
+        bool was_done = copy_is_done(b, false);
         enum err err = copy_round(b, why);
 
         if (err || (was_done && b->origin.has_state)) {
             return err;
         }
-        if (!was_done && copy_is_done(b)) {
+        if (!was_done && copy_is_done(b, false)) {
             continue; /* the last round only reads the metadata */
         }
         if (client_stop) {
@@ -349,6 +424,6 @@ enum err backup_copy(struct backup *b, struct why *why)
         if (began_ms - b->advanced_ms >= b->options->timeout_ms) {
             return ERR_TIMEOUT;
         }
-        copy_sleep_until(client_now_ms() + COPY_ROUND_PAUSE_MS);
+        copy_sleep_until(b, client_now_ms() + COPY_ROUND_PAUSE_MS);
     }
 }

@@ -22,6 +22,18 @@ enum backup_verdict backup_judge(const struct manifest_partition *p,
                : BACKUP_APPEND;
 }
 
+bool backup_join_piece(struct manifest_partition *p, int64_t from,
+                       int64_t compacted, int64_t purged)
+{
+    bool fits = p->count == 0 || purged <= MAX(from, p->compacted);
+
+    /* A restored log must not take a less compacted copy's part for clean. */
+    if (compacted >= 0) {
+        p->compacted = MIN(p->compacted, MAX(from, compacted));
+    }
+    return fits;
+}
+
 enum err backup_walk(struct backup_walk *walk, struct str batches, int64_t high,
                      struct why *why)
 {

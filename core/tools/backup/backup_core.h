@@ -11,6 +11,7 @@ enum { BACKUP_SEGMENT_BYTES = 64 << 20 };
 struct backup_leader {
     int32_t leader_epoch;
     int64_t start;
+    int64_t stable; /* no transaction below it is open */
     int64_t committed;
     int64_t written;   /* may be acknowledged, with acks=1 */
     int64_t epoch_end; /* of the backup's last epoch; -1: the log lacks it */
@@ -27,6 +28,13 @@ enum backup_verdict {
 
 enum backup_verdict backup_judge(const struct manifest_partition *p,
                                  const struct backup_leader *leader);
+
+/* Notes that the batches from the offset `from` on come from a copy that is
+ * compacted up to `compacted` (-1: unknown), and may lack tombstones and
+ * markers below `purged`. False: the backup may have records that these would
+ * have deleted or aborted, so the partition must be copied again. */
+bool backup_join_piece(struct manifest_partition *p, int64_t from,
+                       int64_t compacted, int64_t purged);
 
 /* Walks over batches that follow each other. */
 struct backup_walk {

@@ -77,6 +77,16 @@ origin_ask(struct origin *origin, int32_t broker, struct str request,
     return ERR_BUSY;
 }
 
+/* A copy that has purged tombstones is compacted that far, even if its leader
+ * did that work, or a truncation has removed the note. */
+static int64_t origin_compacted(const struct jsontree *row)
+{
+    int64_t compacted = jsontree_number(row, "compacted");
+    int64_t purged = jsontree_number(row, "purged");
+
+    return purged > 0 ? MAX(compacted, purged) : compacted;
+}
+
 /* --- backup.partitions --- */
 
 struct origin_rows {
@@ -108,12 +118,16 @@ static void origin_take_leader(void *arg, const struct jsontree *row,
     p->leader = (struct backup_leader){
         .leader_epoch = (int32_t)jsontree_number(row, "leader_epoch"),
         .start = jsontree_number(row, "start"),
+        .stable = jsontree_number(row, "stable"),
         .committed = jsontree_number(row, "committed"),
         .written = jsontree_number(row, "written"),
         .epoch_end = jsontree_number(row, "epoch_end"),
-        .compacted = jsontree_number(row, "compacted"),
+        .compacted = origin_compacted(row),
         .damaged = jsontree_number(row, "damaged"),
         .bytes = jsontree_number(row, "bytes")};
+    if (p->leader.stable < 0) { /* an older broker */
+        p->leader.stable = p->leader.committed;
+    }
 }
 
 enum err origin_look(struct origin *origin,
@@ -179,6 +193,9 @@ static void origin_take_bytes(void *arg, const struct jsontree *row,
     answer->bytes = total;
     answer->is_damaged = jsontree_member(row, "damaged")->whole != 0;
     piece->is_deleted = jsontree_member(row, "deleted")->whole != 0;
+    piece->compacted = origin_compacted(row);
+    piece->reach = jsontree_number(row, "reach");
+    piece->purged = jsontree_number(row, "purged");
     piece->bytes = mem_realloc(piece->bytes, piece->count + bytes.len);
     memcpy(piece->bytes + piece->count, bytes.ptr, bytes.len);
     piece->count += bytes.len;

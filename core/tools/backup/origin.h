@@ -49,6 +49,10 @@ struct origin_piece {
     bool is_deleted;   /* out: the log now starts at `to` or above */
     char *bytes;       /* out: the caller frees them, also after an error */
     size_t count;
+    /* Out, of the copy that has answered; -1: its version does not tell. */
+    int64_t compacted; /* it is compacted at least up to here */
+    int64_t reach;     /* ... and at most up to here */
+    int64_t purged;    /* it may lack tombstones and markers below this */
 };
 
 /* Reads from the leader, or from another in-sync replica where the leader's

@@ -4,6 +4,9 @@
 
 #include "base/base.h"
 
+#define REPORT_DELETED                                                         \
+    "the topic was deleted during the backup, which lacks its records"
+
 struct report {
     /* Called often. phase: "checking", "copying" or "restoring". In bytes. */
     void (*progress)(void *arg, const char *phase, int64_t done, int64_t total);
@@ -18,6 +21,7 @@ struct report_summary {
     int64_t began_ms;
     int64_t partitions; /* without journals */
     int64_t incomplete; /* partitions */
+    int64_t lacking;    /* partitions that lost records during the run */
     int64_t bytes;
     int64_t copied_bytes; /* by this run */
 };

@@ -150,6 +150,9 @@ enum err reread_partition(struct reread *reread,
             report->note(report->arg, reread->is_problem, p->name, why.text);
             result = ERR_DAMAGED;
         }
+        if (reread->hold != NULL) {
+            hold_renew(reread->hold);
+        }
         reread->done_bytes += (int64_t)bytes;
         report->progress(report->arg, "checking", reread->done_bytes,
                          reread->total_bytes);

@@ -4,6 +4,7 @@
 #define BACKUP_REREAD_H
 
 #include "tools/backup/backup_core.h"
+#include "tools/backup/hold.h"
 #include "tools/backup/store.h"
 #include "io/loop/file.h"
 
@@ -32,8 +33,9 @@ void reread_close(struct reread_cursor *reader);
 struct reread {
     const struct store *store;
     const struct report *report;
-    bool is_problem; /* how damage is reported */
-    bool is_quick;   /* checks only that the files are long enough */
+    struct hold *hold; /* to renew meanwhile; may be NULL */
+    bool is_problem;   /* how damage is reported */
+    bool is_quick;     /* checks only that the files are long enough */
     int64_t done_bytes;
     int64_t total_bytes;
 };

@@ -26,6 +26,7 @@ struct restore {
     struct store store;
     struct state state;
     bool has_state;
+    int64_t lacking; /* as in struct report_summary */
     struct seal_key key;
     struct arena arena;
     const char *draft; /* FOLDER/restore.unfinished */
@@ -61,24 +62,23 @@ static enum err restore_check_meta(struct restore *r, struct why *why)
 }
 
 /* Names the topics that have no files, and will be empty. */
-static void restore_note_deleted(const struct restore *r)
+static void restore_note_deleted(struct restore *r)
 {
     const struct report *report = &r->options->report;
     struct topic *topic;
 
     for (size_t at = 0; topics_next(&r->state.topics, &at, &topic);) {
-        bool lacks_files = false;
+        int32_t missing = 0;
 
-        for (int32_t i = 0; !lacks_files && i < topic->partitions_count; i++) {
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
             char *name = mem_printf("%s-%d", topic->name.ptr, i);
 
-            lacks_files = !manifest_find(&r->store.finished, str_of(name));
+            missing += !manifest_find(&r->store.finished, str_of(name));
             mem_free(name);
         }
-        if (lacks_files && !topic->is_lanes) {
-            report->note(report->arg, false, topic->name.ptr,
-                         "the topic was deleted during the backup, which "
-                         "lacks its records");
+        if (missing > 0 && !topic->is_lanes) {
+            report->note(report->arg, false, topic->name.ptr, REPORT_DELETED);
+            r->lacking += missing;
         }
     }
 }
@@ -299,11 +299,14 @@ enum err restore_run(const struct restore_options *options,
         err = restore_check_empty(&r, why);
     }
     err = err ? err : restore_check(&r, why);
+    err = err ? err
+              : store_report_lacks(&r.store, &options->report, &r.lacking, why);
     if (!err && options->data_folder != NULL) {
         err = restore_write(&r, why);
     }
     if (!err) {
         store_summarize(&r.store.finished, summary);
+        summary->lacking = r.lacking;
     }
     if (r.has_state) {
         state_fini(&r.state);

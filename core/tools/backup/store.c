@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #define STORE_PROGRESS "progress"
+#define STORE_LACKS    "lacks."
 
 enum {
     STORE_FOLDER_BYTES_MAX = 3500,
@@ -108,6 +109,73 @@ void store_summarize(const struct manifest *manifest,
             out->incomplete += p->is_incomplete;
         }
     }
+}
+
+/* --- the records that a run lacks --- */
+
+/* The name has the run's time, so an unfinished run's file never counts. */
+static void store_lacks_path(const struct store *store,
+                             const struct manifest *run,
+                             char path[NAMES_PATH_BYTES])
+{
+    (void)snprintf(path, NAMES_PATH_BYTES, "%s/" STORE_LACKS "%" PRId64,
+                   store->folder, run->began_ms);
+}
+
+enum err store_save_lacks(const struct store *store, const struct manifest *run,
+                          struct str lines, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+
+    store_lacks_path(store, run, path);
+    return lines.len == 0
+               ? ERR_NONE
+               : disk_replace(disk_real(), path, lines.ptr, lines.len, why);
+}
+
+enum err store_report_lacks(const struct store *store,
+                            const struct report *report, int64_t *count,
+                            struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    char name[300];
+    char text[300];
+    FILE *file;
+
+    store_lacks_path(store, &store->finished, path);
+    file = fopen(path, "re");
+    if (file == NULL) {
+        return errno == ENOENT
+                   ? ERR_NONE
+                   : why_set(why, ERR_DISK, "could not read \"%s\": %s", path,
+                             strerror(errno));
+    }
+    while (fscanf(file, "%299s %299[^\n]", name, text) == 2) {
+        report->note(report->arg, false, name, text);
+        ++*count;
+    }
+    (void)fclose(file);
+    return ERR_NONE;
+}
+
+/* Removes the files of other runs. */
+static enum err store_sweep_lacks(const struct store *store,
+                                  const struct manifest *run, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    struct arena arena = {0};
+    struct tree_entry *entry;
+    enum err err = tree_list(store->folder, &arena, &entry, why);
+
+    store_lacks_path(store, run, path);
+    for (; !err && entry != NULL; entry = entry->next) {
+        if (strncmp(entry->name, STORE_LACKS, strlen(STORE_LACKS)) == 0 &&
+            strcmp(entry->name, path + strlen(store->folder) + 1) != 0) {
+            err = tree_remove_entry(entry, why);
+        }
+    }
+    arena_reset(&arena);
+    return err;
 }
 
 /* --- syncs --- */
@@ -399,6 +467,7 @@ enum err store_commit(const struct store *store, struct manifest *run,
     err = err ? err : store_sync(store, run, why);
     err = err ? err : store_save(store, STORE_MANIFEST, run, why);
     err = err ? err : store_move(store, run, why);
+    err = err ? err : store_sweep_lacks(store, run, why);
     return err ? err : store_sweep(store, run, why);
 }
 

@@ -105,6 +105,7 @@ static void output_summary(const struct args *args, const char *verb,
                  JSON_NUMBER("began_at", summary->began_ms),
                  JSON_NUMBER("partitions", summary->partitions),
                  JSON_NUMBER("incomplete", summary->incomplete),
+                 JSON_NUMBER("lacking", summary->lacking),
                  JSON_NUMBER("bytes", summary->bytes),
                  JSON_NUMBER("copied_bytes", summary->copied_bytes));
         return;
@@ -188,6 +189,14 @@ static void restore_show_next(const struct restore_options *options)
            options->node_id);
 }
 
+static const char *restore_verdict(const struct report_summary *summary)
+{
+    return summary->incomplete + summary->lacking == 0
+               ? "The backup is whole:"
+               : "The backup can be restored, but lacks records (see the "
+                 "notes):";
+}
+
 int restore_verb(const struct args *args)
 {
     struct restore_options options = {.folder = args->operands[0],
@@ -221,7 +230,7 @@ int restore_verb(const struct args *args)
     if (!cli_check(&cli, err)) {
         return cli_end(&cli);
     }
-    output_summary(args, is_check ? "The backup is whole:" : "Restored",
+    output_summary(args, is_check ? restore_verdict(&summary) : "Restored",
                    &summary);
     if (!is_check && !out.is_json) {
         restore_show_next(&options);
