@@ -125,7 +125,8 @@ static void origin_take_leader(void *arg, const struct jsontree *row,
         .compacted = origin_compacted(row),
         .damaged = jsontree_number(row, "damaged"),
         .bytes = jsontree_number(row, "bytes")};
-    if (p->leader.stable < 0) { /* an older broker */
+    /* Older brokers send none; and it may lie in a later leader epoch. */
+    if (p->leader.stable < 0 || p->leader.stable > p->leader.committed) {
         p->leader.stable = p->leader.committed;
     }
 }

@@ -26,6 +26,7 @@ import chaos_views
 import folders
 import network
 import txn
+from chaos_backup import Backups
 from chaos_check import Stored
 from chaos_faults import Faults
 from chaos_group import ReadingGroup
@@ -71,6 +72,7 @@ class Run:
         self.registrars, self.members, self.delayed = [], [], None
         self.deliveries = {topic: [] for topic in QUEUED}
         self.witness = Witness(cluster)
+        self.backups = Backups(cluster, seed)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
         self.rounds = 0
@@ -78,6 +80,7 @@ class Run:
         self.hangs = collections.Counter()  # of workers, by function
 
     def close(self):
+        self.backups.kill()
         for worker in (*self.witness.fetchers, *self.producers,
                        *self.registrars, *self.members):
             worker.ended.set()
@@ -92,6 +95,7 @@ class Run:
 
     def watch(self):
         self.faults.follow_remedy()
+        self.backups.step(may_begin=False)
         for node in self.faults.unharmed():
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
@@ -102,6 +106,10 @@ class Run:
         for worker in self.faults.workers:
             if function := worker.revive():
                 self.note_hang(worker, function)
+
+    def watch_and_back_up(self):
+        self.watch()
+        self.backups.step(may_begin=True)
 
     def note_hang(self, worker, function):
         """No broker can always free a client that has stopped asking (see
@@ -128,6 +136,7 @@ class Run:
             node.spawn()
         self.wait_recovered()
         chaos_security.add_user(self.cluster)
+        self.backups.prepare()
         self.producers += start_producers(self.cluster, self.chance)
         self.pipelines += start_pipelines(self.cluster)
         self.registrars += map(chaos_schemas.Registrar, self.cluster)
@@ -250,7 +259,20 @@ class Run:
         self.check_group()
         self.check_views()
         self.check_queues()
+        self.check_backups()
         return sum(unread.values())
+
+    def check_backups(self):
+        self.wait("the backup ends", lambda: not self.backups.process)
+        fail_with("BACKUP", self.backups.problems(self.payments(), PATIENCE_S))
+
+    def check_last_backup(self):
+        """Without faults, a run must succeed."""
+        before = self.backups.restores
+        self.backups.begin()
+        self.check_backups()
+        assert self.backups.restores > before, (
+            self.backups.log.read_text()[-2000:])
 
     def check_views(self):
         witness = self.witness
@@ -342,7 +364,7 @@ class Run:
         for producer in self.producers:
             producer.is_paused = False
         self.recovered_at = math.inf
-        self.faults.run(seconds, self.watch)
+        self.faults.run(seconds, self.watch_and_back_up)
         self.wait_recovered()
         self.recovered_at = time.monotonic()
         self.rounds += 1
@@ -380,6 +402,7 @@ class Run:
 
     def finish(self):
         """The records that the reader saw are still there, on all copies."""
+        self.check_last_backup()
         for partition in ALL_PARTITIONS:
             topic = topic_of(partition)
             if topic.expires or topic.is_compacted:
@@ -406,6 +429,8 @@ class Run:
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
         self.say(f"the Lua pipeline summed {len(self.payments())} payments")
+        self.say(f"{self.backups.restores} of {self.backups.runs} backups "
+                 "finished, and were restored")
         self.say(self.group.summary())
         for topic, deliveries in self.deliveries.items():
             confirmed = sum(one.is_confirmed for one in deliveries)

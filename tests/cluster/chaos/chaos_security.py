@@ -5,7 +5,7 @@ import shutil
 from secure import PASSWORD
 
 CONFIG = """
-security = { mode = "enforce", acls = {} }
+security = { mode = "enforce", superusers = { "User:keeper" }, acls = {} }
 local names = { "*" } -- dead letters need their exact names
 for name in pairs(topics) do table.insert(names, name .. ".dlq") end
 for _, acl in ipairs({ { topic = names }, { group = "*" }, { cluster = true },

@@ -3,6 +3,19 @@
 #include "lib/fixture.h"
 #include "wire/batch.h"
 
+static void a_piece_fits_unless_it_lacks_needed_tombstones(void **state)
+{
+    struct manifest_partition p = {.compacted = 40, .count = 1};
+
+    assert_true(backup_join_piece(&p, 20, -1, -1));
+    assert_true(backup_join_piece(&p, 20, 90, 40));
+    assert_false(backup_join_piece(&p, 20, 90, 41));
+    assert_true(backup_join_piece(&p, 50, 90, 50));
+    assert_int_equal(p.compacted, 40);
+    assert_true(backup_join_piece(&p, 20, 0, 0));
+    assert_int_equal(p.compacted, 20);
+}
+
 static void backup_follows_growth_retention_compaction_and_cuts(void **state)
 {
     static const struct {
@@ -106,6 +119,7 @@ static void backup_ends_a_segment_that_is_full_or_partly_deleted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_piece_fits_unless_it_lacks_needed_tombstones),
         cmocka_unit_test(backup_follows_growth_retention_compaction_and_cuts),
         cmocka_unit_test(backup_checks_what_the_crc_leaves_out),
         cmocka_unit_test(backup_clears_the_producer_and_nothing_else),
