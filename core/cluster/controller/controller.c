@@ -298,6 +298,11 @@ controller_list_peers(const struct mesh_config *config, struct arena *arena)
     return peers;
 }
 
+static void controller_on_doubted(void *arg)
+{
+    ((struct controller *)arg)->boot.may_lack_schemas = true;
+}
+
 static enum err controller_open_quorum(struct controller *controller,
                                        struct why *why)
 {
@@ -311,6 +316,7 @@ static enum err controller_open_quorum(struct controller *controller,
         .replaced = controller_on_replaced,
         .quorum = controller_quorum_options(controller),
         .installed = controller_on_installed,
+        .doubted = controller_on_doubted,
         .joined = controller_on_joined,
         .left = controller_on_left};
     struct arena arena = {0};
@@ -336,6 +342,8 @@ static enum err controller_open_quorum(struct controller *controller,
     }
     controller->quorum = membership_quorum(controller->membership);
     controller_disk_note_quorum(controller);
+    controller->boot.may_lack_schemas = quorum_may_lack_entries(
+        controller->quorum, controller->disk.facts.is_only_voter);
     controller_news_start(controller);
     if (options.peers_count > 0) {
         controller_missing_begin(controller);

@@ -11,6 +11,8 @@
  * On a single node that has all else, the registration is the first entry of
  * its term (controller_boot_opening()), so a start waits for only one write. */
 #include "cluster/controller/controller_private.h"
+#include "base/trace.h"
+#include "cluster/controller/controller_schema_ids.h"
 #include "cluster/controller/features.h"
 #include "cluster/controller/spread.h"
 #include "metadata/model/defaults_core.h"
@@ -217,6 +219,31 @@ static void controller_boot_report(struct controller *controller)
     }
 }
 
+static void controller_boot_skipped(struct controller_change *change)
+{
+    if (change->err == ERR_NONE) {
+        change->controller->boot.may_lack_schemas = false;
+        trace(TRACE_INFO,
+              "the metadata may lack recent changes, so new schemas skip the "
+              "ids up to %d",
+              change->command.change_registry.last_id);
+    }
+    controller_boot_done(change);
+}
+
+static void controller_boot_skip(struct controller *controller)
+{
+    struct controller_change *change = &controller->boot.skip;
+
+    if (change->done == NULL && !controller->closing &&
+        controller_leader_id(controller) >= 0) {
+        *change = (struct controller_change){.controller = controller,
+                                             .prepare = controller_prepare_skip,
+                                             .done = controller_boot_skipped};
+        controller_change(change);
+    }
+}
+
 /* Whether this broker registered as a single node, with a host that is useless
  * to the clients of the peers that it has now. */
 static bool controller_boot_has_other_host(const struct controller *controller)
@@ -267,8 +294,10 @@ static void controller_boot_finish(struct controller *controller)
 {
     void (*ready)(void *, const struct controller_report *) = controller->ready;
 
-    if (ready != NULL && controller->boot.has_logs &&
-        controller_boot_has_gathered(controller)) {
+    if (controller_skip_is_due(controller) && !controller->is_stopping) {
+        controller_boot_skip(controller);
+    } else if (ready != NULL && controller->boot.has_logs &&
+               controller_boot_has_gathered(controller)) {
         controller_disk_review(controller);
         controller->ready = NULL;
         ready(controller->options.arg, &controller->report);
@@ -280,6 +309,7 @@ static void controller_boot_logs_opened(struct controller *controller,
 {
     controller_missing_forget(controller);
     controller->report = *report;
+    controller->boot.may_lack_schemas |= report->strays > 0;
     controller->boot.has_logs = true;
     controller->boot.has_logs_ms = env_now_ms(controller->env);
     controller_boot_finish(controller);

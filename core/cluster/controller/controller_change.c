@@ -173,6 +173,7 @@ static enum err controller_change_prepare(struct controller_change *change)
         err = state_guard_mirrors(meta_state(meta), &change->command,
                                   &change->why);
     }
+    err = err ? err : controller_guard_schema_ids(change);
     if (err == ERR_NONE && !change->check_only) {
         err =
             controller_change_encode(change, meta_state(meta)->schema_version);

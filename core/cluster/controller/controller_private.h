@@ -16,6 +16,8 @@ struct controller_boot {
     /* Each is under way while its `done` is set. */
     struct controller_change duty;
     struct controller_change registration;
+    struct controller_change skip;
+    bool may_lack_schemas; /* so schema ids must skip */
     struct arena
         opening;       /* the command that a single node's term begins with */
     bool has_reported; /* the metadata has the defaults of this run */
@@ -175,6 +177,13 @@ void controller_boot_next(struct controller *controller);
 /* This broker's registration, for the entry that its term begins with; null
  * when it is to come later, or is there. */
 struct str controller_boot_opening(struct controller *controller);
+
+/* controller_schema_ids.c */
+/* Whether this broker must store a skip before it gives out a schema id. */
+bool controller_skip_is_due(const struct controller *controller);
+/* Before any change is proposed: delays a change of the registry while a skip
+ * is due, and adds one to an import that needs it. Errors: ERR_BUSY. */
+MUST_USE enum err controller_guard_schema_ids(struct controller_change *change);
 
 /* controller_clocks.c */
 

@@ -104,11 +104,16 @@ static bool intake_is_frugal(enum command_type type)
            type == COMMAND_CHANGE_TRANSACTIONS || type == COMMAND_CHANGE_QUEUES;
 }
 
-/* An open transaction holds consumers back, so it can always end. */
+/* An open transaction holds consumers back, so it can always end. A start
+ * or a promotion may have to skip schema ids. */
 static bool intake_is_vital(const struct command *command)
 {
     const struct command_change_transactions *c = &command->change_transactions;
+    const struct command_change_registry *r = &command->change_registry;
 
+    if (command->type == COMMAND_CHANGE_REGISTRY) {
+        return r->schemas_count + r->versions_count + r->subjects_count == 0;
+    }
     if (command->type != COMMAND_CHANGE_TRANSACTIONS) {
         return command_is_vital(command->type);
     }

@@ -42,6 +42,9 @@ struct membership_options {
     struct quorum_options quorum;
     /* An image has replaced the whole state of meta. */
     void (*installed)(void *arg);
+    /* A peer's folder suggests that the cluster goes on from old metadata.
+     * NULL: not told. */
+    void (*doubted)(void *arg);
     /* membership_is_voter() has become true. NULL: not told. */
     void (*joined)(void *arg);
     /* The cluster has removed this node, now or before this start. The node

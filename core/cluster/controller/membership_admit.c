@@ -142,6 +142,15 @@ static void admit_describe_history(const struct membership *m,
     }
 }
 
+/* An old folder may get to vote if there is no leader. A diverged peer has
+ * changes that this cluster lacks. */
+static bool admit_raises_doubt(const struct membership *m,
+                               const struct member_hello *hello)
+{
+    return (hello->is_outdated && quorum_leader(m->quorum) == 0) ||
+           (hello->is_diverged && env_now_ms(m->env) >= m->diverged_until_ms);
+}
+
 void membership_admit_request(void *arg, struct mesh_request *request)
 {
     struct membership *m = arg;
@@ -155,6 +164,9 @@ void membership_admit_request(void *arg, struct mesh_request *request)
         quorum_node_id((uint64_t)hello.id) != request->from) {
         mesh_refuse(request, ERR_MALFORMED);
         return;
+    }
+    if (m->options.doubted != NULL && admit_raises_doubt(m, &hello)) {
+        m->options.doubted(m->options.quorum.arg);
     }
     if (hello.is_diverged) {
         m->diverged_node = request->from;

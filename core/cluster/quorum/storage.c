@@ -228,14 +228,9 @@ uint64_t storage_starts(const struct storage *storage)
     return storage->kept.starts;
 }
 
-/* After a crash, only the machine can show that the log's end is missing. */
 bool storage_may_lack_entries(const struct storage *storage, bool is_alone)
 {
-    bool is_unchecked = !storage->is_new && !storage->clean &&
-                        storage->options.machine_applied == 0;
-
-    return storage->is_older ||
-           (is_alone && (storage->was_cut || is_unchecked));
+    return storage->is_older || (is_alone && storage->may_lack_end);
 }
 
 bool storage_was_clean(const struct storage *storage)

@@ -99,7 +99,10 @@ static enum err storage_check_log(struct storage *storage,
     if (report->end_offset < report->start_offset || report->start_offset < 1) {
         return why_set(why, ERR_DAMAGED, "the log of entries has no start");
     }
-    storage->was_cut = report->cut_bytes > 0;
+    /* After a crash, only the machine can show that entries are missing. */
+    storage->may_lack_end =
+        report->cut_bytes > 0 || (!storage->is_new && !storage->clean &&
+                                  storage->options.machine_applied == 0);
     log_set_visible_end(storage->log, report->end_offset);
     tail_init(&storage->tail, (uint64_t)report->start_offset);
     storage->durable = (uint64_t)report->end_offset - 1;

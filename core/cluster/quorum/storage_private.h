@@ -42,10 +42,10 @@ struct storage {
     struct stable_term kept; /* ahead of the disk while term_job runs */
     struct storage_term_job term_job;
     bool is_new;
-    bool clean;    /* the run before this one ended cleanly */
-    bool was_cut;  /* this start has cut a torn end off the log */
-    bool is_older; /* than the run that stopped last in this data folder */
-    bool begun;    /* this run is counted in kept.starts */
+    bool clean;        /* the run before this one ended cleanly */
+    bool may_lack_end; /* of the log, as this start found it */
+    bool is_older;     /* than the run that stopped last in this data folder */
+    bool begun;        /* this run is counted in kept.starts */
     struct arena checkpoint_arena;
     struct stable_checkpoint checkpoint;
     struct tail tail;

@@ -4,9 +4,11 @@
  * command again when it is applied. */
 #include "server/admin/admin.h"
 
+#include "cluster/controller/controller_schema_ids.h"
 #include "metadata/model/mirror_core.h"
+#include "metadata/state/schema_ids_core.h"
 
-enum { CHANGE_REASON_BYTES_MAX = 1000 };
+enum { CHANGE_REASON_BYTES_MAX = 1000, CHANGE_SKIPS_MAX = 100 };
 
 struct changes {
     struct admin_call *call;
@@ -14,6 +16,8 @@ struct changes {
     struct str source;
     struct change *first;
     size_t pending;
+    struct controller_change skip;
+    int skips;      /* attempts */
     struct why why; /* of a failure; otherwise empty */
 };
 
@@ -123,6 +127,36 @@ static void change_stop(struct admin_call *call)
     change_start(all);
 }
 
+static void change_skipped(struct controller_change *skip);
+
+/* The copied records may have schema ids that only the source knows. The skip
+ * comes first, so that no crash leaves a promotion without it. */
+static void change_skip(struct changes *all)
+{
+    all->skip =
+        (struct controller_change){.controller = all->call->options->controller,
+                                   .prepare = controller_prepare_skip,
+                                   .by = admin_author(all->call),
+                                   .done = change_skipped};
+    controller_change(&all->skip);
+}
+
+static void change_skipped(struct controller_change *skip)
+{
+    struct changes *all = container_of(skip, struct changes, skip);
+
+    controller_change_end(skip);
+    if (skip->err == ERR_BUSY && ++all->skips < CHANGE_SKIPS_MAX) {
+        change_skip(all);
+        return;
+    }
+    if (skip->err) {
+        why_set(&all->why, skip->err, "nothing was promoted: %s",
+                skip->why.text);
+    }
+    change_start(all);
+}
+
 static void change_promote(struct admin_call *call)
 {
     struct changes *all = ARENA_NEW(&call->arena, struct changes);
@@ -139,7 +173,13 @@ static void change_promote(struct admin_call *call)
          name != NULL && all->why.text[0] == '\0'; name = name->next) {
         change_add(all, name->text, (struct uuid){0});
     }
-    change_start(all);
+    if (all->first != NULL && all->why.text[0] == '\0' &&
+        schema_ids_promotion_skips(controller_state(call->options->controller),
+                                   all->next.name)) {
+        change_skip(all);
+    } else {
+        change_start(all);
+    }
 }
 
 const struct admin_verb admin_mirror_change_verbs[] = {

@@ -3,6 +3,7 @@
 #include "tools/backup/recover_core.h"
 
 #include "metadata/state/draft_core.h"
+#include "metadata/state/schema_ids_core.h"
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/defaults_core.h"
 #include "base/array.h"
@@ -135,16 +136,16 @@ static enum err rewrite_producer_ids(struct rewrite *r)
 }
 
 /* Also for an empty registry, because all its schemas may have been lost. Below
- * its feature level, the later `migrate` skips the ids. */
+ * its feature level, the broker skips the ids when the level rises. */
 static enum err rewrite_schema_ids(struct rewrite *r)
 {
-    struct state_result result = {0};
-    struct state_step step = {
-        .state = r->state, .rows = r->rows, .result = &result};
+    uint32_t random;
+    struct command skip;
 
-    return r->state->schema_version < REGISTRY_LEVEL
-               ? ERR_NONE
-               : state_skip_schema_ids(&step);
+    memcpy(&random, r->input->random.bytes + 12, sizeof(random));
+    skip = schema_ids_skip(r->state, random);
+    return r->state->schema_version < REGISTRY_LEVEL ? ERR_NONE
+                                                     : rewrite_apply(r, &skip);
 }
 
 /* --- topics from folders --- */

@@ -4,13 +4,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import chaos_schemas
 import pytest
-from registries import LISTENERS, at, body, framed, record
+from registries import LISTENERS, at, body, framed, has_skipped, record
 
 from cluster import Cluster, until
 from metadata import LIMIT, commit_until_the_log_is_cut, stored_levels
 from recovery import kill_all, recover
-
-SKIPPED = 100_000
 
 
 def version(number):
@@ -212,7 +210,7 @@ def test_a_recovery_gives_no_lost_id_another_meaning(cluster):
     kill_all(cluster)
     recover(node, "--yes")
     cluster.start(node)
-    assert at(node).register("s", version(3)) == 2 + SKIPPED
+    assert has_skipped(at(node).register("s", version(3)), 1)
     assert schema_of(node, 1) == version(1)
     at(node).get("/schemas/ids/2", 40403)
 
@@ -227,7 +225,7 @@ def test_a_recovery_without_metadata_skips_ids_too(new_cluster):
     for name in ("quorum", "meta.db"):
         (node.data / name).rename(node.folder / name)
     recover(node, "--yes")
-    assert at(node.start()).register("s", version(2)) == 1 + SKIPPED
+    assert has_skipped(at(node.start()).register("s", version(2)), 0)
 
 
 def test_schemas_need_level_9(new_cluster):

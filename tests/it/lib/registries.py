@@ -125,3 +125,8 @@ def decoded(served, topic):
 
 def at(node):
     return Registry(node.log.read_text)
+
+
+def has_skipped(new_id, last_id, skips=1):
+    """Whether an id follows the last one after 1 to `skips` random skips."""
+    return 100_001 < new_id - last_id <= skips * 5_100_000

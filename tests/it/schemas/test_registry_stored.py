@@ -8,7 +8,7 @@ import pytest
 import calls
 from backups import backup, restored, run, spawn, write
 from node import Node
-from registries import AdminRegistry, record
+from registries import AdminRegistry, has_skipped, record
 from secure import running
 from waiting import until
 
@@ -89,7 +89,7 @@ def test_a_backup_has_the_changes_during_its_run(node, tmp_path):
         assert slow.wait() == 0, slow.stderr.read()
     with restored(folder) as copy:
         assert tables(copy) == FILLED
-        assert AdminRegistry(copy.data).register("new", D) == 100_004
+        assert has_skipped(AdminRegistry(copy.data).register("new", D), 3)
     assert sorted(os.listdir(folder)) == [
         "backup.lock", "log", "manifest", "meta.db"]
     assert backup(node, folder)["copied_bytes"] == 0
@@ -100,7 +100,7 @@ def test_an_id_from_after_the_backup_keeps_its_meaning(node, tmp_path):
     assert AdminRegistry(node.data).register("s", A) == 1
     with restored(tmp_path / "backup") as copy:
         registry = AdminRegistry(copy.data)
-        assert registry.register("s", B) == 100_001
+        assert has_skipped(registry.register("s", B), 0)
         registry.get("/schemas/ids/1", 40403)
         registry.call("PUT", "/mode/lost", {"mode": "IMPORT"})
         assert registry.register("lost", A, id=1) == 1

@@ -148,6 +148,18 @@ local function chosen(body, name)
         or errors.raise(42202, "\"%s\" must be a number from 1 to %d", name, store.NUMBER_END - 1)
 end
 
+---Chooses an id after an import or a skip has reached the highest one. Ids that the registry has lost lie in short
+---runs, so a hash is very unlikely to hit one.
+---@param fingerprint string
+---@return integer
+local function scattered_id(fingerprint)
+    local half, hash = store.NUMBER_END // 2, tonumber(fingerprint:sub(1, 12), 16)
+    while store.schema(half + hash % half) do
+        hash = hash + 1000003
+    end
+    return half + hash % half
+end
+
 ---@param request registry.Request
 ---@return table
 function register.add(request)
@@ -174,8 +186,7 @@ function register.add(request)
         errors.raise(40901, "the schema is incompatible with subject \"%s\" at level %s:\n%s", subject, level,
             table.concat(problems, "\n"))
     end
-    id = store.ids(new.fingerprint)[1] or versions.number(store.last_id() + 1)
-        or errors.raise(42209, "an import has used the highest id, so new schemas need the mode IMPORT and a free id")
+    id = store.ids(new.fingerprint)[1] or versions.number(store.last_id() + 1) or scattered_id(new.fingerprint)
     return store_version(request, new, { subject = subject, version = next_number(subject), id = id })
 end
 
