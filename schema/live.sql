@@ -100,7 +100,9 @@ create temp table queues (
     failed integer,
     dead integer,
     problem text,
-    broker integer
+    broker integer,
+    backlog integer,
+    workers integer
 );
 
 -- From "offset" on, the columns have the order of a range of live.queues.

@@ -35,3 +35,6 @@ def test_a_queue_shows_why_its_records_wait(start_brokers, console):
         member.acknowledge(held)
         expect(tile(page, "Blocked")).to_have_text("1")
     expect(page.get_by_text("No worker is fetching")).to_be_visible()
+    expect(tile(page, "Backlog")).to_have_text("4")
+    page.go_back()
+    expect(row(page, group)).to_contain_text("None")

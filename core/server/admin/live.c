@@ -216,7 +216,7 @@ const struct admin_verb admin_live_verbs[] = {
      live_producers, ADMIN_ALL,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.queues",
-     "Lists the loaded queues; \"records\": true adds their open records; "
+     "Lists the queues; \"records\": true adds their open records; "
      "\"group\", \"topic\" and \"partition\": only that queue's first row.",
      live_queues, ADMIN_CAPABLE, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"live.pipelines",

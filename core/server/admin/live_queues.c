@@ -1,12 +1,14 @@
 /* live_queues.c - the verb live.queues. */
 #include "server/admin/live.h"
 
-#include "server/queue/queue_survey.h"
+#include "server/admin/queue_backlog.h"
 
 struct live_queues {
     struct admin_call *call;
     struct queue_survey survey;
-    struct arena arena; /* of one portion */
+    struct arena arena;          /* of one portion */
+    struct map written;          /* the loaded queues, by live_queues_key() */
+    struct queue_report *stored; /* the next one of queue_backlog_list() */
 };
 
 /* Arrays keep a million records within the 64 MiB of a relayed answer. */
@@ -30,39 +32,102 @@ static void live_queues_ranges(struct json *row,
     jsonwrite_end(&ranges);
 }
 
+static void live_queues_write(struct admin_call *call,
+                              const struct queue_report *report)
+{
+    const struct live_queues *live = call->own;
+    struct json row;
+
+    if (!admin_allows(
+            call, (struct access){ACL_DESCRIBE, ACL_GROUP, report->group_id}) ||
+        !admin_allows(
+            call, (struct access){ACL_DESCRIBE, ACL_TOPIC, report->topic})) {
+        return;
+    }
+    row = JSON_BEGIN(
+        call->out, JSON_TEXT("group_id", report->group_id),
+        JSON_TEXT("topic", report->topic),
+        JSON_NUMBER("partition", report->partition),
+        JSON_NUMBER("start_offset", report->stats.start),
+        JSON_NUMBER("next_offset", report->stats.next),
+        JSON_NUMBER("open", report->stats.open),
+        JSON_WORD("problem", report->problem), live_name_broker(call),
+        JSON_NUMBER_OR_NULL("backlog", queue_backlog_count(call, report)),
+        JSON_NUMBER("workers", report->workers));
+    for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
+        JSON_ADD(&row, JSON_NUMBER(queue_states[i], report->stats.states[i]));
+    }
+    if (live->survey.has_rows) {
+        live_queues_ranges(&row, report);
+    }
+    admin_end_row(call, &row);
+}
+
+/* The name of a topic has no space. */
+static struct str live_queues_key(struct live_queues *live,
+                                  const struct queue_report *report)
+{
+    return arena_printf(&live->arena, "%d %s %.*s", (int)report->partition,
+                        report->topic.ptr, STR_ARG(report->group_id));
+}
+
 static bool live_queues_row(struct admin_call *call)
 {
-    struct queue_survey *survey = &((struct live_queues *)call->own)->survey;
+    struct live_queues *live = call->own;
+    struct queue_survey *survey = &live->survey;
     const struct queue_report *report = survey->first;
-    struct json row;
 
     if (report == NULL) {
         return false;
     }
     survey->first = report->next;
     survey->is_complete |= !str_is_null(survey->group_id);
-    if (!admin_allows(
-            call, (struct access){ACL_DESCRIBE, ACL_GROUP, report->group_id}) ||
-        !admin_allows(
-            call, (struct access){ACL_DESCRIBE, ACL_TOPIC, report->topic})) {
-        return true;
-    }
-    row = JSON_BEGIN(call->out, JSON_TEXT("group_id", report->group_id),
-                     JSON_TEXT("topic", report->topic),
-                     JSON_NUMBER("partition", report->partition),
-                     JSON_NUMBER("start_offset", report->stats.start),
-                     JSON_NUMBER("next_offset", report->stats.next),
-                     JSON_NUMBER("open", report->stats.open),
-                     JSON_WORD("problem", report->problem),
-                     live_name_broker(call));
-    for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
-        JSON_ADD(&row, JSON_NUMBER(queue_states[i], report->stats.states[i]));
-    }
-    if (survey->has_rows) {
-        live_queues_ranges(&row, report);
-    }
-    admin_end_row(call, &row);
+    (void)map_put(&live->written, live_queues_key(live, report), live);
+    live_queues_write(call, report);
     return true;
+}
+
+static bool live_queues_is_asked(const struct queue_survey *survey,
+                                 const struct queue_report *report)
+{
+    return str_is_null(survey->group_id) ||
+           (str_eq(survey->group_id, report->group_id) &&
+            str_eq(survey->topic, report->topic) &&
+            survey->partition == report->partition);
+}
+
+static bool live_queues_stored_row(struct admin_call *call)
+{
+    struct live_queues *live = call->own;
+    struct queue_report report;
+
+    if (live->stored == NULL) {
+        return false;
+    }
+    report = *live->stored;
+    if (++live->stored->partition >=
+        queue_backlog_partitions(call, report.topic)) {
+        live->stored = report.next;
+    }
+    if (live_queues_is_asked(&live->survey, &report) &&
+        map_find(&live->written, live_queues_key(live, &report)) == NULL &&
+        queue_backlog_read(call, &report)) {
+        live_queues_write(call, &report);
+    }
+    arena_reset(&live->arena);
+    return true;
+}
+
+static void live_queues_end(struct admin_call *call)
+{
+    map_fini(&((struct live_queues *)call->own)->written);
+    admin_done(call);
+}
+
+static void live_queues_add_stored(struct admin_call *call)
+{
+    ((struct live_queues *)call->own)->stored = queue_backlog_list(call);
+    admin_rows(call, live_queues_stored_row, live_queues_end);
 }
 
 static void live_queues_ask(struct admin_call *call)
@@ -75,8 +140,10 @@ static void live_queues_written(struct admin_call *call)
     struct live_queues *live = call->own;
 
     arena_reset(&live->arena);
-    if (live->survey.is_complete || call->is_gone) {
-        admin_done(call);
+    if (call->is_gone) {
+        live_queues_end(call);
+    } else if (live->survey.is_complete) {
+        admin_continue(call, live_queues_add_stored);
     } else {
         admin_continue(call, live_queues_ask);
     }

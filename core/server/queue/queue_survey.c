@@ -139,6 +139,10 @@ static bool survey_report(struct queue_survey *survey,
     report->topic = arena_str(survey->arena, source.named->name);
     report->partition = place->partition;
     report->stats = queue_stats(queue->core);
+    list_each(node, &queue->partitions)
+    {
+        report->workers++;
+    }
     for (int i = 0; i < QUEUE_STATE_COUNT; i++) {
         survey->states[i] += report->stats.states[i];
     }

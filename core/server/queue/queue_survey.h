@@ -14,6 +14,7 @@ struct queue_report {
     struct str topic;
     int32_t partition;
     struct queue_stats stats;
+    int32_t workers;     /* the members that fetch from it */
     const char *problem; /* the worst; NULL: none */
     const char *remedy;
     int64_t needed_retention_ms; /* of a job that expires too early; 0: none */

@@ -76,6 +76,12 @@ static const char lost_query[] =
     "  and c.end_offset >= live_log_start(l.topic, l.partition)) "
     "group by group_id, topic order by group_id, topic";
 
+/* The rows of an older broker have workers, but do not count them. */
+static const char idle_query[] =
+    "select group_id, topic, sum(backlog) from queues group by group_id, topic "
+    "having max(ifnull(workers, 1)) = 0 and sum(backlog) > 0 "
+    "order by group_id, topic";
+
 struct local {
     struct doctor *doctor;
     struct str text; /* of the first column of the last row */
@@ -169,6 +175,29 @@ static bool lost_row(void *arg, const struct sql_value *values, size_t count)
     return true;
 }
 
+/* A row of idle_query. It is not a problem: some workers run only at times. */
+static bool idle_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+    int64_t jobs = values[2].whole;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_ADVICE,
+        arena_printf(
+            arena, "group \"%.*s\" has no worker for topic \"%.*s\": %s job%s",
+            STR_ARG(group), STR_ARG(values[1].bytes),
+            print_number(arena, jobs).ptr, jobs == 1 ? " waits" : "s wait"),
+        arena_printf(arena,
+                     "start a worker, or run `tidemark group delete %s` if "
+                     "nobody needs the group",
+                     shell_word(arena, group, "GROUP").ptr));
+    return true;
+}
+
 /* Looks at the groups, if the broker is of that cluster. */
 static enum err groups_ask(struct local *local, struct sql *sql,
                            struct str cluster, struct sql_mistake *mistake)
@@ -181,6 +210,8 @@ static enum err groups_ask(struct local *local, struct sql *sql,
                        "the broker on this machine is of another cluster");
     }
     err = err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
+    sink.row = idle_row;
+    err = err ? err : sql_run(sql, str_of(idle_query), &sink, mistake);
     sink.row = lost_row;
     return err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
 }

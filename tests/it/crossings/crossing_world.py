@@ -271,7 +271,8 @@ class World:
         problems = "".join(
             " ".join(map(str, finding.values())) + "\n"
             for finding in map(json.loads, text.splitlines())
-            if finding["status"] != "ok")
+            if finding["status"] != "ok"
+            and "has no worker" not in finding["text"])  # true between reads
         for case in cases:
             case.outcome.alarms = case.own_lines(problems)
             case.outcome.doctor += case.outcome.alarms

@@ -86,7 +86,8 @@ def test_each_open_record_says_why_it_waits(site):
         metrics = pages.metrics()
         assert value(metrics, "problems", kind="queue") >= 1
         assert value(metrics, "queue_records", state="blocked") == 1
-    until(lambda: not rows(site, f"select * from queues {where}"))
+    until(lambda: rows(site, f"select workers, open, ready from queues {where}")
+          == [(0, 5, 5)])
     assert value(pages.metrics(), "queue_events_total",
                  event="accepted") == accepted + 1
 
@@ -182,3 +183,6 @@ def test_a_user_needs_rights_on_the_group_and_the_topic(site):
             assert len(remote.rows("select * from queue_records")) == 2 * may
             with site.connect(user) as raw:
                 assert len(calls.verb(raw, "live.queues")[:-1]) == may
+    for user in users:
+        assert len(site.remote(user).rows("select * from queues")) == (
+            user == "both")

@@ -19,7 +19,7 @@ const STATES = {
   dead: { label: "Dead", tone: "bad", hint: "without a letter yet" },
 };
 
-const SUMS = sql.raw(Object.keys(STATES).map((state) => `sum(${state}) as ${state}`).join(", "));
+const SUMS = sql.raw(["backlog", ...Object.keys(STATES)].map((state) => `sum(${state}) as ${state}`).join(", "));
 
 /** @param {Row} counts */
 function stateBar(counts) {
@@ -31,14 +31,15 @@ function stateBar(counts) {
 
 /** @param {Row} counts */
 const picture = (counts) => [
-  tiles(Object.entries(STATES).map(([state, { label, tone, hint }]) =>
-    tile({ label, value: format.count(counts[state]), hint, tone: counts[state] > 0 ? tone : "" }))),
+  tiles([tile({ label: "Backlog", value: format.count(counts.backlog), hint: "open or unread" }),
+    ...Object.entries(STATES).map(([state, { label, tone, hint }]) =>
+      tile({ label, value: format.count(counts[state]), hint, tone: counts[state] > 0 ? tone : "" }))]),
   stateBar(counts),
 ];
 
-/** @param {string} [group] @param {string} [topic] */
-const noQueue = (group = "GROUP", topic = "TOPIC") => empty(
-  { title: "No worker is fetching", icon: "queues", text: "A queue appears here while a member of its share group fetches from it." },
+/** @param {string} [group] @param {string} [topic] @param {string} [text] */
+const noQueue = (group = "GROUP", topic = "TOPIC", text = "A queue appears here when a member of its share group has fetched from it.") => empty(
+  { title: "No worker is fetching", icon: "queues", text },
   command(["tidemark", "consume", topic, "--queue", group]));
 
 /** @param {Row} queue @param {number} offset */
@@ -58,6 +59,9 @@ function reasonOf(queue, { state, due, blocker, to, member }) {
 
 /** @param {Row} queue */
 function oldestRecords(queue) {
+  if (queue.workers === 0 && queue.ranges.length === 0) {
+    return card({}, noQueue(queue.group_id, queue.topic, "Jobs wait until a worker starts, or until retention deletes them."));
+  }
   const ranges = queue.ranges.slice(0, RANGES_SHOWN).map((/** @type {any[]} */ [offset, count, state, deliveries, due, blocker, to, member]) =>
     ({ offset, count, state, deliveries, due, blocker, to, member }));
   return card({ title: "Oldest open records", hint: "The SQL table queue_records has all of them.", flush: true },
@@ -83,13 +87,16 @@ function queuePage(view) {
 function queueTable(view) {
   return table(view, {
     search: "Search groups and topics",
-    sort: "open",
+    sort: "backlog",
     descending: true,
     columns: [
       { key: "place", label: "Queue", sortable: true,
         cell: ({ group_id: id, topic, partition }) => h("a.clip", { href: href(["queues", id, topic, partition]) }, `${topic}-${partition}`) },
       { key: "group_id", label: "Group", sortable: true, format: (id) => h("a.clip.muted", { href: href(["groups", id]), title: id }, id) },
-      { key: "open", label: "Open", numeric: true, sortable: true },
+      { key: "backlog", label: "Backlog", numeric: true, sortable: true },
+      { key: "workers", label: "Workers", numeric: true, sortable: true,
+        cell: ({ workers, backlog }) => (workers === 0 && backlog > 0 ? badge("None", "warn") : format.count(workers)) },
+      { key: "open", label: "Open", numeric: true, sortable: true, wide: true },
       { label: "States", cell: stateBar },
       { key: "problem", label: "Problem", sortable: true, wide: true, format: (text) => h("span.toned.warn", sentence(text)) },
     ],
@@ -104,6 +111,6 @@ export default async function (view) {
   await loadStyle("pages/queues.css");
   if ("group" in view.params) return queuePage(view);
   const summary = live(view, (signal) => query(sql`select ${SUMS} from queues`, { signal }), ([sums]) => sums.ready !== null && picture(sums));
-  return page({ title: "Queues", subtitle: "The open records of share groups. A group's lag also counts the records that no fetch has reached." },
+  return page({ title: "Queues", subtitle: "The unfinished records of share groups. A record is open once a fetch has reached it." },
     summary, card({ flush: true }, queueTable(view)));
 }
