@@ -18,6 +18,8 @@ static const struct setting_alias settings_aliases[] = {
 
 #define LISTENER_IN_FILE "listeners = { { bind = \"127.0.0.1:9092\" } }"
 #define LISTENER_IN_SET  "listeners.1.bind=127.0.0.1:9092"
+#define OF_ALL_QUEUES(key)                                                     \
+    "groups = { [\"*\"] = { queue = { " key " = ... } } } in config.lua"
 
 /* What to write instead. The last two are what people try first. */
 static const struct setting_hint settings_hints[] = {
@@ -36,6 +38,12 @@ static const struct setting_hint settings_hints[] = {
     {"log.dir", "node.data_dir", NULL},
     {"log.dirs", "node.data_dir", NULL},
     {"metadata.log.dir", "node.data_dir", NULL},
+    {"group.share.delivery.count.limit", OF_ALL_QUEUES("deliveries"), NULL},
+    {"group.share.partition.max.record.locks", OF_ALL_QUEUES("window"), NULL},
+    {"group.share.record.lock.duration.ms", OF_ALL_QUEUES("lock"), NULL},
+    {"group.share.heartbeat.interval.ms", "coordinator.consumer_heartbeat",
+     NULL},
+    {"group.share.session.timeout.ms", "coordinator.consumer_session", NULL},
     {"bind", LISTENER_IN_FILE, LISTENER_IN_SET},
     {"port", LISTENER_IN_FILE, LISTENER_IN_SET},
 };

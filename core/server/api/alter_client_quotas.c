@@ -185,7 +185,8 @@ static void alter_quotas_gather(struct alter_quotas *a,
     map_fini(&seen);
 }
 
-/* Each entry of the answer repeats its entity. */
+/* Each entry of the answer repeats its entity, in Kafka's order: the client id
+ * before the user. */
 static void alter_quotas_echo(struct alter_quotas *a,
                               const struct alter_client_quotas_request *body)
 {
@@ -197,13 +198,18 @@ static void alter_quotas_echo(struct alter_quotas *a,
     for (int32_t i = 0; i < body->entries_count; i++) {
         const struct alter_client_quotas_request_entry_data *in =
             &body->entries[i];
+        bool swaps =
+            in->entity_count == 2 &&
+            str_eq(in->entity[1].entity_type, STR_LIT(QUOTA_TYPE_CLIENT_ID));
 
         entries[i].entity_count = in->entity_count;
         entries[i].entity = arena_array(a->r->arena, (size_t)in->entity_count,
                                         sizeof(*entries[i].entity));
         for (int32_t j = 0; j < in->entity_count; j++) {
-            entries[i].entity[j].entity_type = in->entity[j].entity_type;
-            entries[i].entity[j].entity_name = in->entity[j].entity_name;
+            int32_t to = swaps ? 1 - j : j;
+
+            entries[i].entity[to].entity_type = in->entity[j].entity_type;
+            entries[i].entity[to].entity_name = in->entity[j].entity_name;
         }
     }
 }

@@ -119,7 +119,8 @@ static struct str configs_setting_text(const struct configs_ask *ask,
 
 /* The setting with the cluster's values in place of this broker's. */
 static struct api_setting configs_in_force(const struct api *api,
-                                           const struct api_setting *own)
+                                           const struct api_setting *own,
+                                           struct arena *arena)
 {
     const struct image *image = controller_image(api->options.controller);
     struct api_setting setting = *own;
@@ -129,6 +130,14 @@ static struct api_setting configs_in_force(const struct api *api,
     if (own->with_acls != NULL &&
         authorizer_mode(image->auth) != AUTH_MODE_OFF) {
         setting.value = setting.initial = own->with_acls;
+    }
+    if (own->of_queues != NULL) {
+        struct queue_settings all =
+            queue_settings_declared(image->groups, STR_LIT(""));
+
+        setting.value = queue_config_text(own->of_queues, &all, arena).ptr;
+        setting.given =
+            strcmp(setting.value, own->initial) == 0 ? NULL : own->name;
     }
     if (str_is_null(name) ||
         image->feature_level < STATE_SCHEMA_OF_AGREEMENTS) {
@@ -316,7 +325,7 @@ int32_t configs_show_broker(const struct api *api,
     *out = arena_array(arena, all + THROTTLE_RATES, sizeof(**out));
     for (size_t i = 0; i < all; i++) {
         struct api_setting setting =
-            configs_in_force(api, &api->options.broker_settings[i]);
+            configs_in_force(api, &api->options.broker_settings[i], arena);
 
         if (configs_wants(ask, str_of(setting.name)) &&
             (setting.dynamic != NULL || !ask->only_dynamic)) {
@@ -397,7 +406,7 @@ static void configs_show_config(const struct api *api,
                     out);
     }
     if (setting != NULL) {
-        struct api_setting in_force = configs_in_force(api, setting);
+        struct api_setting in_force = configs_in_force(api, setting, arena);
 
         configs_add_setting(ask, &in_force, arena, out);
     } else if (!is_own) {

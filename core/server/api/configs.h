@@ -48,6 +48,8 @@ struct api_setting {
     struct str default_name; /* in defaults_core.h; null: it is not a default */
     const char *dynamic;     /* set by a client or an apply; may be NULL */
     const char *by_id;       /* set by a broker's id; may be NULL */
+    /* Not NULL: the value is this config of groups["*"]. */
+    const struct queue_config *of_queues;
 };
 
 /* The parts that the client asks for. */

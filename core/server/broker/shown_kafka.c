@@ -79,7 +79,7 @@ static const struct {
 };
 
 /* Room for the calls of shown_copy() in shown_add_aliases(). */
-enum { SHOWN_ALIASES = 6 };
+enum { SHOWN_ALIASES = 8 };
 
 struct shown_list {
     struct arena *arena;
@@ -208,6 +208,40 @@ static void shown_add_aliases(struct shown_list *list,
                "log.cleaner.backoff.ms");
     shown_copy(list, "node.id", "broker.id");
     shown_copy(list, "auto.create.topics.enable", "tidemark.auto_create");
+    shown_copy(list, "group.consumer.heartbeat.interval.ms",
+               "group.share.heartbeat.interval.ms")
+        ->type = TOPIC_CONFIG_INT;
+    shown_copy(list, "group.consumer.session.timeout.ms",
+               "group.share.session.timeout.ms")
+        ->type = TOPIC_CONFIG_INT;
+}
+
+/* In Kafka, the numbers of a queue have their defaults in broker configs. */
+static void shown_add_queues(struct shown_list *list)
+{
+    struct queue_settings initial = queue_settings_declared(NULL, STR_LIT(""));
+
+    for (size_t i = 0; i < QUEUE_CONFIGS; i++) {
+        const struct queue_config *config = &queue_configs[i];
+
+        if (config->key != NULL && config->type == TOPIC_CONFIG_INT) {
+            shown_append(
+                list,
+                (struct api_setting){
+                    .name =
+                        arena_printf(list->arena, "group.%s", config->name).ptr,
+                    .value =
+                        queue_config_text(config, &initial, list->arena).ptr,
+                    .about =
+                        arena_printf(list->arena,
+                                     "Set groups[\"*\"].queue.%s in "
+                                     "config.lua, and run `tidemark apply`.",
+                                     config->key)
+                            .ptr,
+                    .type = config->type,
+                    .of_queues = config});
+        }
+    }
 }
 
 /* Gives Kafka's names the types and the meanings that they have in Kafka. */
@@ -299,11 +333,12 @@ size_t shown_for_clients(const struct settings *settings,
 
     list.count = shown_settings(&used, initial, arena, &own);
     list.capacity = list.count + ARRAY_COUNT(shown_fixed) +
-                    ARRAY_COUNT(shown_times) + SHOWN_ALIASES;
+                    ARRAY_COUNT(shown_times) + SHOWN_ALIASES + QUEUE_CONFIGS;
     list.items = arena_array(arena, list.capacity, sizeof(*list.items));
     memcpy(list.items, own, list.count * sizeof(*own));
     shown_add_fixed(&list);
     shown_add_times(&list);
+    shown_add_queues(&list);
     shown_add_aliases(&list, &used, running->log_folder);
     shown_correct(&list, settings);
     shown_security(&list, &used);

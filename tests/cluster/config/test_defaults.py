@@ -1,6 +1,7 @@
 """The defaults of topics belong to the cluster, not to one broker's file."""
 import functools
 import json
+import time
 
 import pytest
 from folders import problem_texts, said
@@ -12,9 +13,10 @@ from metadata import LIMIT, level
 from retention import OFTEN, wait_for_retention
 
 TOPIC, BROKER = 2, 4
-DYNAMIC, STATIC = 3, 4
+BY_ID, DYNAMIC, STATIC, BUILT_IN = 2, 3, 4, 5
 INVALID_CONFIG, INVALID_REQUEST = 40, 42
 DAY = 86_400_000
+RETENTION = "log.retention.ms"
 
 
 def keep(time):
@@ -38,6 +40,16 @@ def alter(node, configs, name="", **fields):
 
 def store(node, configs, name="", **fields):
     assert alter(node, configs, name, **fields) == (0, None)
+
+
+def replace(node, configs, name=""):
+    """store() by AlterConfigs, which deletes the values that it leaves out."""
+    answer, = node.call("AlterConfigs", 2, Resources=[{
+        "ResourceType": BROKER, "ResourceName": name, "Configs": [
+            {"Name": key, "Value": str(value)}
+            for key, value in configs.items() if value is not None]}]
+    )["Responses"]
+    assert answer["ErrorCode"] == 0, answer
 
 
 def describe(node, kind, name):
@@ -121,6 +133,110 @@ def test_a_single_broker_takes_its_id_and_its_edited_file(single):
     wait_days(single, 9)
     assert node.sql("select new_value / ?, source from config_history", DAY
                     ) == [(1, "client"), (9, "config.lua")]
+
+
+def layers(config):
+    """The source and the days of each synonym."""
+    first = config["Synonyms"][0]
+    assert (config["ConfigSource"], config["Value"]) == (
+        first["Source"], first["Value"])
+    return [(s["Source"], int(s["Value"]) // DAY) for s in config["Synonyms"]]
+
+
+def hide_default(node, change=store):
+    change(node, {RETENTION: 50 * DAY})
+    change(node, {RETENTION: 60 * DAY}, "1")
+
+
+@pytest.mark.parametrize("change", [store, replace])
+def test_a_value_by_id_leaves_the_default(single, change):
+    node = single[1]
+    hide_default(node, change)
+    single.produce("t", [b"a"], timestamp=int(time.time() * 1000) - 40 * DAY)
+    restart(single, lambda: None)
+    assert layers(describe(node, BROKER, "1")[RETENTION]) == layers(
+        describe(node, TOPIC, "t")["retention.ms"]) == [
+        (BY_ID, 60), (DYNAMIC, 50), (STATIC, 30), (BUILT_IN, 7)]
+    assert layers(describe(node, BROKER, "")[RETENTION]) == [(DYNAMIC, 50)]
+    for value in None, 45 * DAY:
+        change(node, {RETENTION: value})
+        wait_days(single, 60)
+    for _ in range(2):
+        change(node, {RETENTION: None}, "1")
+        wait_days(single, 45)
+    wait_for_retention(single)
+    assert node.on_disk("t")
+
+
+def test_an_apply_replaces_a_value_by_id(single):
+    node = single[1]
+    hide_default(node)
+    assert "60d" in node.cli("export").stdout
+    assert "(60d) -> " in node.cli("apply", "--yes").stdout
+    wait_days(single, 30)
+    assert node.sql("select new_value / ? from config_history", DAY) == [
+        (50,), (60,), (30,)]
+
+
+def test_a_value_by_id_outlasts_a_restore_under_another_id(single):
+    node = single[1]
+    hide_default(node)
+    node.cli("backup", "saved")
+    node.lose_disk()
+    node.cli("restore", "saved", "--data", node.data, "--node-id", 7)
+    node.settings["node.id"] = 7
+    node.start()
+    wait_days(single, 60)
+    store(node, {RETENTION: None}, "7")
+    wait_days(single, 50)
+
+
+def test_a_value_by_id_stays_when_the_broker_gets_peers(new_cluster):
+    one, two, three = cluster = new_cluster()
+    cluster.configure(peers=[])
+    cluster.start(one).create("t")
+    hide_default(one)
+    store(one, {"num.partitions": 2}, "1")
+    restart(cluster, cluster.configure, one)
+    replace(one, {}, "1")  # tools remove throttles this way
+    assert "--entity-name 1" in alter(two, {RETENTION: None}, "2")[1]
+    assert "--entity-default" in alter(one, {RETENTION: DAY}, "1")[1]
+    store(three, {"num.partitions": 3})
+    assert describe(three, BROKER, "3")["num.partitions"]["Value"] == "3"
+    wait_days(cluster, 60)
+    for node in cluster:
+        store(node, {RETENTION: None}, str(node.id))
+    wait_days(cluster, 50)
+
+
+def test_level_9_refuses_to_change_a_default_by_id(new_cluster):
+    cluster = new_cluster(1, "topics = { t = {} }", **{LIMIT: 9})
+    node = cluster.start()[1]
+    store(node, {RETENTION: 50 * DAY})
+    for value in DAY, None:
+        error, message = alter(node, {RETENTION: value}, "1")
+        assert error == INVALID_REQUEST and "--entity-default" in message
+    for change in store, replace:
+        change(node, {"num.partitions": 2}, "1")
+    assert set(describe(node, BROKER, "")) == {RETENTION, "num.partitions"}
+    wait_days(cluster, 50)
+
+
+def test_kafkas_names_for_share_groups_lead_to_ours(single):
+    node = single[1]
+    edit(node, 'groups = { ["*"] = { queue = { lock = "9s" } } }')
+    node.cli("apply", "--yes")
+    shown = describe(node, BROKER, "1")
+    for end, value, ours in [
+            ("record.lock.duration.ms", "9000", "queue = { lock"),
+            ("delivery.count.limit", "5", "queue = { deliveries"),
+            ("partition.max.record.locks", "100000", "queue = { window"),
+            ("heartbeat.interval.ms", "1000", "coordinator.consumer_heartbeat"),
+            ("session.timeout.ms", "45000", "coordinator.consumer_session")]:
+        name = f"group.share.{end}"
+        assert ours in node.cli("config", "check", "--set", f"{name}=1000",
+                                status=1).stderr
+        assert shown[name]["Value"] == value
 
 
 def test_a_refused_request_changes_nothing(single):
@@ -284,5 +400,6 @@ def test_a_change_needs_the_right_and_is_audited(new_cluster):
     assert alter(node, {"num.partitions": 2})[0] == 31
     node.cli("acl", "allow", "User:ANONYMOUS", "alter_configs", "--cluster")
     store(node, {"num.partitions": 2})
-    assert "num.partitions" in node.cli(
-        "sql", "--csv", "select * from audit").stdout
+    store(node, {"num.partitions": 3}, "1")
+    audit = node.cli("sql", "--csv", "select * from audit").stdout
+    assert audit.count("num.partitions") == 2 and "for broker 1" in audit

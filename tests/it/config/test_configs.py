@@ -6,7 +6,8 @@ import pytest
 import calls
 import records
 from clients import OURS
-from config_calls import BROKER, CLIENT_METRICS, GROUP, LOGGER, TOPIC, describe
+from config_calls import (BROKER, CLIENT_METRICS, GROUP, LOGGER, TOPIC,
+                          alter_quotas, describe)
 from waiting import until
 from wire import Connection
 
@@ -431,3 +432,10 @@ def test_open_logs_follow_their_topic(start_broker):
         assert value(raw, "t", "retention.bytes") == (str(1 << 20), 1)
         assert partitions(raw, "t") == 2
         calls.append(raw, "t", batch, partition=1)
+
+
+def test_an_altered_quota_names_the_client_id_first(raw):
+    names = {"user": "nobody", "client-id": "nothing"}
+    entry = alter_quotas(raw, names, validate=True, producer_byte_rate=1e6)
+    assert [(part["EntityType"], part["EntityName"])
+            for part in entry["Entity"]] == sorted(names.items())
