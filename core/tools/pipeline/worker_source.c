@@ -119,7 +119,6 @@ static enum err worker_seek_unread(struct worker *worker)
     for (int32_t i = 0; !err && i < count; i++) {
         if (marks[i].offset < 0) {
             marks[i].offset = starts[i];
-            worker->source.partitions[i].gap_end = starts[i];
         }
     }
     return err;
@@ -168,6 +167,9 @@ static enum err worker_seek_marks(struct worker *worker)
             part->cut_offset = part->position;
             part->lost = mark.offset - part->position;
         }
+        /* A first commit must not withdraw earlier rows of `losses`. */
+        part->gap_end =
+            worker->committed[i].mark.offset < 0 ? part->position : 0;
         worker->clock[i].newest_ms = CLOCK_HELD;
     }
     return err;
