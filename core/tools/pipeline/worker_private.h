@@ -84,12 +84,12 @@ struct worker {
     int64_t committed_ms; /* the last commit */
 
     bool has_state;
-    bool has_checkpoints;  /* the feature level allows them */
-    bool needs_checkpoint; /* although no record was read or written */
+    bool has_checkpoints;   /* the feature level allows them */
+    bool needs_checkpoint;  /* although no record was read or written */
+    enum mismatch mismatch; /* that `why` describes */
     int64_t checkpoint_number;
     struct history history;
     struct checkpoint_topic positions; /* in the source */
-    enum mismatch mismatch;            /* that `why` describes */
 
     struct worker_place suspect; /* where the last worker has failed */
     bool has_passed;             /* that failure */

@@ -206,6 +206,28 @@ def test_an_election_loses_records_under_a_running_worker(
 
 
 @slow
+@pytest.mark.parametrize("writes", [False, True])
+def test_a_worker_on_another_broker_notices_lost_output(
+        cluster, tmp_path, writes):
+    op = Tally(tmp_path, cluster[1].data).declare()
+    host = cluster[op.status(state="running")["broker"]]
+    other = next(n for n in cluster.others(host) if n != cluster.controller())
+    op.data = host.data
+    assert reassign(host, "out", [other.id]) == 0
+    until("the move", lambda: not moves(host))
+    op.count_to(10)
+    other.stop()
+    shutil.copytree(other.data / "log/out-0", other.folder / "out-0")
+    cluster.start()
+    op.count_to(20)
+    swap(other, "out-0")
+    if writes:
+        op.send_ones(10)
+    op.stopped('"out-0" has lost output')
+    assert op.values("out") == ["1"] * 10
+
+
+@slow
 def test_a_recovery_and_a_higher_level_do_not_stop_it(new_cluster, tmp_path):
     cluster = new_cluster()
     one, two, three = cluster
