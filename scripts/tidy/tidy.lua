@@ -301,7 +301,8 @@ local function look_at_line(file, i, line, code, comment)
     if code:find("##", 1, true) then
         for prefix in code:gmatch("([%w_]+)##") do pasted[prefix] = true end
     end
-    local row = code:match("^    [%u_]+(%b())[%s\\]*$") or ""
+    local row = code:match("^    [%u_]+(%b())[%s\\]*$") or
+        code:match("^    [%u_]+(%(.*,)%s*\\$") or ""
     for word in row:gmatch("[%w_]+") do listed[word] = true end
     -- In a header, a line that begins in column 0 declares, unless it is a macro.
     local is_use = not file:find("%.h$") or code:find("^%s") or
