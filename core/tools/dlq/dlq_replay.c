@@ -52,6 +52,15 @@ static void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
     }
 }
 
+static void dlq_replay_count_item(struct dlq_replay *replay,
+                                  const struct dlq_item *item)
+{
+    dlq_replay_count(replay, item->fixed.fate, item->fixed.reason);
+    if (item->fixed.fate == DLQ_SEND) {
+        dlq_readers_note(&replay->readers, &replay->dlq, &item->letter);
+    }
+}
+
 /* Whether the letters of a key must return to TOPIC.dlq in their order. With
  * --force, nobody has asked whether the topic is compacted. */
 static bool dlq_replay_keeps_order(const struct dlq_run *run)
@@ -143,7 +152,7 @@ static void dlq_replay_book(struct dlq_run *run)
         if (item->is_finished) {
             dlq_ledger_add(&run->ledger,
                            (struct dlq_range){run->from, item->offset + 1});
-            dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
+            dlq_replay_count_item(run->replay, item);
             run->is_uncommitted = true;
         }
         run->from = item->offset + 1;
@@ -223,7 +232,7 @@ static enum err dlq_replay_preview_round(struct dlq_run *run)
         const struct dlq_item *item = &run->items[i];
 
         run->from = item->offset + 1;
-        dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
+        dlq_replay_count_item(run->replay, item);
         if (!run->replay->preview(run->replay, item)) {
             return why_set(run->why, ERR_CANCELLED, "the output was closed");
         }
@@ -551,6 +560,7 @@ enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
     client_set_id(replay->dlq.client, run->client_id);
     err = replay->preview != NULL ? dlq_replay_preview(run)
                                   : dlq_replay_deliver(run);
+    dlq_readers_ask(&replay->readers, &replay->dlq);
     dlq_hold_close(run->hold);
     sender_close(run->to_topic);
     sender_close(run->to_dlq);

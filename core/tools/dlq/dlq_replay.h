@@ -8,7 +8,7 @@
 #define CLI_PLUGIN_DLQ_REPLAY_H
 
 #include "tools/dlq/dlq_fix.h"
-#include "tools/dlq/dlq_topic.h"
+#include "tools/dlq/dlq_readers.h"
 
 struct dlq_replay {
     struct cli *cli;      /* that has opened the client */
@@ -36,6 +36,7 @@ struct dlq_replay {
     bool needs_force; /* it has stopped at a letter that --force would send */
     struct why first_failure;
     struct why first_hold;
+    struct dlq_readers readers;
 };
 
 /* Ctrl-C ends it after the current round, with ERR_CANCELLED. */

@@ -115,6 +115,9 @@ static void dlq_job_print_json(const struct dlq_job *job)
         JSON_NUMBER("discarded", replay->counts[DLQ_DISCARD]),
         JSON_IF(replay->masked > 0, JSON_NUMBER("masked", replay->masked)),
         JSON_IF(replay->exposed > 0, JSON_NUMBER("exposed", replay->exposed)),
+        JSON_IF(replay->readers.jobs > 0,
+                JSON_TEXTS("other_readers", replay->readers.groups,
+                           replay->readers.groups_count)),
         JSON_IF(replay->needs_force, JSON_BOOL("needs_force", true)),
         JSON_WORD("reason", replay->counts[DLQ_FAIL] == 0
                                 ? NULL
@@ -180,6 +183,7 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
                print_number(arena, replay->exposed).ptr);
     }
     dlq_job_print_held(job);
+    dlq_readers_print(&replay->readers, job->is_dry);
     if (job->is_dry) {
         puts("Nothing was changed. The topic's plugins run only in a real "
              "replay.");

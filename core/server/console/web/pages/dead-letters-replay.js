@@ -49,6 +49,8 @@ function dryRunOf(topic, summary, previews) {
       ifAny("Dropped by the fix", "dropped", "warn"), ifAny("The fix fails", "failed", "bad"),
       ifAny("Held back", "held", "warn"), ifAny("Discarded", "discarded", "warn"), ifAny("Masked", "masked", "warn"),
       ifAny("Exposed", "exposed", "warn")),
+    summary.other_readers?.length > 0 &&
+      notice({ tone: "warn", title: "Other readers would get these jobs again" }, summary.other_readers.join(", ")),
     problems.length > 0 && h("ul.changes.card", problems.map((row) => letterChange(topic, row, row))),
     h("p.hint", "This was a dry run. The topic's own plugins run only in the replay, and a letter that fails again keeps waiting."),
   ];
