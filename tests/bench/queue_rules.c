@@ -61,9 +61,8 @@ static void fill(struct queue *queue, const struct shape *shape, int64_t count)
 static void accept(struct queue_member *member, int64_t first, int64_t count)
 {
     struct queue_ack ack = {first, first + count - 1, accepts, (int32_t)count};
-    int64_t ticket;
 
-    must(queue_acknowledge(member, &ack, 1, now, &ticket) == ERR_NONE);
+    must(queue_acknowledge(member, &ack, 1, now) == ERR_NONE);
 }
 
 static void store(struct queue *queue)

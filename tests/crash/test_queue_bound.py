@@ -14,7 +14,7 @@ RANGES, STEP = 1000000, 20000
 
 
 @pytest.mark.slow
-def test_only_empty_queues_read_beyond_the_bound(node):
+def test_only_small_groups_read_beyond_the_bound(node):
     """Ten groups take turns, so the bound of memory is not reached."""
     with node.start().connect() as raw:
         calls.create(raw, "t")
@@ -34,10 +34,13 @@ def test_only_empty_queues_read_beyond_the_bound(node):
     with node.connect() as raw:
         assert starts(raw, "0") == {0: (1, RANGES // 10)}
         calls.create(raw, "u")
-        calls.append(raw, "u", records.batch([b"first"]))
-        with share.Member(node.bootstrap, "z", "u") as member:
-            member.take(1)
-            calls.append(raw, "u", records.batch([b"second"]))
-            assert member.fetch(wait=500) == []
+        calls.append(raw, "u", *[records.batch([b"job"])] * 300)
+        with (share.Member(node.bootstrap, "z", "u") as small,
+              share.Member(node.bootstrap, "1", "u") as large):
+            small.take(300)
+            large.take(100)
+            assert large.fetch(wait=500) == []
+            assert "stored ranges" in str(calls.ask(
+                node.data / "admin.sock", {"verb": "live.problems"}))
             raw.call("DeleteGroups", 2, GroupsNames=["0"])
-            member.take(1)
+            large.take(200)

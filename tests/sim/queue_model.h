@@ -31,6 +31,7 @@ enum bug {
     NO_LETTER,
     NO_TIMER,
     SHORT_READ,
+    NO_EXCUSE,
     BUG_COUNT
 };
 
@@ -40,6 +41,9 @@ struct shadow {
     int64_t lock_end_ms;
     int64_t failed_ms; /* 0: it has no back-off */
     int failures;
+    int excused;      /* of those */
+    int64_t answer;   /* of its holder */
+    bool is_given_up; /* by its holder's last request */
     uint64_t key;
     bool may_die;
     bool may_finish;
@@ -50,6 +54,8 @@ struct session {
     struct queue_member *member;
     const char *client_id;
     int64_t taken;
+    int64_t answers;
+    bool is_closing;
     struct queue_reservation reservation;
     bool has[RECORDS]; /* the client believes that it holds them */
 };
@@ -178,12 +184,14 @@ static void check_delivery(const struct leader *l, const struct session *s,
 {
     const struct shadow *r = &l->records[o];
     struct routed item = route(l->plugins, o, failures);
-    int step = MIN(failures, l->settings.backoff_count);
+    int step = MIN(MAX(failures - r->excused, MIN(failures, 1)),
+                   l->settings.backoff_count);
 
     expect(r->holder == NULL, o, "is held twice");
     expect(r->ticket == 0, o, "returns after its acceptance");
-    expect(failures == r->failures && failures < l->settings.deliveries, o,
-           "has a wrong count");
+    expect(failures == r->failures &&
+               failures - r->excused < l->settings.deliveries,
+           o, "has a wrong count");
     expect(!is_marker(o) && item.verdict == ROUTED_OPEN, o, "is not a job");
     expect(item.at_ms <= clock_of(l).wall_ms, o, "comes before its time");
     expect(step == 0 || r->failed_ms == 0 ||
@@ -195,8 +203,9 @@ static void check_delivery(const struct leader *l, const struct session *s,
     if (l == w.current) {
         expect(w.stored.next >= 0, o, "comes before the start is stored");
         expect(!w.is_finished[o], o, "returns although it is finished");
-        expect(w.history[o].deliveries == failures && !w.history[o].death, o,
-               "returns before its failure is stored");
+        expect(w.history[o].deliveries == failures &&
+                   w.history[o].excused == r->excused && !w.history[o].death,
+               o, "returns before its failure is stored");
     }
     check_key(l, o);
 }

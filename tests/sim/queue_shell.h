@@ -12,7 +12,7 @@ static int32_t up_to(int32_t most)
 
 static void note_death(const struct leader *l, struct shadow *r)
 {
-    r->may_die |= r->failures >= l->settings.deliveries;
+    r->may_die |= r->failures - r->excused >= l->settings.deliveries;
     r->may_finish |= r->may_die && !l->settings.has_dead_letters;
 }
 
@@ -20,6 +20,7 @@ static void note_failure(const struct leader *l, struct shadow *r,
                          bool backs_off)
 {
     r->holder = NULL;
+    r->is_given_up = false;
     r->failures++;
     r->failed_ms = backs_off ? w.now_ms : 0;
     note_death(l, r);
@@ -72,6 +73,7 @@ static void leader_replace(void)
     {
         l->records[o] = (struct shadow){
             .failures = ranges[i].deliveries,
+            .excused = ranges[i].excused,
             .failed_ms = ranges[i].skips_backoff
                              ? 0
                              : MIN(ranges[i].failed_at_ms - WALL_MS, w.now_ms),
@@ -276,7 +278,8 @@ static void client_reserve(const struct leader *l, struct session *s)
     int64_t before = s->taken;
 
     /* librdkafka has no strict limit. */
-    *r = (struct queue_reservation){.max_records = up_to(12),
+    *r = (struct queue_reservation){.answer = ++s->answers,
+                                    .max_records = up_to(12),
                                     .to_batch_end = s->client_id[0] == 'r',
                                     .is_first = chance(80)};
     queue_reserve(s->member, r, &w.arena);
@@ -311,6 +314,7 @@ static void client_receive(struct leader *l, struct session *s)
         say("%s gets %ld from leader %td", s->client_id, o, l - w.leaders);
         check_delivery(l, s, o, got.items[i].deliveries);
         l->records[o].holder = s;
+        l->records[o].answer = s->answers;
         l->records[o].lock_end_ms = w.now_ms + l->settings.lock_ms;
         s->has[o] = !fault(FAIL, 100);
     }
@@ -327,6 +331,8 @@ static void note_ack(struct leader *l, int64_t o, int type, int64_t ticket)
         r->holder = NULL;
         r->may_finish = true;
         r->ticket = ticket;
+    } else if (type == QUEUE_ACK_RELEASE && r->holder->is_closing) {
+        r->is_given_up = true;
     } else {
         r->may_die |= type == QUEUE_ACK_REJECT;
         note_failure(l, r, true);
@@ -373,7 +379,6 @@ static void client_acknowledge(struct leader *l, struct session *s)
     } acks = {items, choose_acks(s, items, types)};
     int64_t start = queue_stats(l->queue).start;
     bool is_valid = true;
-    int64_t ticket = 0;
     enum err err;
 
     each_offset(o, acks)
@@ -385,7 +390,7 @@ static void client_acknowledge(struct leader *l, struct session *s)
         items[acks.count++].last = far[below(4)];
         is_valid = false;
     }
-    err = queue_acknowledge(s->member, items, acks.count, clock_of(l), &ticket);
+    err = queue_acknowledge(s->member, items, acks.count, clock_of(l));
     if (is_valid != (err == ERR_NONE)) {
         wrong("an acknowledgement gets error %d", err);
     }
@@ -393,9 +398,64 @@ static void client_acknowledge(struct leader *l, struct session *s)
     each_offset(o, acks)
     {
         if (o >= start) {
-            note_ack(l, o, types[o], ticket);
+            note_ack(l, o, types[o], queue_ticket(l->queue));
         }
     }
+}
+
+/* The oldest answer's only held record, or -1. */
+static int64_t find_suspect(const struct leader *l, const struct session *s)
+{
+    int64_t oldest = INT64_MAX;
+    int64_t suspect = -1;
+
+    for (int64_t o = 0; o < w.log_end; o++) {
+        const struct shadow *r = &l->records[o];
+
+        if (r->holder == s && r->answer <= oldest) {
+            suspect = r->answer < oldest ? o : -1;
+            oldest = r->answer;
+        }
+    }
+    return suspect;
+}
+
+static void client_leave(struct leader *l, struct session *s)
+{
+    bool is_elsewhere = chance(30);
+    struct queue_exit exit = {.may_excuse = w.bug != NO_EXCUSE,
+                              .is_crash = chance(50),
+                              .elsewhere_ms = is_elsewhere ? w.now_ms : 0};
+    int64_t suspect;
+
+    say("%s %s", s->client_id, exit.is_crash ? "disconnects" : "closes");
+    s->is_closing = !exit.is_crash;
+    if (s->is_closing) {
+        queue_exit_begin(s->member);
+        client_acknowledge(l, s);
+    }
+    queue_exit_add(&exit, s->member);
+    queue_leave(s->member, &exit, clock_of(l));
+    suspect = find_suspect(l, s);
+    for (int64_t o = 0; o < w.log_end; o++) {
+        struct shadow *r = &l->records[o];
+
+        if (r->holder != s) {
+            continue;
+        }
+        if (o != suspect || is_elsewhere) {
+            r->excused += l->settings.deliveries > 1 &&
+                          r->excused < (o == suspect ? 20 : 100);
+        } else if (exit.is_crash && r->answer == 1 &&
+                   r->failures + 1 >= l->settings.deliveries) {
+            r->excused = 0;
+        }
+        note_failure(l, r, r->is_given_up);
+    }
+    s->member = NULL;
+    s->reservation.ranges.count = 0;
+    s->answers = 0;
+    s->is_closing = false;
 }
 
 static void client_act(struct leader *l)
@@ -409,15 +469,7 @@ static void client_act(struct leader *l)
                                str_of(s->client_id), &s->taken);
         queue_confirm(l->queue, s->member);
     } else if (fault(CRASH, 300)) { /* it may still send its old answers */
-        say("%s disconnects", s->client_id);
-        queue_leave(s->member, clock_of(l));
-        s->member = NULL;
-        s->reservation.ranges.count = 0;
-        for (int64_t o = 0; o < w.log_end; o++) {
-            if (l->records[o].holder == s) {
-                note_failure(l, &l->records[o], false);
-            }
-        }
+        client_leave(l, s);
     } else if (chance(30)) {
         client_acknowledge(l, s);
     } else if (s->reservation.ranges.count > 0) {

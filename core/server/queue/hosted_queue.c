@@ -2,8 +2,6 @@
 #include "server/queue/queues_private.h"
 
 #include "base/mem.h"
-#include <stdarg.h>
-#include <stdio.h>
 
 enum {
     LETTERS_AT_ONCE = 500,
@@ -114,59 +112,6 @@ struct hosted_queue *hosted_queue_open(struct share_group *group,
     return queue;
 }
 
-void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...)
-{
-    struct share_group *group = queue->group;
-    const struct queue_place *place = &queue->writer.place;
-    const struct topic *topic =
-        image_find_topic_id(group->image, place->topic_id);
-    char text[1024];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    if (topic != NULL) {
-        trace_gated(&group->loop->gate, env_now_ms(group->loop->env), 2,
-                    "group \"%s\", %s-%d: %s", group->id.ptr, topic->name.ptr,
-                    (int)place->partition, text);
-    }
-}
-
-/* Adds the core's new events and memory to the broker's totals. */
-static void hosted_queue_count(struct hosted_queue *queue)
-{
-    static const char *const causes[] = {
-        [QUEUE_DEATH_LIMIT] = "reached the limit of deliveries",
-        [QUEUE_DEATH_REJECTED] = "was rejected by a member",
-        [QUEUE_DEATH_VERDICT] = "was rejected by the router",
-        [QUEUE_DEATH_FAILURE] = "made a plugin fail"};
-    struct queues_loop *loop = queue->group->loop;
-    struct queue_stats stats = queue_stats(queue->core);
-
-    for (int i = 0; i < QUEUE_EVENT_COUNT; i++) {
-        long long more = stats.events[i] - queue->counted.events[i];
-
-        counter_add(&loop->events[i], (uint64_t)more);
-        if (more > 0 && i == QUEUE_DISCARDED) {
-            hosted_queue_warn(
-                queue,
-                "dropped %lld dead record%s (offset %lld %s); to keep such "
-                "records, give the group's queue dead_letter = true",
-                more, more == 1 ? "" : "s", (long long)stats.discarded.last,
-                causes[stats.discarded.death]);
-        } else if (more > 0 && i == QUEUE_LOST) {
-            hosted_queue_warn(queue,
-                              "retention deleted %lld open record%s; raise the "
-                              "topic's retention",
-                              more, more == 1 ? "" : "s");
-        }
-    }
-    loop->queues->record_bytes +=
-        (int64_t)stats.bytes - (int64_t)queue->counted.bytes;
-    queue->counted = stats;
-}
-
 /* The reads that are under way will have no effect. */
 static void hosted_queue_forget_reads(struct hosted_queue *queue)
 {
@@ -186,8 +131,7 @@ void hosted_queue_unload(struct hosted_queue *queue, enum err err)
         return;
     }
     hosted_queue_forget_reads(queue);
-    hosted_queue_count(queue);
-    queue->group->loop->queues->record_bytes -= (int64_t)queue->counted.bytes;
+    hosted_report(queue, true);
     queue->counted = (struct queue_stats){0};
     queue_close(queue->core);
     queue->core = NULL;
@@ -314,7 +258,8 @@ static void hosted_queue_set_timer(struct hosted_queue *queue,
 {
     struct env *env = queue->group->loop->env;
     int64_t pauses[] = {queue->paused_until_ms - time.now_ms,
-                        queue->letters_at_ms - time.now_ms};
+                        queue->letters_at_ms - time.now_ms,
+                        hosted_report_wait_ms(queue, time.now_ms)};
     int64_t ms = queue->core == NULL ? -1 : queue_wait_ms(queue->core, time);
 
     for (size_t i = 0; i < ARRAY_COUNT(pauses); i++) {
@@ -362,7 +307,7 @@ void hosted_queue_follow(struct hosted_queue *queue)
             queue->is_busy = true;
             queue_store_write(&queue->writer);
         }
-        hosted_queue_count(queue);
+        hosted_report(queue, false);
     }
     if (list_is_empty(&queue->partitions) && !queue->is_busy &&
         queue->reads == 0 && queue->letters == NULL &&

@@ -245,6 +245,15 @@ int64_t queue_room(const struct queue *queue)
                : 0;
 }
 
+/* Open records cannot be taken back from the group that has filled the pool. So
+ * the others get their equal shares from a reserve of the same size. */
+bool queue_exceeds_share(struct queue_pool pool, int64_t own)
+{
+    return pool.used >= pool.limit &&
+           (own >= pool.limit / MAX(pool.groups, 1) ||
+            pool.used / 2 >= pool.limit);
+}
+
 void queue_admit(struct queue *queue, const struct routed_list *scanned,
                  struct queue_time time)
 {
@@ -429,6 +438,11 @@ void queue_stored(struct queue *queue, struct queue_time time)
 int64_t queue_stored_ticket(const struct queue *queue)
 {
     return queue->stored_ticket;
+}
+
+int64_t queue_ticket(const struct queue *queue)
+{
+    return queue->ticket;
 }
 
 /* --- dead letters --- */

@@ -99,6 +99,17 @@ bool queue_next_delay(const struct queue *queue, int64_t after_ms, size_t *at,
 int64_t queue_next(const struct queue *queue);
 /* How many new records the window has room for. */
 int64_t queue_room(const struct queue *queue);
+
+/* Memory or stored ranges, which the queues of all groups share. */
+struct queue_pool {
+    int64_t limit;
+    int64_t used;
+    int64_t groups; /* that use any of it */
+};
+
+/* Whether a group that uses this much of the pool must stop growing. */
+bool queue_exceeds_share(struct queue_pool pool, int64_t own);
+
 /* Opens the records of a scan that began at or below `next`, while there is
  * room. */
 void queue_admit(struct queue *queue, const struct routed_list *scanned,
@@ -117,11 +128,34 @@ void queue_route(struct queue *queue, struct queue_ranges asked,
  * that the member holds or has reserved; its other queues share the number. */
 struct queue_member *queue_join(struct queue *queue, struct str member_id,
                                 struct str client_id, int64_t *held);
-/* Its locks end as failed deliveries without a back-off. A reservation ends
- * uncounted. Frees the member. */
-void queue_leave(struct queue_member *member, struct queue_time time);
+
+/* How a member's session has ended. queue_exit_core.c has the rules. */
+struct queue_exit {
+    bool may_excuse; /* the cluster can store excused deliveries */
+    bool is_crash;   /* the member has not closed its session */
+    /* The client has fetched this answer ahead of its program; 0: none. */
+    int64_t unread_answer;
+    /* When the member may last have had work from another broker. Monotonic;
+     * 0: never. */
+    int64_t elsewhere_ms;
+    /* The oldest answer with held records, and their number. Both start at 0.
+     */
+    int64_t oldest_answer;
+    int64_t oldest_records;
+};
+
+/* The member's last acknowledgements follow. The records that they release stay
+ * held until queue_leave(). */
+void queue_exit_begin(struct queue_member *member);
+/* Call it for each queue of the session, before the first queue_leave(). */
+void queue_exit_add(struct queue_exit *exit, const struct queue_member *member);
+/* Its locks end as failed deliveries, which may be excused. Only released
+ * records back off. A reservation ends uncounted. Frees the member. */
+void queue_leave(struct queue_member *member, const struct queue_exit *exit,
+                 struct queue_time time);
 
 struct queue_reservation {
+    int64_t answer; /* counts the session's answers with records, from 1 */
     int32_t max_records;
     bool to_batch_end; /* new records may exceed max_records */
     bool is_first;     /* the answer has no records yet */
@@ -133,6 +167,8 @@ struct queue_reservation {
 /* Whether some member could reserve a record. */
 bool queue_has_ready(const struct queue *queue);
 bool queue_has_ready_for(const struct queue_member *member);
+/* The failed deliveries of the next record for this member; 0 without one. */
+int32_t queue_next_deliveries(const struct queue_member *member);
 /* Sets the oldest ready records aside, while the shell reads them. A member has
  * one reservation at a time. */
 void queue_reserve(struct queue_member *member,
@@ -160,13 +196,12 @@ struct queue_ack {
     int32_t types_count;
 };
 
-/* Sorts the acknowledgements, and applies all or none. They are durable when
- * queue_stored_ticket() reaches *ticket. As in Kafka, offsets below the lowest
- * open one are ignored.
+/* Sorts the acknowledgements, and applies all or none. As in Kafka, offsets
+ * below the lowest open one are ignored.
  * Errors: ERR_INVALID_REQUEST, ERR_INVALID_RECORD_STATE. */
 MUST_USE enum err queue_acknowledge(struct queue_member *member,
                                     struct queue_ack *acks, int32_t count,
-                                    struct queue_time time, int64_t *ticket);
+                                    struct queue_time time);
 
 /* --- storing --- */
 
@@ -182,6 +217,8 @@ struct queue_change queue_take_change(struct queue *queue, int32_t max_ranges,
                                       struct arena *arena);
 void queue_stored(struct queue *queue, struct queue_time time);
 int64_t queue_stored_ticket(const struct queue *queue);
+/* All changes so far are durable when queue_stored_ticket() reaches this. */
+int64_t queue_ticket(const struct queue *queue);
 
 /* --- dead letters --- */
 

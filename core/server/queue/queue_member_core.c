@@ -25,21 +25,6 @@ struct queue_member *queue_join(struct queue *queue, struct str member_id,
     return member;
 }
 
-void queue_leave(struct queue_member *member, struct queue_time time)
-{
-    member->queue->time = time;
-    list_each_safe(node, &member->reserved)
-    {
-        span_settle(member->queue, SPAN_OF(node, link));
-    }
-    list_each_safe(node, &member->held)
-    {
-        span_release(member->queue, SPAN_OF(node, link), QUEUE_RELEASED, true);
-    }
-    list_remove(&member->link);
-    mem_free(member);
-}
-
 static void queue_match(const struct queue_member *member,
                         struct queue_matches *out)
 {
@@ -120,15 +105,27 @@ static int64_t queue_allowance(const struct queue_member *member)
     return limit == 0 ? INT32_MAX : limit - *member->taken;
 }
 
-bool queue_has_ready_for(const struct queue_member *member)
+static const struct span *queue_next_for(const struct queue_member *member)
 {
     struct queue_matches matches;
 
     if (queue_allowance(member) <= 0) {
-        return false;
+        return NULL;
     }
     queue_match(member, &matches);
-    return queue_oldest_ready(member->queue, &matches) != NULL;
+    return queue_oldest_ready(member->queue, &matches);
+}
+
+bool queue_has_ready_for(const struct queue_member *member)
+{
+    return queue_next_for(member) != NULL;
+}
+
+int32_t queue_next_deliveries(const struct queue_member *member)
+{
+    const struct span *span = queue_next_for(member);
+
+    return span == NULL ? 0 : span->range.deliveries;
 }
 
 static void queue_list_taken(struct queue_ranges *ranges,
@@ -136,6 +133,7 @@ static void queue_list_taken(struct queue_ranges *ranges,
 {
     range.failed_at_ms = 0;
     range.skips_backoff = false;
+    range.excused = 0;
     span_list(ranges, range, arena);
 }
 
@@ -170,6 +168,7 @@ void queue_reserve(struct queue_member *member,
         left -= span_size(span);
         span_move(queue, span, SPAN_LOOSE); /* `member` overlays `by_stage` */
         span->member = member;
+        span->answer = reservation->answer;
         span_move(queue, span, SPAN_RESERVED);
         list_push(&member->reserved, &span->link);
         queue_list_taken(&reservation->ranges, span->range, arena);
@@ -189,7 +188,7 @@ static bool queue_is_still_due(const struct queue *queue,
                                const struct span *span)
 {
     return span->at_ms <= queue->time.wall_ms &&
-           span->range.deliveries < queue->settings.deliveries &&
+           !queue_range_is_spent(&span->range, queue->settings.deliveries) &&
            (span->key == NULL || span->key->spans.first == &span->by_key);
 }
 
@@ -288,7 +287,11 @@ static void queue_apply_ack(struct queue *queue, const struct queue_ack *ack)
             span_finish(queue, span, QUEUE_ACCEPTED);
             break;
         case QUEUE_ACK_RELEASE:
-            span_release(queue, span, QUEUE_RELEASED, false);
+            if (span->member->is_leaving) {
+                span->is_given_up = true;
+            } else {
+                span_release(queue, span, QUEUE_RELEASED, false);
+            }
             break;
         case QUEUE_ACK_REJECT:
             span_release(queue, span, QUEUE_REJECTED, false);
@@ -301,8 +304,7 @@ static void queue_apply_ack(struct queue *queue, const struct queue_ack *ack)
 }
 
 enum err queue_acknowledge(struct queue_member *member, struct queue_ack *acks,
-                           int32_t count, struct queue_time time,
-                           int64_t *ticket)
+                           int32_t count, struct queue_time time)
 {
     struct queue *queue = member->queue;
     const struct treap_node *oldest = queue->open.first;
@@ -325,6 +327,5 @@ enum err queue_acknowledge(struct queue_member *member, struct queue_ack *acks,
     for (int32_t i = 0; i < count; i++) {
         queue_apply_ack(queue, &acks[i]);
     }
-    *ticket = queue->ticket;
     return ERR_NONE;
 }

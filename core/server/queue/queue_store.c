@@ -11,6 +11,10 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "metadata/model/stored_queue_core.h"
+#include "server/queue/queue_core.h"
+#include <stdlib.h>
+
+#define STORE_ALL_GROUPS UINT32_MAX
 
 enum {
     STORE_COMMAND_BYTES = 255 << 10, /* 256 KiB with its head and envelope */
@@ -18,6 +22,7 @@ enum {
     STORE_RANGE_BYTES = 30,
     STORE_SHARE_MIN = 32, /* ranges of one queue in a command */
     STORE_RANGES_MAX = 1000000,
+    STORE_RECOUNT_RANGES = 1000, /* a count visits all groups */
     STORE_RETRY_MS = 100,
     STORE_PACE_MS = 10,
     STORE_BUSY_COMMITS = 6, /* commands within that time */
@@ -45,6 +50,10 @@ struct queue_store {
     _Atomic bool is_full;
     _Atomic uint32_t resets;
     _Atomic int64_t elsewhere_ms[STORE_GROUP_SLOTS];
+    _Atomic int64_t work_elsewhere_ms[STORE_GROUP_SLOTS];
+    /* While is_full: the hash of the slot's group that exceeds its share, or
+     * STORE_ALL_GROUPS if there are several. */
+    _Atomic uint32_t full_groups[STORE_GROUP_SLOTS];
     struct store_loop by_loop[LOOPS_MAX];
 
     /* These belong to the loop that has the command. */
@@ -63,6 +72,8 @@ struct queue_store {
     struct controller_watch watch;
     struct env_timer timer;
     int64_t proposed_ms;
+    int64_t ranges;         /* of the cluster */
+    int64_t changed_ranges; /* since full_groups was filled */
     struct env_timer pause;
     int64_t commits_ms[STORE_BUSY_COMMITS]; /* of the last ones; a ring */
     unsigned oldest_commit;
@@ -393,18 +404,67 @@ static void store_send(struct call *call)
 
 /* --- the store --- */
 
-static void store_count_ranges(struct controller_watch *watch)
+static uint32_t store_hash(struct str group_id)
 {
-    struct queue_store *store = container_of(watch, struct queue_store, watch);
-
-    store->is_full =
-        controller_state(store->controller)->offsets.queue_ranges >=
-        STORE_RANGES_MAX;
+    return crc32c(0, group_id.ptr, group_id.len);
 }
 
 static uint32_t store_slot(struct str group_id)
 {
-    return crc32c(0, group_id.ptr, group_id.len) % STORE_GROUP_SLOTS;
+    return store_hash(group_id) % STORE_GROUP_SLOTS;
+}
+
+static int64_t store_ranges_of(const struct offsets_group *group)
+{
+    int64_t count = 0;
+
+    for (int32_t t = 0; t < group->count; t++) {
+        const struct offsets_topic *topic = &group->topics[t];
+
+        for (int32_t i = 0; i < topic->count && topic->items[i].queue; i++) {
+            count += topic->items[i].queue->ranges_count;
+        }
+    }
+    return count;
+}
+
+static void store_find_full_groups(struct queue_store *store,
+                                   const struct offsets *offsets)
+{
+    struct queue_pool pool = {STORE_RANGES_MAX, offsets->queue_ranges, 0};
+    uint32_t full[STORE_GROUP_SLOTS] = {0};
+    const struct offsets_group *group;
+
+    for (size_t at = 0; offsets_next(offsets, &at, &group);) {
+        pool.groups += store_ranges_of(group) > 0;
+    }
+    for (size_t at = 0; offsets_next(offsets, &at, &group);) {
+        struct str id = str_sub(group->group_id, group->group_id_bytes);
+        uint32_t *slot = &full[store_slot(id)];
+
+        if (queue_exceeds_share(pool, store_ranges_of(group))) {
+            *slot = *slot == 0 ? store_hash(id) : STORE_ALL_GROUPS;
+        }
+    }
+    for (int i = 0; i < STORE_GROUP_SLOTS; i++) {
+        store->full_groups[i] = full[i];
+    }
+}
+
+static void store_count_ranges(struct controller_watch *watch)
+{
+    struct queue_store *store = container_of(watch, struct queue_store, watch);
+    const struct offsets *offsets =
+        &controller_state(store->controller)->offsets;
+    bool is_full = offsets->queue_ranges >= STORE_RANGES_MAX;
+
+    store->changed_ranges += llabs(offsets->queue_ranges - store->ranges);
+    store->ranges = offsets->queue_ranges;
+    if (is_full && store->changed_ranges >= STORE_RECOUNT_RANGES) {
+        store->changed_ranges = 0;
+        store_find_full_groups(store, offsets);
+    }
+    store->is_full = is_full;
 }
 
 static void store_applied(struct controller_watch *watch,
@@ -416,8 +476,12 @@ static void store_applied(struct controller_watch *watch,
         result->queues_leader != controller_node_id(store->controller);
 
     for (int32_t i = 0; is_elsewhere && i < result->queues.queues_count; i++) {
-        store->elsewhere_ms[store_slot(result->queues.queues[i].group_id)] =
-            env_now_ms(store_env(store));
+        uint32_t slot = store_slot(result->queues.queues[i].group_id);
+
+        store->elsewhere_ms[slot] = env_now_ms(store_env(store));
+        if (result->queues.queues[i].ranges_count > 0) {
+            store->work_elsewhere_ms[slot] = env_now_ms(store_env(store));
+        }
     }
     if (result->type == COMMAND_COMMIT_OFFSETS) {
         store->commits_ms[store->oldest_commit++] =
@@ -439,9 +503,21 @@ int64_t queue_store_elsewhere_ms(const struct queue_store *store,
     return store->elsewhere_ms[store_slot(group_id)];
 }
 
-bool queue_store_is_full(const struct queue_store *store)
+int64_t queue_store_work_elsewhere_ms(const struct queue_store *store,
+                                      struct str group_id)
 {
-    return store->is_full;
+    return store->work_elsewhere_ms[store_slot(group_id)];
+}
+
+bool queue_store_is_full(const struct queue_store *store, struct str group_id)
+{
+    uint32_t full;
+
+    if (!store->is_full) {
+        return false;
+    }
+    full = store->full_groups[store_slot(group_id)];
+    return full == STORE_ALL_GROUPS || full == store_hash(group_id);
 }
 
 struct queue_store *queue_store_open(struct controller *controller,

@@ -56,13 +56,16 @@ void queue_store_free(struct queue_store *store);
 void queue_store_load(struct queue_writer *writer);
 /* Calls take(), then stored(). A writer has one load or write at a time. */
 void queue_store_write(struct queue_writer *writer);
-/* Any loop. Whether the cluster has reached its limit of stored ranges. */
-bool queue_store_is_full(const struct queue_store *store);
+/* Any loop. Whether the group has used up its share of the stored ranges. */
+bool queue_store_is_full(const struct queue_store *store, struct str group_id);
 /* Any loop. A number that rises when any queue is reset or deleted. */
 uint32_t queue_store_resets(const struct queue_store *store);
 /* Any loop. When another broker last changed a queue of this group, or of a
  * group with the same hash. Monotonic; 0: never. */
 int64_t queue_store_elsewhere_ms(const struct queue_store *store,
                                  struct str group_id);
+/* The same for changes that finished or released a record. */
+int64_t queue_store_work_elsewhere_ms(const struct queue_store *store,
+                                      struct str group_id);
 
 #endif

@@ -23,6 +23,8 @@ static void survey_diagnose(const struct hosted_queue *queue,
     struct str to = queue_unserved_route(queue->core);
     bool is_starved =
         out->stats.open > 0 && out->stats.states[QUEUE_READY] == 0;
+    bool is_limited = is_starved && out->stats.open >= QUEUES_OPEN_MIN &&
+                      out->stats.next < queue->end;
 
     if (queue->waits_for != NULL) {
         out->problem =
@@ -54,9 +56,15 @@ static void survey_diagnose(const struct hosted_queue *queue,
         out->problem = "the window is full, so new records wait";
         out->remedy = "the SQL table queue_records shows why its records are "
                       "open; finish them, or raise the queue's `window`";
-    } else if (is_starved && queues_are_full(queue->group->loop->queues)) {
-        out->problem = "new records wait, because queues use 256 MiB on the "
-                       "broker or 1,000,000 stored ranges";
+    } else if (is_limited && share_group_is_full(queue->group)) {
+        out->problem = "new records wait, because the group has used up its "
+                       "share of the broker's memory for queues";
+        out->remedy = "finish the group's open records (SQL table queues), or "
+                      "raise limits.memory";
+    } else if (is_limited &&
+               queue_store_is_full(queue->writer.store, queue->group->id)) {
+        out->problem = "new records wait, because the group has used up its "
+                       "share of the cluster's 1,000,000 stored ranges";
         out->remedy =
             "find the largest queues in the SQL table queue_positions; finish "
             "their records, or reset their groups";

@@ -4,6 +4,67 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 
+/* The members of a group that its coordinator has removed for their silence. */
+struct queues_expiry {
+    struct mail mail;
+    struct queues_loop *loop;
+    struct str group_id;
+    struct map members; /* a set of ids */
+};
+
+static void queues_expire(struct mail *mail)
+{
+    struct queues_expiry *expiry =
+        container_of(mail, struct queues_expiry, mail);
+    struct share_group *group =
+        map_find(&expiry->loop->groups, expiry->group_id);
+    struct str key;
+    void *value;
+
+    for (size_t at = 0;
+         group != NULL && map_next(&group->sessions, &at, &key, &value);) {
+        struct share_session *session = value;
+
+        if (map_find(&expiry->members, session->member_id) != NULL) {
+            share_session_release(session);
+        }
+    }
+    map_fini(&expiry->members);
+    mem_free(expiry);
+}
+
+static void queues_send_expiry(struct queues *queues,
+                               const struct command_change_groups_group *group)
+{
+    struct str id = group->group_id;
+    struct queues_expiry *expiry = mem_zalloc(sizeof(*expiry) + id.len);
+
+    expiry->mail.deliver = queues_expire;
+    expiry->loop = queues_loop_of(queues, id);
+    expiry->group_id = str_sub(memcpy(expiry + 1, id.ptr, id.len), id.len);
+    for (int32_t i = 0; i < group->expired_count; i++) {
+        map_put(&expiry->members, group->expired[i], expiry);
+    }
+    mail_send(expiry->loop->loop, &expiry->mail);
+}
+
+static void queues_applied(struct controller_watch *watch,
+                           const struct state_result *result)
+{
+    uint32_t refused = 0;
+
+    for (int32_t i = 0; i < result->groups.groups_count; i++) {
+        /* A replaced coordinator misses the heartbeats of healthy members. */
+        if (refused < result->refusals_count &&
+            result->refusals[refused].entry == (uint32_t)i) {
+            refused++;
+        } else if (result->groups.groups[i].expired_count > 0) {
+            queues_send_expiry(container_of(watch, struct queues, watch),
+                               &result->groups.groups[i]);
+        }
+    }
+}
+
 static void queues_loop_closed(struct mail *mail)
 {
     struct queues *queues =
@@ -61,12 +122,15 @@ struct queues *queues_open(const struct queue_options *options,
         loop->task.run = queues_follow;
         list_init(&loop->touched);
     }
+    queues->watch.applied = queues_applied;
+    controller_watch(options->controller, &queues->watch);
     return queues;
 }
 
 void queues_stop(struct queues *queues)
 {
     queues->is_stopping = true;
+    controller_unwatch(&queues->watch);
     queue_store_stop(queues->store);
 }
 
@@ -101,6 +165,7 @@ static void queues_close_loop(struct mail *mail)
 
 void queues_close(struct queues *queues, void (*done)(void *arg), void *arg)
 {
+    controller_unwatch(&queues->watch);
     queues->closed = done;
     queues->closed_arg = arg;
     for (unsigned i = 0; i < queues->open_loops; i++) {
@@ -115,10 +180,30 @@ struct queues_loop *queues_loop_of(struct queues *queues, struct str group_id)
                           loops_count(queues->options.loops)];
 }
 
-bool queues_are_full(const struct queues *queues)
+int64_t queues_record_bytes_max(const struct queues *queues)
 {
-    return queues->record_bytes > QUEUES_RECORD_BYTES_MAX ||
-           queue_store_is_full(queues->store);
+    return (int64_t)(queues->budget->limit_bytes / 2);
+}
+
+void share_group_add_bytes(struct share_group *group, int64_t bytes)
+{
+    struct queues *queues = group->loop->queues;
+    bool had_any = group->record_bytes > 0;
+
+    group->record_bytes += bytes;
+    queues->record_bytes += bytes;
+    if (had_any != (group->record_bytes > 0)) {
+        queues->record_groups += had_any ? -1 : 1;
+    }
+}
+
+bool share_group_is_full(const struct share_group *group)
+{
+    const struct queues *queues = group->loop->queues;
+    struct queue_pool pool = {queues_record_bytes_max(queues),
+                              queues->record_bytes, queues->record_groups};
+
+    return queue_exceeds_share(pool, group->record_bytes);
 }
 
 struct share_group *share_group_open(struct queues_loop *loop, struct str id)

@@ -62,6 +62,7 @@ struct share_request {
     bool to_batch_end;
     bool is_renewal;
     bool asks_brokers_in_turn; /* its client does, as librdkafka */
+    bool fetches_ahead;        /* its client does, as franz-go */
     /* On the group's loop. */
     bool (*may_read)(struct share_request *request, struct str topic);
     void (*done)(struct share_request *request); /* on the loop that asked */

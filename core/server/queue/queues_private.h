@@ -14,8 +14,8 @@
 #include "server/queue/queues.h"
 
 enum {
-    QUEUES_RECORD_BYTES_MAX = 256 << 20,
     QUEUES_SESSION_BYTES_MAX = 128 << 20,
+    QUEUES_OPEN_MIN = 100, /* a queue may always have so many open records */
 };
 
 struct queues_loop {
@@ -36,7 +36,9 @@ struct queues {
     struct queue_options options;
     struct budget *budget;
     struct queue_store *store;
+    struct controller_watch watch;
     _Atomic int64_t record_bytes;  /* the memory of all open records */
+    _Atomic int64_t record_groups; /* the groups that use any of it */
     _Atomic int64_t session_bytes; /* that of sessions and their partitions */
     _Atomic bool is_stopping;
     unsigned open_loops;
@@ -54,6 +56,7 @@ struct share_group {
     struct list line;    /* the fetches, the oldest first */
     const struct image *image; /* a reference, for the settings */
     struct queue_settings settings;
+    int64_t record_bytes;
 };
 
 /* It exists while a session names it, or it has something to finish. */
@@ -72,12 +75,16 @@ struct hosted_queue {
     int32_t reads;              /* under way */
     struct share_request *scanner;  /* whose scan counts; may be NULL */
     int64_t paused_until_ms;        /* for loads and reads */
+    bool is_staggered;              /* since a member has left with records */
     const char *waits_for;          /* of its last read; may be NULL */
     struct hosted_letters *letters; /* NULL: none are under way */
     int64_t letters_at_ms;          /* of the next attempt */
     int64_t letters_failures;       /* in a row */
     char *letters_problem;          /* of the last attempt; may be NULL */
     struct queue_stats counted;     /* in the totals */
+    int64_t unreported_dead;        /* records that the log has not named yet */
+    int64_t unreported_lost;
+    int64_t report_at_ms; /* of the next line, at the earliest */
     struct replica_waiter waiter;
     struct env_timer timer;
     struct list node; /* while it is touched */
@@ -92,6 +99,10 @@ struct share_session {
     int32_t epoch; /* of the next request */
     int64_t held;  /* records */
     int64_t delivered_ms;
+    int64_t answers;       /* that had records */
+    int64_t unread_answer; /* see struct queue_exit */
+    bool asks_brokers_in_turn;
+    bool is_closing;             /* by a request of its member */
     struct map by_key;           /* share_key() -> struct session_partition */
     struct list partitions;      /* the first one has the next turn */
     struct share_request *fetch; /* NULL: none is under way */
@@ -134,8 +145,11 @@ static inline struct queue_time queues_time(const struct queues_loop *loop)
 
 /* queues.c */
 struct queues_loop *queues_loop_of(struct queues *queues, struct str group_id);
-/* Any loop. Whether only empty queues take new records. */
-bool queues_are_full(const struct queues *queues);
+/* The memory for the open records of all groups. */
+int64_t queues_record_bytes_max(const struct queues *queues);
+void share_group_add_bytes(struct share_group *group, int64_t bytes);
+/* Whether the group has used up its share of that memory. */
+bool share_group_is_full(const struct share_group *group);
 /* Finds or creates the group, with current settings. */
 struct share_group *share_group_open(struct queues_loop *loop, struct str id);
 void share_group_refresh(struct share_group *group);
@@ -146,9 +160,6 @@ void share_group_close_if_idle(struct share_group *group);
 struct hosted_queue *hosted_queue_open(struct share_group *group,
                                        const struct share_item *item);
 void hosted_queue_touch(struct hosted_queue *queue);
-/* Logs a line that begins with the queue's name. */
-PRINTF_LIKE(2, 3)
-void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...);
 /* Takes over the log's ends and new settings. It unloads a queue whose leader
  * epoch has ended. Errors: those of queue_source_find(). */
 MUST_USE enum err hosted_queue_refresh(struct hosted_queue *queue,
@@ -159,6 +170,16 @@ void hosted_queue_pause(struct hosted_queue *queue, int64_t ms);
 bool hosted_queue_is_paused(const struct hosted_queue *queue);
 /* Starts all that the touched queue needs, or frees it. */
 void hosted_queue_follow(struct hosted_queue *queue);
+
+/* hosted_report.c */
+/* Logs a line that begins with the queue's name, unless there are too many. */
+PRINTF_LIKE(2, 3)
+void hosted_queue_warn(struct hosted_queue *queue, const char *format, ...);
+/* Adds the core's new events and memory to the totals, and logs the records
+ * that are gone. is_last: the core is about to close. */
+void hosted_report(struct hosted_queue *queue, bool is_last);
+/* Until the next hosted_report() is due; 0: none is needed. */
+int64_t hosted_report_wait_ms(const struct hosted_queue *queue, int64_t now_ms);
 
 /* hosted_load.c */
 bool hosted_load_is_due(const struct hosted_queue *queue);
@@ -173,6 +194,8 @@ struct share_session *share_session_enter(struct share_group *group,
 /* Frees the partitions that it no longer fetches, unless they may have locks.
  */
 void share_session_prune(struct share_session *session);
+/* Ends its fetch and its locks. Its member may fetch again. */
+void share_session_release(struct share_session *session);
 void share_session_close(struct share_session *session);
 /* Its member begins to fetch. If the group was reset before, the queue's next
  * change is refused, so the member waits for one. */

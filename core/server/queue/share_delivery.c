@@ -13,8 +13,11 @@ enum {
     PASS_MS = 250,
     HOLDER_WAIT_MS_MIN = 5,
     READ_PAUSE_MS = 50,
+    STAGGER_MS_MAX = 500,
     ROUTES_AT_ONCE = 10000,
-    NEW_RECORDS_WHEN_FULL = 100,
+    /* A routed record takes about 300 bytes. So one scan fills less than a
+     * tenth of the memory for open records. */
+    SCAN_BYTES_FOR_RECORD = 4096,
 };
 
 static const char second_user[] =
@@ -36,14 +39,15 @@ static int64_t share_delivery_room(const struct share_request *request)
 /* How many new records the queue may open. */
 static int64_t share_delivery_new_room(const struct hosted_queue *queue)
 {
-    if (!queues_are_full(queue->group->loop->queues)) {
-        return queue_room(queue->core);
+    const struct share_group *group = queue->group;
+    const struct queues *queues = group->loop->queues;
+    int64_t room = queues_record_bytes_max(queues) / SCAN_BYTES_FOR_RECORD;
+
+    if (share_group_is_full(group) ||
+        queue_store_is_full(queues->store, group->id)) {
+        room = MAX(QUEUES_OPEN_MIN - queue_stats(queue->core).open, 0);
     }
-    /* At the limit, an empty queue still gets a few records, so that the large
-     * queues cannot stop all other groups. */
-    return queue_stats(queue->core).open > 0
-               ? 0
-               : MIN(queue_room(queue->core), NEW_RECORDS_WHEN_FULL);
+    return MIN(queue_room(queue->core), room);
 }
 
 static bool share_delivery_can_scan(const struct hosted_queue *queue)
@@ -178,6 +182,7 @@ static void share_delivery_take(struct share_request *request,
 {
     struct share_pass *pass = &request->pass;
     struct queue_time time = queues_time(request->loop);
+    struct share_session *session = partition->session;
     struct queue_ranges acquired = queue_deliver(
         partition->member, &pass->read.found, time, request->arena);
     struct share_item *item;
@@ -202,13 +207,20 @@ static void share_delivery_take(struct share_request *request,
     item->rendered = pass->read.rendered;
     pass->read.range = (struct log_range){0};
     if (pass->records == 0) {
-        partition->session->delivered_ms = time.now_ms;
+        session->delivered_ms = time.now_ms;
+        session->answers++;
+        session->unread_answer = request->fetches_ahead ? session->answers : 0;
     }
     for (int32_t i = 0; i < acquired.count; i++) {
-        pass->records += acquired.items[i].last - acquired.items[i].first + 1;
+        struct queue_range *range = &acquired.items[i];
+
+        pass->records += range->last - range->first + 1;
+        /* As in Kafka, a client never sees a count above the limit. */
+        range->deliveries = (int16_t)MIN(
+            range->deliveries, session->group->settings.deliveries - 1);
     }
     request->bytes += item->range.bytes;
-    request->lock_ms = partition->session->group->settings.lock_ms;
+    request->lock_ms = session->group->settings.lock_ms;
     if (pass->is_alone || request->bytes >= request->max_bytes ||
         share_delivery_room(request) <= 0) {
         pass->left = 0;
@@ -288,10 +300,31 @@ static void share_delivery_scan(struct share_request *request,
                         wanted);
 }
 
+/* Pauses the queue for a random time before it repeats a last delivery.
+ * Otherwise two brokers could give their records to the same workers each time,
+ * and a healthy record would die with one that ends its workers. */
+static bool share_delivery_stagger(const struct session_partition *partition)
+{
+    struct hosted_queue *queue = partition->queue;
+    const struct share_group *group = queue->group;
+    uint16_t random;
+
+    if (queue->is_staggered ||
+        queue_store_work_elsewhere_ms(queue->writer.store, group->id) == 0 ||
+        queue_next_deliveries(partition->member) < group->settings.deliveries) {
+        return false;
+    }
+    queue->is_staggered = true;
+    env_random(group->loop->env, &random, sizeof(random));
+    hosted_queue_pause(queue, random % STAGGER_MS_MAX);
+    return true;
+}
+
 static void share_delivery_reserve(struct share_request *request,
                                    struct session_partition *partition)
 {
     struct queue_reservation reservation = {
+        .answer = partition->session->answers + (request->pass.records == 0),
         .max_records = (int32_t)share_delivery_room(request),
         .to_batch_end = request->to_batch_end,
         .is_first = request->pass.records == 0};
@@ -376,7 +409,8 @@ static void share_delivery_visit(struct share_request *request)
     if (has_work && !request->pass.has_scanned &&
         share_delivery_wants_scan(partition)) {
         share_delivery_scan(request, partition->queue);
-    } else if (has_work && queue_has_ready_for(partition->member)) {
+    } else if (has_work && queue_has_ready_for(partition->member) &&
+               !share_delivery_stagger(partition)) {
         share_delivery_reserve(request, partition);
     } else {
         share_delivery_advance(request);
@@ -442,9 +476,30 @@ static bool share_delivery_is_waiting(const struct share_request *request)
     return !list_is_empty(&request->node) && request->pass.reading == NULL;
 }
 
+/* A program reads its first answer, but may leave before later ones. So a new
+ * session begins with the record whose last delivery was excused most often. */
+static void share_delivery_choose_first(struct share_session *session)
+{
+    int32_t most = session->group->settings.deliveries - 1;
+
+    list_each_safe(node, &session->partitions)
+    {
+        const struct queue_member *member = session_partition_of(node)->member;
+
+        if (member != NULL && queue_next_deliveries(member) > most) {
+            most = queue_next_deliveries(member);
+            list_remove(node);
+            list_push_first(&session->partitions, node);
+        }
+    }
+}
+
 void share_delivery_resume(struct share_request *request)
 {
     if (share_delivery_is_waiting(request)) {
+        if (request->session->answers == 0) {
+            share_delivery_choose_first(request->session);
+        }
         request->pass.left = map_count(&request->session->by_key);
         share_delivery_run(request);
     }
@@ -492,6 +547,7 @@ void share_delivery_begin(struct share_request *request)
     int64_t now_ms = env_now_ms(request->loop->env);
     int64_t wait_ms = share_delivery_wait_ms(request, now_ms);
 
+    request->fetches_ahead |= request->session->held > 0;
     request->pass.deadline_ms = now_ms + wait_ms;
     request->pass.scratch.budget = request->queues->budget;
     request->timer.fire = share_delivery_time_out;

@@ -136,13 +136,28 @@ static enum err share_request_acknowledge(struct share_session *session,
         return err ? err : ERR_INVALID_RECORD_STATE;
     }
     hosted_queue_touch(partition->queue);
-    err = queue_acknowledge(partition->member, item->acks, item->acks_count,
-                            queues_time(group->loop), &item->ticket);
-    if (!err && item->ticket > queue_stored_ticket(partition->queue->core)) {
-        list_push(&partition->queue->unstored, &item->node);
+    if (session->is_closing) {
+        queue_exit_begin(partition->member);
+    }
+    return queue_acknowledge(partition->member, item->acks, item->acks_count,
+                             queues_time(group->loop));
+}
+
+/* Lets the request wait until the item's acknowledgements are stored. */
+static void share_request_await(struct share_group *group,
+                                struct share_item *item)
+{
+    struct hosted_queue *queue = map_find(&group->queues, share_key(item));
+
+    if (queue->core == NULL) {
+        item->ack_err = ERR_NOT_LEADER_OR_FOLLOWER;
+        return;
+    }
+    item->ticket = queue_ticket(queue->core);
+    if (item->ticket > queue_stored_ticket(queue->core)) {
+        list_push(&queue->unstored, &item->node);
         item->request->unstored++;
     }
-    return err;
 }
 
 static void share_request_use(struct share_request *request,
@@ -155,7 +170,15 @@ static void share_request_use(struct share_request *request,
             item->ack_err = share_request_acknowledge(session, item);
         }
     }
-    if (request->epoch == SHARE_EPOCH_CLOSE) {
+    if (session->is_closing) {
+        share_session_release(session);
+    }
+    for (int32_t i = 0; i < request->items_count; i++) {
+        if (request->items[i]->acks_count > 0 && !request->items[i]->ack_err) {
+            share_request_await(session->group, request->items[i]);
+        }
+    }
+    if (session->is_closing) {
         share_session_close(session);
     } else if (request->client != NULL) {
         share_session_prune(session);

@@ -112,12 +112,14 @@ void share_session_confirm(struct session_partition *partition)
     hosted_queue_touch(partition->queue);
 }
 
+/* The partition has no locks. */
 static void share_session_remove(struct session_partition *partition)
 {
     struct queues_loop *loop = partition->session->group->loop;
 
     if (partition->member != NULL) {
-        queue_leave(partition->member, queues_time(loop));
+        queue_leave(partition->member, &(struct queue_exit){0},
+                    queues_time(loop));
     }
     map_remove(&partition->session->by_key,
                share_key(&partition->queue->writer.place));
@@ -150,9 +152,41 @@ static int64_t share_session_bytes(const struct share_session *session)
                      session->client_id.len);
 }
 
+void share_session_release(struct share_session *session)
+{
+    struct share_group *group = session->group;
+    struct queue_exit exit = {.may_excuse = group->image->feature_level >=
+                                            STATE_SCHEMA_OF_EXCUSES,
+                              .is_crash = !session->is_closing,
+                              .unread_answer = session->unread_answer};
+
+    if (!session->asks_brokers_in_turn) {
+        exit.elsewhere_ms = queue_store_work_elsewhere_ms(
+            group->loop->queues->store, group->id);
+    }
+    share_delivery_end(session);
+    list_each(node, &session->partitions)
+    {
+        if (session_partition_of(node)->member != NULL) {
+            queue_exit_add(&exit, session_partition_of(node)->member);
+        }
+    }
+    list_each(node, &session->partitions)
+    {
+        struct session_partition *partition = session_partition_of(node);
+
+        if (partition->member != NULL) {
+            queue_leave(partition->member, &exit, queues_time(group->loop));
+            partition->member = NULL;
+            partition->queue->is_staggered &= exit.oldest_records == 0;
+            hosted_queue_touch(partition->queue);
+        }
+    }
+}
+
 void share_session_close(struct share_session *session)
 {
-    share_delivery_end(session);
+    share_session_release(session);
     share_session_bind(session, NULL);
     list_each_safe(node, &session->partitions)
     {
@@ -237,6 +271,10 @@ static struct share_session *share_session_fetch(struct share_group *group,
     session = session ? session : share_session_open(group, request, key);
     share_delivery_end(session);
     share_session_bind(session, request->client);
+    session->asks_brokers_in_turn = request->asks_brokers_in_turn;
+    /* Clients fetch again only when their program has polled the last answer.
+     */
+    session->unread_answer = 0;
     list_each(node, &session->partitions)
     {
         struct session_partition *partition = session_partition_of(node);
@@ -269,6 +307,7 @@ struct share_session *share_session_enter(struct share_group *group,
         return NULL;
     }
     if (epoch == SHARE_EPOCH_CLOSE) {
+        session->is_closing = true;
         return session;
     }
     if (epoch == SHARE_EPOCH_OPEN ? request->client == NULL

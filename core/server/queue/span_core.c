@@ -6,6 +6,20 @@
 #define SPAN_FAR_MS    (INT64_MAX / 4) /* sums of such times do not overflow */
 #define SPAN_KEY_BYTES (sizeof(struct span_key) + 2 * sizeof(void *))
 
+enum { SPAN_YIELDED_PLACES = 1000 };
+
+/* The order in the tree of its stage. A record whose last delivery was excused
+ * lets later records pass. Otherwise each member that leaves would take the
+ * same record with it. Such a record comes alone, so answers still ascend. */
+static int64_t span_rank(const struct queue *queue, const struct span *span)
+{
+    int64_t repeats = span->range.deliveries - queue->settings.deliveries + 1;
+
+    return span->stage == SPAN_READY && repeats > 0
+               ? span->range.first + repeats * SPAN_YIELDED_PLACES
+               : span->range.first;
+}
+
 static struct treap *span_tree(struct queue *queue, const struct span *span)
 {
     if (span->stage == SPAN_READY) {
@@ -51,7 +65,7 @@ void span_move(struct queue *queue, struct span *span, enum span_stage stage)
     span_count(queue, span, span_size(span));
     if (span_tree(queue, span) != NULL) {
         treap_insert(span_tree(queue, span), &span->by_stage,
-                     span->range.first);
+                     span_rank(queue, span));
     }
 }
 
@@ -272,7 +286,8 @@ void span_cut(struct queue *queue, struct span *span, int64_t last)
     if (span->stage >= SPAN_RESERVED) {
         list_push_first(&span->link, &rest->link);
     } else if (span_tree(queue, span) != NULL) {
-        treap_insert(span_tree(queue, span), &rest->by_stage, last + 1);
+        treap_insert(span_tree(queue, span), &rest->by_stage,
+                     span_rank(queue, rest));
     }
     if (span_heap(queue, span) != NULL) {
         heap_put(span_heap(queue, span), &rest->timer, span->timer.key);
@@ -305,6 +320,7 @@ bool span_merge(struct queue_ranges *ranges, struct queue_range range)
     if (last->last + 1 != range.first ||
         last->is_finished != range.is_finished || last->death != range.death ||
         last->deliveries != range.deliveries ||
+        last->excused != range.excused ||
         last->failed_at_ms != range.failed_at_ms ||
         last->skips_backoff != range.skips_backoff) {
         return false;
@@ -386,10 +402,11 @@ void span_release(struct queue *queue, struct span *span,
     span->range.skips_backoff = skips_backoff;
     span->failed_ms = queue->time.now_ms;
     span->ends_batch = false;
+    span->is_given_up = false;
     span->needs_route = true;
     if (event == QUEUE_REJECTED) {
         span_kill(queue, span, QUEUE_DEATH_REJECTED, STR_NULL);
-    } else if (span->range.deliveries >= queue->settings.deliveries) {
+    } else if (queue_range_is_spent(&span->range, queue->settings.deliveries)) {
         span_kill(queue, span, QUEUE_DEATH_LIMIT, STR_NULL);
     } else {
         span_journal(queue, span, SPAN_RELEASED);
@@ -399,9 +416,10 @@ void span_release(struct queue *queue, struct span *span,
 static int64_t span_backoff_end_ms(const struct queue *queue,
                                    const struct span *span)
 {
-    int32_t step = MIN(span->range.deliveries, queue->settings.backoff_count);
+    int32_t counted = span->range.deliveries - span->range.excused;
+    int32_t step = MIN(MAX(counted, 1), queue->settings.backoff_count);
 
-    if (step <= 0 || span->range.skips_backoff) {
+    if (span->range.deliveries <= 0 || step <= 0 || span->range.skips_backoff) {
         return INT64_MIN;
     }
     return span->failed_ms +
@@ -419,7 +437,7 @@ void span_settle(struct queue *queue, struct span *span)
     } else if (is_dead && queue->settings.has_dead_letters) {
         span_move(queue, span, SPAN_DEAD);
     } else if (is_dead ||
-               span->range.deliveries >= queue->settings.deliveries) {
+               queue_range_is_spent(&span->range, queue->settings.deliveries)) {
         span_kill(queue, span, QUEUE_DEATH_LIMIT, STR_NULL);
     } else if (span->needs_route && queue->settings.router != NULL) {
         span_move(queue, span, SPAN_UNROUTED);

@@ -55,6 +55,7 @@ struct span {
     bool ends_batch;  /* it is new, and lies within one batch */
     bool needs_route; /* before its own next delivery */
     bool is_stale;    /* its key is unknown, so the whole queue waits */
+    bool is_given_up; /* held, and released by its member's last request */
     struct treap_node by_offset;
     struct treap_node by_key;
     union {
@@ -62,7 +63,10 @@ struct span {
         struct {
             struct list link;
             struct queue_member *member;
-            int64_t ticket; /* in the journal */
+            union {
+                int64_t answer; /* while a member has it */
+                int64_t ticket; /* in the journal */
+            };
         };
     };
     struct heap_node timer;
@@ -82,6 +86,7 @@ struct queue_member {
     int64_t awaited_changes; /* it gets nothing until so many are stored */
     struct list reserved;    /* they ascend */
     struct list held;
+    bool is_leaving;
 };
 
 struct queue {

@@ -24,11 +24,11 @@ CONFIG = """return { groups = { ["routed*"] = {
 
 
 @contextlib.contextmanager
-def routing(folder):
+def routing(folder, **settings):
     (folder / "plugins").mkdir()
     (folder / "plugins/jobs.lua").write_text(ROUTER)
     (folder / "config.lua").write_text(CONFIG)
-    with running(**{"limits.loops": 2, **LISTENER}) as started:
+    with running(**{"limits.loops": 2, **LISTENER, **settings}) as started:
         started.run("apply", "--yes", "--config", folder / "config.lua")
         yield started
 
@@ -148,13 +148,14 @@ def test_a_disabled_router_is_a_problem(tmp_path):
 @pytest.mark.slow
 def test_the_bound_of_memory_is_a_problem(tmp_path):
     jobs = batch([b"later"] * 20000)
-    with routing(tmp_path) as site, site.connect(BOSS) as raw:
+    with (routing(tmp_path, **{"limits.memory": "64MiB"}) as site,
+          site.connect(BOSS) as raw):
         calls.create(raw, "routed", 60)
         for partition in range(60):
             calls.append(raw, "routed", *[jobs] * 4, partition=partition)
         with share.Member(site.bootstrap, "routed", "routed",
                           connect=lambda _: site.connect(BOSS)) as member:
-            until(lambda: "256 MiB" in problem(site, member), 100)
+            until(lambda: "limits.memory" in problem(site, member), 100)
 
 
 @pytest.mark.parametrize("count", [

@@ -153,6 +153,7 @@ static void random_changes_match_a_plain_array(void **state)
                    .failed_at_ms = value - 1,
                    .skips_backoff = value == 2,
                    .death = value == 3,
+                   .excused = value == 2,
                    .is_finished = value == 0};
 
         r.last = r.first + (int64_t)(fixture_random(&seed) % 8);

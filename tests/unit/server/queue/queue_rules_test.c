@@ -73,12 +73,11 @@ static enum err ack(struct queue_member *member, int64_t first, int64_t last,
     static const char known[] = "garxn?";
     int8_t types[9];
     struct queue_ack one = {first, last, types, (int32_t)strlen(letters)};
-    int64_t ticket;
 
     for (int32_t i = 0; i < one.types_count; i++) {
         types[i] = (int8_t)(strchr(known, letters[i]) - known);
     }
-    return queue_acknowledge(member, &one, 1, now, &ticket);
+    return queue_acknowledge(member, &one, 1, now);
 }
 
 static void pass(int64_t ms)
@@ -162,13 +161,12 @@ static void a_wrong_acknowledgement_changes_nothing(void **state)
 {
     const int8_t type = QUEUE_ACK_ACCEPT;
     struct queue_ack overlap[] = {{1, 2, &type, 1}, {0, 1, &type, 1}};
-    int64_t ticket;
 
     settings.may_renew = false;
     begin(false);
     ADMIT(6, RANGE(0, 5));
     fetch(ann, 3);
-    assert_int_equal(queue_acknowledge(ann, overlap, 2, now, &ticket),
+    assert_int_equal(queue_acknowledge(ann, overlap, 2, now),
                      ERR_INVALID_REQUEST);
     assert_int_equal(ack(ann, INT64_MIN, INT64_MAX, "aa"), ERR_INVALID_REQUEST);
     assert_int_equal(ack(ann, 0, INT64_MAX, ""), ERR_INVALID_REQUEST);
@@ -186,7 +184,7 @@ static void only_new_records_go_to_the_end_of_their_batch(void **state)
     begin(false);
     ADMIT(10, RANGE(0, 4), RANGE(5, 9));
     is(fetch(ann, 2), "0-4");
-    queue_leave(ann, now);
+    queue_leave(ann, &(struct queue_exit){0}, now);
     store(9);
     is(fetch(bob, 2), "0-1x1");
 }
@@ -257,7 +255,7 @@ static void a_failure_in_the_future_delays_by_one_back_off(void **state)
     assert_int_equal(queue_wait_ms(queue, now), 30);
     pass(30);
     is(fetch(ann, 9), "0x2");
-    queue_leave(ann, now);
+    queue_leave(ann, &(struct queue_exit){0}, now);
     store(9);
     is(fetch(bob, 9), "0x3");
 }
@@ -365,6 +363,93 @@ static void a_new_router_need_not_see_a_deleted_record(void **state)
     is(fetch(bob, 9), "2");
 }
 
+/* Ann leaves, and joins again. */
+static void leave(struct queue_exit exit)
+{
+    exit.may_excuse = true;
+    queue_exit_add(&exit, ann);
+    queue_leave(ann, &exit, now);
+    ann = queue_join(queue, STR_LIT("a"), STR_LIT("ann"), &held[0]);
+    store(9);
+}
+
+static void doubt_decides_how_many_members_a_record_ends(void **state)
+{
+    static const struct {
+        int members;
+        int32_t limit;
+        int64_t answer;
+        struct queue_exit exit;
+    } cases[] = {
+        {5, 5, 2, {0}},
+        {5, 5, 1, {.unread_answer = 1}},
+        {25, 5, 1, {.elsewhere_ms = 1}},
+        {25, 5, 1, {.elsewhere_ms = 1, .is_crash = true}},
+        {25, 5, 2, {.unread_answer = 2, .is_crash = true}},
+        {105, 5, 2, {.unread_answer = 2}},
+        {105, 5, 1, {.unread_answer = 1, .elsewhere_ms = 1}},
+        {105, 5, 2, {.oldest_answer = 1, .oldest_records = 1}},
+        {105, 5, 1, {.oldest_answer = 1, .oldest_records = 1}},
+        {1, 1, 2, {.unread_answer = 2}},
+        {INT16_MAX, INT16_MAX, 2, {.unread_answer = 2}},
+    };
+
+    begin(false);
+    for (int64_t i = 0; i < (int64_t)ARRAY_COUNT(cases); i++) {
+        int members = 0;
+
+        settings.deliveries = cases[i].limit;
+        queue_configure(queue, &settings, false, now);
+        wish.answer = cases[i].answer;
+        ADMIT(i + 1, RANGE(i, i));
+        for (; *fetch(ann, 9) != 0; members++) {
+            leave(cases[i].exit);
+        }
+        assert_int_equal(members, cases[i].members);
+    }
+}
+
+static void an_excused_last_delivery_lets_other_records_pass(void **state)
+{
+    settings.deliveries = 2;
+    wish.answer = 1;
+    begin(false);
+    ADMIT(2, RANGE(0, 1));
+    is(fetch(ann, 9), "0-1");
+    leave((struct queue_exit){0});
+    is(fetch(ann, 9), "0x1");
+    leave((struct queue_exit){.elsewhere_ms = 1});
+    is(fetch(ann, 9), "1x1");
+    leave((struct queue_exit){.is_crash = true});
+    assert_int_equal(queue_stats(queue).events[QUEUE_DISCARDED], 1);
+    ADMIT(1500, RANGE(2, 999), RANGE(1000, 1000), RANGE(1001, 1499));
+    is(fetch(ann, 9999), "2-1000");
+    is(fetch(ann, 9999), "0x2");
+}
+
+static void a_release_in_the_last_request_backs_off(void **state)
+{
+    settings.backoff_ms[0] = 50;
+    settings.backoff_count = 1;
+    begin(false);
+    ADMIT(3, RANGE(0, 2));
+    fetch(ann, 9);
+    queue_exit_begin(ann);
+    ack(ann, 0, 1, "ar");
+    leave((struct queue_exit){0});
+    is(fetch(bob, 9), "2x1");
+    pass(50);
+    is(fetch(bob, 9), "1x1");
+}
+
+static void a_full_pool_stops_only_large_groups(void **state)
+{
+    assert_false(queue_exceeds_share((struct queue_pool){100, 99, 4}, 96));
+    assert_true(queue_exceeds_share((struct queue_pool){100, 100, 4}, 25));
+    assert_false(queue_exceeds_share((struct queue_pool){100, 199, 4}, 24));
+    assert_true(queue_exceeds_share((struct queue_pool){100, 200, 4}, 1));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -379,6 +464,10 @@ int main(void)
         TEST(a_stalled_store_stops_the_scans),
         TEST(a_lowered_limit_kills_and_isolates_records),
         TEST(a_failure_in_the_future_delays_by_one_back_off),
+        TEST(doubt_decides_how_many_members_a_record_ends),
+        TEST(an_excused_last_delivery_lets_other_records_pass),
+        TEST(a_release_in_the_last_request_backs_off),
+        cmocka_unit_test(a_full_pool_stops_only_large_groups),
         TEST(at_follows_the_wall_clock),
         TEST(a_changed_key_waits_for_its_held_record),
         TEST(a_record_whose_mask_fails_lets_its_key_go_on),

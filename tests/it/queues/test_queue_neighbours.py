@@ -1,0 +1,136 @@
+"""Groups share a broker's memory, its log and a topic."""
+import json
+import pathlib
+import re
+
+import pytest
+
+import acls
+import calls
+import records
+import share
+from secure import BOSS, running
+from share import ACCEPT, REJECT
+from viewing import put
+from views import Site
+from waiting import until
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+CONFIG = """
+topics = { big = { partitions = 24 }, mail = {}, out = {} }
+groups = {
+  ["*"] = { queue = { start = "earliest", lock = "1h" } },
+  keyed = { queue = { start = "earliest", lock = "1h", router = "by-key" } },
+  ["kept*"] = { queue = { start = "earliest", dead_letter = true } },
+}
+"""
+READERS = """
+views = { all = { from = "mail" } }
+pipelines = { copy = { from = "mail", to = "out", processor = "pass" } }
+"""
+PASS = 'return { api = 2, on_record = function() tm.forward("out") end }'
+
+
+def problems(site):
+    return str(calls.ask(pathlib.Path(site.broker.dir(), "admin.sock"),
+                         {"verb": "live.problems"}))
+
+
+@pytest.mark.parametrize("memory, each", [
+    ("16MiB", 3000), pytest.param("512MiB", 70_000, marks=pytest.mark.slow)])
+def test_only_the_group_that_fills_the_memory_waits(
+        tmp_path, start_broker, memory, each):
+    site = Site(tmp_path).start(
+        start_broker, CONFIG, **{"limits.memory": memory})
+    batches = [records.batch([b""] * 1000, key=b"k")] * (each // 1000)
+    with (Connection(site.broker.bootstrap) as raw,
+          share.Member(site.broker.bootstrap, "keyed", "big") as large):
+        for partition in range(24):
+            calls.append(raw, "big", *batches, partition=partition)
+        large.take(24, 200)
+        until(lambda: not large.fetch()
+              and "new records wait, because" in problems(site), 200)
+        with share.Member(site.broker.bootstrap, "small", "mail") as small:
+            for count in 1, 300:  # more than the 100 that any queue gets
+                put(raw, "mail", *[[b"job"]] * count)
+                small.take(count, 10)
+        assert "raise limits.memory" in problems(site)
+        (least, total), = site.rows("""select min(open), sum(open) from queues
+                                       where group_id = 'keyed'""")
+        assert least >= 100 and total < 24 * each
+
+
+@pytest.mark.parametrize("end", ["none", "stop", *(
+    pytest.param(end, marks=pytest.mark.slow) for end in ("leave", "delete"))])
+def test_the_log_counts_each_dropped_job(end):
+    def dropped(group):
+        return sum(map(int, re.findall(
+            rf'group "{group}", \S+-0: dropped (\d+)', site.broker.log())))
+
+    with running(**{"limits.loops": 1}) as site, site.connect(BOSS) as raw:
+        calls.create(raw, "t")
+        put(raw, "t", [b"job"] * 5)
+        members = []
+        for group, count in ("mails", 5), ("payments", 1):
+            share.configure(raw, group, start="earliest")
+            members.append(share.Member(site.bootstrap, group, "t",
+                                        connect=lambda _: site.connect(BOSS)))
+            for _ in range(count):
+                members[-1].acknowledge(members[-1].take(1), REJECT)
+        if end == "leave":
+            members[0].close()
+        elif end == "stop":
+            site.broker.stop()
+        elif end == "delete":
+            calls.delete(raw, "t")
+        until(lambda: (dropped("mails"), dropped("payments")) == (5, 1), 20)
+        for member in members:
+            member.disconnect()
+
+
+def test_a_replay_names_the_other_readers(tmp_path, start_broker):
+    site = Site(tmp_path, **{"pass": PASS}).start(
+        start_broker, CONFIG + READERS)
+
+    def answer(group, topic, kind):
+        with share.Member(site.broker.bootstrap, group, topic) as member:
+            member.acknowledge(member.take(1), kind)
+            until(lambda: not member.fetch() and site.rows(
+                f"select lag from lag where group_id = '{group}'") == [(0,)])
+
+    with Connection(site.broker.bootstrap) as raw:
+        put(raw, "mail", [b"job"])
+        calls.commit(raw, "audit", "mail", 1)
+    answer("unrelated", "out", ACCEPT)
+    answer("viewer", "all", ACCEPT)
+    answer("kept", "mail", REJECT)
+    until(lambda: (
+        "would get the dead jobs again, also:\n  group audit\n"
+        "  pipeline copy\n  group viewer\nNothing was changed"
+    ) in site.run("dlq", "replay", "mail", "--dry-run"), 20)
+    answer("kept2", "mail", REJECT)  # now each gets the other's job
+    summary = json.loads(site.run("dlq", "replay", "mail", "--json"))
+    assert summary["other_readers"] == [
+        "audit", "kept", "kept2", "tidemark.pipeline.copy", "viewer"]
+
+
+def test_a_replay_names_only_groups_that_its_user_may_see(tmp_path):
+    (tmp_path / "config.lua").write_text(CONFIG)
+    with running() as site, site.connect(BOSS) as boss:
+        site.run("apply", "--yes", "--config", tmp_path / "config.lua")
+        site.add_user("ann")
+        acls.create(boss, acls.acl("ann", acls.READ, "mail.dlq"),
+                    acls.acl("ann", acls.ALL, "mail"),
+                    *(acls.acl("ann", acls.READ, group, acls.GROUP)
+                      for group in ("tidemark.dlq.mail", "open")))
+        put(boss, "mail", [b"job"])
+        for group in "open", "secret":
+            calls.commit(boss, group, "mail", 1)
+        with share.Member(site.bootstrap, "kept", "mail",
+                          connect=lambda _: site.connect(BOSS)) as member:
+            member.acknowledge(member.take(1), REJECT)
+            until(lambda: calls.committed(boss, "kept") == {("mail", 0): 1})
+        out = site.remote("ann").run("dlq", "replay", "mail", code=0)[1]
+        assert out.endswith("again, also:\n  group open\n")
