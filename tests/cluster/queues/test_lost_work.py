@@ -101,3 +101,46 @@ def test_retention_frees_a_disk_that_is_too_full_for_the_report(new_cluster):
     visit(cluster, 5)
     assert node.sql("select sum(end_offset - first_offset) from losses") == [
         (5,)]
+
+
+@pytest.mark.slow
+def test_the_only_replica_deletes_without_a_controller(new_cluster):
+    cluster = new_cluster(3, CONFIG, **SETTINGS).start()
+    cluster.create("t", factor=1, **{"retention.ms": "3000"})
+    visit(cluster, 0)
+    cluster.produce("t", [b"x"] * 5)
+    leader = cluster.leader("t")
+    for node in cluster:
+        if node is not leader:
+            node.kill()
+    until("the segment is gone",
+          lambda: not (leader.data / "log/t-0" / f"{0:020}.log").exists())
+    cluster.start()
+    visit(cluster, 5)
+    assert [row[:2] for row in leader.sql(LOSSES)] == [(0, 5)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("factor", [1, 3])
+def test_retention_frees_the_full_disks_of_a_cluster(new_cluster, factor):
+    cluster = new_cluster(3, CONFIG, **SETTINGS)
+    for node in cluster:
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=64 << 20)
+    cluster.wait_brokers()
+    cluster.create("t", factor=factor,
+                   **{"retention.ms": "5000", "segment.bytes": "1048576"})
+    visit(cluster, 0)
+    for _ in range(5):
+        cluster.produce("t", [b"x" * 600_000])
+    for node in cluster:
+        used = sum(path.stat().st_blocks * 512 for path in node.disk.rglob("*")
+                   if path.is_file())
+        (node.disk / "other").write_bytes(bytes((64 << 20) - used))
+    until("the segment is gone", lambda: not any(
+        (node.data / "log/t-0" / f"{0:020}.log").exists() for node in cluster))
+    for node in cluster:
+        (node.disk / "other").unlink()
+    await_start(cluster, 5)
+    visit(cluster, 5)
+    assert cluster[1].sql(
+        "select sum(end_offset - first_offset) from losses") == [(5,)]

@@ -1,4 +1,5 @@
 """A cluster that goes on from old folders gives no lost schema id out again."""
+import calls
 import pytest
 from folders import copy_folder, put_back
 from registries import LISTENERS, at, has_skipped, record
@@ -48,9 +49,11 @@ def test_a_broker_returns_with_schemas_that_the_cluster_lacks(cluster):
     kill_all(cluster)
     put_back(node, copy)
     cluster.start(node, behind)
+    assert register(node, 1) == register(behind, 1) == 1
     complete.spawn()
-    until("the status tells", lambda: "broker 3 has changes" in
-          node.cli("cluster", "status", status=None).stdout)
-    until("the ids have skipped", lambda: node.sql(
-        "select 1 from schema_registry where last_id > 1"), 20)
-    assert register(node, 3) > 100_000
+    # The skip waits for the next heartbeat, so the registration comes first.
+    warned = until("a broker knows", lambda: [
+        one for one in (node, behind) if "broker 3 has changes" in str(
+            calls.ask(f"{one.data}/admin.sock", {"verb": "live.problems"}))],
+        pause=0.001)
+    assert register(warned[0], 3) > 100_000
