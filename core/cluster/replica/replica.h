@@ -236,8 +236,9 @@ bool replica_append_is_written(const struct replica_append *append);
 struct replica_trim {
     struct replica *replica;
     int64_t offset;
-    uint64_t client;   /* see struct work; 0: it may wait for a second */
-    bool is_retention; /* no user asked for it, so its losses are problems */
+    uint64_t client; /* see struct work; 0: it may wait for a second */
+    /* Unless it is confirmed, the work that it deletes is a problem. */
+    enum { TRIM_CONFIRMED, TRIM_BY_CLIENT, TRIM_BY_MIRROR } origin;
     void (*done)(struct replica_trim *trim); /* on the loop that asked */
     enum err err;                            /* out */
     int64_t start_offset; /* out: the lowest offset that is left */

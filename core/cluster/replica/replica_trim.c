@@ -148,6 +148,9 @@ static void replica_trim_checked(struct loss_check *check)
 
 static void replica_trim_check(struct replica_trim *trim)
 {
+    static const int8_t causes[] = {[TRIM_CONFIRMED] = LOSS_TRIM,
+                                    [TRIM_BY_CLIENT] = LOSS_CLIENT,
+                                    [TRIM_BY_MIRROR] = LOSS_RETENTION};
     struct loss_check *check =
         replica_losses_prepare(trim->replica, trim->offset);
 
@@ -155,7 +158,7 @@ static void replica_trim_check(struct replica_trim *trim)
         replica_trim_begin(trim);
         return;
     }
-    check->deletion.cause = trim->is_retention ? LOSS_RETENTION : LOSS_TRIM;
+    check->deletion.cause = causes[trim->origin];
     check->done = replica_trim_checked;
     check->arg = trim;
     loss_check_start(check);

@@ -8,8 +8,8 @@
 /* A full table shrinks to this size, so that it is sorted only rarely. */
 enum { LOSSES_KEPT = LOSSES_MAX / 10 * 9 };
 
-const char *const loss_causes[LOSS_CAUSES] = {"unknown", "retention", "trim",
-                                              "reset", "old_output"};
+const char *const loss_causes[LOSS_CAUSES] = {
+    "unknown", "retention", "trim", "reset", "old_output", "client"};
 
 static int losses_compare_places(const struct offset_place *a,
                                  const struct offset_place *b)

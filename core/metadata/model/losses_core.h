@@ -18,6 +18,7 @@ enum loss_cause {
     LOSS_TRIM,
     LOSS_RESET,
     LOSS_OLD_OUTPUT, /* of a pipeline: too old for its target's retention */
+    LOSS_CLIENT,     /* a trim that no operator has confirmed */
     LOSS_CAUSES,
 };
 

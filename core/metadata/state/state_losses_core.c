@@ -167,7 +167,8 @@ enum err state_note_losses(struct state_step *step,
         struct topic_readers readers = readers_of(all, p->topic_id);
 
         if (p->index < 0 || p->start < 0 || p->end <= p->start ||
-            (p->cause != LOSS_RETENTION && p->cause != LOSS_TRIM)) {
+            (p->cause != LOSS_RETENTION && p->cause != LOSS_TRIM &&
+             p->cause != LOSS_CLIENT)) {
             state_refuse(step->result, (uint32_t)i, ERR_INVALID_REQUEST);
             continue;
         }

@@ -4,6 +4,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "config/settings/settings.h"
+#include "wire/own_clients.h"
 
 #include <inttypes.h>
 
@@ -165,7 +166,7 @@ enum err job_input_write(struct admin_call *call, const struct job_kind *kind,
     if (call->origin == ADMIN_FROM_CONSOLE &&
         (call->verb->right & ADMIN_CONSOLE_CHANGES) != 0 &&
         kind->on_topic != ACL_WRITE) {
-        JSON_ADD(&object, JSON_WORD("client_id", "console"));
+        JSON_ADD(&object, JSON_WORD("client_id", OWN_CLIENT_CONSOLE));
     }
     if (kind->gets_secrets) {
         input_write_secrets(call->options, &object);

@@ -64,7 +64,7 @@ static void mirror_append_trim(const struct mirror_item *item)
 
         trim->replica = found.replica;
         trim->offset = MIN(start, replica_high_watermark(found.replica));
-        trim->is_retention = true;
+        trim->origin = TRIM_BY_MIRROR;
         trim->done = mirror_append_trimmed;
         replica_trim(trim);
     }

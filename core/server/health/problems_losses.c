@@ -13,9 +13,13 @@ enum { RETENTION_PARTS = 5 }; /* the warning comes when one of them is left */
 static void problems_add_lost_work(struct problems *problems,
                                    const struct loss *loss, long long count)
 {
+    static const char *const reasons[LOSS_CAUSES] = {
+        [LOSS_RETENTION] = "by retention while unfinished",
+        [LOSS_CLIENT] = "by a client's DeleteRecords request while unfinished",
+        [LOSS_OLD_OUTPUT] = "early, because the output's timestamps were older "
+                            "than the retention"};
     struct arena *arena = problems->arena;
     const char *topic = loss->place.topic_name.ptr;
-    bool is_output = loss->cause == LOSS_OLD_OUTPUT;
     struct problem problem = {.kind = PROBLEM_LOST_WORK,
                               .cause = loss_causes[loss->cause],
                               .topic = loss->place.topic_name,
@@ -25,17 +29,17 @@ static void problems_add_lost_work(struct problems *problems,
         arena, "%s has lost work: %lld offset%s of topic \"%s\" %s deleted %s",
         readers_name(arena, loss->place.group_id), count, count == 1 ? "" : "s",
         topic, count == 1 ? "was" : "were",
-        is_output ? "early, because the output's timestamps were older than "
-                    "the retention"
-        : loss->cause == LOSS_RETENTION ? "by retention while unfinished"
-                                        : "while unfinished");
+        reasons[loss->cause] != NULL ? reasons[loss->cause]
+                                     : "while unfinished");
     problem.remedy = arena_printf(
         arena,
-        "the SQL table `losses` has the offsets. Raise the topic's retention, "
-        "and %s if you need them; then run `tidemark cluster "
-        "accept-loss %s`",
-        is_output ? "rewind the pipeline to get the records back"
-                  : "send the records again",
+        "the SQL table `losses` has the offsets. %s, and %s if you need them; "
+        "then run `tidemark cluster accept-loss %s`",
+        loss->cause == LOSS_CLIENT ? "Make that client wait for this reader"
+                                   : "Raise the topic's retention",
+        loss->cause == LOSS_OLD_OUTPUT
+            ? "rewind the pipeline to get the records back"
+            : "send the records again",
         topic);
     problems_add(problems, &problem);
 }

@@ -206,25 +206,22 @@ void queue_trim(struct queue *queue, int64_t log_start)
     }
 }
 
-bool queue_next_delay(const struct queue *queue, int64_t after_ms, size_t *at,
-                      struct queue_delay *out)
+bool queue_next_delay(const struct queue *queue, int64_t after_ms,
+                      int64_t *from, struct queue_delay *out)
 {
-    size_t count = queue->early.count + queue->timers.count;
-
-    /* A heap has its latest times at its end. */
-    while (*at < count) {
-        size_t i = count - ++*at;
-        bool is_early = i >= queue->timers.count;
-        struct heap_node *node =
-            is_early ? queue->early.nodes[i - queue->timers.count]
-                     : queue->timers.nodes[i];
-        const struct span *span = SPAN_OF(node, timer);
-
-        out->due_ms = node->key +
-                      (is_early ? 0 : queue->time.wall_ms - queue->time.now_ms);
-        if (out->due_ms > after_ms &&
-            (is_early || span->stage == SPAN_BACKING_OFF)) {
-            out->offset = span->range.first;
+    for (const struct span *span = span_find(queue, *from); span != NULL;
+         span = span_next(span)) {
+        if (span->stage == SPAN_EARLY) {
+            out->due_ms = span->at_ms;
+        } else if (span->stage == SPAN_BACKING_OFF) {
+            out->due_ms =
+                span->timer.key - queue->time.now_ms + queue->time.wall_ms;
+        } else {
+            continue;
+        }
+        if (out->due_ms > after_ms) {
+            out->offset = MAX(span->range.first, *from);
+            *from = span->range.last + 1;
             return true;
         }
     }

@@ -89,10 +89,10 @@ struct queue_delay {
     int64_t due_ms;
 };
 
-/* Walks the delays that end after after_ms, in any order. Start with *at = 0.
- */
-bool queue_next_delay(const struct queue *queue, int64_t after_ms, size_t *at,
-                      struct queue_delay *out);
+/* Finds the first range at or above the offset *from whose delay ends after
+ * after_ms, and moves *from behind it. */
+bool queue_next_delay(const struct queue *queue, int64_t after_ms,
+                      int64_t *from, struct queue_delay *out);
 
 /* --- scans --- */
 

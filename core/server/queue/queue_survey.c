@@ -79,31 +79,27 @@ static int64_t survey_find_late_job(const struct hosted_queue *queue,
 {
     const struct topic_settings *settings = &source->topic->settings;
     int64_t now_ms = queues_time(queue->group->loop).wall_ms;
-    int64_t needed_ms = 0;
+    int64_t needed_ms = settings->retention_ms;
+    int64_t safe_ms = 0; /* needed_ms keeps all later records until then */
     struct queue_delay delay;
     struct log *log;
-    int64_t safe_ms; /* no open record expires earlier */
-    size_t at = 0;
+    int64_t from;
 
     if (stats->states[QUEUE_DELAYED] == 0 || settings->retention_ms < 0 ||
         (settings->cleanup_policy & TOPIC_CLEANUP_DELETE) == 0) {
         return 0;
     }
     log = replica_log(source->replica);
-    safe_ms = log_expiry_of(log, stats->start, now_ms).newest_ms;
-    safe_ms += MIN(settings->retention_ms, INT64_MAX - safe_ms);
+    from = log_start_offset(log);
     for (int i = 0; i < SURVEY_DELAYS &&
-                    queue_next_delay(queue->core, safe_ms, &at, &delay);
+                    queue_next_delay(queue->core, safe_ms, &from, &delay);
          i++) {
-        int64_t ms =
-            delay.due_ms - log_expiry_of(log, delay.offset, now_ms).newest_ms;
+        int64_t newest_ms = log_expiry_of(log, delay.offset, now_ms).newest_ms;
 
-        if (ms > settings->retention_ms &&
-            delay.offset >= log_start_offset(log)) {
-            needed_ms = MAX(needed_ms, ms);
-        }
+        needed_ms = MAX(needed_ms, delay.due_ms - newest_ms);
+        safe_ms = newest_ms + MIN(needed_ms, INT64_MAX - newest_ms);
     }
-    return needed_ms;
+    return needed_ms > settings->retention_ms ? needed_ms : 0;
 }
 
 /* Returns the offset at which the next portion begins; 0: all are copied. */

@@ -3,6 +3,8 @@
 
 #include "storage/log/log_private.h"
 
+enum { EXPIRY_BATCHES_MAX = 100000 }; /* in the search for a marker */
+
 struct log_expiry log_expiry_of(struct log *log, int64_t offset,
                                 int64_t wall_ms)
 {
@@ -24,6 +26,54 @@ struct log_expiry log_expiry_of(struct log *log, int64_t offset,
         }
     }
     return expiry;
+}
+
+/* The time of the segment's first marker from this offset on; -1: none. */
+static int64_t log_expiry_find_marker(struct log *log, struct segment *segment,
+                                      int64_t offset, int32_t *batches_left)
+{
+    uint64_t bytes = segment_bytes(segment);
+    struct lazy_handle *handle = NULL;
+    struct index_entry entry = {0};
+    struct scan_batch batch;
+    struct scan scan;
+    int64_t ms = -1;
+
+    if ((offset > segment->base &&
+         segment_floor(segment, offset, bytes, &entry)) ||
+        segment_take(segment, &handle, NULL)) {
+        return -1;
+    }
+    log_scan_init(log, &scan, handle, (uint64_t)entry.value, bytes);
+    scan.headers_only = true;
+    scan.skims = true;
+    while (ms < 0 && *batches_left > 0 && !scan_next(&scan, &batch, NULL)) {
+        (*batches_left)--;
+        if (batch.header.base_offset >= offset &&
+            (batch.header.attributes & BATCH_CONTROL) != 0) {
+            ms = batch.header.max_timestamp;
+        }
+    }
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return ms;
+}
+
+/* A restore or a copy gives files a new time. The next marker still shows that
+ * their records were kept for the whole retention. */
+static bool log_expiry_was_kept(struct log *log, const struct view_list *list,
+                                const struct log_old_search *search)
+{
+    int32_t batches_left = EXPIRY_BATCHES_MAX;
+    int64_t last = search->end - 1;
+    int64_t ms = -1;
+
+    for (uint32_t i = view_list_floor(list, last);
+         ms < 0 && batches_left > 0 && i < list->count; i++) {
+        ms =
+            log_expiry_find_marker(log, list->segments[i], last, &batches_left);
+    }
+    return ms >= 0 && search->wall_ms - ms >= search->retention_ms;
 }
 
 void log_expiry_find_old(struct log *log, struct log_old_search *search)
@@ -48,6 +98,10 @@ void log_expiry_find_old(struct log *log, struct log_old_search *search)
                               ? MIN(list->segments[i + 1]->base, search->until)
                               : search->until;
         }
+    }
+    if (list != NULL && search->end > 0 &&
+        log_expiry_was_kept(log, list, search)) {
+        search->first = search->end = 0;
     }
     view_list_unref(list);
 }

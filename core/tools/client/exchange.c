@@ -20,6 +20,7 @@
 #include "tools/client/mismatch.h"
 #include "wire/api_versions.h"
 #include "wire/envelope.h"
+#include "wire/own_clients.h"
 #include <inttypes.h>
 #include <poll.h>
 
@@ -154,7 +155,7 @@ enum err exchange_finish(struct exchange *x, struct why *why)
     return ERR_NONE;
 }
 
-static const char *exchange_default_id = "tidemark-cli";
+static const char *exchange_default_id = OWN_CLIENT_CLI;
 
 void exchange_set_default_id(const char *id)
 {

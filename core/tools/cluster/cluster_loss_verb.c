@@ -244,15 +244,15 @@ static enum err loss_run(struct loss *loss)
     struct str name = str_of(job->cli.args->operands[0]);
     enum err err = cluster_view_read(&job->view, &job->cli.why);
 
-    if (!err &&
-        pipelines_find(job->view.state.topics.pipelines, name) != NULL) {
-        return cluster_pipeline_loss_accept(job, name);
-    }
     err = err ? err
               : cluster_lost_work_accept(job, loss->partition,
                                          &loss->has_lost_work);
     if (loss->has_lost_work && cluster_view_find(&job->view, name, 0) == NULL) {
         return err; /* a view, or a deleted topic */
+    }
+    if (!err &&
+        pipelines_find(job->view.state.topics.pipelines, name) != NULL) {
+        return cluster_pipeline_loss_accept(job, name);
     }
     err = err ? err : loss_find_topic(loss);
     err = err ? err : loss_gather(loss);

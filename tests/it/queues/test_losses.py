@@ -1,6 +1,7 @@
 """Deleted work of queues and pipelines: the warnings before, and the table
 `losses` afterwards."""
 import os
+import pathlib
 import signal
 import time
 
@@ -28,6 +29,9 @@ PICKY = """return { api = 1, on_record = function(record)
     for _ = 1, 30000 do end
   end
 end }"""
+DUE = """return { api = 1, route = function(record)
+  return { at = tonumber(record.value) }
+end }"""
 
 
 class Site(Operator):
@@ -51,7 +55,7 @@ class Site(Operator):
             + ("" if pipeline is None else
                "pipelines = { p = { to = 'out', "
                + ("" if "from" in pipeline else "from = 't', ")
-               + pipeline + " } }"), picky=PICKY)
+               + pipeline + " } }"), picky=PICKY, due=DUE)
 
     def call(self, request, *args, **more):
         with Connection(self.broker.bootstrap) as raw:
@@ -188,6 +192,23 @@ def test_a_job_that_is_due_after_its_record_expires(site, queue):
     assert site.losses() == [("q", 0, 2, "retention", 0)]
 
 
+def test_one_late_job_is_found_among_many_that_are_in_time(site):
+    def put(count, hours, due_hours):
+        now = int(time.time() * 1000)
+        site.call(calls.append, "t", batch(
+            [b"%d" % (now + due_hours * HOUR_MS + i) for i in range(count)],
+            timestamp=now - hours * HOUR_MS))
+
+    site.declare(queue="router = 'due'", topic="['segment.ms'] = '1h'")
+    put(1, hours=50, due_hours=60)
+    time.sleep(1.1)  # a younger segment would also take the next batch
+    put(1500, hours=0, due_hours=70)
+    with site.member() as member:
+        until(lambda: not member.fetch()
+              and site.query("select delayed from queues") == [(1501,)], 20)
+        assert site.problems() == [("retention", "due")]
+
+
 def test_retention_by_size_is_announced_too(site):
     site.declare(topic="['segment.bytes'] = 1048576, "
                        "['retention.bytes'] = 2000000")
@@ -267,7 +288,7 @@ def test_trims_and_resets_are_accepted_already(site):
     site.visit()
     site.put(10)
     site.call(calls.commit, "consumers", "t", 0)
-    site.call(calls.delete_records, "t", 3)
+    site.run("topic", "trim", "t", "--before", "3", "--yes")
     site.run("group", "reset", "q", "--to", "end", "--yes")
     assert site.losses() == [("q", 0, 3, "trim", 1), ("q", 3, 10, "reset", 1)]
     assert site.problems() == []
@@ -275,6 +296,21 @@ def test_trims_and_resets_are_accepted_already(site):
     site.expire(10)
     assert site.losses()[1:] == [("q", 3, 6, "reset", 1),
                                  ("q", 6, 10, "retention", 0)]
+
+
+def test_nobody_has_confirmed_the_deletion_by_another_client(site):
+    site.put(5)
+    with site.member() as member:
+        member.acknowledge(member.take(2))
+    site.call(calls.delete_records, "t", 2)
+    assert site.losses() == []
+    site.call(calls.delete_records, "t", 5)
+    site.crash()
+    site.visit(5)
+    assert site.losses() == [("q", 2, 5, "client", 0)]
+    assert "DeleteRecords" in (text := site.doctor(1)) and "Raise" not in text
+    site.accept()
+    site.doctor(0)
 
 
 def test_a_loss_outlives_its_topic_and_the_next_one_of_that_name(site):
@@ -287,6 +323,8 @@ def test_a_loss_outlives_its_topic_and_the_next_one_of_that_name(site):
     with site.member() as member:
         member.acknowledge(member.take(3))
     site.call(calls.delete, "t")
+    site.apply("topics = { a = {}, out = {} }\n"
+               "pipelines = { t = { from = 'a', to = 'out', paused = true } }")
     assert site.problems() == [("lost_work", "retention")]
     site.accept()
     assert site.losses() == [("q", 0, 3, "retention", 1)]
@@ -300,6 +338,18 @@ def test_output_that_is_too_old_for_its_target_is_reported(site):
     assert site.losses() == [(PIPELINE, 0, 5, "old_output", 0)]
     site.accept("out")
     site.doctor(0)
+
+
+def test_output_that_expires_in_a_copied_folder_is_not_lost(site):
+    site.declare(pipeline="")
+    site.put(5, hours=0)
+    site.await_offset(PIPELINE, 5)
+    time.sleep(2.1)
+    for path in pathlib.Path(site.broker.dir()).glob("log/out-0/*.log"):
+        path.touch()  # as a restore does
+    site.declare(more="topics.out.config = { ['retention.ms'] = '2s' }")
+    until(lambda: site.query("select live_log_start('out', 0)") != [(0,)])
+    assert site.losses() == []
 
 
 def test_a_user_sees_only_the_losses_of_its_groups(start_broker):
