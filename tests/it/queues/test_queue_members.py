@@ -202,10 +202,9 @@ def test_a_group_that_was_converted_by_mistake_comes_back(
 
 
 @pytest.mark.ours
-def test_new_records_are_lag_after_a_trim(raw, worked):
+def test_new_records_are_lag_after_a_trim(raw, bootstrap, worked):
     calls.append(raw, worked, records.batch([b"new"] * 10))
-    raw.call("DeleteRecords", 1, TimeoutMs=10000, Topics=[{
-        "Name": worked, "Partitions": [{"PartitionIndex": 0, "Offset": 5}]}])
+    Cli(bootstrap).run("topic", "trim", worked, "--before", "5", "--yes")
     assert starts(raw, worked)[0][1] >= 10
 
 
