@@ -35,6 +35,7 @@
 #include "storage/log/log_change.h"
 #include "storage/log/log_private.h"
 #include "storage/log/log_repair.h"
+#include "storage/offline/extent.h"
 #include "storage/offline/redo.h"
 #include "sim/txn_history.h"
 #include "storage/wal/wal.h"
@@ -801,12 +802,31 @@ static bool has_barrier(void)
     return w.seed % 3 == 0;
 }
 
+/* No crash makes the folder look older than the write-ahead log. */
+static void check_age(void)
+{
+    struct disk *disk = simdisk_disk(w.sim);
+    struct str name = str_of(strrchr(FOLDER, '/') + 1);
+    struct redo *redo = NULL;
+    struct extent extent;
+    struct why why;
+
+    if (!redo_preview(disk, "/log", &redo, &why) &&
+        !extent_read(disk, FOLDER, &extent, &why) &&
+        extent.end < redo_start_of(redo, name)) {
+        wrong("the folder ends at %lld, but a replay begins at %lld",
+              (long long)extent.end, (long long)redo_start_of(redo, name));
+    }
+    redo_free(redo);
+}
+
 static void open_wal(void)
 {
     struct wal_options options = {
         .env = simenv_env(w.simenv), .folder = "/log", .failed = failed};
     struct why why;
 
+    check_age();
     if (redo_logs(simdisk_disk(w.sim), "/log", &why)) {
         wrong("could not replay: %s", why.text);
     }
@@ -845,6 +865,7 @@ static void start(bool clean, bool killed)
                                   .config = w.config,
                                   .producers = w.state,
                                   .clean = clean,
+                                  .trusts_list = true,
                                   .failed = failed};
     struct log_recovery report;
     struct why why;

@@ -49,7 +49,7 @@ struct redo_log {
     bool lacks_segment;  /* of an append above the point */
     bool is_older;       /* than the leader epoch of an append */
     int64_t checked_end; /* the epochs below this one are compared */
-    int64_t from;        /* the first offset that is replayed */
+    int64_t from;        /* of an append behind missing bytes; or 0 */
     bool is_unsynced;    /* the segment at end.base */
 };
 
@@ -331,6 +331,24 @@ static bool redo_is_older(const struct redo *redo, const struct redo_log *log,
     return is_older;
 }
 
+/* Whether the segment ends before this append begins. Offsets do not show that:
+ * those of a copied log may have gaps. */
+static bool redo_leaves_hole(const struct redo *redo,
+                             const struct redo_log *log,
+                             const struct wal_record *record)
+{
+    char path[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    uint64_t bytes = 0;
+    enum err err;
+
+    names_path(path, log->folder, record->point.base, NAMES_LOG);
+    err = file_open(redo->disk, path, FILE_READ, &file, NULL);
+    err = err ? err : file_size(file, &bytes, NULL);
+    file_close(file);
+    return err || bytes + record->batches.len < record->point.position;
+}
+
 /* An older folder may end with uncommitted batches. Behind a newer epoch, no
  * leader would cut them. Without other replicas, the appends matter more. */
 static void redo_note_older(struct redo *redo, struct redo_log *log,
@@ -364,7 +382,9 @@ static bool redo_check_history(struct redo *redo, struct redo_log *log,
     if (batch_header_parse(record->batches.ptr, record->batches.len, &first)) {
         return true;
     }
-    if (log->end.offset == 0 && record->point.offset > log->stored.offset) {
+    if (redo->is_preview && log->end.offset == 0 &&
+        record->point.offset > log->stored.offset &&
+        redo_leaves_hole(redo, log, record)) {
         log->from = first.base_offset;
     }
     if (!log->is_older && first.leader_epoch >= log->checked_end) {
