@@ -307,7 +307,7 @@ static void log_drop_oldest(struct log *log, uint32_t count)
         return;
     }
     start = MAX(log->segments[count]->base, log_start_offset(log));
-    if (log_mark_start(log, start, &why)) {
+    if (log_mark_deletion(log, start, &why)) {
         trace(TRACE_WARN, "old segments stay for now: %s", why.text);
         return;
     }

@@ -346,6 +346,9 @@ MUST_USE enum err log_save_start(struct log *log, int64_t offset,
  * below it go. -1 removes the record. Not synced. */
 MUST_USE enum err log_mark_start(struct log *log, int64_t offset,
                                  struct why *why);
+/* Before the segments below start go: no recovery will take them for lost. */
+MUST_USE enum err log_mark_deletion(struct log *log, int64_t start,
+                                    struct why *why);
 
 /* log_txn.c */
 /* NULL: the log ignores transactions. */

@@ -120,22 +120,30 @@ enum err log_segments_store(struct log *log, int64_t end, bool syncs,
     return err;
 }
 
-enum err log_segments_cut(struct log *log, int64_t base, struct why *why)
+static enum err log_segments_remove(struct log *log, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
+    enum err err;
+
+    log->listed.is_stale = true;
+    (void)atomic_fetch_add(&log->listed.version, 1);
+    names_join(path, log->folder, NAMES_SEGMENTS);
+    log_segments_lock(&log->listed.lock);
+    err = disk_remove(log->env->disk, path, why);
+    log_segments_unlock(&log->listed.lock);
+    err = err ? err : disk_sync_folder(log->env->disk, log->folder, why);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
+enum err log_segments_cut(struct log *log, int64_t base, struct why *why)
+{
     enum err err;
 
     if (log->listed.end <= base) {
         return ERR_NONE;
     }
     err = log_segments_store(log, base, true, why);
-    if (!file_err_passes(err)) {
-        return err;
-    }
-    names_join(path, log->folder, NAMES_SEGMENTS);
-    err = disk_remove(log->env->disk, path, why);
-    err = err ? err : disk_sync_folder(log->env->disk, log->folder, why);
-    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    return file_err_passes(err) ? log_segments_remove(log, why) : err;
 }
 
 /* On a disk thread. */
@@ -217,4 +225,18 @@ enum err log_mark_start(struct log *log, int64_t offset, struct why *why)
     }
     log_segments_unlock(&log->listed.start_lock);
     return err;
+}
+
+enum err log_mark_deletion(struct log *log, int64_t start, struct why *why)
+{
+    enum err err = log_mark_start(log, start, why);
+    bool has_mark;
+
+    log_segments_lock(&log->listed.start_lock);
+    has_mark = log->listed.start >= 0;
+    log_segments_unlock(&log->listed.start_lock);
+    /* Without a mark or an agreed start, a recovery goes by the list. */
+    return err || has_mark || log->holds_expired
+               ? err
+               : log_segments_remove(log, why);
 }

@@ -132,8 +132,10 @@ static enum err backup_hold(struct backup *b, struct why *why)
     }
     if (b->is_upgrading || hold_take(&b->hold, state->brokers, &cause)) {
         why_wrap(&cause, ERR_UNSUPPORTED,
-                 "they may lose keys in the backup, because the run cannot "
-                 "hold compaction back");
+                 "%s, because the run cannot hold compaction back",
+                 b->is_upgrading
+                     ? "they may lose keys in the backup"
+                     : "the backup fails if they are compacted meanwhile");
         report->note(report->arg, false, "compacted topics", cause.text);
     }
     return ask_sync(b->options->data_folder, why);
@@ -220,21 +222,22 @@ static int backup_compare_topics(const void *a, const void *b)
 static enum err backup_list(struct backup *b, struct why *why)
 {
     struct topic **topics;
-    struct state state;
+    struct state *state = &b->state;
     size_t count = 0;
-    enum err err = backup_copy_meta(b, &state, why);
+    enum err err = backup_copy_meta(b, state, why);
 
     if (err) {
         return err;
     }
-    err = backup_copy_key(b, state.auth->seal_id, why);
-    b->run.meta_index = (int64_t)state.index;
-    b->registry_revision = registry_revision(state.registry);
-    b->jobs = mem_zalloc((size_t)topics_partitions_count(&state.topics) *
+    b->has_state = true;
+    err = backup_copy_key(b, state->auth->seal_id, why);
+    b->run.meta_index = (int64_t)state->index;
+    b->registry_revision = registry_revision(state->registry);
+    b->jobs = mem_zalloc((size_t)topics_partitions_count(&state->topics) *
                          sizeof(*b->jobs));
-    topics = (struct topic **)mem_alloc((topics_count(&state.topics) + 1) *
+    topics = (struct topic **)mem_alloc((topics_count(&state->topics) + 1) *
                                         sizeof(void *));
-    for (size_t at = 0; topics_next(&state.topics, &at, &topics[count]);) {
+    for (size_t at = 0; topics_next(&state->topics, &at, &topics[count]);) {
         count++;
     }
     qsort((void *)topics, count, sizeof(void *), backup_compare_topics);
@@ -244,7 +247,6 @@ static enum err backup_list(struct backup *b, struct why *why)
         }
     }
     mem_free((void *)topics);
-    state_fini(&state);
     return err;
 }
 
@@ -415,6 +417,9 @@ enum err backup_run(const struct backup_options *options,
                   : backup_suspend(&b, err, why);
     }
     hold_release(&b.hold);
+    if (b.has_state) {
+        state_fini(&b.state);
+    }
     for (size_t i = 0; i < b.run.count; i++) {
         mem_free(b.jobs[i].origin.problem);
     }

@@ -179,7 +179,7 @@ static enum err copy_check_compaction(struct backup_job *job,
     if (piece->is_deleted || piece->to == piece->from) {
         return ERR_NONE;
     }
-    job->is_overtaken |= piece->reach > job->moment.stable;
+    job->is_overtaken |= piece->reach > job->reach_max;
     if (backup_join_piece(job->files, piece->from, piece->compacted,
                           piece->purged)) {
         return ERR_NONE;
@@ -309,6 +309,21 @@ static enum err copy_look_at(struct backup *b, int32_t broker, struct why *why)
     return err;
 }
 
+/* Without a hold, any compaction may apply a transaction that committed after
+ * the copy of the metadata, and that a restore aborts. */
+static int64_t copy_reach_max(const struct backup *b,
+                              const struct backup_job *job)
+{
+    bool is_first_look = b->looked_ms == 0;
+
+    if (b->hold.id != 0 || b->is_upgrading || !job->is_compacted) {
+        return job->moment.stable;
+    }
+    return is_first_look
+               ? MAX(MIN(job->moment.compacted, job->moment.stable), 0)
+               : 0;
+}
+
 static enum err copy_look(struct backup *b, struct why *why)
 {
     const struct brokers *brokers = b->origin.state.brokers;
@@ -320,15 +335,16 @@ static enum err copy_look(struct backup *b, struct why *why)
     for (int32_t i = 0; !err && i < brokers->count; i++) {
         err = copy_look_at(b, brokers->items[i].id, why);
     }
-    b->looked_ms = client_now_ms();
     for (size_t i = 0; i < b->run.count; i++) {
         struct backup_job *job = &b->jobs[i];
 
         if (job->origin.is_known && !job->has_moment) {
             job->has_moment = true;
             job->moment = job->origin.leader;
+            job->reach_max = copy_reach_max(b, job);
         }
     }
+    b->looked_ms = client_now_ms();
     return err;
 }
 

@@ -22,6 +22,7 @@ struct backup_job {
     bool is_damaged;   /* in the backup: it must be copied again */
     bool has_moment;
     struct backup_leader moment; /* the leader's first report in this run */
+    int64_t reach_max; /* compaction up to here keeps the moment's state */
     int32_t restarts;  /* because tombstones went while it was copied */
     bool is_overtaken; /* compaction may have changed the moment's state */
 };
@@ -31,7 +32,9 @@ struct backup {
     struct origin origin;
     struct store store;
     struct hold hold;
-    bool is_upgrading; /* the feature level allows no hold */
+    bool is_upgrading;  /* the feature level allows no hold */
+    struct state state; /* of the moment */
+    bool has_state;
     struct manifest run;
     struct backup_job *jobs;   /* one for each partition of run */
     int64_t registry_revision; /* in the copy of meta.db */
@@ -52,8 +55,8 @@ MUST_USE enum err backup_look(struct backup *backup, struct why *why);
  * Afterwards, the origin's state is younger than all copied records; after an
  * error it may be missing.
  * Errors: ERR_TIMEOUT (some are still pending), ERR_CANCELLED, ERR_UNSUPPORTED,
- *         ERR_EXISTS (another cluster answers), ERR_NOT_FOUND (the hold has
- * lapsed), ERR_FULL, ERR_DISK. */
+ *         ERR_EXISTS (another cluster answers), ERR_FULL, ERR_DISK,
+ *         ERR_NOT_FOUND (the hold has lapsed). */
 MUST_USE enum err backup_copy(struct backup *backup, struct why *why);
 
 /* Whether the leader has lost records that were committed at the moment. */

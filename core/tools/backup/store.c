@@ -139,7 +139,7 @@ enum err store_report_lacks(const struct store *store,
 {
     char path[NAMES_PATH_BYTES];
     char name[300];
-    char text[300];
+    char text[1024];
     FILE *file;
 
     store_lacks_path(store, &store->finished, path);
@@ -150,9 +150,9 @@ enum err store_report_lacks(const struct store *store,
                    : why_set(why, ERR_DISK, "could not read \"%s\": %s", path,
                              strerror(errno));
     }
-    while (fscanf(file, "%299s %299[^\n]", name, text) == 2) {
+    while (fscanf(file, "%299s %1023[^\n]", name, text) == 2) {
         report->note(report->arg, false, name, text);
-        ++*count;
+        *count += strcmp(name, STORE_EXPIRED) != 0;
     }
     (void)fclose(file);
     return ERR_NONE;

@@ -59,12 +59,15 @@ MUST_USE enum err store_checkpoint(const struct store *store,
 MUST_USE enum err store_commit(const struct store *store, struct manifest *run,
                                struct why *why);
 
+/* In place of a partition: the line is about records that no reader needs. */
+#define STORE_EXPIRED "expired"
+
 /* Before the commit: stores the lines "PARTITION TEXT", which say what the run
  * lacks. Older versions ignore their file, so they can restore the backup. */
 MUST_USE enum err store_save_lacks(const struct store *store,
                                    const struct manifest *run, struct str lines,
                                    struct why *why);
-/* Reports those lines of the finished run, and adds their number to *count. */
+/* Reports those lines of the finished run, and counts their partitions. */
 MUST_USE enum err store_report_lacks(const struct store *store,
                                      const struct report *report,
                                      int64_t *count, struct why *why);

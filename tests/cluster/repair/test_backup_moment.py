@@ -12,6 +12,7 @@ from backups import backup, files, read, refused, restored, run, spawn
 from cluster import until
 from pipelines import SUM, Operator
 from placing import elect, place
+from recovery import commit
 from retention import trim, wait_for_retention
 
 CONFIG = 'storage = { retention_check = "50ms" }\n'
@@ -209,6 +210,7 @@ def test_a_trim_and_a_deletion_during_a_run_are_named(single, folder):
     add_brake(single)
     for topic in "t", "u":
         single.produce(single.create(topic), [b"x"] * 10)
+    commit(single, "t", 3)
     with stalled(single[1], folder) as process:
         trim(single, "t", 0, 4)
         single[1].cli("topic", "delete", "u", "--yes", "--server",
@@ -219,6 +221,51 @@ def test_a_trim_and_a_deletion_during_a_run_are_named(single, folder):
     assert backup(single[1], folder)["lacking"] == 0
     assert "is whole" in run("restore", folder, "--check").stdout
     assert not [*folder.glob("lacks.*")]
+
+
+def test_retention_of_finished_records_leaves_a_backup_whole(single, folder):
+    add_brake(single)
+    single.produce(single.create("t"), [b"x"] * 10)
+    commit(single, "t", 10)
+    with stalled(single[1], folder) as process:
+        alter(single, "retention.ms=1")
+        until("they expire", lambda: not single[1].on_disk("t"))
+    check = run("restore", folder, "--check")
+    assert "is whole" in check.stdout
+    for told in process.told, check.stderr:
+        assert "of t-0" in told and "lacks" not in told
+
+
+@pytest.mark.slow
+def test_the_input_that_a_restored_pipeline_misses_is_named(single, folder,
+                                                            tmp_path):
+    operator = Operator(tmp_path, single[1].data)
+    single.produce(single.create("t"), [b"x"] * 10)
+    operator.apply('topics = { out = {} } pipelines = { p = { from = "t", '
+                   'to = "out", processor = "sum", paused = true } }', sum=SUM)
+    add_brake(single)
+    with stalled(single[1], folder):
+        trim(single, "t", 0, 4)
+    assert_lacks(folder, "lacks offsets 0 to 3")
+
+
+def test_retention_on_a_full_disk_is_no_loss(single, folder):
+    """Neither the mark nor the list of segments can follow the deletion."""
+    node = single[1]
+    single.create("t", **{"segment.bytes": 1 << 20})
+    for _ in range(3):
+        single.produce("t", [bytes(600_000)])
+    node.stop()
+    node.spawn(FAULT_PATHS=".start.tmp:t-0/segments", FAULT_HOW="enospc",
+               FAULT_AT=1, FAULT_TIMES=10**9)
+    assert node.serves(60)
+    alter(single, "retention.bytes=1000000")
+    until("a segment goes", lambda: len(node.on_disk("t")) == 2)
+    alter(single, "retention.bytes=-1")
+    node.kill()
+    single.start().produce("t", [b"x"])
+    assert [offset for offset, _ in read(node, "t")] == [1, 2, 3]
+    assert backup(node, folder, "--timeout", "5s")["notes"] == []
 
 
 @pytest.mark.parametrize("start", [0, pytest.param(1, marks=pytest.mark.slow)])
@@ -274,6 +321,28 @@ def test_a_topic_that_becomes_compacted_fails_the_run(single, folder, more):
     assert (folder / "manifest").exists() == bool(more)
     assert backup(single[1], folder)["lacking"] == 0
     assert restored_values(folder) == [b"new"]
+
+
+@pytest.mark.slow
+def test_a_run_without_a_hold_fails_at_any_compaction(single, folder):
+    """It cannot know which transactions committed just after its metadata."""
+    lag, hour = "min.compaction.lag.ms", 3_600_000
+    add_brake(single)
+    single.create("t", **EAGER | {lag: 9 * hour, "segment.bytes": 1 << 20})
+    for value in b"old", b"new":
+        single.produce("t", [bytes(600_000), value], key=b"k")
+    put(single, b"k", bytes(600_000))
+    others = [lease(single[1], 0, hour)["id"] for _ in range(32)]
+    (note,) = backup(single[1], folder.with_name("calm"), "--timeout",
+                     "0")["notes"]
+    assert "32 other backups" in str(note)
+    with stalled(single[1], folder, "--timeout", "0", status=1) as process:
+        for hold in others:
+            lease(single[1], hold, 0)
+        alter(single, f"{lag}=0")
+        until("it is compacted", lambda: b"old" not in stored(single[1]))
+    assert "problem: t-0: compaction overtook the run" in process.told
+    assert backup(single[1], folder)["notes"] == []
 
 
 def test_backups_that_overlap_do_not_stop_compaction(single):
