@@ -1,6 +1,7 @@
 /* view_configs.c - see view_configs.h. */
 #include "server/api/view_configs.h"
 
+#include "metadata/model/pipeline_core.h"
 #include "plugin/render/replay_core.h"
 #include "server/api/authorize.h"
 #include "base/memtext.h"
@@ -75,6 +76,36 @@ static struct str view_configs_list(struct view_configs *configs,
     return names == NULL ? STR_LIT("") : view_configs_join(names, r->arena);
 }
 
+static struct str view_configs_pipelines(struct api_request *r,
+                                         const struct topic *topic)
+{
+    const struct image *image = controller_image(r->api->options.controller);
+    struct view_names names[PIPELINES_MAX];
+    const struct view_names *last = NULL;
+    size_t count = 0;
+
+    for (int32_t i = 0;
+         i < MIN(pipelines_count(image->pipelines), PIPELINES_MAX); i++) {
+        const struct pipeline *pipeline = image->pipelines->items[i];
+        const struct topic *from = image_find_topic(image, pipeline->from);
+        struct str group;
+
+        if (from == NULL ||
+            !str_eq(topic_is_view(from) ? from->view_of : from->name,
+                    topic->name)) {
+            continue;
+        }
+        group = arena_printf(r->arena, PIPELINE_ID_PREFIX "%.*s",
+                             STR_ARG(pipeline->name));
+        if (authorize_permits(r, ACL_DESCRIBE, ACL_GROUP, group) &&
+            authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, from->name)) {
+            names[count] = (struct view_names){group, count + 1, last};
+            last = &names[count++];
+        }
+    }
+    return last == NULL ? STR_LIT("") : view_configs_join(last, r->arena);
+}
+
 static struct str view_configs_bound(struct str value)
 {
     return value.len <= VIEW_CONFIG_BYTES_MAX
@@ -94,6 +125,7 @@ struct topic_override view_configs_find(struct view_configs *configs,
                                         const struct configs_ask *ask)
 {
     const struct str views = STR_LIT("tidemark.views");
+    const struct str pipelines = STR_LIT("tidemark.pipelines");
 
     if (topic_is_view(topic)) {
         return (struct topic_override){
@@ -108,6 +140,11 @@ struct topic_override view_configs_find(struct view_configs *configs,
         if (str_eq(ask->names[i], views)) {
             return (struct topic_override){
                 views, view_configs_bound(view_configs_list(configs, topic))};
+        }
+        if (ask->names_count == 1 && str_eq(ask->names[i], pipelines)) {
+            return (struct topic_override){
+                pipelines,
+                view_configs_bound(view_configs_pipelines(configs->r, topic))};
         }
         if (ask->names_count == 1 &&
             str_eq(ask->names[i], STR_LIT(REPLAY_CONFIG_FIELDS))) {

@@ -3,7 +3,9 @@
  * A view has "tidemark.view": its definition, or "" if the caller may not
  * describe its source or the view's configs. Any other topic has
  * "tidemark.views": the names of its views that the caller may describe. That
- * one costs a walk over all topics, so only a request that names it gets it. */
+ * one costs a walk over all topics, so only a request that names it gets it.
+ * Likewise, "tidemark.pipelines" has the group ids of the pipelines that read
+ * the topic or its views. */
 #ifndef API_VIEW_CONFIGS_H
 #define API_VIEW_CONFIGS_H
 

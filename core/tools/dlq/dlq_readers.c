@@ -41,6 +41,30 @@ static bool dlq_readers_match(const struct group_state *state,
     return false;
 }
 
+/* A pipeline that has never run has no group yet. */
+static void dlq_readers_ask_pipelines(struct dlq_readers *readers,
+                                      struct dlq_topic *dlq)
+{
+    struct str ids = configs_ask_one(
+        dlq->client, dlq->topic, STR_LIT("tidemark.pipelines"), &dlq->arena);
+
+    for (size_t at = 0; at < ids.len;) {
+        const char *comma = memchr(ids.ptr + at, ',', ids.len - at);
+        size_t end = comma == NULL ? ids.len : (size_t)(comma - ids.ptr);
+        struct str id = str_sub(ids.ptr + at, end - at);
+        bool is_new = !str_is_null(pipeline_of_group(id));
+
+        for (int32_t i = 0; is_new && i < readers->groups_count; i++) {
+            is_new = !str_eq(readers->groups[i], id);
+        }
+        if (is_new) {
+            *ARRAY_PUSH_LEAN(&dlq->arena, readers->groups,
+                             readers->groups_count) = id;
+        }
+        at = end + 1;
+    }
+}
+
 static void dlq_readers_ask_node(struct dlq_readers *readers,
                                  struct dlq_topic *dlq, int32_t node,
                                  const char *topics)
@@ -104,6 +128,7 @@ void dlq_readers_ask(struct dlq_readers *readers, struct dlq_topic *dlq)
         dlq_readers_ask_node(readers, dlq, cluster.brokers[i].node_id,
                              topics.ptr);
     }
+    dlq_readers_ask_pipelines(readers, dlq);
     if (readers->groups_count > 1) {
         qsort(readers->groups, (size_t)readers->groups_count,
               sizeof(*readers->groups), dlq_readers_compare);
@@ -112,8 +137,6 @@ void dlq_readers_ask(struct dlq_readers *readers, struct dlq_topic *dlq)
 
 void dlq_readers_print(const struct dlq_readers *readers, bool is_dry)
 {
-    const struct str prefix = STR_LIT(PIPELINE_ID_PREFIX);
-
     if (readers->jobs == 0) {
         return;
     }
@@ -122,12 +145,10 @@ void dlq_readers_print(const struct dlq_readers *readers, bool is_dry)
            readers->groups_count > 0 ? ", also:" : ".");
     for (int32_t i = 0; i < readers->groups_count; i++) {
         struct str id = readers->groups[i];
-        size_t skip = str_eq(str_sub(id.ptr, MIN(id.len, prefix.len)), prefix)
-                          ? prefix.len
-                          : 0;
+        struct str pipeline = pipeline_of_group(id);
 
-        fputs(skip > 0 ? "  pipeline " : "  group ", stdout);
-        print_field(stdout, str_sub(id.ptr + skip, id.len - skip));
+        fputs(pipeline.len > 0 ? "  pipeline " : "  group ", stdout);
+        print_field(stdout, pipeline.len > 0 ? pipeline : id);
         fputc('\n', stdout);
     }
     if (readers->is_incomplete) {

@@ -19,8 +19,8 @@ struct dlq_readers {
 /* Counts a letter that is sent, if a queue wrote it. */
 void dlq_readers_note(struct dlq_readers *readers, struct dlq_topic *dlq,
                       const struct record *letter);
-/* If there are jobs, finds the groups and pipelines that have an offset or a
- * member in the topic or its views, as far as the caller may describe them. */
+/* If there are jobs, finds the groups and pipelines that read the topic or
+ * its views, as far as the caller may describe them. */
 void dlq_readers_ask(struct dlq_readers *readers, struct dlq_topic *dlq);
 void dlq_readers_print(const struct dlq_readers *readers, bool is_dry);
 
