@@ -300,6 +300,9 @@ void handle_share_fetch(struct api_request *r)
     f->request.client = *client;
     f->request.asks_brokers_in_turn =
         conn_mark(r->request->conn) == API_CLIENT_LIBRDKAFKA;
+    f->request.releases_only_failures =
+        conn_mark(r->request->conn) == API_CLIENT_LIBRDKAFKA ||
+        conn_mark(r->request->conn) == API_CLIENT_JAVA;
     /* franz-go is the only share consumer with this mark. */
     f->request.fetches_ahead =
         conn_mark(r->request->conn) == API_CLIENT_KEEPS_NO_OFFSET;

@@ -243,12 +243,12 @@ int64_t queue_room(const struct queue *queue)
 }
 
 /* Open records cannot be taken back from the group that has filled the pool. So
- * the others get their equal shares from a reserve of the same size. */
+ * the others get their equal shares from the reserve. */
 bool queue_exceeds_share(struct queue_pool pool, int64_t own)
 {
     return pool.used >= pool.limit &&
            (own >= pool.limit / MAX(pool.groups, 1) ||
-            pool.used / 2 >= pool.limit);
+            pool.used - pool.limit >= pool.reserve);
 }
 
 void queue_admit(struct queue *queue, const struct routed_list *scanned,

@@ -104,7 +104,8 @@ int64_t queue_room(const struct queue *queue);
 struct queue_pool {
     int64_t limit;
     int64_t used;
-    int64_t groups; /* that use any of it */
+    int64_t groups;  /* that use any of it */
+    int64_t reserve; /* beyond the limit, for groups below an equal share */
 };
 
 /* Whether a group that uses this much of the pool must stop growing. */

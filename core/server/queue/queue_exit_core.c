@@ -37,13 +37,18 @@ void queue_exit_add(struct queue_exit *exit, const struct queue_member *member)
 }
 
 /* How many excused deliveries the record may have after this exit. */
-static int queue_exit_excuses(const struct queue_exit *exit,
+static int queue_exit_excuses(const struct queue *queue,
+                              const struct queue_exit *exit,
                               const struct span *span)
 {
     /* The member's latest work on other brokers may not be stored yet. So this
-     * looks back to the exit that ended the record's previous delivery. */
+     * looks back to the exit that ended the record's previous delivery, or to
+     * the start of its first lock. */
+    int64_t since_ms = span->range.deliveries > 0
+                           ? span->failed_ms
+                           : span->timer.key - queue->settings.lock_ms;
     bool has_other_work = exit->elsewhere_ms > 0 &&
-                          exit->elsewhere_ms > span->failed_ms - EXIT_SPREAD_MS;
+                          exit->elsewhere_ms > since_ms - EXIT_SPREAD_MS;
 
     if (span->answer != exit->oldest_answer || exit->oldest_records > 1) {
         return EXCUSES_IF_UNLIKELY;
@@ -59,7 +64,7 @@ static void queue_exit_release(struct queue *queue,
                                const struct queue_exit *exit, struct span *span)
 {
     int32_t limit = queue->settings.deliveries;
-    int excuses = queue_exit_excuses(exit, span);
+    int excuses = queue_exit_excuses(queue, exit, span);
 
     /* With a limit of 1, the user wants no record to run twice. */
     if (exit->may_excuse && limit > 1 && span->range.excused < excuses) {

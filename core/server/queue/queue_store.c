@@ -431,7 +431,8 @@ static int64_t store_ranges_of(const struct offsets_group *group)
 static void store_find_full_groups(struct queue_store *store,
                                    const struct offsets *offsets)
 {
-    struct queue_pool pool = {STORE_RANGES_MAX, offsets->queue_ranges, 0};
+    struct queue_pool pool = {STORE_RANGES_MAX, offsets->queue_ranges, 0,
+                              STORE_RANGES_MAX};
     uint32_t full[STORE_GROUP_SLOTS] = {0};
     const struct offsets_group *group;
 

@@ -180,9 +180,9 @@ struct queues_loop *queues_loop_of(struct queues *queues, struct str group_id)
                           loops_count(queues->options.loops)];
 }
 
-int64_t queues_record_bytes_max(const struct queues *queues)
+int64_t queues_reserve_bytes(const struct queues *queues)
 {
-    return (int64_t)(queues->budget->limit_bytes / 2);
+    return (int64_t)(queues->budget->limit_bytes / 4);
 }
 
 void share_group_add_bytes(struct share_group *group, int64_t bytes)
@@ -200,8 +200,10 @@ void share_group_add_bytes(struct share_group *group, int64_t bytes)
 bool share_group_is_full(const struct share_group *group)
 {
     const struct queues *queues = group->loop->queues;
-    struct queue_pool pool = {queues_record_bytes_max(queues),
-                              queues->record_bytes, queues->record_groups};
+    int64_t reserve = queues_reserve_bytes(queues);
+    struct queue_pool pool = {QUEUES_RECORD_BYTES_MIN + reserve,
+                              queues->record_bytes, queues->record_groups,
+                              reserve};
 
     return queue_exceeds_share(pool, group->record_bytes);
 }

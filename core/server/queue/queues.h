@@ -63,6 +63,8 @@ struct share_request {
     bool is_renewal;
     bool asks_brokers_in_turn; /* its client does, as librdkafka */
     bool fetches_ahead;        /* its client does, as franz-go */
+    /* Its client sends a release only if its program asks for that. */
+    bool releases_only_failures;
     /* On the group's loop. */
     bool (*may_read)(struct share_request *request, struct str topic);
     void (*done)(struct share_request *request); /* on the loop that asked */

@@ -14,6 +14,7 @@
 #include "server/queue/queues.h"
 
 enum {
+    QUEUES_RECORD_BYTES_MIN = 256 << 20,
     QUEUES_SESSION_BYTES_MAX = 128 << 20,
     QUEUES_OPEN_MIN = 100, /* a queue may always have so many open records */
 };
@@ -102,6 +103,7 @@ struct share_session {
     int64_t answers;       /* that had records */
     int64_t unread_answer; /* see struct queue_exit */
     bool asks_brokers_in_turn;
+    bool releases_only_failures;
     bool is_closing;             /* by a request of its member */
     struct map by_key;           /* share_key() -> struct session_partition */
     struct list partitions;      /* the first one has the next turn */
@@ -145,8 +147,9 @@ static inline struct queue_time queues_time(const struct queues_loop *loop)
 
 /* queues.c */
 struct queues_loop *queues_loop_of(struct queues *queues, struct str group_id);
-/* The memory for the open records of all groups. */
-int64_t queues_record_bytes_max(const struct queues *queues);
+/* Open records may use QUEUES_RECORD_BYTES_MIN and this much memory. Small
+ * groups share as much again. */
+int64_t queues_reserve_bytes(const struct queues *queues);
 void share_group_add_bytes(struct share_group *group, int64_t bytes);
 /* Whether the group has used up its share of that memory. */
 bool share_group_is_full(const struct share_group *group);

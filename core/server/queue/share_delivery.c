@@ -16,7 +16,7 @@ enum {
     STAGGER_MS_MAX = 500,
     ROUTES_AT_ONCE = 10000,
     /* A routed record takes about 300 bytes. So one scan fills less than a
-     * tenth of the memory for open records. */
+     * tenth of the reserve. */
     SCAN_BYTES_FOR_RECORD = 4096,
 };
 
@@ -41,7 +41,7 @@ static int64_t share_delivery_new_room(const struct hosted_queue *queue)
 {
     const struct share_group *group = queue->group;
     const struct queues *queues = group->loop->queues;
-    int64_t room = queues_record_bytes_max(queues) / SCAN_BYTES_FOR_RECORD;
+    int64_t room = queues_reserve_bytes(queues) / SCAN_BYTES_FOR_RECORD;
 
     if (share_group_is_full(group) ||
         queue_store_is_full(queues->store, group->id)) {

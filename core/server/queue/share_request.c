@@ -136,7 +136,7 @@ static enum err share_request_acknowledge(struct share_session *session,
         return err ? err : ERR_INVALID_RECORD_STATE;
     }
     hosted_queue_touch(partition->queue);
-    if (session->is_closing) {
+    if (session->is_closing && !session->releases_only_failures) {
         queue_exit_begin(partition->member);
     }
     return queue_acknowledge(partition->member, item->acks, item->acks_count,

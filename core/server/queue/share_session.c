@@ -272,6 +272,7 @@ static struct share_session *share_session_fetch(struct share_group *group,
     share_delivery_end(session);
     share_session_bind(session, request->client);
     session->asks_brokers_in_turn = request->asks_brokers_in_turn;
+    session->releases_only_failures = request->releases_only_failures;
     /* Clients fetch again only when their program has polled the last answer.
      */
     session->unread_answer = 0;

@@ -83,6 +83,22 @@ def test_a_job_that_closes_each_worker_dies_alone(
     assert counts == sorted(counts) and (counts[0], counts[-1]) == (1, 5)
 
 
+@pytest.mark.parametrize("client", [
+    pytest.param(clients.CONFLUENT, id="confluent"),
+    pytest.param(clients.JAVA, id="java", marks=pytest.mark.slow)])
+def test_a_release_counts_although_the_close_sends_it(
+        bootstrap, raw, topic, client):
+    fill(raw, topic, 2)
+    with start_driver(client) as driver:
+        worker = Worker(driver, bootstrap, topic, topic)
+        worker.mark(worker.take(), RELEASE)
+        worker.close()
+    with share.Member(bootstrap, topic, topic) as member:
+        for _ in range(4):
+            member.acknowledge(member.take(2, 10), RELEASE)
+        until(lambda: is_done(raw, topic), 10)
+
+
 def test_a_job_that_is_always_second_gets_its_turn(bootstrap, raw, topic):
     calls.create(raw, topic, 2)
     put(raw, topic, [b"busy"] * 50)

@@ -28,8 +28,13 @@ groups = {
 """
 READERS = """
 views = { all = { from = "mail" } }
-pipelines = { copy = { from = "mail", to = "out", processor = "pass" } }
+pipelines = {
+  copy = { from = "mail", to = "out", processor = "pass" },
+  new = { from = "all", to = "out", paused = true },
+  other = { from = "big", to = "out", paused = true },
+}
 """
+HIDDEN = 'pipelines = { hide = { from = "mail", to = "out", paused = true } }'
 PASS = 'return { api = 2, on_record = function() tm.forward("out") end }'
 
 
@@ -38,10 +43,11 @@ def problems(site):
                          {"verb": "live.problems"}))
 
 
-@pytest.mark.parametrize("memory, each", [
-    ("16MiB", 3000), pytest.param("512MiB", 70_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("memory", [
+    "256MiB", pytest.param("512MiB", marks=pytest.mark.slow)])
 def test_only_the_group_that_fills_the_memory_waits(
-        tmp_path, start_broker, memory, each):
+        tmp_path, start_broker, memory):
+    each = 90_000
     site = Site(tmp_path).start(
         start_broker, CONFIG, **{"limits.memory": memory})
     batches = [records.batch([b""] * 1000, key=b"k")] * (each // 1000)
@@ -59,7 +65,8 @@ def test_only_the_group_that_fills_the_memory_waits(
         assert "raise limits.memory" in problems(site)
         (least, total), = site.rows("""select min(open), sum(open) from queues
                                        where group_id = 'keyed'""")
-        assert least >= 100 and total < 24 * each
+        # Any broker has 256 MiB for open records.
+        assert least >= 100 and 1_400_000 < total < 24 * each
 
 
 @pytest.mark.parametrize("end", ["none", "stop", *(
@@ -108,16 +115,17 @@ def test_a_replay_names_the_other_readers(tmp_path, start_broker):
     answer("kept", "mail", REJECT)
     until(lambda: (
         "would get the dead jobs again, also:\n  group audit\n"
-        "  pipeline copy\n  group viewer\nNothing was changed"
+        "  pipeline copy\n  pipeline new\n  group viewer\nNothing was changed"
     ) in site.run("dlq", "replay", "mail", "--dry-run"), 20)
     answer("kept2", "mail", REJECT)  # now each gets the other's job
     summary = json.loads(site.run("dlq", "replay", "mail", "--json"))
     assert summary["other_readers"] == [
-        "audit", "kept", "kept2", "tidemark.pipeline.copy", "viewer"]
+        "audit", "kept", "kept2", "tidemark.pipeline.copy",
+        "tidemark.pipeline.new", "viewer"]
 
 
 def test_a_replay_names_only_groups_that_its_user_may_see(tmp_path):
-    (tmp_path / "config.lua").write_text(CONFIG)
+    (tmp_path / "config.lua").write_text(CONFIG + HIDDEN)
     with running() as site, site.connect(BOSS) as boss:
         site.run("apply", "--yes", "--config", tmp_path / "config.lua")
         site.add_user("ann")

@@ -176,7 +176,7 @@ def test_a_full_broker_opens_few_records_of_each_queue(tmp_path, start_broker):
     site = Site(tmp_path).start(start_broker, """
       topics = { t = { partitions = 250 } }
       groups = { g = { queue = { start = "earliest", router = "by-key" } } }""",
-                                **{"limits.memory": "64MiB"})
+                                **{"limits.memory": "256MiB"})
     batch = records.batch([b""] * 10_000, key=b"k")
     with Connection(site.broker.bootstrap) as raw:
         for partition in range(250):

@@ -409,6 +409,21 @@ static void doubt_decides_how_many_members_a_record_ends(void **state)
     }
 }
 
+static void old_work_on_other_brokers_is_no_excuse(void **state)
+{
+    int members = 0;
+
+    settings.deliveries = 5;
+    begin(false);
+    wish.answer = 1;
+    pass(5000);
+    ADMIT(1, RANGE(0, 0));
+    for (; *fetch(ann, 9) != 0; members++) {
+        leave((struct queue_exit){.elsewhere_ms = 1});
+    }
+    assert_int_equal(members, 5);
+}
+
 static void an_excused_last_delivery_lets_other_records_pass(void **state)
 {
     settings.deliveries = 2;
@@ -444,10 +459,10 @@ static void a_release_in_the_last_request_backs_off(void **state)
 
 static void a_full_pool_stops_only_large_groups(void **state)
 {
-    assert_false(queue_exceeds_share((struct queue_pool){100, 99, 4}, 96));
-    assert_true(queue_exceeds_share((struct queue_pool){100, 100, 4}, 25));
-    assert_false(queue_exceeds_share((struct queue_pool){100, 199, 4}, 24));
-    assert_true(queue_exceeds_share((struct queue_pool){100, 200, 4}, 1));
+    assert_false(queue_exceeds_share((struct queue_pool){100, 99, 4, 50}, 96));
+    assert_true(queue_exceeds_share((struct queue_pool){100, 100, 4, 50}, 25));
+    assert_false(queue_exceeds_share((struct queue_pool){100, 149, 4, 50}, 24));
+    assert_true(queue_exceeds_share((struct queue_pool){100, 150, 4, 50}, 1));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -465,6 +480,7 @@ int main(void)
         TEST(a_lowered_limit_kills_and_isolates_records),
         TEST(a_failure_in_the_future_delays_by_one_back_off),
         TEST(doubt_decides_how_many_members_a_record_ends),
+        TEST(old_work_on_other_brokers_is_no_excuse),
         TEST(an_excused_last_delivery_lets_other_records_pass),
         TEST(a_release_in_the_last_request_backs_off),
         cmocka_unit_test(a_full_pool_stops_only_large_groups),
