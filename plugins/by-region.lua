@@ -32,7 +32,7 @@ return {
   api = 1,
   kind = "partitioner",
   name = "by-region",
-  version = "1.1.0",
+  version = "1.1.1",
   doc = "Gives each region partitions of its own",
   deterministic = "record",
   options = {
@@ -54,7 +54,9 @@ return {
     if key then return homes[place(key, #homes) + 1] end
     local home = ctx.batch[homes]
     if not home then
-      home = homes[record.timestamp % #homes + 1]
+      local number = record.timestamp
+      if number < 0 then number = tm.hash.murmur2(record.value or "") end
+      home = homes[number % #homes + 1]
       ctx.batch[homes] = home
     end
     return home

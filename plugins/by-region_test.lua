@@ -8,6 +8,14 @@ t.test("a region's records go to its partitions", function()
   end
   t.one_of(p:partition(t.record { json = { region = "eu" } }, 12), { 0, 1 })
 end)
+t.test("batches without keys and timestamps spread", function()
+  local used = {}
+  for i = 1, 20 do
+    local record = t.record { timestamp = -1, json = { region = "us", n = i } }
+    used[p:partition(record, 12)] = true
+  end
+  t.ok(used[2] and used[3])
+end)
 t.test("other records go elsewhere", function()
   t.eq(p:partition(t.record { key = "k", json = { region = "ap" } }, 12), 5)
   t.eq(p:partition(t.record { key = "k", value = "no JSON" }, 12), 5)

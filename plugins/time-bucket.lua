@@ -2,14 +2,15 @@
 --
 --   topics.metrics.partitioner = { "time-bucket", every = "1h" }
 --
--- For consumers that process a span of time as a whole.
+-- For consumers that process a span of time as a whole. Records without a
+-- timestamp belong to no span, so they stay where the producer has put them.
 local options
 
 return {
   api = 1,
   kind = "partitioner",
   name = "time-bucket",
-  version = "1.0.0",
+  version = "1.0.1",
   doc = "Puts records of one span of time into one partition",
   deterministic = "record",
   options = {
@@ -18,6 +19,7 @@ return {
   },
   init = function(given) options = given end,
   partition = function(_, all, _, record)
+    if record.timestamp < 0 then return nil end
     return all[record.timestamp // options.every % #all + 1]
   end,
 }

@@ -8,6 +8,6 @@ t.test("an hour is together, the next one elsewhere", function()
   t.eq(p:partition(t.record { timestamp = start + hour }, 12), (home + 1) % 12)
 end)
 
-t.test("records without a timestamp share the last partition", function()
-  t.eq(t.plugin():partition(t.record { timestamp = -1 }, 12), 11)
+t.test("records without a timestamp stay", function()
+  t.eq(t.plugin():partition(t.record { timestamp = -1 }, 12), nil)
 end)
