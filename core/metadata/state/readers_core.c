@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/escape.h"
 #include "metadata/model/stored_queue_core.h"
+#include "metadata/state/state_checkpoints_core.h"
 #include <stdlib.h>
 
 static struct topic_reader readers_make(const struct state *state,
@@ -40,7 +41,22 @@ static void readers_add_queues(const struct state *state,
     }
 }
 
-/* start = "end" holds only until the first commit, which has all partitions. */
+/* Whether the pipeline's checkpoint names the topic as a source. */
+static bool readers_has_read(const struct state *state,
+                             const struct pipeline *pipeline,
+                             const struct topic *topic)
+{
+    struct str text = state_find_checkpoint(state, pipeline->name);
+    char word[sizeof(" source=") + UUID_TEXT_BYTES] = " source=";
+
+    uuid_text(topic->id, word + strlen(word));
+    return text.len > 0 &&
+           memmem(text.ptr, text.len, word, strlen(word)) != NULL;
+}
+
+/* start = "end" holds only until the first commit, which has all partitions.
+ * While its group is deleted, a pipeline's position is unknown. The worker
+ * reports what it has missed when the offsets are back. */
 static void readers_add_pipeline(const struct state *state,
                                  const struct pipeline *pipeline,
                                  struct arena *arena, struct topic_readers *out)
@@ -50,8 +66,9 @@ static void readers_add_pipeline(const struct state *state,
     const struct topic *topic = topics_find(&state->topics, pipeline->from);
 
     if (topic != NULL &&
-        (!pipeline->starts_at_end ||
-         offsets_find(&state->offsets, id, topic->id, 0) != NULL)) {
+        (offsets_find(&state->offsets, id, topic->id, 0) != NULL ||
+         (!pipeline->starts_at_end &&
+          !readers_has_read(state, pipeline, topic)))) {
         *ARRAY_PUSH_LEAN(arena, out->items, out->count) =
             readers_make(state, id, topic, 0);
     }

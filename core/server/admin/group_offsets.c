@@ -11,6 +11,7 @@
 
 #include "coordinator/group/correct.h"
 #include "io/loop/read_work.h"
+#include "metadata/model/pipeline_core.h"
 
 /* The group itself. refusal: why it cannot be changed now. */
 static void listing_head(const struct group_listing *o)
@@ -24,6 +25,10 @@ static void listing_head(const struct group_listing *o)
                                        &why) != ERR_NONE;
     bool exists = groups_find(&state->groups, o->group_id) != NULL ||
                   offsets_find_group(&state->offsets, o->group_id) != NULL;
+    struct str pipeline = pipeline_of_group(o->group_id);
+    bool has_pipeline =
+        !str_is_null(pipeline) &&
+        pipelines_find(state->topics.pipelines, pipeline) != NULL;
 
     ADMIN_ROW(
         call, JSON_TEXT("group", o->group_id), JSON_BOOL("exists", exists),
@@ -31,7 +36,8 @@ static void listing_head(const struct group_listing *o)
         JSON_WORD("last_change",
                   last == NULL ? NULL : correction_kind_name(last->kind)),
         JSON_NUMBER_OR_NULL("changed_at", last == NULL ? -1 : last->at_ms),
-        JSON_NUMBER("lost", o->lost));
+        JSON_NUMBER("lost", o->lost),
+        JSON_IF(has_pipeline, JSON_TEXT("pipeline", pipeline)));
 }
 
 /* admin_rows()'s row */

@@ -39,6 +39,8 @@ static void group_change_take_head(const struct group_change_answer *answer,
     struct group_changed *group = answer->group;
 
     group->exists = jsontree_member(row, "exists")->whole != 0;
+    group->pipeline =
+        arena_str(answer->arena, jsontree_member(row, "pipeline")->text);
     group->refusal =
         arena_str(answer->arena, jsontree_member(row, "refusal")->text);
     group->last_change =
@@ -278,6 +280,22 @@ static void group_change_tell(struct group_change *change)
     putchar('\n');
 }
 
+static void group_change_warn(const struct group_change *change, FILE *out)
+{
+    for (const struct group_changed *g = change->groups; g; g = g->next) {
+        if (change->kind == GROUP_CHANGE_DELETE && !str_is_null(g->pipeline)) {
+            print_text(
+                out,
+                arena_printf(
+                    change->arena,
+                    "warning: pipeline \"%.*s\" still uses its group. Without "
+                    "the offsets it stops, or continues where its state ends. "
+                    "To rewind it, use `tidemark group reset`\n",
+                    STR_ARG(g->pipeline)));
+        }
+    }
+}
+
 void group_change_run(struct group_change *change)
 {
     struct cli *cli = change->cli;
@@ -294,6 +312,7 @@ void group_change_run(struct group_change *change)
     } else if (!dry && cli_must_ask(cli)) {
         group_show(change, &sum, stderr);
     }
+    group_change_warn(change, json ? stderr : stdout);
     if (!dry && (sum.changed > 0 || change->kind == GROUP_CHANGE_DELETE)) {
         if (!group_change_agree(change)) {
             return;

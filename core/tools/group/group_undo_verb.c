@@ -47,6 +47,10 @@ static enum err group_undo_plan(struct group_change *change, const char *name,
         if (offset->before >= 0) {
             err = group_offset_choose(offset, offset->before, why);
         }
+        /* A worker must meet deleted offsets, to report them as lost work. */
+        if (offset->committed < 0 && !str_is_null(group->pipeline)) {
+            offset->wanted = MIN(offset->wanted, offset->before);
+        }
     }
     return err;
 }

@@ -67,6 +67,29 @@ def test_without_state_a_deleted_group_stops_it(op, verb, values):
     assert op.wait_output(len(values)) == list(values)
 
 
+@pytest.mark.parametrize("keys", [COPY, pytest.param(Tally.keys, marks=slow)])
+def test_only_unread_records_are_lost_while_its_group_is_deleted(start, keys):
+    op = start(**{"storage.retention_check": "50ms"})
+    op.keys = keys
+    op.declare().send_ones(10)
+    op.wait_output(10)
+    op.pause()
+    op.send_ones(3)
+    warning = 'pipeline "p" still uses'
+    assert warning in op.run("group", "delete", GROUP, "--dry-run")
+    assert warning in op.run("group", "delete", GROUP, "--yes")
+    op.topics = "src = { config = { ['retention.ms'] = 1 } }, out = {}"
+    op.pause()
+    until(lambda: not op.read("src"))
+    if keys == COPY:
+        op.run("group", "undo", GROUP, "--yes")
+    op.declare().status(state="running", lag=0)
+    [row] = until(lambda: op.rows("sql", "select * from losses"))
+    assert (row["first_offset"], row["end_offset"]) == (10, 13)
+    op.remove()
+    assert warning not in op.run("group", "delete", GROUP, "--yes")
+
+
 @pytest.mark.parametrize("settings", [
     {}, pytest.param({"SECURE": "1"}, marks=slow)])
 def test_each_foreign_write_to_the_state_stops_it(start, settings):
