@@ -4,7 +4,15 @@
 #include "config/plan/plan_private.h"
 #include "metadata/model/pipeline_host_core.h"
 
-/* The pipelines after the plan; returns their number. */
+#include <stdlib.h>
+
+static int memory_compare_names(const void *a, const void *b)
+{
+    return str_cmp((*(const struct pipeline *const *)a)->name,
+                   (*(const struct pipeline *const *)b)->name);
+}
+
+/* The pipelines after the plan, sorted by name; returns their number. */
 static int32_t memory_list(const struct plan_look *look, struct arena *arena,
                            const struct pipeline ***out)
 {
@@ -25,6 +33,8 @@ static int32_t memory_list(const struct plan_look *look, struct arena *arena,
             (*out)[count++] = stored->items[i];
         }
     }
+    qsort(*out, (size_t)count, sizeof(const struct pipeline *),
+          memory_compare_names);
     return count;
 }
 

@@ -184,6 +184,19 @@ static void processor_reset_call(struct processor *processor)
     processor->plugin->host.has_made_verdict = false;
 }
 
+static enum err processor_check_emits(const struct tm_call *call,
+                                      struct why *why)
+{
+    const struct processor_options *options = &call->options;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0;
+         !err && options->check_emit != NULL && i < call->emits_count; i++) {
+        err = options->check_emit(options->arg, &call->emits[i], why);
+    }
+    return err;
+}
+
 /* Calls the hook once. Unless it is done, processor->why has the reason. */
 static enum processor_outcome processor_attempt(struct processor *processor)
 {
@@ -201,7 +214,8 @@ static enum processor_outcome processor_attempt(struct processor *processor)
     plugin->host.call = NULL;
     if (!err && !processor->is_dead_letter) {
         call->is_over_limit |= store_bytes(state) > call->state_bytes_max;
-        if (!call->is_over_limit) {
+        err = processor_check_emits(call, &processor->why);
+        if (!err && !call->is_over_limit) {
             store_keep(state);
             return PROCESSOR_DONE;
         }

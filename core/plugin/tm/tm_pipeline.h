@@ -24,6 +24,8 @@ struct processor_lookup {
     struct store *rows;
 };
 
+struct processor_emit;
+
 /* All is borrowed until processor_close(). */
 struct processor_options {
     struct plugin_program *program;
@@ -34,6 +36,10 @@ struct processor_options {
     int32_t lookups_count;
     struct store *state;
     size_t memory_bytes; /* for the state and the lookups together */
+    /* Gets each emit after the hook. An error fails the call. May be NULL. */
+    enum err (*check_emit)(void *arg, const struct processor_emit *emit,
+                           struct why *why);
+    void *arg;
 };
 
 struct processor_emit {

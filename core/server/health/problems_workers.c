@@ -36,7 +36,7 @@ static void problems_check_memory(struct problems *problems)
         return;
     }
     for (int32_t i = 0; i < all->count; i++) {
-        if (workers_host(image, all->items[i]) == id) {
+        if (workers_find(options->workers, all->items[i]->name) != NULL) {
             bytes += pipeline_host_bytes(all->items[i]);
         }
     }

@@ -20,25 +20,58 @@ struct workers_wait {
     void *arg;
 };
 
-int32_t workers_host(const struct image *image, const struct pipeline *pipeline)
+/* The broker of each pipeline of the image, or -1. */
+static const int32_t *workers_hosts(const struct image *image,
+                                    struct arena *arena)
 {
-    const struct topic *source =
-        image_resolve(image, image_find_topic(image, pipeline->from));
+    const struct pipelines *all = image->pipelines;
+    int32_t *hosts;
 
-    return source == NULL
-               ? -1
-               : pipeline_host(pipeline->name, &source->partitions[0],
-                               image->brokers, image->feature_level);
+    if (all == NULL) {
+        return NULL;
+    }
+    hosts = pipeline_homes((const struct pipeline *const *)all->items,
+                           all->count, image->brokers, arena);
+    for (int32_t i = 0; i < all->count; i++) {
+        const struct topic *source =
+            image_resolve(image, image_find_topic(image, all->items[i]->from));
+
+        hosts[i] = source == NULL
+                       ? -1
+                       : pipeline_host(all->items[i]->name, hosts[i],
+                                       &source->partitions[0], image->brokers,
+                                       image->feature_level);
+    }
+    return hosts;
 }
 
-static bool workers_is_ours(const struct workers *workers,
-                            const struct pipeline *pipeline,
-                            const struct image *image)
+/* -1 also for a pipeline that the image lacks. */
+static int32_t workers_find_host(const struct image *image,
+                                 const int32_t *hosts, struct str name)
+{
+    for (int32_t i = 0; hosts != NULL && i < image->pipelines->count; i++) {
+        if (str_eq(image->pipelines->items[i]->name, name)) {
+            return hosts[i];
+        }
+    }
+    return -1;
+}
+
+int32_t workers_host(const struct image *image, const struct pipeline *pipeline)
+{
+    struct arena arena = {0};
+    int32_t host =
+        workers_find_host(image, workers_hosts(image, &arena), pipeline->name);
+
+    arena_reset(&arena);
+    return host;
+}
+
+static bool workers_is_ours(const struct workers *workers, int32_t host)
 {
     const struct controller *controller = workers->task.controller;
 
-    return workers->is_started &&
-           workers_host(image, pipeline) == controller_node_id(controller) &&
+    return workers->is_started && host == controller_node_id(controller) &&
            controller_may_lead(controller);
 }
 
@@ -61,6 +94,7 @@ static void workers_survey_topic(struct workers_survey *survey, struct str name)
     }
     fingerprint_uuid(&survey->fingerprint, topic->id);
     fingerprint_int(&survey->fingerprint, topic->partitions_count);
+    fingerprint_int(&survey->fingerprint, workers_batch_bytes_max(topic));
     /* A forced election can lose records, which a new worker notices. */
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         fingerprint_int(&survey->fingerprint,
@@ -232,10 +266,12 @@ static bool workers_run(struct controller_task *task)
     const struct image *image = controller_image(task->controller);
     const struct pipelines *all = image->pipelines;
     void (*stopped)(void *arg) = workers->stopped;
+    struct arena arena = {0};
+    const int32_t *hosts = workers_hosts(image, &arena);
 
     workers->seen_index = image->index;
-    for (int32_t i = 0; i < pipelines_count(all); i++) {
-        if (workers_is_ours(workers, all->items[i], image)) {
+    for (int32_t i = 0; hosts != NULL && i < all->count; i++) {
+        if (workers_is_ours(workers, hosts[i])) {
             workers_follow(workers_entry_of(workers, all->items[i]->name),
                            all->items[i], image);
         }
@@ -244,13 +280,13 @@ static bool workers_run(struct controller_task *task)
     {
         struct workers_entry *entry =
             container_of(node, struct workers_entry, node);
-        const struct pipeline *pipeline =
-            pipelines_find(all, str_of(entry->name));
+        int32_t host = workers_find_host(image, hosts, str_of(entry->name));
 
-        if (pipeline == NULL || !workers_is_ours(workers, pipeline, image)) {
+        if (!workers_is_ours(workers, host)) {
             workers_retire(entry);
         }
     }
+    arena_reset(&arena);
     mirror_workers_follow(workers);
     if (workers->is_started) {
         mirror_problems_review(workers);

@@ -54,6 +54,12 @@ static void workers_input_processor(struct workers_entry *entry,
     jsonwrite_end(&processor);
 }
 
+int32_t workers_batch_bytes_max(const struct topic *topic)
+{
+    return (int32_t)MIN(topic->settings.max_message_bytes,
+                        topic->settings.segment_bytes);
+}
+
 struct str workers_input(struct workers_entry *entry,
                          const struct pipeline *pipeline,
                          const struct image *image)
@@ -75,8 +81,15 @@ struct str workers_input(struct workers_entry *entry,
         JSON_NUMBER("accepted", entry->accepted),
         JSON_NUMBER("failed_partition", entry->failed_at.partition),
         JSON_NUMBER("failed_offset", entry->failed_at.offset));
+    int32_t limits[PIPELINE_TARGETS_MAX] = {0};
     struct str copy;
 
+    for (int32_t i = 0; i < pipeline->targets_count; i++) {
+        limits[i] = workers_batch_bytes_max(
+            image_find_topic(image, pipeline->targets[i]));
+    }
+    JSON_ADD(&input,
+             JSON_INT32S("batch_limits", limits, pipeline->targets_count));
     if (!str_is_null(pipeline->processor.plugin)) {
         workers_input_processor(entry, image, &input);
     }

@@ -37,6 +37,8 @@ struct workers {
     void (*stopped)(void *arg);
 };
 
+/* The largest batch that the topic takes. */
+int32_t workers_batch_bytes_max(const struct topic *topic);
 /* The worker's standard input, in the arena of the process. */
 struct str workers_input(struct workers_entry *entry,
                          const struct pipeline *pipeline,

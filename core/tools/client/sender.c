@@ -244,6 +244,50 @@ static bool sender_pack_harder(const struct sender *sender,
     return true;
 }
 
+/* An upper bound of its size in a batch. */
+static size_t sender_record_bytes(const struct batch_record *in)
+{
+    size_t bytes = in->key.len + in->value.len + in->headers_encoded.len +
+                   SENDER_RECORD_BYTES;
+
+    for (int32_t i = 0; in->headers != NULL && i < in->headers_count; i++) {
+        bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
+    }
+    return bytes;
+}
+
+static size_t sender_packed_bytes(const struct batch_record *record,
+                                  struct sender_packing packing)
+{
+    struct batch_options options = BATCH_OPTIONS;
+    struct batch_builder builder;
+    struct arena arena = {0};
+    struct str batch;
+    enum err err;
+
+    options.attributes = (int16_t)packing.codec;
+    options.level = packing.level;
+    batch_builder_init(&builder, &arena, &options, sender_record_bytes(record));
+    batch_builder_add(&builder, record);
+    err = batch_builder_finish(&builder, &batch);
+    arena_reset(&arena);
+    return err ? SIZE_MAX : batch.len;
+}
+
+bool sender_can_fit(const struct batch_record *record, size_t bytes_max)
+{
+    struct sender_packing plain = {.codec = CODEC_NONE};
+    size_t bytes = sender_record_bytes(record);
+    bool fits = BATCH_HEADER_BYTES + bytes <= bytes_max ||
+                sender_packed_bytes(record, plain) <= bytes_max;
+
+    for (size_t i = 0; !fits && i < ARRAY_COUNT(sender_packings); i++) {
+        fits = bytes <= sender_packings[i].bytes_max &&
+               sender_packed_bytes(record, sender_packings[i]) <= bytes_max;
+    }
+    return fits;
+}
+
 /* Copies the record into the queue. */
 static void sender_queue(struct sender *sender, struct sender_part *part,
                          const struct sender_record *in, size_t bytes)
@@ -788,16 +832,10 @@ static enum err sender_send_ahead(struct sender *sender,
 enum err sender_add(struct sender *sender, const struct sender_record *record,
                     struct why *why)
 {
-    const struct batch_record *in = &record->record;
-    size_t bytes = in->key.len + in->value.len + in->headers_encoded.len +
-                   SENDER_RECORD_BYTES;
+    size_t bytes = sender_record_bytes(&record->record);
+    bool alone = bytes >= sender->batch_bytes / 2;
     struct sender_part *part;
-    bool alone;
 
-    for (int32_t i = 0; in->headers != NULL && i < in->headers_count; i++) {
-        bytes += in->headers[i].key.len + in->headers[i].value.len + 10;
-    }
-    alone = bytes >= sender->batch_bytes / 2;
     if (alone && sender->queued_bytes > 0) {
         enum err err = sender_flush(sender, why);
 

@@ -56,6 +56,8 @@ struct sender_record {
 MUST_USE enum err sender_add(struct sender *sender,
                              const struct sender_record *record,
                              struct why *why);
+/* Whether compresses_to_fit can make a batch of at most this size from it. */
+bool sender_can_fit(const struct batch_record *record, size_t bytes_max);
 /* Sends all records that wait, and waits for the answers.
  * Errors: ERR_MESSAGE_TOO_LARGE (all were written but those that
  *         sender_refused() tells), and what is final. */

@@ -24,6 +24,7 @@ struct worker_output {
     struct worker *worker;
     struct str topic;
     struct sender *sender;        /* NULL: not opened */
+    size_t batch_bytes_max;       /* only of a target */
     int64_t emitted;              /* since the last commit */
     struct checkpoint_topic ends; /* without partitions if it is missing */
 };

@@ -55,6 +55,24 @@ static enum err worker_script_load(struct worker *worker,
     return plugin_program_new(&spec, &worker->program, &worker->why);
 }
 
+/* A refusal by the target would come too late to undo the call. */
+static enum err worker_check_size(void *arg, const struct processor_emit *emit,
+                                  struct why *why)
+{
+    const struct worker *worker = arg;
+    const struct worker_output *output = &worker->outputs[emit->target];
+
+    if (worker->on_error != ATTACHMENT_DEAD_LETTER ||
+        sender_can_fit(&emit->record, output->batch_bytes_max)) {
+        return ERR_NONE;
+    }
+    return why_set(
+        why, ERR_MESSAGE_TOO_LARGE,
+        "even compressed, the output exceeds the %zu bytes that topic \"%.*s\" "
+        "takes; raise its max.message.bytes, or emit less",
+        output->batch_bytes_max, STR_ARG(output->topic));
+}
+
 enum err worker_script_open(struct worker *worker)
 {
     const struct jsontree *given = jsontree_member(worker->input, "processor");
@@ -91,7 +109,9 @@ enum err worker_script_open(struct worker *worker)
                                     .targets_count = worker->targets_count,
                                     .lookups_count = worker->lookups_count,
                                     .state = worker->state.store,
-                                    .memory_bytes = worker->memory_bytes},
+                                    .memory_bytes = worker->memory_bytes,
+                                    .check_emit = worker_check_size,
+                                    .arg = worker},
         &worker->processor, &worker->why);
 }
 

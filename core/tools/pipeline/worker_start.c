@@ -25,6 +25,8 @@ static void worker_name_topics(struct worker *worker)
 {
     const struct jsontree *input = worker->input;
     struct worker_output *output = worker->outputs;
+    const struct jsontree *limit =
+        jsontree_member(input, "batch_limits")->first;
 
     worker->source.topic = worker->context.topic;
     for (const struct jsontree *at = jsontree_member(input, "lookups")->first;
@@ -34,7 +36,11 @@ static void worker_name_topics(struct worker *worker)
     }
     for (const struct jsontree *at = jsontree_member(input, "targets")->first;
          at != NULL; at = at->next) {
-        *output++ = (struct worker_output){.worker = worker, .topic = at->text};
+        *output++ =
+            (struct worker_output){.worker = worker,
+                                   .topic = at->text,
+                                   .batch_bytes_max = (size_t)limit->whole};
+        limit = limit->next;
         worker->targets_count++;
     }
     output[1] = (struct worker_output){

@@ -18,7 +18,7 @@ def test_pipelines_spread_and_only_those_of_a_lost_broker_move(
     op.apply(copies(12))
     op.send("src", "a")
     first = hosts(cluster, 12)
-    assert {broker for broker, _ in first.values()} == {1, 2, 3}
+    assert sorted(b for b, _ in first.values()) == sorted([1, 2, 3] * 4)
     cluster[3].kill()
     op.send("src", "b")
     then = hosts(cluster, 12)

@@ -89,6 +89,26 @@ def test_no_record_is_too_large_for_a_pipeline(op, keys, out, topic, size):
     wait_sizes(op, topic, *values)
 
 
+@pytest.mark.parametrize("script", [
+    "'counts'", pytest.param("'delay', by = '1ms'", marks=pytest.mark.slow)])
+def test_output_that_fits_in_no_compression_becomes_a_letter(op, script):
+    keys = f"processor = {{ {script}, on_error = 'dead_letter' }}"
+    declare(op, keys, out="config = { ['max.message.bytes'] = 9000 }",
+            counts="""return { api = 2, needs = { "state" },
+      on_record = function(r) tm.state.set(r.key, 1) tm.forward "out" end }""")
+    values = NOISE[:8927], NOISE[:8928], LARGE[:50_000]
+    for key, value in zip((b"a", b"b", b"c"), values, strict=True):
+        send(op, value, key=key, timestamp=-1)
+    finish(op)
+    wait_sizes(op, "out", values[0], values[2])
+    op.status(dead_letters=1, restarts=0)
+    assert "raise its max.message.bytes" in str(until(lambda: op.read("p.dlq")))
+    assert "b" not in [row["key"] for row in op.read("p.state")]
+    declare(op, keys, out="config = { ['max.message.bytes'] = 9001 }")
+    send(op, values[1], key=b"b", timestamp=-1)
+    wait_sizes(op, "out", values[0], values[2], values[1])
+
+
 def test_a_serializer_may_add_to_a_record_that_fits_compressed(op):
     declare(op, "", out="serializers = { 'marks' }")
     send(op, LARGE, gzipped=True)

@@ -30,7 +30,8 @@ static const char *hosts(int32_t level)
 
     for (int i = 0; i < 12; i++) {
         char name = (char)('a' + i);
-        int32_t id = pipeline_host(str_sub(&name, 1), &first, &brokers, level);
+        int32_t id =
+            pipeline_host(str_sub(&name, 1), -1, &first, &brokers, level);
 
         text[i] = (char)('0' + MAX(id, 0));
     }
@@ -80,9 +81,40 @@ static void the_peak_includes_the_pipelines_of_one_lost_broker(void **state)
     assert_int_equal(pipeline_host_bytes(&p), 0);
 }
 
+static void no_broker_is_the_home_of_more_than_its_share(void **state)
+{
+    struct arena arena = {0};
+    const struct pipeline *all[30];
+    const int32_t *homes;
+    int loads[4] = {0};
+
+    (void)state;
+    for (int i = 0; i < 30; i++) {
+        struct pipeline *p = ARENA_NEW(&arena, struct pipeline);
+
+        p->name = arena_printf(&arena, "p%d", i + 1);
+        all[i] = p;
+    }
+    homes = pipeline_homes(all, 30, &brokers, &arena);
+    items[2].state = BROKER_FENCED;
+    for (int i = 0; i < 30; i++) {
+        int32_t id =
+            pipeline_host(all[i]->name, homes[i], &first, &brokers, LEVEL);
+
+        assert_int_equal(id == homes[i], homes[i] != 3);
+        loads[homes[i]]++;
+    }
+    for (int id = 1; id <= 3; id++) {
+        assert_int_equal(loads[id], 10);
+    }
+    arena_reset(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(no_broker_is_the_home_of_more_than_its_share,
+                               reset),
         cmocka_unit_test_setup(pipelines_spread_from_their_level_on, reset),
         cmocka_unit_test_setup(
             a_broker_that_is_down_behind_or_leaving_runs_none, reset),
