@@ -286,8 +286,19 @@ static enum err topic_create_partitioner(struct topic_create *create,
     return command_encode(&part, level, arena, &command->plugin);
 }
 
+static bool topic_create_adds_dead_letters(struct topic_create *create,
+                                           const struct state *state)
+{
+    const struct topic_create_spec *spec = create->spec;
+    struct str name =
+        arena_printf(&create->change.arena, "%.*s.dlq", STR_ARG(spec->name));
+
+    return str_eq(spec->partitioner.words.on_error, STR_LIT("dead_letter")) &&
+           topics_find(&state->topics, name) == NULL;
+}
+
 /* The last checks. A topic with a partitioner takes no records without its
- * lanes, so they count against the limit too. */
+ * lanes and dead letters, so they count against the limit too. */
 static enum err topic_create_admit(struct topic_create *create,
                                    const struct state *state,
                                    struct command_create_topic *command,
@@ -299,10 +310,16 @@ static enum err topic_create_admit(struct topic_create *create,
     if (!err && !str_is_null(create->spec->partitioner.plugin) &&
         state->schema_version >= STATE_SCHEMA_OF_FIRST_PARTITIONERS) {
         err = topic_create_partitioner(create, state, command, why);
-        partitions *= 2;
+        partitions *= topic_create_adds_dead_letters(create, state) ? 3 : 2;
     }
-    return err ? err
-               : controller_promise(&create->change, state, partitions, why);
+    if (err) {
+        return err;
+    }
+    err = controller_promise(&create->change, state, partitions, why);
+    return err == ERR_POLICY_VIOLATION && partitions > command->partitions_count
+               ? why_wrap(why, err,
+                          "the internal topics of its partitioner count too")
+               : err;
 }
 
 /* On the control loop. */

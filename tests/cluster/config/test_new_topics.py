@@ -107,11 +107,16 @@ def test_the_creating_client_needs_no_retry(new_cluster, level):
     assert_placed(cluster)
 
 
-def test_no_topic_is_created_without_room_for_its_lanes(new_cluster):
-    node, = cluster = new_cluster(1, **{"limits.partitions": 3}).start()
-    cluster.configure(CONFIG)
+@pytest.mark.parametrize(("limit", "more"), [
+    (3, ""), (5, "on_error = 'dead_letter'")])
+def test_no_topic_is_created_without_room_for_its_lanes(new_cluster, limit,
+                                                        more):
+    node, = cluster = new_cluster(1, **{"limits.partitions": limit}).start()
+    (cluster.plugins / "last.lua").write_text("return function() return 1 end")
+    cluster.configure("topics = { t = { partitions = 2, "
+                      f"partitioner = {{ 'last', {more} }} }} }}")
     reload(node)
-    assert "limits.partitions" in said(node)
+    assert "limits.partitions" in said(node) and "internal topics" in said(node)
     assert not cluster.partition("t")
 
 
