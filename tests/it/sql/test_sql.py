@@ -52,9 +52,9 @@ ANSWERS = {
     "Who changed a config?": [
         {"topic": "users", "name": "retention.ms", "old_value": None,
          "new_value": "5"},
-        {"topic": "gone", "name": "partitioner"},
         {"topic": "orders", "name": "retention.ms", "old_value": None,
          "new_value": "86400000", "who": "config.lua:1"},
+        {"topic": "gone", "name": "partitioner"},
         {"topic": "orders", "name": "serializers"}],
     "Who deleted a topic?": [
         {"name": "gone", "partitions": 1, "by_client_id": "it"}],
