@@ -31,7 +31,7 @@ struct loss_check {
     struct loss_checker *checker;
     struct log *log; /* stays open until done has returned */
     struct command_note_losses_partition
-        deletion;                           /* the check adds its finds */
+        deletion;                           /* the check completes it */
     void (*done)(struct loss_check *check); /* in a later turn */
     void *arg;
     bool is_shared; /* the start, so the deletion needs a controller anyway */

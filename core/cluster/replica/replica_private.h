@@ -94,7 +94,7 @@ struct replica {
     struct loss_checker *checker;
     int64_t checked_end; /* this leader may delete the records below it */
     int64_t check_at_ms; /* no check begins earlier; INT64_MAX: one runs */
-    /* replica_advance(): retention calls nothing that calls it. */
+    /* replica_advance(), which itself calls retention. */
     void (*advance)(struct replica *replica);
     _Atomic bool read;    /* somebody asked for the log: was_read was sent */
     struct mail was_read; /* sent again only after read_is_known was cleared */

@@ -56,7 +56,7 @@ static bool readers_has_read(const struct state *state,
 
 /* start = "end" holds only until the first commit, which has all partitions.
  * While its group is deleted, a pipeline's position is unknown. The worker
- * reports what it has missed when the offsets are back. */
+ * reports the missed records when the offsets are back. */
 static void readers_add_pipeline(const struct state *state,
                                  const struct pipeline *pipeline,
                                  struct arena *arena, struct topic_readers *out)

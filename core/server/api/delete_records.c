@@ -134,7 +134,7 @@ static void delete_records_audit(struct api_request *r, struct str topic)
     }
 }
 
-/* Our own tools show who has not read the records, and ask the operator. */
+/* Our own tools name the groups with unread records, and ask the operator. */
 static bool delete_records_is_confirmed(const struct api_request *r)
 {
     return str_eq(r->client_id, STR_LIT(OWN_CLIENT_CLI)) ||

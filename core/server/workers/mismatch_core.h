@@ -1,5 +1,5 @@
 /* mismatch_core.h - the ways in which a pipeline can differ from its
- * checkpoint, and the commands that lead on. Pure. */
+ * checkpoint, and the remedy for each. Pure. */
 #ifndef WORKERS_MISMATCH_CORE_H
 #define WORKERS_MISMATCH_CORE_H
 

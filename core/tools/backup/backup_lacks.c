@@ -60,7 +60,7 @@ static void lacks_report_expired(const struct report *report, FILE *lines,
     fprintf(lines, STORE_EXPIRED " %s\n", text.text);
 }
 
-/* Leaves the text empty if nothing lacks. Returns whether the run fails. */
+/* Leaves the text empty if nothing is lost. Returns whether the run fails. */
 static bool lacks_describe(const struct backup *b, const struct backup_job *job,
                            struct topic_readers readers, struct why *text)
 {

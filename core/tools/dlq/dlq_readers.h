@@ -1,4 +1,4 @@
-/* dlq_readers.h - who else gets the dead jobs of a queue after a replay.
+/* dlq_readers.h - the other readers that get a queue's replayed jobs.
  *
  * Unlike a record that a serializer has set aside, a job was in its topic
  * before. So the topic's other readers get it twice. */

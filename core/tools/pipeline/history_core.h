@@ -2,7 +2,7 @@
  * which offsets.
  *
  * Only facts about the same topic are compared, by its id. So a topic that was
- * created again, or another `from` or `to`, is no mismatch. A mirror's copy has
+ * created again, or another `from` or `to`, still matches. A mirror's copy has
  * the offsets of its origin, but other leader epochs. Pure. */
 #ifndef PIPELINE_HISTORY_CORE_H
 #define PIPELINE_HISTORY_CORE_H
