@@ -68,7 +68,7 @@ static const struct avro_member *avro_member(struct avro_cursor *cursor,
                                              const struct avro_type *type)
 {
     static const struct avro_type null = {.kind = AVRO_NULL};
-    static const struct avro_member none = {{"", 0}, &null};
+    static const struct avro_member none = {.name = {"", 0}, .type = &null};
     uint64_t index = (uint64_t)avro_long(cursor);
 
     if (index >= type->count) {

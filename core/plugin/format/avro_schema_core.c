@@ -1,7 +1,6 @@
 /* avro_schema_core.c - reads an Avro schema.
  *
- * Defaults, aliases and the sort order do not affect the stored bytes, so they
- * are ignored. So is an invalid logical type, as the specification demands. */
+ * An invalid logical type is ignored, as the specification demands. */
 #include "plugin/format/avro_schema_core.h"
 
 #include "base/map.h"
@@ -110,6 +109,14 @@ parse_reference(const struct parser *parser, struct str name, struct str space)
     return type;
 }
 
+static struct str parse_space_of(struct str full_name)
+{
+    const char *dot = memrchr(full_name.ptr, '.', full_name.len);
+
+    return str_sub(full_name.ptr,
+                   dot == NULL ? 0 : (size_t)(dot - full_name.ptr));
+}
+
 /* Names the type, and sets the namespace for the types within it. */
 static bool parse_name(struct parser *parser, const struct jsontree *json,
                        struct avro_type *type, struct str *space)
@@ -117,7 +124,6 @@ static bool parse_name(struct parser *parser, const struct jsontree *json,
     struct str name = parse_text(json, "name");
     struct str own = parse_text(json, "namespace");
     struct avro_type **list;
-    const char *dot;
 
     if (name.len == 0) {
         return parse_refuse(parser, "a record, enum or fixed needs a \"name\"");
@@ -133,9 +139,7 @@ static bool parse_name(struct parser *parser, const struct jsontree *json,
     list = &parser->named[map_hash(type->name) % AVRO_NAME_LISTS];
     type->next = *list;
     *list = type;
-    dot = memrchr(type->name.ptr, '.', type->name.len);
-    *space = str_sub(type->name.ptr,
-                     dot == NULL ? 0 : (size_t)(dot - type->name.ptr));
+    *space = parse_space_of(type->name);
     return true;
 }
 
@@ -246,6 +250,7 @@ static bool parse_logical(const struct parser *parser,
     }
     type->logical = AVRO_DECIMAL;
     type->scale = (int)scale;
+    type->precision = (int)MIN(precision, INT32_MAX);
     return true;
 }
 
@@ -318,6 +323,85 @@ parse_type(struct parser *parser, const struct jsontree *json, struct str space)
     return type;
 }
 
+/* --- details --- */
+
+static void detail_field(const struct format_memory *memory,
+                         const struct datum *json, struct avro_member *field)
+{
+    const struct datum *initial = datum_find(json, STR_LIT("default"));
+    const struct datum *aliases = datum_member(json, "aliases");
+
+    if (initial != NULL) {
+        struct datum *copy = memory->take(memory->arg, sizeof(*copy));
+
+        *copy = *initial;
+        datum_detach(copy, memory);
+        field->initial = copy;
+    }
+    field->aliases_count = aliases->count;
+    field->aliases =
+        memory->take(memory->arg, aliases->count * sizeof(struct str));
+    for (size_t i = 0; i < aliases->count; i++) {
+        field->aliases[i] =
+            format_join(memory, STR_NULL, datum_text(&aliases->parts[i]));
+    }
+}
+
+/* type: the loaded type at this place of the text. It is NULL in the parts of a
+ * reference that the schema does not use. */
+static void detail_type(const struct parser *parser, const struct datum *json,
+                        const struct avro_type *type, struct str space);
+
+/* For the fields of a record, or the branches of a union. */
+static void detail_members(const struct parser *parser,
+                           const struct datum *list, enum avro_kind kind,
+                           const struct avro_type *type, struct str space)
+{
+    bool is_loaded =
+        type != NULL && type->kind == kind && type->count == list->count;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct datum *json = &list->parts[i];
+
+        if (is_loaded && kind == AVRO_RECORD) {
+            detail_field(parser->memory, json, &type->members[i]);
+        }
+        detail_type(parser,
+                    kind == AVRO_RECORD ? datum_member(json, "type") : json,
+                    is_loaded ? type->members[i].type : NULL, space);
+    }
+}
+
+static void detail_type(const struct parser *parser, const struct datum *json,
+                        const struct avro_type *type, struct str space)
+{
+    enum avro_kind kind = parse_kind(datum_text(datum_member(json, "type")));
+    struct str logical = datum_text(datum_member(json, "logicalType"));
+    struct str own = datum_text(datum_member(json, "namespace"));
+    struct str name = datum_text(datum_member(json, "name"));
+
+    if (kind >= AVRO_RECORD && kind <= AVRO_FIXED && name.len > 0) {
+        name = parse_full_name(parser, name, str_is_null(own) ? space : own);
+        space = parse_space_of(name);
+        type = parse_find(parser, name);
+    }
+    if (type != NULL && type->kind == kind && !str_is_null(logical)) {
+        ((struct avro_type *)(uintptr_t)type)->logical_name =
+            format_join(parser->memory, STR_NULL, logical);
+    }
+    if (json->kind == DATUM_ARRAY) {
+        detail_members(parser, json, AVRO_UNION, type, space);
+    } else if (kind == AVRO_RECORD) {
+        detail_members(parser, datum_member(json, "fields"), kind, type, space);
+    } else if (kind == AVRO_ARRAY || kind == AVRO_MAP) {
+        detail_type(parser,
+                    datum_member(json, kind == AVRO_MAP ? "values" : "items"),
+                    type == NULL ? NULL : type->item, space);
+    }
+}
+
+/* --- loading --- */
+
 enum err avro_schema_load(const struct jsontree *json,
                           const struct format_memory *memory,
                           const struct avro_type **out, struct why *why)
@@ -329,6 +413,8 @@ enum err avro_schema_load(const struct jsontree *json,
 }
 
 enum err avro_schema_load_registered(const struct jsontree *json,
+                                     const struct datum *texts,
+                                     size_t texts_count,
                                      const struct format_memory *memory,
                                      const struct avro_type **out,
                                      struct why *why)
@@ -337,5 +423,8 @@ enum err avro_schema_load_registered(const struct jsontree *json,
         .memory = memory, .is_registered = true, .why = why};
 
     *out = parse_type(&parser, json, STR_NULL);
+    for (size_t i = 0; *out != NULL && i < texts_count; i++) {
+        detail_type(&parser, &texts[i], i == 0 ? *out : NULL, STR_NULL);
+    }
     return *out != NULL ? ERR_NONE : ERR_INVALID;
 }

@@ -4,7 +4,7 @@
 #define FORMAT_AVRO_SCHEMA_CORE_H
 
 #include "base/jsontree.h"
-#include "plugin/format/format_core.h"
+#include "plugin/format/datum_core.h"
 
 enum avro_kind {
     AVRO_NULL,
@@ -32,12 +32,18 @@ enum { AVRO_SCALE_MAX = 300, AVRO_DECIMAL_BYTES_MAX = 128 };
 struct avro_member {
     struct str name;
     const struct avro_type *type;
+    /* The details of a field: see avro_schema_load_registered(). */
+    const struct datum *initial; /* its default, which may not fit; or NULL */
+    struct str *aliases;
+    size_t aliases_count;
 };
 
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
-    int scale;       /* of a decimal */
+    int scale;               /* of a decimal */
+    int precision;           /* of a decimal */
+    struct str logical_name; /* a detail: any "logicalType", or null */
     struct str name; /* of a record, enum or fixed, with its namespace */
     size_t count;    /* of the members, or the bytes of a fixed */
     struct avro_member *members;
@@ -51,10 +57,14 @@ MUST_USE enum err avro_schema_load(const struct jsontree *json,
                                    const struct format_memory *memory,
                                    const struct avro_type **out,
                                    struct why *why);
-/* The same for a schema of the registry. It leaves out the search for fields
- * with equal names, which takes quadratic time. */
+/* The same for the form of a registered schema. It leaves out the search for
+ * fields with equal names, which takes quadratic time.
+ *
+ * A form has only the attributes that decoding needs. The other details come
+ * from `texts`: none, or the schema's text and then those of its references. */
 MUST_USE enum err
 avro_schema_load_registered(const struct jsontree *json,
+                            const struct datum *texts, size_t texts_count,
                             const struct format_memory *memory,
                             const struct avro_type **out, struct why *why);
 

@@ -31,19 +31,30 @@ enum {
     FIELD_DEFAULT = 7,
     FIELD_OPTIONS = 8,
     FIELD_ONEOF = 9,
+    FIELD_JSON_NAME = 10,
+    FIELD_OPTIONS_PACKED = 2,
     FIELD_OPTIONS_FEATURES = 21,
     VALUE_NUMBER = 2,
     FEATURES_PRESENCE = 1,
+    FEATURES_ENCODING = 5,
 };
 
-enum { LABEL_REPEATED = 3, PRESENCE_IMPLICIT = 2 };
+enum { LABEL_REQUIRED = 2, LABEL_REPEATED };
+enum { PRESENCE_EXPLICIT = 1, PRESENCE_IMPLICIT, PRESENCE_REQUIRED };
+enum { ENCODING_DELIMITED = 2 };
+
+struct features {
+    uint32_t presence;
+    uint32_t encoding; /* of messages */
+};
 
 struct loader {
     const struct format_memory *memory;
     struct protobuf_type *types; /* the latest first */
     size_t count;
-    uint32_t file;     /* counts the files so far */
-    bool has_presence; /* the default of the current file */
+    uint32_t file;            /* counts the files so far */
+    struct features features; /* of the current file */
+    bool is_proto2;           /* the current file */
     bool is_damaged;
     bool is_registered;
     struct protobuf_scope top; /* of the current file */
@@ -115,20 +126,25 @@ static void *load_array(const struct loader *loader, size_t count, size_t bytes)
     return loader->memory->take(loader->memory->arg, count * bytes);
 }
 
-/* Applies the feature field_presence of an edition, if the options have it. */
-static bool load_presence(struct loader *loader, struct str options,
-                          uint32_t features, bool inherited)
+/* Applies the features of an edition that the options have. */
+static struct features load_features(struct loader *loader, struct str options,
+                                     uint32_t number, struct features inherited)
 {
-    uint32_t presence = load_number(load_bytes(loader, options, features),
-                                    FEATURES_PRESENCE, 0);
+    struct str own = load_bytes(loader, options, number);
 
-    return presence == 0 ? inherited : presence != PRESENCE_IMPLICIT;
+    return (struct features){
+        .presence = load_number(own, FEATURES_PRESENCE, inherited.presence),
+        .encoding = load_number(own, FEATURES_ENCODING, inherited.encoding)};
 }
 
 static void load_field(struct loader *loader, struct str source,
                        struct protobuf_field *out)
 {
     uint32_t kind = load_number(source, FIELD_TYPE, 0);
+    uint32_t label = load_number(source, FIELD_LABEL, 0);
+    struct str options = load_bytes(loader, source, FIELD_OPTIONS);
+    struct features features = load_features(
+        loader, options, FIELD_OPTIONS_FEATURES, loader->features);
 
     if ((kind == PROTOBUF_UNDEFINED && !loader->is_registered) ||
         kind > PROTOBUF_SINT64) {
@@ -136,12 +152,17 @@ static void load_field(struct loader *loader, struct str source,
         return;
     }
     out->kind = kind == PROTOBUF_GROUP ? PROTOBUF_MESSAGE : kind;
-    out->is_repeated = load_number(source, FIELD_LABEL, 0) == LABEL_REPEATED;
+    out->is_repeated = label == LABEL_REPEATED;
+    out->is_required =
+        label == LABEL_REQUIRED || features.presence == PRESENCE_REQUIRED;
+    out->is_packed =
+        load_number(options, FIELD_OPTIONS_PACKED, !loader->is_proto2) != 0;
+    out->is_group =
+        kind == PROTOBUF_GROUP || features.encoding == ENCODING_DELIMITED;
+    out->json_name = load_bytes(loader, source, FIELD_JSON_NAME);
     out->initial = load_bytes(loader, source, FIELD_DEFAULT);
     out->has_presence =
-        out->kind == PROTOBUF_MESSAGE ||
-        load_presence(loader, load_bytes(loader, source, FIELD_OPTIONS),
-                      FIELD_OPTIONS_FEATURES, loader->has_presence);
+        out->kind == PROTOBUF_MESSAGE || features.presence != PRESENCE_IMPLICIT;
     if (out->kind == PROTOBUF_MESSAGE || out->kind == PROTOBUF_ENUM ||
         out->kind == PROTOBUF_UNDEFINED) {
         struct str name = load_bytes(loader, source, FIELD_TYPE_NAME);
@@ -227,6 +248,7 @@ static struct protobuf_type *load_type(struct loader *loader, struct str source,
 
     type->name = format_join(loader->memory, scope, load_name(loader, source));
     type->is_enum = is_enum;
+    type->is_closed = is_enum && loader->is_proto2;
     type->file = loader->file;
     type->count = load_count(loader, source, TYPE_FIELD);
     type->fields = load_array(loader, type->count, sizeof(type->fields[0]));
@@ -268,7 +290,7 @@ static void load_map_entry(struct loader *loader, struct str source,
     for (size_t i = 0; i < type->count; i++) {
         struct protobuf_field *field = &type->fields[i];
 
-        field->has_presence = false;
+        field->has_presence = field->is_group = false;
         loader->is_damaged |= field->is_repeated || field->number != i + 1 ||
                               !str_is_null(field->oneof) ||
                               !str_is_null(field->initial);
@@ -444,11 +466,16 @@ static bool load_set(struct loader *loader, struct str set)
 
     while (load_next(loader, &scan, SET_FILE, &file)) {
         struct str syntax = load_bytes(loader, file, FILE_SYNTAX);
+        struct features usual = {.presence = str_eq(syntax, STR_LIT("proto3"))
+                                                 ? PRESENCE_IMPLICIT
+                                                 : PRESENCE_EXPLICIT};
 
         loader->file++;
-        loader->has_presence = load_presence(
-            loader, load_bytes(loader, file, FILE_OPTIONS),
-            FILE_OPTIONS_FEATURES, !str_eq(syntax, STR_LIT("proto3")));
+        loader->is_proto2 =
+            syntax.len == 0 || str_eq(syntax, STR_LIT("proto2"));
+        loader->features =
+            load_features(loader, load_bytes(loader, file, FILE_OPTIONS),
+                          FILE_OPTIONS_FEATURES, usual);
         load_scope(loader, file, NULL, 0);
     }
     load_link(loader);

@@ -36,10 +36,14 @@ struct protobuf_field {
     uint32_t position; /* in its declaration */
     enum protobuf_kind kind;
     bool is_repeated;
+    bool is_required;
+    bool is_packed;       /* counts only for a repeated number */
+    bool is_group;        /* counts only for a message that is not a map */
     bool has_presence;    /* if it is not set, it is missing rather than zero */
     uint16_t oneof_index; /* in its message */
     struct str oneof;     /* the name of its oneof, or null */
     struct str initial;   /* its declared default as text, or null */
+    struct str json_name; /* null: it is not declared */
     struct str type_name; /* of a message or enum */
     const struct protobuf_type *type; /* NULL: the set does not have it */
 };
@@ -56,6 +60,7 @@ struct protobuf_type {
     struct protobuf_field *fields; /* sorted by number */
     size_t count;
     bool is_enum;
+    bool is_closed;    /* an enum that allows only its own numbers */
     bool is_map_entry; /* then its fields are the key and the value */
     /* A message's place, which a registry's prefix has as message indexes. */
     const struct protobuf_type *parent; /* NULL: at the top of its file */

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/must.h"
+#include "plugin/format/schema_references.h"
 #include <pthread.h>
 #include <setjmp.h>
 
@@ -15,7 +16,10 @@ static _Thread_local struct {
 static pthread_key_t cache_key; /* empties the cache when its thread ends */
 
 struct cache_loading {
+    const struct registry *registry; /* NULL: without details */
     struct arena scratch;
+    struct datum *texts;
+    size_t texts_count;
     size_t bytes;
     jmp_buf too_large;
 };
@@ -43,6 +47,28 @@ static void *cache_take(void *arg, size_t bytes)
     return arena_alloc(&cache.arena, bytes);
 }
 
+/* Parses the texts of an Avro schema and of its references. */
+static enum err cache_parse_texts(struct cache_loading *loading,
+                                  const struct registry_schema *schema,
+                                  struct why *why)
+{
+    struct arena *scratch = &loading->scratch;
+    struct schema_references references =
+        schema_references_of(loading->registry, schema, scratch);
+    enum err err;
+
+    loading->texts_count = references.count + 1;
+    loading->texts =
+        arena_array(scratch, loading->texts_count, sizeof(struct datum));
+    err = datum_parse(schema->text, scratch, &loading->texts[0], why);
+    for (size_t i = 0; !err && i < references.count; i++) {
+        schema = registry_find_schema(loading->registry,
+                                      references.versions[i].schema_id);
+        err = datum_parse(schema->text, scratch, &loading->texts[i + 1], why);
+    }
+    return err;
+}
+
 static enum err cache_parse(struct cache_loading *loading,
                             const struct registry_schema *schema,
                             struct loaded_schema *out, struct why *why)
@@ -59,17 +85,20 @@ static enum err cache_parse(struct cache_loading *loading,
             arena_str(&cache.arena, schema->form), &memory, &out->protobuf,
             why);
     }
-    if (jsontree_parse(schema->form, &loading->scratch, &json, why)) {
+    if (jsontree_parse(schema->form, &loading->scratch, &json, why) ||
+        (loading->registry != NULL &&
+         cache_parse_texts(loading, schema, why))) {
         return ERR_INVALID;
     }
-    return avro_schema_load_registered(json, &memory, &out->avro, why);
+    return avro_schema_load_registered(
+        json, loading->texts, loading->texts_count, &memory, &out->avro, why);
 }
 
 static const struct loaded_schema *
-cache_add(const struct registry_schema *schema)
+cache_add(const struct registry *registry, const struct registry_schema *schema)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct cache_loading loading = {0};
+    struct cache_loading loading = {.registry = registry};
     struct loaded_schema *loaded;
     struct why why;
 
@@ -80,6 +109,7 @@ cache_add(const struct registry_schema *schema)
     }
     loaded = ARENA_NEW(&cache.arena, struct loaded_schema);
     loaded->fingerprint = arena_str(&cache.arena, schema->fingerprint);
+    loaded->has_details = registry != NULL || schema->type != REGISTRY_AVRO;
     if (cache_parse(&loading, schema, loaded, &why)) {
         loaded->fault = arena_str(&cache.arena, str_of(why.text)).ptr;
     }
@@ -105,5 +135,15 @@ schema_cache_load(const struct registry_schema *schema)
 {
     const struct loaded_schema *loaded = schema_cache_find(schema);
 
-    return loaded != NULL ? loaded : cache_add(schema);
+    return loaded != NULL ? loaded : cache_add(NULL, schema);
+}
+
+const struct loaded_schema *
+schema_cache_load_detailed(const struct registry *registry,
+                           const struct registry_schema *schema)
+{
+    const struct loaded_schema *loaded = schema_cache_find(schema);
+
+    return loaded != NULL && loaded->has_details ? loaded
+                                                 : cache_add(registry, schema);
 }
