@@ -63,7 +63,8 @@ static struct str client_guess(struct cli *cli, struct str typed)
     return guess.nearest;
 }
 
-const struct jsontree *schema_client_latest(struct cli *cli, struct str subject)
+const struct jsontree *schema_client_latest(struct cli *cli, struct str subject,
+                                            bool may_be_new)
 {
     struct str target = registry_script_target(cli->args->arena, "/subjects/",
                                                subject, "/versions/latest");
@@ -73,6 +74,9 @@ const struct jsontree *schema_client_latest(struct cli *cli, struct str subject)
         cli_misuse(cli, "the subject is empty");
     }
     answer = schema_client_send(cli, "GET", target, STR_NULL);
+    if (answer.error == SCHEMA_NO_SUBJECT && may_be_new) {
+        return answer.body;
+    }
     if (answer.error == SCHEMA_NO_SUBJECT) {
         struct str meant = client_guess(cli, subject);
 

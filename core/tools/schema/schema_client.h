@@ -33,9 +33,10 @@ struct schema_answer schema_client_send(struct cli *cli, const char *method,
 /* The body of an answer. Any error fails the command. */
 const struct jsontree *schema_client_need(struct cli *cli,
                                           struct schema_answer answer);
-/* The latest version. A missing subject fails the command with a suggestion. */
-const struct jsontree *schema_client_latest(struct cli *cli,
-                                            struct str subject);
+/* The latest version. A missing subject fails the command with a suggestion,
+ * unless it may be new: then the result is empty. */
+const struct jsontree *schema_client_latest(struct cli *cli, struct str subject,
+                                            bool may_be_new);
 
 /* The "schemaType" of a version, or its default. */
 struct str schema_client_type(const struct jsontree *version);

@@ -5,7 +5,8 @@
 
 static const struct args_option schema_options[] = {CLI_JSON, CLI_DATA};
 
-static const struct args_option schema_check_options[] = {
+static const struct args_option schema_file_options[] = {
+    {"type", "TYPE", "avro, protobuf or json (default: see above)"},
     {"reference", "NAME=SUBJECT",
      "the import NAME is this subject's latest\nversion; NAME= drops it; may "
      "be repeated"},
@@ -55,8 +56,27 @@ static const struct args_command schema_table[] = {
               "Exits with 1 if the schema is invalid or incompatible, or if "
               "the subject does\nnot exist.",
      .example = "tidemark schema check orders-value order.avsc",
-     OPTIONS(schema_check_options),
+     OPTIONS(schema_file_options),
      .run = schema_verb_check},
+    {.name = "schema register",
+     .operands = "SUBJECT FILE",
+     .operands_min = 2,
+     .operands_max = 2,
+     .about = "Adds a schema to a subject. It prints the version and the id, "
+              "also if the\n"
+              "subject has this schema already. The values of the topic orders "
+              "have the\n"
+              "subject orders-value, and its keys orders-key.\n\n"
+              "A file named *.avsc is Avro, and *.proto is Protobuf. Any other "
+              "file has the\n"
+              "type of the subject, or else of its content. Register an "
+              "imported file first,\n"
+              "and name its subject with --reference. Later versions keep the "
+              "references.\n\n"
+              "Exits with 1 if the schema is invalid or incompatible.",
+     .example = "tidemark schema register orders-value order.avsc",
+     OPTIONS(schema_file_options),
+     .run = schema_verb_register},
     {.name = "schema import",
      .operands = "URL",
      .operands_min = 1,

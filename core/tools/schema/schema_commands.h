@@ -9,6 +9,7 @@ extern const struct args_group schema_commands;
 int schema_verb_list(const struct args *args);
 int schema_verb_show(const struct args *args);
 int schema_verb_check(const struct args *args);
+int schema_verb_register(const struct args *args);
 int schema_verb_import(const struct args *args);
 
 #endif

@@ -165,7 +165,7 @@ int schema_verb_show(const struct args *args)
 {
     struct cli cli = {.args = args};
     const struct jsontree *version =
-        schema_client_latest(&cli, str_of(args->operands[0]));
+        schema_client_latest(&cli, str_of(args->operands[0]), false);
     const struct jsontree *numbers = show_get(&cli, "/subjects/", "/versions");
     const struct jsontree *level =
         jsontree_member(show_get(&cli, "/config/", "?defaultToGlobal=true"),

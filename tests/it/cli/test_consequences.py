@@ -55,7 +55,8 @@ PREVIEWED = {
     "it only appends, and leaves the dead letters": "dlq replay",
 }
 HARMLESS = {
-    "it changes no record, and the meaning of no id": "schema import",
+    "it changes no record, and the meaning of no id":
+        "schema import, schema register",
     "they only add": "topic create, produce, cluster join",
     "they change a login or a rate, and no right":
         "user passwd, user forget-passwords, cluster renew-ca, quota set, "

@@ -1,4 +1,4 @@
-"""tidemark schema list, show and check."""
+"""tidemark schema list, show, check and register."""
 import json
 
 import pytest
@@ -149,3 +149,47 @@ def test_the_commands_work_from_another_machine(site):
             assert ann.run("schema", *words)[1] == site.run("schema", *words)[0]
         (ann.folder / "o.avsc").write_text(json.dumps(THIRD))
         ann.run("schema", "check", "orders-value", "o.avsc", code=0)
+
+
+def register(site, subject, name, schema, *flags, code=0, encoding="utf-8"):
+    text = schema if isinstance(schema, str) else json.dumps(schema, indent=1)
+    (site.path / name).write_text(text, encoding, newline="\r\n")
+    return "".join(
+        site.run("schema", "register", subject, name, *flags, code=code))
+
+
+def test_register_says_the_version_and_whether_it_is_new(site):
+    assert register(site, "new", "a.avsc", FIRST, encoding="utf-16") == (
+        "a.avsc is now version 1 of new: AVRO, id 2\n")
+    assert json.loads(register(site, "new", "a.txt", SECOND, "--json")) == {
+        "subject": "new", "type": "AVRO", "version": 2, "id": 3, "new": True}
+    assert register(site, "new", "a.avsc", FIRST) == (
+        "a.avsc is already version 1 of new: AVRO, id 2\n")
+    said = register(site, "new", "a.avsc", record("Order", due="int"), code=1)
+    assert "not registered" in said and "due" in said
+    assert "a.avsc:2: " in register(site, "new", "a.avsc", "{\n,", code=1)
+    site.registry.call("PUT", "/mode/new", {"mode": "READONLY"})
+    assert "READONLY" in register(site, "new", "a.avsc", THIRD, code=1)
+    assert "already" in register(site, "new", "a.avsc", SECOND)
+    assert site.registry.get("/subjects/new/versions") == [1, 2]
+
+
+def test_register_does_not_guess_an_ambiguous_type(site):
+    assert ": AVRO" in register(site, "t1", "a.json", FIRST)
+    assert ": JSON" in register(site, "t2", "a.json", {"properties": {}})
+    either = {"type": "string"}
+    assert "--type" in register(site, "t3", "a.json", either, code=2)
+    assert '"xml"' in register(site, "t3", "a", either, "--type=xml", code=2)
+    assert ": JSON" in register(site, "t3", "a.json", either, "--type=json")
+
+
+def test_register_keeps_the_references_that_the_file_uses(site):
+    def references(text, *flags):
+        register(site, "tabs", "b.proto", text, *flags)
+        return site.rows("schema", "show", "tabs")[0]["references"]
+
+    first = BILL % "Money sum = 1;"
+    assert "--reference" in register(site, "tabs", "b.proto", first, code=1)
+    (used,) = references(first, "--reference", "m/money.proto=m/money.proto")
+    assert references(BILL % "Money sum = 1; bool paid = 2;") == [used]
+    assert references('syntax = "proto3"; message Bill {}') == []
