@@ -81,26 +81,53 @@ struct repeats {
     struct arena arena;
 };
 
-/* names: those of the object so far, each with its line. */
+/* The first member of an object with some name. */
+struct repeats_first {
+    int line;
+    struct jsonscan value;
+};
+
+/* Whether the next values of two scans differ only in spaces. */
+static bool repeats_are_equal(struct jsonscan a, struct jsonscan b)
+{
+    int depth = 0;
+
+    do {
+        struct jsonscan_value x;
+        struct jsonscan_value y;
+        bool has_token = jsonscan_token(&a, &x);
+
+        if (has_token != jsonscan_token(&b, &y) ||
+            (has_token && (x.kind != y.kind || !str_eq(x.text, y.text)))) {
+            return false;
+        }
+        depth += has_token
+                     ? x.kind == JSONSCAN_OBJECT || x.kind == JSONSCAN_ARRAY
+                     : -1;
+    } while (depth > 0);
+    return true;
+}
+
+/* names: those of the object so far, each with its struct repeats_first. */
 static void repeats_note(struct repeats *r, struct map *names, struct str raw)
 {
     char *room = arena_raw(&r->arena, raw.len + 1);
     struct str name = str_sub(room, jsonscan_unescape(raw, room));
-    int *first = map_find(names, name);
+    struct repeats_first *first = map_find(names, name);
 
     for (; r->counted < raw.ptr; r->counted++) {
         r->place.line += *r->counted == '\n';
     }
-    if (first != NULL) {
+    if (first == NULL) {
+        first = ARENA_NEW(&r->arena, struct repeats_first);
+        *first = (struct repeats_first){r->place.line, r->scan};
+        (void)map_put(names, name, first);
+    } else if (!repeats_are_equal(first->value, r->scan)) {
         complaint_add(r->doubts, r->place, NULL,
                       "the name \"%.*s\" is given twice, first on line %d: "
                       "remove one of them",
-                      STR_ARG(name), *first);
-        return;
+                      STR_ARG(name), first->line);
     }
-    first = ARENA_NEW(&r->arena, int);
-    *first = r->place.line;
-    (void)map_put(names, name, first);
 }
 
 /* Walks over the members of an object or array, from behind its bracket. */

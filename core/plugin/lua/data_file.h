@@ -30,8 +30,9 @@ MUST_USE enum err data_file_read(struct disk *disk, const char *path,
  * null. */
 bool data_file_has_binary(struct str options);
 
-/* Adds a doubt for each name that an object of the text repeats. Does nothing
- * if the text is not JSON, or doubts is NULL. path: is not copied. */
+/* Adds a doubt for each name that an object of the text repeats with another
+ * value. Does nothing if the text is not JSON, or doubts is NULL. path: is not
+ * copied. */
 void data_file_find_repeats(struct str text, const char *path,
                             struct complaints *doubts);
 

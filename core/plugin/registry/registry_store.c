@@ -109,6 +109,34 @@ static int store_referrers(lua_State *lua)
     return 1;
 }
 
+static int store_forms(lua_State *lua)
+{
+    const struct registry *registry = store_of(lua)->registry;
+    int64_t least = luaL_checkinteger(lua, 1);
+    int64_t most = luaL_checkinteger(lua, 2);
+    int last = lua_gettop(lua);
+    const struct registry_schema *schema;
+
+    lua_newtable(lua);
+    for (int32_t i = 0; (schema = registry_at(registry, REGISTRY_SCHEMAS, i));
+         i++) {
+        struct str form = schema->form;
+        bool fits =
+            (int64_t)form.len >= MAX(least, 1) && (int64_t)form.len <= most;
+
+        for (int at = 3; fits && at <= last; at++) {
+            struct str part = tm_check_str(lua, at);
+
+            fits = memmem(form.ptr, form.len, part.ptr, part.len) != NULL;
+        }
+        if (fits) {
+            lua_pushinteger(lua, schema->id);
+            append(lua);
+        }
+    }
+    return 1;
+}
+
 static int store_last_id(lua_State *lua)
 {
     const struct registry *registry = store_of(lua)->registry;
@@ -323,6 +351,7 @@ void registry_store_push(lua_State *lua, struct registry_store *store)
         {"schema", store_schema},
         {"ids", store_ids},
         {"referrers", store_referrers},
+        {"forms", store_forms},
         {"last_id", store_last_id},
         {"version_below", store_version_below},
         {"uses", store_uses},

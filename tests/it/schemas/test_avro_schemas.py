@@ -11,6 +11,9 @@ import uuid
 import avro.schema
 import pytest
 from avro.compatibility import ReaderWriterCompatibilityChecker
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroSerializer
+from confluent_kafka.serialization import SerializationContext
 
 from registries import (body, decoded, framed, record, serving_registry,
                         through_topic)
@@ -73,18 +76,18 @@ def decimal(scale):
     ('{\r"type" "int"}', 2, 'expected ":"'),
     ('["int"\n"long"]', 2, 'expected "," or "]"'),
     ('{\n“type”: "int"}', 2, 'found "“"'),
-    ('"int"\n// why', 2, "JSON has no comments"),
+    ('/*\n*/"int"\n/* why', 3, 'found "/"'),
     ('\n"int\n"', 2, "close the string"),
     ('\n"in\\', 2, "close the string"),
     ('\n"C:\\x"', 2, "backslash"),
     ("\n[01]", 2, 'found "01"'),
     ("\n[1.]", 2, 'found "1."'),
-    ('{"type":"int",\n"t\\u0079pe":"int"}', 2, '"type" twice'),
+    ('{"type":"int",\n"t\\u0079pe":"long"}', 2, '"type" twice'),
     pytest.param("[\n" * 100_000, 129, "128 levels", id="deep JSON"),
     pytest.param('{"type":"array","items":\n' * 120 + '"int"' + "}" * 120,
                  100, "100 levels", id="deep types"),
     ('syntax = "proto3";', 1, '"schemaType" to "PROTOBUF"'),
-    ("// a\nmessage A {}", 1, '"schemaType" to "PROTOBUF"'),
+    ("// a\nmessage A {}", 2, '"schemaType" to "PROTOBUF"'),
     ('{"type":"object"}', 1, '"schemaType" to "JSON"'),
     ("false", 1, "a type must be"),
 ])
@@ -99,7 +102,7 @@ def test_a_broken_text_is_refused_with_its_line(registry, text, line, words):
     (record("a" * 1001), "aaa", "at most 1000 bytes"),
     (record() | {"namespace": "x.1y"}, "x.1y", '"1y" is not a valid name'),
     (record("int"), "int", "primitive"),
-    (record(größe="int"), "gr", "not a valid name"),
+    (record(**{"price\xa0": "int"}), "price", "not a valid name"),
     (record(a="integer"), "integer", 'unknown type "integer"'),
     (record(a="array"), "array", 'write {"type": "array", ...}'),
     (record(a=[None, "int"]), "null", "in quotes"),
@@ -126,9 +129,9 @@ def test_an_invalid_schema_is_refused_with_its_line(registry, schema, place,
 
 @pytest.mark.parametrize("kind,good,bad", [
     ("boolean", False, 0), ("int", -2**31, 2**31), ("int", 1, 1.5),
-    ("long", -2**63, 2**63), ("double", 10**40, "1"), ("float", "NaN", False),
-    ("bytes", "\0\xff", "\u0100"), (fixed(2), "\xff\xff", "a"),
-    (enum("A"), "A", "B"), (array("int"), [], {}), (array("int"), [1], ["1"]),
+    ("long", -2**63, 2**63), ("double", 10**40, "a"), ("float", "NaN", False),
+    ("bytes", "\0\xff", 0), (fixed(2), "\xff\xff", []),
+    (enum("A"), "A", 0), (array("int"), [], {}), (array("int"), [1], ["1"]),
     ({"type": "map", "values": "int"}, {}, []), (["null", "int"], 1, "null"),
     (record("In", a="int", b=("int", 1)), {"a": 1}, {"b": 1}),
 ])
@@ -143,7 +146,9 @@ def test_a_default_must_fit_its_type(registry, kind, good, bad):
     (2, "Old", "f", (["string", "int"], None)),
     (3, "Old", "f", enum("A", default="B")),
     (4, "my-server.1st.Old", "f", "string"),
-    (5, "Old", "größe", "string"),
+    (5, "Old", "a-b", "string"),
+    (6, "db.dbo.Order Details.Old", "f", enum("A")),
+    (7, '..a"\\%s..Old', "f", enum("A")),
 ])
 def test_an_import_keeps_what_old_registries_accepted(served, registry, number,
                                                       name, field, kind):
@@ -163,13 +168,57 @@ def test_an_import_keeps_what_old_registries_accepted(served, registry, number,
     value = b"\0\0\2" if number == 2 else b"\0\2"
     through_topic(served, subject, [framed(old_id, value)])
     assert list(decoded(served, subject)[0]) == [field, "last"]
-    for prefix in "", "/compatibility":
-        registry.call("POST", f"{prefix}/subjects/{subject}/versions",
-                      body(schema | {"doc": "new"}), INVALID)
+    grown, worse = (
+        record(name, **{field: kind}, last="int", added=(added, None))
+        for added in (["null", record("In")],
+                      ["null", record("In", f=("string", None))]))
+    add(registry, grown, code=INVALID)
+    for prefix in "/compatibility", "":
+        target = f"{prefix}/subjects/{subject}/versions"
+        registry.call("POST", target, body(worse), INVALID)
+        registry.call("POST", target, body(grown))
     assert not problems(registry, subject, record("Old"))
     registry.call("PUT", f"/config/{subject}", {"compatibility": "FORWARD"})
     assert "had no default" in problems(
         registry, subject, record("Old", last="int"))[0]
+
+
+# Avro 1.11.4 for Java parses each of these.
+LENIENT = {
+    "hyphen": (record("shop-db.public.Value", f=record("In")), {"f": {}}),
+    "letters": (record("注文", größe="int"), {"größe": 1}),
+    "primitive": (record("a.T", f=record("int"), g="a.int"),
+                  {"f": {}, "g": {}}),
+    "default": (record(f=("double", "1.5"), g=(enum("A"), "")),
+                {"f": 2.5, "g": "A"}),
+    "comments": ('/* "a\n */ {"type": "map", // b\r"doc": "\\"//c/*d*/",'
+                 '"values": "int"}', {"f": 1}),
+    "repeats": ('{"type": "map", "x": {"a": 1}, "x": {"a": 1.0, "a": 1} ,'
+                '"values": "int", "type": "map"}', {"f": 1}),
+}
+
+
+@pytest.mark.parametrize("topic", LENIENT)
+def test_python_and_the_broker_use_a_schema_of_java(served, registry, topic):
+    schema, value = LENIENT[topic]
+    first = registry.register(f"{topic}-value", schema)
+    text = registry.get(f"/schemas/ids/{first}")["schema"]
+    assert add(registry, text) == add(registry, schema) == first
+    assert text.count(":") == json.dumps(json.loads(text)).count(":")
+    assert ("//c/*d*/" in text) == (topic == "comments")
+    with SchemaRegistryClient({"url": registry.url}) as client:
+        written = AvroSerializer(client, text)(
+            value, SerializationContext(topic, "value"))
+    through_topic(served, topic, [written])
+    assert decoded(served, topic) == [value]
+
+
+@pytest.mark.parametrize("field", [
+    ("bytes", "\u0100"), (fixed(2), "a"), (enum("A"), "B"), ("double", "1")])
+def test_a_default_that_only_parses_counts_as_none(registry, field):
+    subject = refer(registry, record())["subject"]
+    assert "its default does not fit" in problems(
+        registry, subject, record(f=field))[0]
 
 
 def test_spellings_of_a_schema_have_one_id(registry):

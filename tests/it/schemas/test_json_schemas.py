@@ -79,7 +79,8 @@ def test_identity_ignores_only_the_spelling(registry):
     first, same, *others = (
         registry.register(f"id{n}", text, "JSON") for n, text in enumerate([
             '{"title":"a","maximum":18446744073709551616}',
-            '{ "maximum": 18446744073709551616.0, "title": "\\u0061" }',
+            '{ "maximum": 18446744073709551616.0, "title": "\\u0061",'
+            '"title": "a" }',
             '{"title":"b","maximum":18446744073709551616}',
             '{"title":"a","maximum":18446744073709551617}']))
     assert first == same and len({first, *others}) == 3
@@ -149,6 +150,63 @@ def test_a_default_excuses_a_required_property_but_not_under_not(registry):
     assert not problems(registry, subject_of(registry, loose), strict)
     assert problems(registry, subject_of(registry, {"not": strict}),
                     {"not": loose})
+
+
+def model(tag, key="kind", **more):
+    """As pydantic 2 writes `kind: Literal["card"] = "card"`, without titles."""
+    return closed("cents", cents=INTEGER, **more,
+                  **{key: STRING | {"const": tag, "default": tag}})
+
+
+def union(*choices, key="kind"):
+    return {"discriminator": {"propertyName": key}, "oneOf": list(choices)}
+
+
+@pytest.mark.parametrize("place", [
+    lambda it: it, lambda it: {"anyOf": [it, NULL]},
+    lambda it: union(it, model("b", "outer"), key="outer")])
+def test_a_tagged_union_can_grow(registry, place):
+    def order(**models):
+        return closed(pay=place(union(*map(ref, models)))) | {"$defs": {
+            tag: model(tag, outer={"const": "a"}, **more)
+            for tag, more in models.items()}}
+
+    old = order(card={}, cash={})
+    for new in (order(card={"note": STRING}, cash={}),
+                order(card={}, gift={}, cash={})):
+        assert not problems(registry, subject_of(registry, old), new)
+        assert "no longer" in problems(registry, subject_of(registry, new), old)
+
+
+def test_only_the_writers_discriminator_counts_and_not_under_not(registry):
+    old, new = (union(*map(model, tags)) for tags in ("ab", "abc"))
+    assert "several choices" in problems(
+        registry, subject_of(registry, {"oneOf": old["oneOf"]}), new)
+    assert problems(registry, subject_of(registry, {"not": new}), {"not": old})
+
+
+def test_a_compatible_union_accepts_all_old_values_with_a_tag(registry):
+    from jsonschema import Draft202012Validator as Validator
+
+    def choice():
+        one = model(luck.choice("abcde"), note=luck.choice([STRING, NULL, {}]))
+        return luck.choice([one, one, one | {"additionalProperties": True},
+                            model("a", "note"), one | {"required": []}])
+
+    luck, verdicts = random.Random(0), []
+    values = [{"kind": tag} | cents | more for tag in "abcdef"
+              for cents in ({}, {"cents": 1})
+              for more in ({}, {"note": "a"}, {"note": None}, {"x": 1})]
+    for _ in range(25):
+        old = [choice(), choice()]
+        subject = subject_of(registry, union(*old))
+        written = list(filter(Validator(union(*old)).is_valid, values))
+        for kept in 1, 1, 2, 2:
+            new = union(*old[:kept], choice())
+            verdicts.append(not problems(registry, subject, new))
+            assert not verdicts[-1] or all(
+                map(Validator(new).is_valid, written)), (old, new)
+    assert 10 < sum(verdicts) < 90
 
 
 def test_the_remedy_for_an_open_object_works(registry):

@@ -1,7 +1,7 @@
 """Protobuf as text and as a descriptor, compared with protoc."""
 import base64
+import functools
 import json
-import pathlib
 import random
 
 import pytest
@@ -16,14 +16,11 @@ from google.protobuf.descriptor_pb2 import (
     FileDescriptorProto,
     FileDescriptorSet,
 )
-from grpc_tools import protoc
+from proto_files import PROTO3, compile_file, encoded
 from random_protos import RandomProto
 from registries import body, serving_registry
 
 pytestmark = pytest.mark.ours
-
-TOOLS = pathlib.Path(protoc.__file__).parent
-PROTO3 = 'syntax = "proto3"; '
 
 
 @pytest.fixture(scope="module")
@@ -34,20 +31,7 @@ def api(tmp_path_factory):
 
 @pytest.fixture
 def compiled(tmp_path):
-    """Returns protoc's descriptor of a text. Later texts can import it."""
-    def run(text, *flags, name="default"):
-        source, out = tmp_path / name, tmp_path / "out"
-        source.parent.mkdir(parents=True, exist_ok=True)
-        source.write_text(text)
-        assert protoc.main([
-            "protoc", f"-I{tmp_path}", f"-I{TOOLS}/_proto", f"-I{TOOLS.parent}",
-            f"-o{out}", *flags, str(source)]) == 0, text
-        return FileDescriptorSet.FromString(out.read_bytes()).file[0]
-    return run
-
-
-def encoded(file):
-    return base64.b64encode(file.SerializeToString()).decode()
+    return functools.partial(compile_file, tmp_path)
 
 
 def text_of(api, schema_id):
@@ -141,11 +125,11 @@ def test_custom_options_count_but_are_not_in_the_other_form(api, compiled):
     a, b, same = (template % f"(tag) = {value},"
                   for value in ['{s: "}"}', '{s: "b"}', "{ s:'}' }"])
     ids = [api.register("custom", schema, "PROTOBUF") for schema in
-           [a, b, encoded(compiled(a)), encoded(compiled(b))]]
-    assert len(set(ids)) == 4
+           [a, encoded(compiled(b)), encoded(compiled(a)), b]]
+    assert ids[0] != ids[1] and ids[:2] == ids[2:]
     assert api.register("custom", same, "PROTOBUF") == ids[0]
     assert descriptor_of(api, ids[0]) == plain(compiled(template % ""))
-    assert compiled(text_of(api, ids[2])) == compiled(template % "")
+    assert compiled(text_of(api, ids[1])) == compiled(template % "")
 
 
 def test_an_edition_stays_a_descriptor_and_its_features_count(api, compiled):

@@ -9,7 +9,7 @@ local parse = require("lib.avro_parse")
 
 local DEPTH_MAX = 100 -- FORMAT_DEPTH_MAX of plugin/format
 local SHAPES = {
-    union = "[%s]", record = '{"type":"record","fields":[%s],"name":"%s"}',
+    union = "[%s]", record = '{"type":"record","fields":[%s],"name":%s}',
     array = '{"type":"array","items":%s}', map = '{"type":"map","values":%s}',
 }
 
@@ -25,9 +25,12 @@ local function form_of(of, space, run, depth)
     local json, name = of.json, of.name
     if name then
         local own = name:sub(1, -#of.short - 1)
-        name, space = own == space and of.short or own == "" and "." .. name or name, own
+        -- The decoder drops one leading dot.
+        name = (own == "" and space ~= "" or own:find("^%.")) and "." .. name
+            or own == space and not of.hides_primitive and of.short or name
+        space = own
         if run.defined[of.name] then
-            return '"' .. name .. '"'
+            return tm.json.encode(name)
         end
         run.defined[of.name] = true
     end
@@ -42,7 +45,7 @@ local function form_of(of, space, run, depth)
         list[i] = of.fields and '{"name":"' .. member.json.name .. '","type":' .. inner .. "}" or inner
     end
     if SHAPES[of.kind] then
-        return SHAPES[of.kind]:format(table.concat(list, ","), name)
+        return SHAPES[of.kind]:format(table.concat(list, ","), name and tm.json.encode(name))
     end
     return json_text.canonical({
         type = of.kind, name = name, scale = of.scale, precision = of.scale and json.precision,
@@ -66,9 +69,10 @@ function avro.parse(text, imports)
             named[name] = old
         end
     end
-    local root, json, line_of, flaw = parse(text, named)
+    local given, line_of, clean = json_text.parse(json_text.without_comments(text))
+    local root, json, flaws = parse(given, line_of, named)
     -- References and older versions need neither text, and writing them takes as long as parsing.
-    return setmetatable({ root = root, named = named, flaw = flaw }, { __index = function(_, key)
+    return setmetatable({ root = root, named = named, flaws = flaws, text = clean }, { __index = function(_, key)
         return key == "identity" and json_text.canonical(json)
             or key == "form" and form_of(root, "", { defined = {}, line_of = line_of }, 1) or nil
     end })

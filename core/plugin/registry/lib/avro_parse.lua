@@ -8,6 +8,7 @@ local json_text = require("lib.json_text")
 ---@field json? table its definition
 ---@field name? string with its namespace
 ---@field short? string without it
+---@field hides_primitive? boolean that short name is also the name of a primitive type
 ---@field fields? { json: table, type: avro.Type, has_default: boolean? }[] an invalid default does not count
 ---@field branches? avro.Type[]
 ---@field by_name? table<string, any> its fields, symbols or branches
@@ -18,7 +19,7 @@ local json_text = require("lib.json_text")
 ---@field named table<string, avro.Type>
 ---@field line_of registry.LineOf
 ---@field defaults table[] the fields that have a default
----@field flaw? registry.Flaw see `registry.Parsed`
+---@field flaws registry.Flaw[]
 
 local kind_of = json_text.kind
 local NAME_BYTES_MAX, SCALE_MAX = 1000, 300
@@ -38,12 +39,12 @@ local function check(parser, condition, holder, key, format, ...)
     end
 end
 
----As `check`, but only notes the first such mistake.
----@type fun(parser: avro.Parser, condition: any, holder: table, key: any, format: string, ...: any)
-local function tolerate(parser, condition, holder, key, format, ...)
-    if not (condition or parser.flaw) then
-        parser.flaw = { line = parser.line_of(holder, key), reason = format:format(...) }
-    end
+---Notes a flaw at `holder[key]`. `owner` tells apart the flaws with one reason.
+---@type fun(parser: avro.Parser, owner: string, holder: table, key: any, format: string, ...: any)
+local function tolerate(parser, owner, holder, key, format, ...)
+    local reason = format:format(...)
+    parser.flaws[#parser.flaws + 1] = {
+        key = owner .. " " .. reason, reason = reason, line = function() return parser.line_of(holder, key) end }
 end
 
 ---Returns `holder[key]`, which must be of this kind of JSON.
@@ -53,12 +54,22 @@ local function need(parser, holder, key, kind, what)
         or errors.invalid(parser.line_of(holder, key), "%s must be a JSON %s", what, kind)
 end
 
----@type fun(parser: avro.Parser, holder: table, key: any, name: string)
-local function check_name(parser, holder, key, name)
-    if not name:find("^[%a_][%w_]*$") then
-        local report = name:find("^[%w_$\128-\255-]+$") and tolerate or check
-        report(parser, false, holder, key,
-            '"%s" is not a valid name: use only A-Z, a-z, 0-9 and _, and do not begin with a digit', name)
+---Avro's parser for Java takes the letters of all scripts. These ranges leave out the blocks of spaces and symbols.
+---@type fun(character: string): string?
+local function as_letter(character)
+    local code = utf8.codepoint(character)
+    return (code >= 0xc0 and code < 0x2000 and code ~= 0xd7 and code ~= 0xf7 or code > 0x3040 and code < 0xd800)
+        and "a" or nil
+end
+
+---Up to version 1.11, that parser does not check namespaces.
+---@type fun(parser: avro.Parser, holder: table, key: any, name: string, is_namespace?: boolean)
+local function check_name(parser, holder, key, name, is_namespace)
+    local valid = is_namespace and "^[%a_][%w_-]*$" or "^[%a_][%w_]*$"
+    if not (name:find(valid) or name:gsub("[\194-\244][\128-\191]*", as_letter):find(valid)) then
+        local reason = '"%s" is not a valid name: use only letters, digits and _, and do not begin with a digit'
+        check(parser, name:find(is_namespace and "^[^\0]*$" or "^[%w_$\128-\255-]+$"), holder, key, reason, name)
+        tolerate(parser, is_namespace and "namespace" or "name", holder, key, reason, name)
     end
 end
 
@@ -83,10 +94,11 @@ local function define(parser, new, json, space)
     local name = full_name(need(parser, json, "name", "string", 'the "name" of the ' .. new.kind), space)
     check(parser, #name <= NAME_BYTES_MAX, json, "name", "a full name may have at most %d bytes", NAME_BYTES_MAX)
     for part, behind in name:gmatch("([^.]*)()") do
-        check_name(parser, json, behind <= #name - #json.name and "namespace" or "name", part)
+        check_name(parser, json, behind <= #name - #json.name and "namespace" or "name", part, behind <= #name)
         new.short = part
     end
-    check(parser, not PRIMITIVES[new.short], json, "name", '"%s" is a primitive type: use another name', new.short)
+    check(parser, not PRIMITIVES[name], json, "name", '"%s" is a primitive type: use another name', name)
+    new.hides_primitive = PRIMITIVES[new.short] and true
     check(parser, not parser.named[name], json, "name", '"%s" is defined twice: write only its name here', name)
     parser.named[name], new.name, json.name, json.namespace = new, name, name, nil
     space = name:match("^(.*)%.") or ""
@@ -107,7 +119,7 @@ function readers.record(parser, new, json, space)
         check_name(parser, given, "name", need(parser, given, "name", "string", 'the "name" of a field'))
         check(parser, not new.by_name[given.name], given, "name", 'two fields are named "%s": rename one', given.name)
         read_aliases(parser, given, "")
-        local field = { json = given, type = read_type(parser, given, "type", space) }
+        local field = { json = given, owner = new.name, type = read_type(parser, given, "type", space) }
         new.fields[i], new.by_name[given.name] = field, field
         parser.defaults[#parser.defaults + 1] = given.default ~= nil and field or nil
     end
@@ -120,8 +132,9 @@ function readers.enum(parser, new, json)
         check(parser, not new.by_name[symbol], json.symbols, i, 'the enum has "%s" twice: remove one', symbol)
         new.by_name[symbol] = true
     end
-    tolerate(parser, json.default == nil or new.by_name[json.default], json, "default",
-        'the "default" of enum %s must be one of its symbols', new.name)
+    if json.default ~= nil and not new.by_name[json.default] then
+        tolerate(parser, "", json, "default", 'the "default" of enum %s must be one of its symbols', new.name)
+    end
 end
 
 function readers.union(parser, new, json, space)
@@ -224,12 +237,20 @@ local function fits(of, value, known)
     return kind == shape or kind == "enum" and of.by_name[value] == true
 end
 
----@param text string
+---Whether Java and fastavro both parse this default, although it may not fit.
+---@type fun(of: avro.Type, value: any): boolean
+local function passes_elsewhere(of, value)
+    local kind = (of.branches and of.branches[1] or of).kind
+    return type(value) == "string" and (kind == "bytes" or kind == "fixed" or kind == "enum"
+        or (of.kind == "float" or of.kind == "double") and tonumber(value) ~= nil)
+end
+
+---@param json any
+---@param line_of registry.LineOf
 ---@param named table<string, avro.Type> has the imported types, and gets those of the text
----@return avro.Type root, any json, registry.LineOf line_of, registry.Flaw? flaw
-return function(text, named)
-    local json, line_of = json_text.parse(text)
-    local parser, top = { named = named, line_of = line_of, defaults = {} }, { json }
+---@return avro.Type root, any json, registry.Flaw[] flaws
+return function(json, line_of, named)
+    local parser, top = { named = named, line_of = line_of, defaults = {}, flaws = {} }, { json }
     if kind_of(json) == "object" and not NAMED[json.type] then
         check(parser, not (json.type == "object" or json["$schema"] or json["$ref"] or json.properties), json, nil,
             'this is not an Avro schema; for JSON Schema, set "schemaType" to "JSON"')
@@ -238,9 +259,11 @@ return function(text, named)
     for _, field in ipairs(parser.defaults) do
         local default = field.json.default
         field.has_default = fits(field.type, default, {})
-        tolerate(parser, field.has_default, field.json, "default",
-            'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
-            default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
+        if not (field.has_default or passes_elsewhere(field.type, default)) then
+            tolerate(parser, field.owner, field.json, "default",
+                'the default of field "%s" does not fit its type, %s: %s', field.json.name, field.type.kind,
+                default == tm.NULL and 'allow null with a union, as in ["null", "string"]' or "change or remove it")
+        end
     end
-    return root, top[1], line_of, parser.flaw
+    return root, top[1], parser.flaws
 end

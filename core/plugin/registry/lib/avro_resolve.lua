@@ -100,6 +100,8 @@ local function compare_records(run, reader, writer, path)
         end
         if source then
             compare(run, field.type, source.type, inner)
+        elseif not field.has_default and run.is_reader_new and field.json.default ~= nil then
+            report(run, inner, "is new, and its default does not fit %s: correct the default", describe(field.type))
         elseif not field.has_default and run.is_reader_new then
             local old = spare[describe(field.type)]
             report(run, inner, 'is new and has no default: give it a "default"%s',

@@ -17,6 +17,8 @@ local versions = require("lib.versions")
 local candidate = {}
 
 local PROBLEMS_MAX = 50
+-- To bound its time, a search for an equal schema gives up after this many others, or this many bytes of their forms.
+local SEARCH_SCHEMAS_MAX, SEARCH_BYTES_MAX = 32, 64 << 10
 
 ---Finds the versions that the body's references name.
 ---@param given any
@@ -88,9 +90,46 @@ function candidate.read(body, with_deleted)
     local new = { type = kind, text = body.schema:gsub("^\u{FEFF}", ""), imported = {}, bytes = 0 }
     new.references = references[1] and tm.json.encode(references)
     new.parsed = parse(new, new)
-    new.form = new.parsed.form
+    new.text, new.form = new.parsed.text or new.text, new.parsed.form
     new.fingerprint = tm.hex.encode(tm.hash.sha256(table.concat({ kind, identity, new.parsed.identity }, "\n")))
     return new
+end
+
+---Finds the newest stored schema that is equal, but has another fingerprint.
+---@param new registry.Candidate
+---@param choose fun(id: integer): any returns nil or false to skip a schema
+---@return any # the result of `choose`
+function candidate.find_equal(new, choose)
+    local format, bytes = assert(formats(new.type)), 0
+    local ids = format.similar and format.similar(new.parsed) or {}
+    for i = #ids, 1, -1 do
+        local chosen = bytes < SEARCH_BYTES_MAX and choose(ids[i])
+        local old = chosen and store.schema(ids[i])
+        if old and format.equals(new.parsed, parse(new, old)) then
+            return chosen
+        end
+        bytes = bytes + (old and math.max(#old.form, SEARCH_BYTES_MAX // SEARCH_SCHEMAS_MAX) or 0)
+    end
+    return nil
+end
+
+---Refuses a flaw, unless the schema is stored already or the subject's latest version has that flaw too.
+---@param new registry.Candidate
+---@param subject string
+function candidate.check_flaws(new, subject)
+    local flaws, is_inherited = new.parsed.flaws or {}, {}
+    if not flaws[1] or store.ids(new.fingerprint)[1] then
+        return
+    end
+    local latest = versions.latest(subject)
+    for _, flaw in ipairs(latest and parse(new, assert(store.schema(latest.id))).flaws or {}) do
+        is_inherited[flaw.key] = true
+    end
+    for _, flaw in ipairs(flaws) do
+        if not is_inherited[flaw.key] then
+            errors.flawed(flaw)
+        end
+    end
 end
 
 ---Lists why the schema cannot follow one version.

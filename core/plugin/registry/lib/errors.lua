@@ -6,6 +6,7 @@
 ---@field reason? string the message without its line, or without a remedy that only suits clients
 ---@field line? integer of the schema's text
 ---@field needs_reference? boolean another reference may correct the mistake
+---@field is_flaw? boolean a subject whose latest version has this mistake accepts it
 
 local errors = {}
 
@@ -19,11 +20,13 @@ end
 
 ---@param line integer?
 ---@param reason string
----@param needs_reference boolean?
+---@param details table? further members of the error
 ---@return any never
-local function refuse(line, reason, needs_reference)
-    local message = line and ("line %d: %s"):format(line, reason) or reason
-    error({ error_code = 42201, message = message, reason = reason, line = line, needs_reference = needs_reference }, 0)
+local function refuse(line, reason, details)
+    local failure = details or {}
+    failure.error_code, failure.reason, failure.line = 42201, reason, line
+    failure.message = line and ("line %d: %s"):format(line, reason) or reason
+    error(failure, 0)
 end
 
 ---Refuses a schema.
@@ -41,7 +44,13 @@ end
 ---@param ... any
 ---@return any never
 function errors.unresolved(line, format, ...)
-    return refuse(line, format:format(...), true)
+    return refuse(line, format:format(...), { needs_reference = true })
+end
+
+---@param flaw registry.Flaw
+---@return any never
+function errors.flawed(flaw)
+    return refuse(flaw.line(), flaw.reason, { is_flaw = true })
 end
 
 ---Refuses a member of the request's body.

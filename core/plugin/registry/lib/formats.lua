@@ -4,10 +4,14 @@
 ---@class registry.Parsed
 ---@field identity string equal for equal schemas; it need not cover the references
 ---@field form string the schema with its references: see `struct registry_schema`
----@field flaw? registry.Flaw a mistake that other registries accept. Only an import can bring such a schema in
+---@field text? string is stored in place of the given text, which some clients could not read
+---@field flaws? registry.Flaw[]
+---@field warning? string for the person who registers it
 
+---A mistake that other registries accept. Only an import can bring it in, and later versions may keep it.
 ---@class registry.Flaw
----@field line integer?
+---@field key string equal for the same flaw in another version
+---@field line fun(): integer?
 ---@field reason string
 
 ---@class registry.Import
@@ -17,9 +21,12 @@
 ---`parse` gets UTF-8 without a byte-order mark, and the direct references. It refuses with `errors.invalid`.
 ---`problems` lists why the reader cannot read the writer's values. Each sentence names a field, and a remedy that
 ---changes the new schema. `render` gives the text that a client gets; without it, that is the first spelling.
+---`similar` and `equals` are for a format whose equal schemas can differ in their identity.
 ---@class registry.Format
 ---@field parse fun(text: string, imports: registry.Import[]): registry.Parsed
 ---@field problems fun(reader: registry.Parsed, writer: registry.Parsed, is_reader_new: boolean): string[]
+---@field similar? fun(schema: registry.Parsed): integer[] the ids that `equals` must test, ascending
+---@field equals? fun(a: registry.Parsed, b: registry.Parsed): boolean
 ---@field render? fun(text: string, form: string, is_serialized: boolean): string
 
 local MODULES = { AVRO = "lib.avro", JSON = "lib.jsonschema", PROTOBUF = "lib.protobuf" }

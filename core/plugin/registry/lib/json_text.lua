@@ -1,7 +1,7 @@
 -- Reads the JSON of a schema, and writes it in one canonical spelling.
 --
 -- The values are those of `tm.json.decode`, but 1.0 is the integer 1. That function cannot be used here: it knows no
--- lines, and accepts repeated names.
+-- lines, and accepts a name with two different values.
 local errors = require("lib.errors")
 
 ---Gives the line of `holder[key]`; without such a member, that of the holder. It reads the holder again, so call it
@@ -128,16 +128,20 @@ local function read_word(text, at, holder, key)
     return at + #word
 end
 
+---@class registry.JsonPlaces
+---@field starts table<any, integer> the position of each table, and of each key of the outermost table
+---@field repeats table<integer, integer> the position behind each repeated member, by that of the comma before it
+
 ---Reads a value into `holder[key]`.
 ---@param text string
 ---@param holder table
 ---@param key string|integer
 ---@param depth integer
----@param starts table<any, integer> gets the position of each table, and of each key of the outermost table
+---@param places registry.JsonPlaces
 ---@param at integer
 ---@param found string the byte there
 ---@return integer next_at, string next_byte
-local function read_value(text, holder, key, depth, starts, at, found)
+local function read_value(text, holder, key, depth, places, at, found)
     if found == '"' then
         holder[key], at, found = read_string(text, at)
         return at, found
@@ -150,11 +154,12 @@ local function read_value(text, holder, key, depth, starts, at, found)
     local close = found == "{" and "}" or "]"
     local first_at, first = match(text, NEXT, at + 1)
     local value = first == "]" and tm.json.array() or {}
-    holder[key], starts[value] = value, at
+    holder[key], places.starts[value] = value, at
     if first == close then
         return match(text, NEXT, first_at + 1)
     end
     repeat
+        local comma_at = at
         local name_at, name
         if close == "}" then
             name_at, name, at, found = read_name(text, at + 1)
@@ -162,32 +167,65 @@ local function read_value(text, holder, key, depth, starts, at, found)
             at, found = match(text, NEXT, at + 1)
             name_at, name = at, #value + 1
         end
-        if value[name] ~= nil then
-            errors.invalid(line_at(text, name_at), 'the object has "%s" twice: remove one', name)
+        local into = value[name] == nil and value or {}
+        at, found = read_value(text, into, name, depth + 1, places, at, found)
+        if into ~= value then
+            places.repeats[comma_at] = json_text.canonical(into, name) == json_text.canonical(value, name) and at
+                or errors.invalid(line_at(text, name_at), 'the object has "%s" twice: remove one', name)
         elseif depth == 1 then
-            starts[name] = name_at
+            places.starts[name] = name_at
         end
-        at, found = read_value(text, value, name, depth + 1, starts, at, found)
     until found ~= ","
     return match(text, NEXT, found == close and at + 1 or refuse(text, at, '"," or "' .. close .. '"'))
 end
 
----Refuses bad JSON, repeated names and deep nesting with `errors.invalid`.
 ---@param text string
----@return any value, registry.LineOf line_of
+---@param repeats table<integer, integer>
+---@return string
+local function without_repeats(text, repeats)
+    local parts, from = {}, 1
+    for at in text:gmatch("(),") do
+        if repeats[at] and at >= from then
+            parts[#parts + 1], from = text:sub(from, at - 1), repeats[at]
+        end
+    end
+    return table.concat(parts) .. text:sub(from)
+end
+
+---Removes the comments that Avro's parser for Java allows. Each line keeps its number.
+---@param text string
+---@return string
+function json_text.without_comments(text)
+    local parts, from, at = {}, 1, (text:find("//", 1, true) or text:find("/*", 1, true)) and text:find('["/]')
+    while at do
+        local after = match(text, "^//[^\r\n]*()", at) or match(text, "^/%*.-%*/()", at)
+        if after then
+            parts[#parts + 1] = text:sub(from, at - 1) .. " " .. text:sub(at, after - 1):gsub("[^\r\n]+", "")
+            from = after
+        elseif match(text, '^"', at) then
+            after = select(2, read_string(text, at))
+        end
+        at = after and text:find('["/]', after)
+    end
+    return table.concat(parts) .. text:sub(from)
+end
+
+---Refuses bad JSON, a name with two values and deep nesting with `errors.invalid`.
+---@param text string
+---@return any value, registry.LineOf line_of, string clean the text without repeated members
 function json_text.parse(text)
-    local top, starts = {}, {}
-    local at = read_value(text, top, 1, 1, starts, match(text, NEXT))
+    local top, places = {}, { starts = {}, repeats = {} }
+    local at = read_value(text, top, 1, 1, places, match(text, NEXT))
     if at <= #text then
         refuse(text, at, "nothing after the schema")
     end
     return top[1], function(holder, key)
-        local start, members = type(holder) == "table" and starts[holder], {}
+        local start, members = type(holder) == "table" and places.starts[holder], {}
         if start and key then
-            read_value(text, {}, 1, 1, members, match(text, NEXT, start))
+            read_value(text, {}, 1, 1, { starts = members, repeats = {} }, match(text, NEXT, start))
         end
         return start and line_at(text, members[key] or start) or nil
-    end
+    end, next(places.repeats) and without_repeats(text, places.repeats) or text
 end
 
 ---@param value any

@@ -201,6 +201,8 @@ local function read_keywords(node)
         node.keywords[#node.keywords + 1] = KEYWORDS[name] and name
     end
     table.sort(node.keywords)
+    local tag = (node.oneOf or node.anyOf) and type(json.discriminator) == "table" and json.discriminator.propertyName
+    node.discriminator = type(tag) == "string" and tag or nil
 end
 
 local IN_PLACE = { ["$ref"] = "all", allOf = "all", anyOf = "any", oneOf = "any", enum = "any",
@@ -255,13 +257,13 @@ end }
 ---@param imports registry.Import[]
 ---@return jsonschema.Parsed
 local function parse(text, imports)
-    local json, line_of = json_text.parse(text)
+    local json, line_of, clean = json_text.parse(text)
     json = json == true and {} or json == false and { ["not"] = true } or json
     if kind_of(json) ~= "object" then
         errors.invalid(1, 'a JSON Schema must be an object, such as {"type": "string"}')
     end
     resource, queue = refs.open(json), {}
-    parsed = setmetatable({ top = resource, line_of = line_of, imports = {}, nodes = {} }, LAZY)
+    parsed = setmetatable({ top = resource, line_of = line_of, text = clean, imports = {}, nodes = {} }, LAZY)
     resource.all.parsed = parsed
     for _, import in ipairs(imports) do
         parsed.imports[import.name] = import.schema

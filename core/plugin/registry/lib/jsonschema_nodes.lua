@@ -11,6 +11,8 @@ local sorted_names = require("lib.json_value").sorted_names
 ---@field unions jsonschema.Node[][]? a value also fits at least one node of each list
 ---@field members table<string, true>? the JSON of the values of "enum"
 ---@field has_default boolean?
+---@field discriminator string? the property that tells its choices apart
+---@field tags table<string, true>? only in a comparison: the discriminators of the writer's unions around it
 
 local nodes = {}
 

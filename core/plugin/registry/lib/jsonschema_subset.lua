@@ -20,9 +20,9 @@ local ANY, KEYWORDS, KINDS, matches = nodes.ANY, nodes.KEYWORDS, nodes.KINDS, sc
 local NONE, DIFFERENT, TOO_DEEP = {}, {}, { cause = "depth" }
 local DEPTH_MAX = 5000 -- of calls, to stay within Lua's stack
 
-local ids, id_count, gaps, held, depth, rules_of
+local ids, id_count, gaps, held, depth, rules_of, tagged
 local is_stale -- an assumption has failed
-local is_exact -- a default does not replace a required property
+local is_exact -- a default does not replace a required property, and a tag may be missing
 
 ---@param item table
 ---@return integer
@@ -119,6 +119,10 @@ overlap = remembered(1, function(a, b, kinds)
     local is_shown = any(a.unions, function(union) return not any(union, meets) end)
         or kinds == KINDS.object and any(a.required, function(_, name)
             return is_apart(schemas_of(a, name)[1], schemas_of(b, name)[1], ANY.kinds)
+        end)
+        or kinds == KINDS.object and any(a.tags, function(_, name)
+            local own = (a.properties or NONE)[name]
+            return own and own.kinds ~= 0 and is_apart(own, schemas_of(b, name)[1], ANY.kinds)
         end)
     return not is_shown and DIFFERENT or nil
 end)
@@ -285,12 +289,38 @@ local function own_gap(rule, writer, kind)
     return { cause = "keyword", detail = ('"%s"%s'):format(keyword, text and #text < 100 and ": " .. text or "") }
 end
 
+---A copy of the writer whose objects have the tag. Generators such as pydantic leave a tag with a default out of
+---"required", but write it, and cannot read the union without it.
+---@param writer jsonschema.Node
+---@param name string
+---@return jsonschema.Node
+local function with_tag(writer, name)
+    local node = writer.target
+    local key = id_of(node) .. " " .. name
+    if not tagged[key] then
+        local copy = setmetatable({ tags = { [name] = true }, unions = {} }, { __index = node })
+        for outer in next, node.tags or NONE do
+            copy.tags[outer] = true
+        end
+        for i, union in ipairs(node.unions or NONE) do
+            copy.unions[i] = {}
+            for k, choice in ipairs(union) do
+                copy.unions[i][k] = with_tag(choice, name)
+            end
+        end
+        tagged[key], copy.target = copy, copy
+    end
+    return tagged[key]
+end
+
 -- A rule also holds if all choices of one of the writer's unions guarantee it.
 rule_gap = remembered(2, function(rule, writer, kind)
     local gap = own_gap(rule, writer, kind)
     if not gap then
         return nil
     end
+    local tag = rule.keyword == "oneOf" and not is_exact and writer.discriminator
+    writer = tag and not (writer.tags or NONE)[tag] and with_tag(writer, tag) or writer
     for _, union in ipairs(writer.unions or NONE) do
         local found = {}
         for _, choice in ipairs(union) do
@@ -351,7 +381,7 @@ end
 ---@return jsonschema.Gap?
 return function(reader, writer)
     local gap
-    ids, id_count, gaps, rules_of = {}, 0, {}, {}
+    ids, id_count, gaps, rules_of, tagged = {}, 0, {}, {}, {}
     repeat
         held, depth, is_stale, is_exact = {}, 0, false, false
         gap = gap_of(reader, writer)

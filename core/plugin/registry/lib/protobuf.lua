@@ -2,6 +2,7 @@
 
 local check = require("lib.protobuf_check")
 local descriptor = require("lib.protobuf_descriptor")
+local equal = require("lib.protobuf_equal")
 local errors = require("lib.errors")
 local link = require("lib.protobuf_link")
 local literals = require("lib.protobuf_literals")
@@ -13,6 +14,8 @@ local store = require("store")
 ---@class protobuf.Schema: registry.Parsed
 ---@field file protobuf.Node
 ---@field bytes string its descriptor, without a name
+---@field is_text boolean
+---@field sees_options? boolean the file or one of its imports can define custom options
 ---@field types table<string, protobuf.Node> its own messages and enums, by full name
 ---@field scopes protobuf.Node[] the file, and all its messages, enums and services
 ---@field direct protobuf.Import[] its import statements
@@ -25,9 +28,10 @@ local store = require("store")
 ---@field is_public? boolean
 ---@field is_used? boolean a field has one of its types
 
-local protobuf = { problems = require("lib.protobuf_problems") }
+local protobuf = { problems = require("lib.protobuf_problems"), similar = equal.similar, equals = equal.test }
 
 local BASE64_CHUNK_BYTES = 3 << 16 -- tm.base64 returns at most 1 MiB
+local OPTION_FILES = { ["google/protobuf/descriptor.proto"] = true, ["confluent/meta.proto"] = true }
 local UNDEFINED = { scopes = {}, direct = {} } -- stands for an import that needs no definition
 
 ---@type table<string, protobuf.Schema>
@@ -136,6 +140,26 @@ local function write_form(schema)
     return (descriptor.write("set", { file = files }))
 end
 
+---A record names its message by position. Descriptors count maps among the nested messages, and text does not.
+---@param schema protobuf.Schema
+---@return string? warning if one position therefore names two messages
+local function find_ambiguity(schema)
+    for _, scope in ipairs(schema.scopes) do
+        local by_descriptor, declared = {}, 0
+        for i, message in model.each(scope.nested_type) do
+            if not model.option(message, "map_entry") then
+                by_descriptor[i + (message.maps_before or 0)], declared = message, declared + 1
+                if (by_descriptor[declared] or message) ~= message then
+                    return ("%s declares %s and %s after a map, so clients number them differently, and a record of "
+                        .. "one type can be read as the other: declare nested messages before maps"):format(
+                        scope.full_name:sub(2), by_descriptor[declared].name, message.name)
+                end
+            end
+        end
+    end
+    return nil
+end
+
 ---@param text string
 ---@param references registry.Import[]
 ---@return protobuf.Schema
@@ -152,7 +176,11 @@ function protobuf.parse(text, references)
     link(schema, open)
     check(schema)
     schema.bytes, schema.identity = descriptor.write("file", file)
-    schema.form = write_form(schema)
+    schema.form, schema.warning = write_form(schema), find_ambiguity(schema)
+    schema.is_text = not is_base64(text)
+    for _, import in ipairs(schema.direct) do
+        schema.sees_options = schema.sees_options or OPTION_FILES[import.name] or import.schema.sees_options
+    end
     return schema
 end
 

@@ -58,6 +58,23 @@ local function read_entry(bytes, at, stop)
     return tag, start, start + length
 end
 
+descriptor.read_varint = read_varint
+
+---Iterates over the entries of any message.
+---@param bytes string
+---@return fun(): integer?, string # the field's number, and the bytes of its value without a length
+function descriptor.entries(bytes)
+    local at, stop = 1, #bytes + 1
+    return function()
+        if at == stop then
+            return nil, ""
+        end
+        local tag, start, after = read_entry(bytes, at, stop)
+        start, at = tag & 7 == VARINT and select(2, read_varint(bytes, at, stop)) or start, after
+        return tag >> 3, bytes:sub(start, after - 1)
+    end
+end
+
 ---@param kind string
 ---@param bytes string
 ---@param at integer

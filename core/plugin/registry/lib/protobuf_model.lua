@@ -7,6 +7,7 @@ local errors = require("lib.errors")
 ---@field line? integer if it comes from text
 ---@field custom? string[] its unknown members and custom options, as they were sent
 ---@field full_name? string of a linked message or enum, with a leading dot
+---@field maps_before? integer of a nested message in text: the number of maps that its parent declares before it
 ---@field is_enum? boolean
 ---@field target? protobuf.Node the type of a linked field, if its definition is known
 ---@field [string] any
@@ -33,7 +34,7 @@ end
 
 ---Appends to a list of the node.
 ---@param node table
----@param member string
+---@param member any
 ---@param item any
 function model.add(node, member, item)
     local list = node[member] or {}

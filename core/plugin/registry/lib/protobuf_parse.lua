@@ -209,6 +209,7 @@ function read_message(input, parent, message)
         add(message, "nested_type", entry)
     end
     add_optional_oneofs(message)
+    message.maps_before = parent.entries and #parent.entries
     add(parent.node, "nested_type", message)
 end
 

@@ -15,20 +15,18 @@ local IMPORT_FIRST = "import into a cluster before producers register schemas th
 ---@return registry.Candidate
 local function read_strictly(request)
     local new = candidate.read(request.body)
-    if new.parsed.flaw and not store.ids(new.fingerprint)[1] then
-        errors.invalid(new.parsed.flaw.line, "%s", new.parsed.flaw.reason)
-    end
+    candidate.check_flaws(new, request.subject)
     return new
 end
 
----The subject's version of this schema. A live version is preferred.
----@param new registry.Candidate
+---The subject's version with one of the ids. A live version is preferred.
+---@param ids integer[]
 ---@param subject string
 ---@param with_deleted boolean?
 ---@return registry.Version?
-local function find_version(new, subject, with_deleted)
+local function find_use(ids, subject, with_deleted)
     local live, deleted
-    for _, id in ipairs(store.ids(new.fingerprint)) do
+    for _, id in ipairs(ids) do
         for _, use in ipairs(store.uses(id, subject)) do
             if use.deleted then
                 deleted = use
@@ -38,6 +36,15 @@ local function find_version(new, subject, with_deleted)
         end
     end
     return live or with_deleted and deleted or nil
+end
+
+---@param new registry.Candidate
+---@param subject string
+---@param with_deleted boolean?
+---@return registry.Version?
+local function find_version(new, subject, with_deleted)
+    return find_use(store.ids(new.fingerprint), subject, with_deleted)
+        or candidate.find_equal(new, function(id) return find_use({ id }, subject, with_deleted) end)
 end
 
 ---@param request registry.Request
@@ -57,6 +64,7 @@ function register.test(request)
         or candidate.problems(new, request.subject, level)
     return {
         is_compatible = #problems == 0,
+        warning = request.is_declared and new.parsed.warning or nil,
         messages = request.flags.verbose and (problems[1] and problems or tm.json.array()) or nil,
     }
 end
@@ -97,7 +105,9 @@ local function store_version(request, new, version)
         store.put_version(version)
         store.put_subject(store.subject(version.subject))
     end
-    return read.show(request, version, schema)
+    local shown = read.show(request, version, schema)
+    shown.warning = request.is_declared and new.parsed.warning or nil
+    return shown
 end
 
 ---Refuses an id that another schema has, and a version number that has another id.
@@ -186,7 +196,9 @@ function register.add(request)
         errors.raise(40901, "the schema is incompatible with subject \"%s\" at level %s:\n%s", subject, level,
             table.concat(problems, "\n"))
     end
-    id = store.ids(new.fingerprint)[1] or versions.number(store.last_id() + 1) or scattered_id(new.fingerprint)
+    id = store.ids(new.fingerprint)[1]
+        or candidate.find_equal(new, function(other) return is_usable(assert(store.schema(other))) and other end)
+        or versions.number(store.last_id() + 1) or scattered_id(new.fingerprint)
     return store_version(request, new, { subject = subject, version = next_number(subject), id = id })
 end
 

@@ -29,6 +29,7 @@
 ---@field schema fun(id: integer): registry.Schema?
 ---@field ids fun(fingerprint: string): integer[] ascending; only an import makes more than one
 ---@field referrers fun(part: string): integer[] the ids of the schemas whose references contain this text
+---@field forms fun(least: integer, most: integer, ...: string): integer[] ids, by the size and parts of the form
 ---@field last_id fun(): integer
 ---@field version_below fun(subject: string, number: integer): registry.Version? the highest such version
 ---@field uses fun(id: integer, subject: string?): registry.Version[] ordered by subject and version
