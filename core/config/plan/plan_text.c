@@ -564,6 +564,9 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},
         {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED], "unmanaged"},
+        {plan->subjects.outdated, plan->subjects.outdated == 1
+                                      ? "subject ahead of the file"
+                                      : "subjects ahead of the file"},
         {plan->settings_count, plan->settings_count == 1
                                    ? "setting not in force"
                                    : "settings not in force"},
@@ -586,9 +589,10 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
             STR_ARG(text));
     }
     if (!plan_has_changes(plan)) {
-        return arena_printf(arena, "Nothing to %s%s%.*s.",
-                            plan->settings_count > 0 ? "apply" : "do",
-                            text.len > 0 ? ": " : "", STR_ARG(text));
+        return arena_printf(
+            arena, "Nothing to %s%s%.*s.",
+            plan->settings_count + plan->subjects.outdated > 0 ? "apply" : "do",
+            text.len > 0 ? ": " : "", STR_ARG(text));
     }
     return arena_printf(arena, "Plan: %.*s.", STR_ARG(text));
 }

@@ -7,6 +7,7 @@
 #include "base/jsontree.h"
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
+#include "base/shell_word.h"
 #include "config/settings/settings_schemas.h"
 #include "metadata/model/feature_core.h"
 
@@ -358,8 +359,12 @@ static void subjects_refuse_schema(struct subjects_work *work,
                                    const struct subject *subject)
 {
     const struct settings_subject *wanted = subject->wanted;
+    /* Only the cluster knows whether the latest version has the flaw too. */
+    bool may_pass = work->input->level == 0 && work->error != NULL &&
+                    jsontree_member(work->error, "is_flaw")->whole;
     struct subject_item *item =
-        subjects_tell(work, wanted, SUBJECT_ERROR, "schema", work->refusal);
+        subjects_tell(work, wanted, may_pass ? SUBJECT_NOTE : SUBJECT_ERROR,
+                      "schema", work->refusal);
 
     work->plan.new_errors += subject->is_edited;
     if (wanted->schema_file != NULL && work->error != NULL &&
@@ -367,6 +372,12 @@ static void subjects_refuse_schema(struct subjects_work *work,
         item->file = wanted->schema_file;
         item->line = (int)jsontree_number(work->error, "line");
         item->text = jsontree_bytes(work->error, "reason", work->arena);
+    }
+    if (may_pass) {
+        item->text = arena_printf(work->arena,
+                                  "%s; `tidemark plan` refuses this unless the "
+                                  "subject was imported with it",
+                                  item->text.ptr);
     }
 }
 
@@ -389,6 +400,28 @@ subjects_copy_schema(struct subjects_work *work, int32_t id)
     return copy;
 }
 
+/* With a strict file, later versions are a difference that apply leaves. */
+static void subjects_note_later(struct subjects_work *work,
+                                const struct subject *subject, int32_t latest)
+{
+    struct str name = subject->wanted->name;
+    struct str text = arena_printf(&work->scratch,
+                                   "the file has version %d; the latest is %d",
+                                   subject->version, latest);
+
+    if (work->input->settings->strict) {
+        work->plan.outdated++;
+        text = arena_printf(
+            &work->scratch,
+            "%s\nto withdraw the later versions: tidemark schema rollback %s%s "
+            "%d",
+            text.ptr, name.ptr[0] == '-' ? "-- " : "",
+            shell_word(&work->scratch, name, "SUBJECT").ptr, subject->version);
+    }
+    subjects_tell(work, subject->wanted, SUBJECT_NOTE, "schema", text)
+        ->version = subject->version;
+}
+
 /* False: a broker must not add the version. */
 static bool subjects_compare_schema(struct subjects_work *work,
                                     struct subject *subject)
@@ -409,12 +442,7 @@ static bool subjects_compare_schema(struct subjects_work *work,
     if (latest != NULL && subjects_try(work, &find)) {
         subject->version = (int32_t)jsontree_number(work->answer, "version");
         if (subject->version < latest->version) {
-            subjects_tell(work, wanted, SUBJECT_NOTE, "schema",
-                          arena_printf(&work->scratch,
-                                       "the file has version %d; the latest "
-                                       "is %d",
-                                       subject->version, latest->version))
-                ->version = subject->version;
+            subjects_note_later(work, subject, latest->version);
         }
     } else if (!subjects_try(work, &add)) {
         subjects_refuse_schema(work, subject);
@@ -427,6 +455,11 @@ static bool subjects_compare_schema(struct subjects_work *work,
             arena_printf(&work->scratch, "new version %d", subject->version));
         item->version = subject->version;
         item->request = add;
+        if (jsontree_member(work->answer, "warning")->text.len > 0) {
+            *ARRAY_PUSH_LEAN(work->arena, item->warnings,
+                             item->warnings_count) =
+                jsontree_bytes(work->answer, "warning", work->arena);
+        }
         if (latest != NULL) {
             item->before = subjects_copy_schema(work, latest->schema_id);
             item->after = subjects_copy_schema(

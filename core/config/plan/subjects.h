@@ -40,6 +40,7 @@ struct subjects_plan {
     size_t count;
     size_t counts[SUBJECT_ACTIONS];
     size_t new_errors; /* for a broker: those of edited schemas */
+    size_t outdated;   /* if strict: schemas that are not the latest version */
 };
 
 struct subjects_input {

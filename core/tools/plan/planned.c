@@ -138,6 +138,7 @@ static int planned_code(const struct plan *plan, bool is_strict)
         return ARGS_FAILED;
     }
     return plan_has_changes(plan) || plan->strays > 0 ||
+                   plan->subjects.outdated > 0 ||
                    (is_strict && plan->settings_count > 0)
                ? PLANNED_PENDING
                : ARGS_DONE;

@@ -14,6 +14,9 @@ static const struct args_option schema_file_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option schema_rollback_options[] = {
+    CLI_CHANGE, CLI_JSON, CLI_DATA};
+
 static const struct args_option schema_import_options[] = {
     {"user", "NAME", "log in at the source as this user or API key"},
     {"password-file", "FILE", "a file with its password; - is standard input"},
@@ -77,6 +80,18 @@ static const struct args_command schema_table[] = {
      .example = "tidemark schema register orders-value order.avsc",
      OPTIONS(schema_file_options),
      .run = schema_verb_register},
+    {.name = "schema rollback",
+     .operands = "SUBJECT VERSION",
+     .operands_min = 2,
+     .operands_max = 2,
+     .about = "Makes an earlier version of a subject the latest again. It "
+              "deletes all later\n"
+              "versions softly, also in a READONLY subject. Their records stay "
+              "readable, but\n"
+              "producers no longer find these versions.",
+     .example = "tidemark schema rollback orders-value 1",
+     OPTIONS(schema_rollback_options),
+     .run = schema_verb_rollback},
     {.name = "schema import",
      .operands = "URL",
      .operands_min = 1,

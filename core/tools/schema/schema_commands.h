@@ -10,6 +10,7 @@ int schema_verb_list(const struct args *args);
 int schema_verb_show(const struct args *args);
 int schema_verb_check(const struct args *args);
 int schema_verb_register(const struct args *args);
+int schema_verb_rollback(const struct args *args);
 int schema_verb_import(const struct args *args);
 
 #endif

@@ -51,6 +51,7 @@ PREVIEWED = {
     "it removes a replica only after its successor is in sync":
         "cluster balance",
     "it discards only records that were never committed": "transaction abort",
+    "it lists the versions, whose records stay readable": "schema rollback",
     "it compares the copy with its source": "mirror promote",
     "it only appends, and leaves the dead letters": "dlq replay",
 }

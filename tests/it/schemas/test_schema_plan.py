@@ -1,10 +1,12 @@
 """`schemas` in config.lua: checks, plan, apply, a start, SIGHUP and export."""
 import json
+import shlex
 
 import pytest
 
 from applying import hang_up
 from commands import refused, run
+from proto_files import compile_file, encoded
 from registries import LISTENER, Registry, record
 from secure import running
 from views import Site
@@ -157,6 +159,52 @@ def test_a_plan_shows_and_refuses_versions(site):
     site.apply(subject("new", V1) + subject("u", BROKEN), code=1)
     site.apply(subject("u", BROKEN, "compatibility = 'NONE'"))
     assert site.rows(LIVE) == [("u", 1), ("u", 2), ("u", 3)]
+
+
+def test_a_strict_plan_names_the_remedy_after_a_revert(site):
+    first, *later = ("strict = true\n" + subject("a b", it, "mode = 'readonly'")
+                     for it in (V1, V2, V3))
+    for config in first, *later, first:
+        site.apply(config)
+    _, remedy, summary = site.plan(first, code=2)
+    assert summary == "Nothing to apply: 1 subject ahead of the file."
+    words = shlex.split(remedy.split(": tidemark ")[1])
+    assert "--yes" in site.run(*words, code=2)
+    assert "would delete version 2" in site.run(*words, "--dry-run")
+    assert "no version 4" in site.run(*words[:-1], "4", "--yes", code=1)
+    assert len(site.rows(LIVE)) == 3
+    site.run(*words, "--yes")
+    assert site.plan(first, code=0) == ["Nothing to do."]
+    assert "already the latest" in site.run(*words)
+    assert site.registry.get("/schemas/ids/3/schema") == V3
+
+
+def test_all_commands_take_an_imported_flaw(site):
+    old = record("db.Order Details.Value", note=("string", None))
+    site.registry.call("PUT", "/mode/u", {"mode": "IMPORT"})
+    site.registry.register("u", old, id=7)
+    site.registry.call("DELETE", "/mode/u")
+    new = json.dumps(old | {"x": [{}, 1]})[:-1] + ', "x": [{ },1]}'
+    (site.path / "u.avsc").write_text(new)
+    assert "is compatible" in site.run("schema", "check", "u", "u.avsc")
+    config = "strict = true schemas = { %s = { schema = include 'u.avsc' } }"
+    assert "not a valid name" in site.apply(config % "other", code=1)
+    assert "new version 2" in site.apply(config % "u")
+    assert site.plan(site.run("export"), code=0) == ["Nothing to do."]
+    done = run(site.path, "config", "check")
+    assert done.returncode == 0 and "was imported with it" in done.stderr
+
+
+def test_messages_that_clients_confuse_get_a_warning(site):
+    a, b, tags = "message A {}", "message B {}", "map<int32, A> tags = 1;"
+    site.apply(subject("u", "message M {}"))
+    for parts, warns in (a + b + tags, False), (tags + a + b, True):
+        text = f"message M {{ {parts} }}"
+        file = compile_file(site.path, text, name="m.proto")
+        for told in (site.run("schema", "check", "u", "m.proto"),
+                     str(site.plan(subject("u", text))),
+                     str(site.plan(subject("u", encoded(file))))):
+            assert ("M declares A and B after a map" in told) == warns
 
 
 def test_defaults_and_readonly(site):
