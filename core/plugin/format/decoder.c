@@ -16,14 +16,40 @@ enum {
     DECODER_FIRST_BYTES = 512,
 };
 
-struct decoder decoder_resolve(const struct decoder *decoder, struct str bytes)
+static struct decoder decoder_resolve_id(const struct decoder *decoder,
+                                         struct str bytes, bool with_versions)
 {
+    struct decoder_need need = {.with_versions = with_versions};
+
     if (!registry_has_prefix(bytes)) {
         return (struct decoder){0};
     }
+    need.id = registry_id(bytes);
+    return decoder->look_up == NULL ? *decoder
+                                    : decoder->look_up(decoder->arg, need);
+}
+
+struct decoder decoder_resolve(const struct decoder *decoder, struct str bytes)
+{
+    return decoder_resolve_id(decoder, bytes, false);
+}
+
+struct decoder decoder_resolve_versions(const struct decoder *decoder,
+                                        struct str bytes)
+{
+    return decoder_resolve_id(decoder, bytes, true);
+}
+
+const struct registry *decoder_resolve_subject(const struct decoder *decoder,
+                                               struct str subject,
+                                               bool must_be_current)
+{
+    struct decoder_need need = {.subject = subject,
+                                .must_be_current = must_be_current};
+
     return decoder->look_up == NULL
-               ? *decoder
-               : decoder->look_up(decoder->arg, registry_id(bytes));
+               ? decoder->registry
+               : decoder->look_up(decoder->arg, need).registry;
 }
 
 const struct registry_schema *decoder_find(const struct decoder *decoder,

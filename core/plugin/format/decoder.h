@@ -9,18 +9,35 @@
 struct registry;
 struct registry_schema;
 
+/* The part of the registry that a caller needs: an id, or a subject. */
+struct decoder_need {
+    int32_t id;
+    bool with_versions; /* of all subjects that have the id */
+    struct str subject;
+    bool must_be_current;
+};
+
 /* The schemas for the records of one topic. Zero knows none. */
 struct decoder {
     const struct registry *registry; /* borrowed */
     bool is_off;                     /* the topic has tidemark.decode=false */
-    /* Outside the broker: gives the two members above for one id. They are
+    /* Outside the broker: gives the two members above for one need. They are
      * valid until the next call. */
-    struct decoder (*look_up)(void *arg, int32_t id);
+    struct decoder (*look_up)(void *arg, struct decoder_need need);
     void *arg;
 };
 
 /* Returns a decoder without look_up, which serves for these bytes. */
 struct decoder decoder_resolve(const struct decoder *decoder, struct str bytes);
+/* The same, with all versions of each subject that has their id. */
+struct decoder decoder_resolve_versions(const struct decoder *decoder,
+                                        struct str bytes);
+/* A registry with all versions of the subject, also the softly deleted ones;
+ * NULL is the empty registry. Outside the broker it may lag behind the cluster,
+ * so ask again with must_be_current before you refuse a value. */
+const struct registry *decoder_resolve_subject(const struct decoder *decoder,
+                                               struct str subject,
+                                               bool must_be_current);
 /* The schema by which readers decode the bytes. NULL: they have no known id, or
  * decoding is off. */
 const struct registry_schema *decoder_find(const struct decoder *decoder,

@@ -53,6 +53,8 @@ static _Thread_local struct {
     void (*interrupt)(void *arg);
     void *arg;
     bool takes_signals;
+    int64_t paused_at_ns;
+    int64_t uncounted_ns;
 } watchdog_own;
 
 static int64_t watchdog_read(clockid_t clock)
@@ -65,7 +67,7 @@ static int64_t watchdog_read(clockid_t clock)
 
 int64_t watchdog_cpu_ns(void)
 {
-    return watchdog_read(CLOCK_THREAD_CPUTIME_ID);
+    return watchdog_read(CLOCK_THREAD_CPUTIME_ID) - watchdog_own.uncounted_ns;
 }
 
 int64_t watchdog_now_ns(void)
@@ -180,14 +182,14 @@ static void watchdog_start(void)
     must(pthread_detach(thread) == 0);
 }
 
-static void watchdog_take_signals(void)
+static void watchdog_take_signals(bool takes)
 {
     sigset_t own;
 
     sigemptyset(&own);
     sigaddset(&own, SIGUSR2);
-    must(pthread_sigmask(SIG_UNBLOCK, &own, NULL) == 0);
-    watchdog_own.takes_signals = true;
+    must(pthread_sigmask(takes ? SIG_UNBLOCK : SIG_BLOCK, &own, NULL) == 0);
+    watchdog_own.takes_signals = takes;
 }
 
 /* A free slot: there are more than threads. */
@@ -216,7 +218,7 @@ void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
     must(watchdog_own.slot == NULL);
     must(pthread_once(&watchdog.once, watchdog_start) == 0);
     if (!watchdog_own.takes_signals) {
-        watchdog_take_signals();
+        watchdog_take_signals(true);
     }
     watchdog_own.interrupt = interrupt;
     watchdog_own.arg = arg;
@@ -235,5 +237,22 @@ void watchdog_end(void)
     while (!atomic_compare_exchange_strong(&slot->state, &set, WATCHDOG_FREE)) {
         set = WATCHDOG_SET;
         sched_yield(); /* the watchdog is at its pthread_kill() */
+    }
+}
+
+void watchdog_pause(void)
+{
+    if (watchdog_own.slot != NULL) {
+        watchdog_take_signals(false);
+        watchdog_own.paused_at_ns = watchdog_cpu_ns();
+    }
+}
+
+void watchdog_resume(void)
+{
+    if (watchdog_own.slot != NULL) {
+        watchdog_own.uncounted_ns +=
+            watchdog_cpu_ns() - watchdog_own.paused_at_ns;
+        watchdog_take_signals(true);
     }
 }

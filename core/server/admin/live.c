@@ -279,8 +279,8 @@ const struct admin_verb admin_live_verbs[] = {
      "\"loss\" that live.pipelines shows.",
      pipeline_accept_loss, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"registry.decoder",
-     "Gives the schema of an \"id\", and whether readers of a \"topic\" decode "
-     "with it.",
+     "Gives the schemas of an \"id\", of its other \"versions\" or of a "
+     "\"subject\", and whether readers of a \"topic\" decode with them.",
      registry_decoder, ADMIN_HERE, ADMIN_PER_ITEM},
     {0},
 };

@@ -3,86 +3,95 @@
 #include "tools/client/schema_lookup.h"
 
 #include "metadata/model/registry_core.h"
+#include "plugin/lua/watchdog.h"
 #include "tools/client/ask.h"
 #include "tools/client/client.h"
 #include <poll.h>
 
-enum { LOOKUP_RETRY_MS = 200, LOOKUP_IDS_MAX = 4096 };
+enum { LOOKUP_RETRY_MS = 200, LOOKUP_QUESTIONS_MAX = 4096 };
 
 struct lookup_answer {
     struct schema_lookup *lookup;
-    int32_t id;
-    struct registry *draft; /* NULL without an id */
+    int32_t id; /* the rows of an older broker lack it */
     struct arena arena;
 };
 
 static void lookup_forget(struct schema_lookup *lookup)
 {
-    struct str key;
-    void *registry;
+    registry_unref(lookup->known);
+    lookup->known = NULL;
+    map_fini(&lookup->asked_ids);
+    map_fini(&lookup->asked_subjects);
+}
 
-    for (size_t at = 0; map_next(&lookup->by_id, &at, &key, &registry);) {
-        registry_unref(registry);
+static void lookup_take_head(struct schema_lookup *lookup,
+                             const struct jsontree *row)
+{
+    int64_t revision = jsontree_number(row, "revision");
+
+    if (lookup->known == NULL || revision != lookup->revision ||
+        map_count(&lookup->asked_ids) + map_count(&lookup->asked_subjects) >
+            LOOKUP_QUESTIONS_MAX) {
+        lookup_forget(lookup);
+        lookup->known = registry_draft(NULL);
     }
-    map_fini(&lookup->by_id);
+    lookup->known->revision = lookup->revision = revision;
+    lookup->last_id = jsontree_number(row, "last_id");
+    lookup->is_off = jsontree_member(row, "decodes")->whole == 0;
+    lookup->gives_subjects = jsontree_member(row, "gives_subjects")->whole != 0;
 }
 
 static void lookup_take_row(void *arg, const struct jsontree *row,
                             struct str text)
 {
     struct lookup_answer *answer = arg;
-    struct schema_lookup *lookup = answer->lookup;
-    struct registry_schema schema = {.id = answer->id};
-    int64_t revision = jsontree_number(row, "revision");
+    struct registry *known = answer->lookup->known;
+    int32_t id = (int32_t)jsontree_number(row, "id");
+    struct registry_schema schema = {.id = id < 0 ? answer->id : id};
 
     (void)text;
-    if (revision >= 0) {
-        if (revision != lookup->revision ||
-            map_count(&lookup->by_id) > LOOKUP_IDS_MAX) {
-            lookup_forget(lookup);
-        }
-        lookup->has_answered = true;
-        lookup->revision = revision;
-        lookup->last_id = jsontree_number(row, "last_id");
-        lookup->is_off = jsontree_member(row, "decodes")->whole == 0;
-    } else if (answer->draft == NULL) {
-        return;
-    } else if (registry_type_of(jsontree_member(row, "type")->text,
-                                &schema.type)) {
-        schema.fingerprint = jsontree_member(row, "fingerprint")->text;
-        schema.text = jsontree_member(row, "text")->text;
-        schema.form = jsontree_bytes(row, "form", &answer->arena);
-        registry_put_schema(answer->draft, &schema);
-    } else {
+    if (known == NULL || jsontree_number(row, "revision") >= 0) {
+        lookup_take_head(answer->lookup, row);
+    } else if (!registry_type_of(jsontree_member(row, "type")->text,
+                                 &schema.type)) {
         registry_put_version(
-            answer->draft,
+            known,
             &(struct registry_version){
                 .subject = jsontree_member(row, "subject")->text,
                 .version = (int32_t)jsontree_number(row, "version"),
-                .schema_id = answer->id});
+                .schema_id = schema.id,
+                .is_deleted = jsontree_member(row, "deleted")->whole != 0});
+    } else if (registry_find_schema(known, schema.id) == NULL) {
+        schema.fingerprint = jsontree_member(row, "fingerprint")->text;
+        schema.text = jsontree_member(row, "text")->text;
+        schema.form = jsontree_bytes(row, "form", &answer->arena);
+        registry_put_schema(known, &schema);
     }
 }
 
-/* Learns the revision. With a draft, also puts the id's schema into it. */
-static void lookup_ask(struct schema_lookup *lookup, int32_t id,
-                       struct registry *draft)
+/* Learns the revision, and the schemas of the need, which may be empty. */
+static void lookup_ask(struct schema_lookup *lookup, struct decoder_need need)
 {
-    struct lookup_answer answer = {.lookup = lookup, .id = id, .draft = draft};
-    struct str request =
-        JSON_PRINT(&answer.arena, JSON_WORD("verb", "registry.decoder"),
-                   JSON_TEXT("topic", lookup->topic),
-                   JSON_IF(draft != NULL, JSON_NUMBER("id", id)));
+    struct lookup_answer answer = {.lookup = lookup, .id = need.id};
+    struct str request = JSON_PRINT(
+        &answer.arena, JSON_WORD("verb", "registry.decoder"),
+        JSON_TEXT("topic", lookup->topic),
+        JSON_IF(need.id > 0, JSON_NUMBER("id", need.id)),
+        JSON_IF(need.with_versions, JSON_BOOL("versions", true)),
+        JSON_IF(need.subject.len > 0, JSON_TEXT("subject", need.subject)));
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
     enum err err;
 
+    watchdog_pause();
     while ((err = ask(lookup->place, request, lookup_take_row, &answer,
                       &lookup->why)) == ERR_CLOSED &&
            lookup->revision > 0 && client_now_ms() < deadline_ms) {
         (void)poll(NULL, 0, LOOKUP_RETRY_MS);
     }
+    watchdog_resume();
     if (lookup->is_required || lookup->revision > 0) {
         lookup->err = err;
-    } else if (!lookup->has_answered) {
+    } else if (lookup->known == NULL) {
         lookup->has_given_up = true;
     }
     lookup->is_fresh = true;
@@ -90,31 +99,51 @@ static void lookup_ask(struct schema_lookup *lookup, int32_t id,
 }
 
 static const struct registry *lookup_find(struct schema_lookup *lookup,
-                                          int32_t id)
+                                          struct decoder_need need)
 {
-    struct str key = str_sub(&id, sizeof(id));
-    struct registry *registry;
+    const int32_t id_key[] = {need.id, need.with_versions};
+    bool is_subject = need.subject.len > 0;
+    struct str key =
+        is_subject ? need.subject : str_sub(id_key, sizeof(id_key));
+    struct map *asked =
+        is_subject ? &lookup->asked_subjects : &lookup->asked_ids;
 
     if (!lookup->err && !lookup->is_fresh) {
-        lookup_ask(lookup, id, NULL);
+        lookup_ask(lookup, (struct decoder_need){0});
     }
-    if (lookup->err || id > lookup->last_id) {
+    if (lookup->err || lookup->last_id < MAX(need.id, 1)) {
         return NULL;
     }
-    registry = map_find(&lookup->by_id, key);
-    if (registry == NULL) {
-        registry = registry_draft(NULL);
-        lookup_ask(lookup, id, registry);
-        registry->revision = lookup->revision;
-        map_put(&lookup->by_id, key, registry);
+    if (is_subject && !lookup->gives_subjects) {
+        lookup->err = why_set(&lookup->why, ERR_UNSUPPORTED,
+                              "the broker is too old to give the versions of "
+                              "a subject: upgrade it");
+    } else if (map_find(asked, key) == NULL) {
+        lookup_ask(lookup, need);
+        map_put(asked, key, lookup);
     }
-    return registry;
+    return lookup->err ? NULL : lookup->known;
+}
+
+/* Waits until the broker knows all schemas of the cluster. */
+static void lookup_sync(struct schema_lookup *lookup)
+{
+    enum err err;
+
+    watchdog_pause();
+    err = ask_sync(lookup->place, &lookup->why);
+    watchdog_resume();
+    lookup->err = lookup->syncs ? err : ERR_NONE;
+    lookup->is_synced = true;
+    lookup->is_fresh = false;
 }
 
 static bool lookup_can_ask(struct schema_lookup *lookup)
 {
     if (lookup->find_place != NULL) {
+        watchdog_pause();
         lookup->place = lookup->find_place(lookup->arg, &lookup->why);
+        watchdog_resume();
         lookup->find_place = NULL;
         lookup->has_given_up = lookup->place == NULL;
         if (lookup->has_given_up && lookup->is_required) {
@@ -124,25 +153,25 @@ static bool lookup_can_ask(struct schema_lookup *lookup)
     return lookup->place != NULL && !lookup->has_given_up;
 }
 
-static struct decoder lookup_resolve(void *arg, int32_t id)
+static struct decoder lookup_resolve(void *arg, struct decoder_need need)
 {
     struct schema_lookup *lookup = arg;
     const struct registry *registry;
 
-    if (id < 1 || !lookup_can_ask(lookup)) {
+    if ((need.id < 1 && need.subject.len == 0) || !lookup_can_ask(lookup)) {
         return (struct decoder){0};
     }
     if (lookup->fetches != NULL && *lookup->fetches != lookup->seen_fetches) {
         lookup->seen_fetches = *lookup->fetches;
         lookup->is_fresh = lookup->is_synced = false;
     }
-    registry = lookup_find(lookup, id);
-    if (lookup->syncs && !lookup->is_synced && !lookup->err &&
-        registry_find_schema(registry, id) == NULL) {
-        lookup->err = ask_sync(lookup->place, &lookup->why);
-        lookup->is_synced = true;
-        lookup->is_fresh = false;
-        registry = lookup_find(lookup, id);
+    registry = lookup_find(lookup, need);
+    if (!lookup->is_synced && !lookup->err && !lookup->has_given_up &&
+        (need.must_be_current ||
+         (lookup->syncs && need.id > 0 &&
+          registry_find_schema(registry, need.id) == NULL))) {
+        lookup_sync(lookup);
+        registry = lookup_find(lookup, need);
     }
     return (struct decoder){.registry = registry, .is_off = lookup->is_off};
 }

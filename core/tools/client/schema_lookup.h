@@ -1,5 +1,6 @@
 /* schema_lookup.h - asks a broker for the schemas of a topic's records, as
- * their ids turn up. Records without a prefix cause no question. Blocks. */
+ * their ids turn up, and for those of the subjects that a writer names. Records
+ * without a prefix cause no question. Blocks. */
 #ifndef CLIENT_SCHEMA_LOOKUP_H
 #define CLIENT_SCHEMA_LOOKUP_H
 
@@ -29,13 +30,15 @@ struct schema_lookup {
     bool has_given_up; /* at the first question; why has the reason */
     /* private from here on */
     int64_t seen_fetches;
-    bool has_answered;
     bool is_fresh;
     bool is_synced;
     bool is_off;
     int64_t revision;
     int64_t last_id;
-    struct map by_id; /* a registry for each id that was asked about */
+    bool gives_subjects;    /* an older broker does not */
+    struct registry *known; /* all answers of this revision */
+    struct map asked_ids;
+    struct map asked_subjects;
     struct arena arena;
 };
 

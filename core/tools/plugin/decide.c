@@ -69,9 +69,6 @@ enum err decide_add(struct decide *decide, const struct batch_record *record,
                        (int)partition, (int)decide->partitions,
                        (int)decide->partitions - 1);
     }
-    /* A question to the broker must not take the plugin's time. */
-    (void)decoder_resolve(&decide->context.decoder, record->key);
-    (void)decoder_resolve(&decide->context.decoder, record->value);
     if (decide->items == NULL) {
         decide->items =
             mem_zalloc((size_t)decide->records_max * sizeof(*decide->items));
