@@ -43,6 +43,16 @@ static struct str avro_bytes(struct avro_cursor *cursor, int64_t count)
     return bytes;
 }
 
+/* Reads the length of bytes or of a fixed. */
+static int64_t avro_length(struct avro_cursor *cursor,
+                           const struct avro_type *type)
+{
+    if (type->kind == AVRO_FIXED) {
+        return (int64_t)type->count;
+    }
+    return cursor->is_bare ? (int64_t)cursor->rest.len : avro_long(cursor);
+}
+
 static struct str avro_string(struct avro_cursor *cursor)
 {
     struct str text = avro_bytes(cursor, avro_long(cursor));
@@ -119,9 +129,7 @@ struct format_scalar avro_scalar(struct avro_cursor *cursor,
         return out;
     case AVRO_BYTES:
     case AVRO_FIXED:
-        out.bytes =
-            avro_bytes(cursor, type->kind == AVRO_FIXED ? (int64_t)type->count
-                                                        : avro_long(cursor));
+        out.bytes = avro_bytes(cursor, avro_length(cursor, type));
         if (type->logical == AVRO_DECIMAL &&
             out.bytes.len > AVRO_DECIMAL_BYTES_MAX) {
             avro_fail(cursor, "a decimal has more than 128 bytes");
@@ -264,6 +272,20 @@ enum err avro_open(const struct avro_type *type, struct str value,
     }
     *out = (struct avro_cursor){.rest = bytes, .steps = SIZE_MAX};
     return ERR_NONE;
+}
+
+enum err avro_open_registered(const struct avro_type *type, struct str value,
+                              struct avro_cursor *out, struct why *why)
+{
+    struct avro_cursor tried;
+
+    if (type->kind != AVRO_BYTES || !registry_has_prefix(value)) {
+        return avro_open(type, value, AVRO_PREFIX_ALWAYS, out, why);
+    }
+    tried = *out = (struct avro_cursor){
+        .rest = registry_payload(value), .steps = SIZE_MAX, .is_bare = true};
+    avro_skip(&tried, type);
+    return tried.fault == NULL ? ERR_NONE : avro_explain(&tried, value, why);
 }
 
 /* --- paths --- */

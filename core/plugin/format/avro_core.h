@@ -21,6 +21,7 @@ struct avro_cursor {
     struct str field; /* the innermost field around the fault */
     size_t steps;     /* the number of values that may still be skipped */
     int depth;
+    bool is_bare; /* the value is `bytes` without a length */
 };
 
 /* Checks the value, and puts the cursor at its beginning.
@@ -28,6 +29,13 @@ struct avro_cursor {
 MUST_USE enum err avro_open(const struct avro_type *type, struct str value,
                             enum avro_prefix prefix, struct avro_cursor *out,
                             struct why *why);
+/* The same for a value with the id of a registered schema. If that schema is
+ * just `bytes`, Confluent's serializers write no length. Bytes may look like a
+ * length by chance, so none is ever taken off. */
+MUST_USE enum err avro_open_registered(const struct avro_type *type,
+                                       struct str value,
+                                       struct avro_cursor *out,
+                                       struct why *why);
 
 /* Checks that a value of the type can have this path. Errors: ERR_INVALID. */
 MUST_USE enum err avro_check_path(const struct avro_type *type, struct str path,

@@ -9,6 +9,9 @@ static void avro_json_scalar(struct json_out *out, struct avro_cursor *cursor,
     struct format_scalar scalar = avro_scalar(cursor, type);
     char text[AVRO_LOGICAL_TEXT_BYTES];
 
+    if (type->logical == AVRO_DECIMAL) {
+        json_out_mark_decimal(out);
+    }
     if (type->logical != AVRO_PLAIN) {
         scalar.bytes = avro_logical_text(type, scalar.bytes, text);
     } else if (type->kind == AVRO_BYTES || type->kind == AVRO_FIXED) {

@@ -31,22 +31,23 @@ static unsigned avro_divide(uint8_t *number, size_t count)
     return rest;
 }
 
-/* bytes: the unscaled number in big-endian two's complement. The text is
- * written backwards from `end`. */
-static struct str avro_decimal_text(struct str bytes, int scale, char *end)
+struct str avro_decimal_text(struct str bytes, int scale,
+                             char into[AVRO_LOGICAL_TEXT_BYTES])
 {
     bool is_negative = bytes.len > 0 && (uint8_t)bytes.ptr[0] >= 0x80;
     uint8_t size[AVRO_DECIMAL_BYTES_MAX]; /* the absolute value */
     unsigned carry = is_negative;
     size_t zeros = 0;
-    char *at = end;
+    char *end = into + AVRO_LOGICAL_TEXT_BYTES - AVRO_SCALE_MAX;
+    char *at = end; /* the digits are written backwards */
 
     must(bytes.len <= sizeof(size));
     for (size_t i = bytes.len; i-- > 0; carry >>= 8) {
         carry += (uint8_t)(is_negative ? ~bytes.ptr[i] : bytes.ptr[i]);
         size[i] = (uint8_t)carry;
     }
-    for (int digits = 0; digits <= scale || zeros < bytes.len; digits++) {
+    for (int digits = 0; digits <= MAX(scale, 0) || zeros < bytes.len;
+         digits++) {
         if (digits == scale && scale > 0) {
             *--at = '.';
         }
@@ -54,6 +55,9 @@ static struct str avro_decimal_text(struct str bytes, int scale, char *end)
         while (zeros < bytes.len && size[zeros] == 0) {
             zeros++;
         }
+    }
+    for (; scale < 0 && *at != '0'; scale++) {
+        *end++ = '0';
     }
     if (is_negative) {
         *--at = '-';
@@ -66,6 +70,5 @@ struct str avro_logical_text(const struct avro_type *type, struct str bytes,
 {
     return type->logical == AVRO_UUID
                ? avro_uuid_text(bytes, into)
-               : avro_decimal_text(bytes, type->scale,
-                                   into + AVRO_LOGICAL_TEXT_BYTES);
+               : avro_decimal_text(bytes, type->scale, into);
 }

@@ -78,7 +78,7 @@ static enum err decoder_run(const struct registry_schema *schema,
                        loaded->fault);
     }
     if (schema->type == REGISTRY_AVRO) {
-        err = avro_open(loaded->avro, bytes, AVRO_PREFIX_ALWAYS, &cursor, why);
+        err = avro_open_registered(loaded->avro, bytes, &cursor, why);
         if (!err && out != NULL) {
             avro_json_write(out, &cursor, loaded->avro);
         }
@@ -110,11 +110,22 @@ enum err decoder_check(const struct registry_schema *schema, struct str bytes,
 enum err decoder_json(const struct registry_schema *schema, struct str bytes,
                       struct arena *arena, struct str *out, struct why *why)
 {
+    struct json_decimals unused;
+
+    return decoder_json_marked(schema, bytes, arena, out, &unused, why);
+}
+
+enum err decoder_json_marked(const struct registry_schema *schema,
+                             struct str bytes, struct arena *arena,
+                             struct str *out, struct json_decimals *decimals,
+                             struct why *why)
+{
     struct json_out json = {
         .bytes_max = MIN(DECODER_BASE_BYTES + DECODER_GROWTH_MAX * bytes.len,
                          (size_t)DECODER_BYTES_MAX)};
     enum err err;
 
+    *decimals = (struct json_decimals){0};
     if (schema->type == REGISTRY_JSON) {
         err = decoder_check(schema, bytes, why);
         *out = err ? *out : registry_payload(bytes);
@@ -130,6 +141,8 @@ enum err decoder_json(const struct registry_schema *schema, struct str bytes,
     }
     *out = writer_output(&json.writer);
     out->len--; /* the comma */
+    *decimals = json.decimals;
+    decimals->json = out->ptr;
     return ERR_NONE;
 }
 

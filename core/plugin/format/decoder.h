@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 
+struct json_decimals;
 struct registry;
 struct registry_schema;
 
@@ -52,6 +53,13 @@ MUST_USE enum err decoder_check(const struct registry_schema *schema,
 MUST_USE enum err decoder_json(const struct registry_schema *schema,
                                struct str bytes, struct arena *arena,
                                struct str *out, struct why *why);
+/* The same, and lists the decimals of that JSON, in the arena. After an error,
+ * the list is empty. */
+MUST_USE enum err decoder_json_marked(const struct registry_schema *schema,
+                                      struct str bytes, struct arena *arena,
+                                      struct str *out,
+                                      struct json_decimals *decimals,
+                                      struct why *why);
 
 /* Returns the JSON of an Avro or Protobuf value with a known id, in the arena.
  * Returns all other bytes as they are. */

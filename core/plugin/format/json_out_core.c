@@ -139,6 +139,13 @@ void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)
     }
 }
 
+void json_out_mark_decimal(struct json_out *out)
+{
+    *ARRAY_PUSH_LEAN(out->writer.arena, out->decimals.offsets,
+                     out->decimals.count) =
+        (uint32_t)writer_total(&out->writer) + 1;
+}
+
 void json_out_base64(struct json_out *out, struct str bytes)
 {
     bytes.len = MIN(bytes.len, out->bytes_max); /* enough to fill the output */

@@ -6,12 +6,14 @@
 #define FORMAT_JSON_OUT_CORE_H
 
 #include "plugin/format/format_core.h"
+#include "plugin/format/json_decimals.h"
 #include "wire/writer.h"
 
 struct json_out {
     struct writer writer;
     size_t bytes_max;
     size_t unwritten_bytes; /* other work, which counts towards that limit */
+    struct json_decimals decimals;
 };
 
 /* The keys of an open map. Start with zero. */
@@ -28,6 +30,8 @@ static inline bool json_out_is_full(const struct json_out *out)
 
 /* Bytes must be UTF-8. NaN and the infinities become null. */
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar);
+/* Notes that the next value, a string, is a decimal. */
+void json_out_mark_decimal(struct json_out *out);
 void json_out_base64(struct json_out *out, struct str bytes);
 void json_out_name(struct json_out *out, struct str name);
 void json_out_close(struct json_out *out, char bracket);

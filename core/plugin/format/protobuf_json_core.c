@@ -6,6 +6,8 @@
 
 #include "base/must.h"
 #include "base/text.h"
+#include "plugin/format/avro_logical_core.h"
+#include "plugin/format/protobuf_standard_core.h"
 #include <stdlib.h>
 
 enum { PRINT_FIRST_ITEMS = 32, PRINT_ITEMS_MAX = 1 << 19 };
@@ -148,6 +150,8 @@ static void print_scalar(struct json_out *out,
                field->kind == PROTOBUF_BYTES) {
         json_out_base64(out, entry->bytes);
         return;
+    } else if (protobuf_is_decimal_text(field)) {
+        json_out_mark_decimal(out);
     }
     json_out_scalar(out, &scalar);
 }
@@ -234,6 +238,33 @@ static void print_map(struct printer *p, const struct protobuf_type *type,
     json_out_close_map(p->out, &map);
 }
 
+/* Writes the items from `first` on, which are of a confluent.type.Decimal, as a
+ * string. Returns false if the number is too long for that. */
+static bool print_decimal(struct printer *p, size_t first)
+{
+    struct format_scalar number = {.kind = FORMAT_BYTES};
+    char text[AVRO_LOGICAL_TEXT_BYTES];
+    int32_t scale = 0;
+
+    for (size_t i = first; i < p->count; i++) {
+        const struct protobuf_entry *entry = &p->items[i].entry;
+
+        if (entry->number == PROTOBUF_DECIMAL_VALUE) {
+            number.bytes = entry->bytes;
+        } else if (entry->number == PROTOBUF_DECIMAL_SCALE) {
+            scale = (int32_t)entry->bits;
+        }
+    }
+    if (number.bytes.len > AVRO_DECIMAL_BYTES_MAX || scale > AVRO_SCALE_MAX ||
+        scale < -AVRO_SCALE_MAX) {
+        return false;
+    }
+    number.bytes = avro_decimal_text(number.bytes, scale, text);
+    json_out_mark_decimal(p->out);
+    json_out_scalar(p->out, &number);
+    return true;
+}
+
 /* Whether the JSON has the field also if it is not set. */
 static bool print_has_default(const struct protobuf_field *field)
 {
@@ -249,6 +280,10 @@ static void print_message(struct printer *p, const struct protobuf_type *type,
     struct print_span span = {first, first};
 
     print_collect(p, type, parts);
+    if (protobuf_is_decimal(type) && print_decimal(p, first)) {
+        p->count = first;
+        return;
+    }
     writer_u8(&p->out->writer, '{');
     for (size_t i = 0; i < type->count && !json_out_is_full(p->out); i++) {
         const struct protobuf_field *field = &type->fields[i];

@@ -5,6 +5,7 @@
  * protoc leaves out imported files by default. */
 #include "plugin/format/protobuf_schema_core.h"
 
+#include "plugin/format/protobuf_standard_core.h"
 #include "plugin/format/protobuf_wire_core.h"
 #include <stdlib.h>
 
@@ -348,6 +349,9 @@ static int load_compare_types(const void *a, const void *b)
 static void load_link_field(struct loader *loader, struct protobuf_field *field,
                             const struct protobuf_type *type)
 {
+    if (type == NULL && loader->is_registered && field->type_name.len > 0) {
+        type = protobuf_standard_find(field);
+    }
     field->type = type;
     if (field->kind == PROTOBUF_UNDEFINED) {
         field->has_presence |= type == NULL || !type->is_enum;

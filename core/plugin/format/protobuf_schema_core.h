@@ -83,7 +83,7 @@ MUST_USE enum err protobuf_schema_load(struct str set, struct str name,
                                        struct why *why);
 
 /* The same for a schema of the registry; gives the messages of its last file.
- * A field whose type the set lacks becomes a number or bytes. */
+ * A type that the set lacks is a standard type, or else a number or bytes. */
 MUST_USE enum err
 protobuf_schema_load_registered(struct str set,
                                 const struct format_memory *memory,

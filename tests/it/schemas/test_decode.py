@@ -142,9 +142,9 @@ def test_unusual_protobuf(one):
         b"\0" + nested(101): None, b"\2\4": None, b"\2\1": None,
         b"\0\x0a\0": None, b"\0\x12\1\x08": None, b"\4\2\0\x0a\1\xff": None}
     assert decoded(one, """syntax = "proto3";
-        import "google/type/money.proto"; import "google/type/dayofweek.proto";
+        import "google/type/new.proto";
         message A { oneof o { int32 n = 1; A next = 2; }
-          google.type.Money price = 3; google.type.DayOfWeek day = 4; }
+          google.type.NewMessage price = 3; google.type.NewEnum day = 4; }
         message B { message C { string id = 1; } }""",
                    cases, "PROTOBUF") == [*cases.values()]
 
