@@ -4,6 +4,7 @@
 #include "server/admin/live.h"
 
 #include "base/map.h"
+#include "plugin/format/schema_references.h"
 #include "server/api/api.h"
 
 struct decoder_answer {
@@ -23,6 +24,7 @@ static void decoder_write_schema(struct decoder_answer *answer, int32_t id)
                   JSON_WORD("type", registry_type_name(schema->type)),
                   JSON_TEXT("fingerprint", schema->fingerprint),
                   JSON_TEXT("text", schema->text),
+                  JSON_TEXT("references", schema->references),
                   JSON_BASE64("form_base64", schema->form));
     }
 }
@@ -37,6 +39,23 @@ static void decoder_write_version(struct decoder_answer *answer,
               JSON_BOOL("deleted", version->is_deleted));
 }
 
+/* Avro's form lacks defaults and aliases, so writers read all the texts. */
+static void decoder_write_references(struct decoder_answer *answer, int32_t id)
+{
+    const struct registry_schema *schema =
+        registry_find_schema(answer->registry, id);
+    struct schema_references all = {0};
+    struct arena arena = {0};
+
+    if (schema != NULL && schema->type == REGISTRY_AVRO) {
+        all = schema_references_of(answer->registry, schema, &arena);
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        decoder_write_version(answer, &all.versions[i]);
+    }
+    arena_reset(&arena);
+}
+
 static void decoder_write_subject(struct decoder_answer *answer,
                                   struct str subject)
 {
@@ -48,9 +67,11 @@ static void decoder_write_subject(struct decoder_answer *answer,
     while ((at = registry_at(registry, REGISTRY_VERSIONS, place++)) != NULL &&
            str_eq(at->subject, subject)) {
         decoder_write_version(answer, at);
+        decoder_write_references(answer, at->schema_id);
     }
 }
 
+/* Older commands ask without versions, and take each row for one of this id. */
 static void decoder_write_id(struct decoder_answer *answer, int32_t id,
                              bool with_versions)
 {

@@ -64,6 +64,7 @@ static void lookup_take_row(void *arg, const struct jsontree *row,
     } else if (registry_find_schema(known, schema.id) == NULL) {
         schema.fingerprint = jsontree_member(row, "fingerprint")->text;
         schema.text = jsontree_member(row, "text")->text;
+        schema.references = jsontree_member(row, "references")->text;
         schema.form = jsontree_bytes(row, "form", &answer->arena);
         registry_put_schema(known, &schema);
     }
