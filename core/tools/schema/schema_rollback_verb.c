@@ -48,7 +48,7 @@ int schema_verb_rollback(const struct args *args)
     if (args->operands[1][0] == '\0') {
         cli_misuse(&cli, "the version is empty");
     }
-    schema_client_latest(&cli, str_of(args->operands[0]));
+    schema_client_latest(&cli, str_of(args->operands[0]), false);
     kept = jsontree_number(
         rollback_send(&cli, "GET", str_of(args->operands[1])), "version");
     for (const struct jsontree *at =
