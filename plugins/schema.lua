@@ -5,37 +5,12 @@
 -- A value must begin with the id of a live version of the topic's subject.
 -- tm.schema.of checks Avro and Protobuf, and the libraries of json-schema check
 -- JSON. Tombstones and null keys pass.
-local check = require "lib.schema_check"
-local number = require "lib.json_number"
-local read_document = require "lib.schema_reader"
+local registered = require "lib.schema_registered"
 local rules = require "lib.schema_rules"
 local schema_of = tm.schema.of
 
--- Counts the bytes of forms. A full cache is emptied as a whole.
-local CACHE_BYTES, ENTRY_BYTES = 1 << 20, 200
-
----@alias schema.Loaded { rule: schema.Rule, document: schema.Document }
-
-local loaded = {} ---@type table<integer, schema.Loaded|string> or the refusal
-local loaded_bytes = 0
 local value_subjects, key_subjects ---@type string[], string[]?
 local checks_only_id = false
-
----@param form string a JSON Schema with its references
----@return schema.Loaded # raises the validator's errors
-local function load_form(form)
-  loaded_bytes = loaded_bytes + #form + ENTRY_BYTES
-  if loaded_bytes > CACHE_BYTES then
-    loaded, loaded_bytes = {}, #form + ENTRY_BYTES
-    rules.clear()
-  end
-  local root = assert(tm.json.decode(form))
-  if number.has_huge(root) then
-    number.restore(root, tm.json.decode(form, { big = "string" }))
-    number.keep()
-  end
-  return { document = read_document(root), rule = rules.of[root] }
-end
 
 ---@param schema { id: integer, form: string? }
 ---@param bytes string
@@ -44,11 +19,7 @@ end
 ---@return string? # why the bytes are refused
 local function check_json(schema, bytes, is_read, value)
   local id = schema.id
-  if not loaded[id] then
-    local _, result = tm.setup(pcall, load_form, schema.form)
-    loaded[id] = type(result) == "table" and result[1] or result -- one error
-  end
-  local one = loaded[id]
+  local one = registered.load(id, schema.form)
   if type(one) == "string" then
     return ('schema id %d cannot be enforced: %s; register a version without \z
       that, or set check = "id"'):format(id, one)
@@ -56,8 +27,7 @@ local function check_json(schema, bytes, is_read, value)
   if not is_read or value == nil then
     return "cannot read it: " .. (value or "it is not JSON")
   end
-  rules.document = one.document
-  local why = check(one.rule, value, tostring, bytes)
+  local why = registered.check(one, value, bytes)
   return why and ("it does not fit schema id %d: %s"):format(id, why)
 end
 

@@ -14,14 +14,6 @@ enum {
 
 #define DECIMAL_EXPONENT_MAX INT64_C(100000000000000000)
 
-/* The value 0.DIGITS * 10^exponent, without leading or trailing zeros. */
-struct decimal {
-    const char *digits; /* in the text; a dot may stand between them */
-    int64_t count;      /* without that dot */
-    int64_t exponent;
-    int sign; /* -1, 0 or 1 */
-};
-
 /* at: behind the "e". */
 static int64_t decimal_parse_exponent(const char *at, const char *end)
 {
@@ -34,7 +26,7 @@ static int64_t decimal_parse_exponent(const char *at, const char *end)
     return is_negative ? -exponent : exponent;
 }
 
-static struct decimal decimal_parse(struct str text)
+struct decimal decimal_parse(struct str text)
 {
     const char *end = text.ptr + text.len;
     bool is_negative = text.len > 0 && text.ptr[0] == '-';

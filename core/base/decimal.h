@@ -8,6 +8,17 @@
 
 enum { DECIMAL_BYTES_MAX = 200 }; /* of a number's text, with its NUL */
 
+/* The value 0.DIGITS * 10^exponent, without leading or trailing zeros. */
+struct decimal {
+    const char *digits; /* in the text; a dot may stand between them */
+    int64_t count;      /* without that dot */
+    int64_t exponent;
+    int sign; /* -1, 0 or 1 */
+};
+
+/* text: a JSON number; it may have leading zeros. */
+struct decimal decimal_parse(struct str text);
+
 /* Orders two JSON numbers of any length by their exact values, as strcmp()
  * does. 1e2 equals 100, and -0 equals 0. Exponents above 10^17 count as that.
  */

@@ -428,3 +428,12 @@ enum err avro_schema_load_registered(const struct jsontree *json,
     }
     return *out != NULL ? ERR_NONE : ERR_INVALID;
 }
+
+struct str avro_schema_name_of(const struct avro_type *type)
+{
+    if (type->kind == AVRO_UNION) {
+        return STR_LIT("union");
+    }
+    return str_is_null(type->name) ? str_of(avro_kind_names[type->kind])
+                                   : type->name;
+}

@@ -68,4 +68,7 @@ avro_schema_load_registered(const struct jsontree *json,
                             const struct format_memory *memory,
                             const struct avro_type **out, struct why *why);
 
+/* The full name of a named type; otherwise its kind, such as "long". */
+struct str avro_schema_name_of(const struct avro_type *type);
+
 #endif

@@ -402,8 +402,8 @@ static bool load_is_main(const struct loader *loader,
     return !type->is_enum && type->parent == NULL && type->file == loader->file;
 }
 
-/* Whether a name without its package, or without part of it, means the type. */
-static bool load_is_short_for(struct str name, const struct protobuf_type *type)
+bool protobuf_schema_is_short_for(struct str name,
+                                  const struct protobuf_type *type)
 {
     size_t before = type->name.len - name.len;
 
@@ -443,7 +443,7 @@ static enum err load_choose(const struct loader *loader, struct str name,
             return ERR_NONE;
         }
         if (str_is_null(name) ? load_is_main(loader, t)
-                              : load_is_short_for(name, t)) {
+                              : protobuf_schema_is_short_for(name, t)) {
             *out = t;
             matches++;
         }

@@ -89,6 +89,10 @@ protobuf_schema_load_registered(struct str set,
                                 const struct format_memory *memory,
                                 struct protobuf_scope *out, struct why *why);
 
+/* Whether a name without its package, or without part of it, means the type. */
+bool protobuf_schema_is_short_for(struct str name,
+                                  const struct protobuf_type *type);
+
 /* Returns the first field or enum value with this number, or NULL. */
 const struct protobuf_field *
 protobuf_schema_field(const struct protobuf_type *type, uint32_t number);

@@ -13,6 +13,7 @@
 #include "plugin/host/plugin_globals.h"
 #include "plugin/host/plugin_private.h"
 #include "plugin/host/traceback.h"
+#include "plugin/host/validator.h"
 #include "plugin/lua/explain.h"
 #include "base/base64.h"
 #include "plugin/lua/data_file.h"
@@ -208,6 +209,7 @@ static void load_stop(lua_State *lua, const struct plugin_load *load)
 void plugin_load_globals(lua_State *lua, const struct plugin_spec *spec)
 {
     plugin_globals_open(lua);
+    validator_install(lua);
     lua_pushlightuserdata(lua, (void *)(uintptr_t)spec);
     lua_newtable(lua);
     lua_pushcclosure(lua, load_require, 2);

@@ -25,6 +25,9 @@ void tm_host_trim(struct tm_host *host)
         host->schemas.bytes = STR_NULL;
         arena_reset(&host->schemas.arena);
     }
+    if (arena_used_bytes(&host->schemas.encoding) > TM_KEPT_BYTES) {
+        arena_reset(&host->schemas.encoding);
+    }
     if (host->out.capacity > TM_KEPT_BYTES) {
         mem_free(host->out.ptr);
         host->out = (struct tm_out){0};
@@ -39,6 +42,7 @@ void tm_host_fini(struct tm_host *host)
     mem_free(host->out.ptr);
     arena_reset(&host->scratch);
     arena_reset(&host->schemas.arena);
+    arena_reset(&host->schemas.encoding);
     spelling_fini(&host->spellings);
     *host = (struct tm_host){0};
 }

@@ -91,6 +91,7 @@ struct tm_schemas {
     /* The kept results of tm.schema.of(). */
     int64_t revision;
     size_t kept_bytes;
+    struct arena encoding; /* of tm.schema.encode() */
 };
 
 /* What the functions of tm find of their plugin: vm_of(lua)->host. */

@@ -3,6 +3,7 @@
 #include "plugin/format/schema_cache.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm_format.h"
+#include "plugin/tm/tm_schema_encode.h"
 #include <lauxlib.h>
 
 /* Results are kept in up to this share of the plugin's memory. */
@@ -183,6 +184,11 @@ static const struct tm_function functions[] = {
      "(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?",
      "The registered schema of a key or value; nil and a reason if its id is "
      "unknown or its bytes do not fit."},
+    {"encode", tm_schema_encode,
+     "(subject: string, value: any, options?: { version?: integer, message?: "
+     "string }): string",
+     "The value in the format of the subject's newest version that it fits, "
+     "with the schema's id. Raises an error if it fits none."},
 };
 
 const struct tm_module tm_schema = {

@@ -1,0 +1,243 @@
+/* tm_schema_encode.c - see tm_schema_encode.h.
+ *
+ * For Avro and Protobuf, a Lua value becomes a datum without a detour through
+ * JSON, which has no NaN and must decide whether {} is an array. */
+#include "plugin/tm/tm_schema_encode.h"
+
+#include "plugin/format/encoder.h"
+#include "plugin/format/schema_cache.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/luajson.h"
+#include <lauxlib.h>
+
+enum { ARGUMENT_SUBJECT = 1, ARGUMENT_VALUE, ARGUMENT_OPTIONS };
+enum { ENCODE_KEPT_BYTES = 4 << 10 };
+
+struct encode_call {
+    lua_State *lua;
+    struct arena *arena;
+    size_t parts;
+};
+
+/* Converts the value at the top, whose strings the datum borrows. */
+static void encode_take(struct encode_call *call,
+                        const struct spelling_field *field, struct datum *out);
+
+static void encode_take_table(struct encode_call *call,
+                              const struct spelling_field *field,
+                              struct datum *out)
+{
+    lua_State *lua = call->lua;
+    int table = lua_gettop(lua);
+    struct spelling_field part = spelling_enter(lua, table, field);
+    size_t count = 0;
+
+    vm_check_deadline(lua);
+    for (lua_pushnil(lua); lua_next(lua, table) != 0; lua_pop(lua, 1)) {
+        count++;
+    }
+    call->parts += count;
+    if (call->parts > DATUM_PARTS_MAX) {
+        luaL_error(lua, "the value has more than %d parts; split it",
+                   DATUM_PARTS_MAX);
+    }
+    out->kind = count == lua_rawlen(lua, table) ? DATUM_ARRAY : DATUM_OBJECT;
+    if (count == 0 && !luajson_is_array(lua, table, &(lua_Integer){0})) {
+        out->kind = DATUM_EMPTY;
+    }
+    out->parts = arena_array(call->arena, count, sizeof(*out));
+    for (lua_pushnil(lua); lua_next(lua, table) != 0; lua_pop(lua, 1)) {
+        size_t at = out->count++;
+
+        if (out->kind == DATUM_OBJECT && lua_type(lua, -2) == LUA_TSTRING) {
+            out->parts[at].name = part.name = tm_check_str(lua, -2);
+        } else {
+            part.index = lua_isinteger(lua, -2) ? lua_tointeger(lua, -2) : 0;
+            at = (size_t)part.index - 1;
+            if (out->kind == DATUM_OBJECT || at >= count) {
+                spelling_refuse(lua, field,
+                                "a table needs either strings or the numbers 1 "
+                                "to n as keys; for a map, use tostring(key)");
+            }
+        }
+        encode_take(call, &part, &out->parts[at]);
+    }
+    if (out->kind == DATUM_OBJECT) {
+        datum_sort(out);
+    }
+}
+
+static void encode_take(struct encode_call *call,
+                        const struct spelling_field *field, struct datum *out)
+{
+    lua_State *lua = call->lua;
+    struct spelling spelling = spelling_find(lua, lua_gettop(lua), field);
+    int type = lua_type(lua, -1);
+
+    if (type == LUA_TSTRING) {
+        if (spelling.form == NOTE_JSON &&
+            jsonscan_has_half_pair(spelling.text)) {
+            spelling_refuse(lua, field,
+                            "the input has half of a surrogate pair here, "
+                            "which is not UTF-8");
+        }
+        out->kind = DATUM_TEXT;
+        out->text = tm_check_str(lua, -1);
+    } else if (type == LUA_TNUMBER && spelling.form == NOTE_JSON) {
+        out->kind = DATUM_DIGITS;
+        out->text = arena_str(call->arena, spelling.text);
+    } else if (lua_isinteger(lua, -1)) {
+        out->kind = DATUM_INTEGER;
+        out->integer = lua_tointeger(lua, -1);
+    } else if (type == LUA_TNUMBER) {
+        out->kind = DATUM_FLOAT;
+        out->number = lua_tonumber(lua, -1);
+    } else if (type == LUA_TBOOLEAN) {
+        out->kind = DATUM_BOOL;
+        out->integer = lua_toboolean(lua, -1);
+    } else if (type == LUA_TTABLE) {
+        encode_take_table(call, field, out);
+    } else if (type != LUA_TLIGHTUSERDATA) { /* tm.NULL */
+        spelling_refuse(lua, field, "a %s cannot be encoded",
+                        lua_typename(lua, type));
+    }
+}
+
+static int encode_load_now(lua_State *lua)
+{
+    schema_cache_load_detailed(lua_touserdata(lua, 1), lua_touserdata(lua, 2));
+    return 0;
+}
+
+void tm_schema_load_detailed(lua_State *lua, const struct registry *registry,
+                             const struct registry_schema *schema)
+{
+    const struct loaded_schema *loaded = schema_cache_find(schema);
+
+    if (schema->type != REGISTRY_JSON &&
+        (loaded == NULL || !loaded->has_details)) {
+        vm_mark_input_large(vm_of(lua));
+        lua_pushcfunction(lua, encode_load_now);
+        lua_pushlightuserdata(lua, (void *)(uintptr_t)registry);
+        lua_pushlightuserdata(lua, (void *)(uintptr_t)schema);
+        vm_call_setup(lua, 2);
+    }
+}
+
+enum err tm_schema_validate(lua_State *lua,
+                            const struct registry_schema *schema,
+                            struct str json, struct why *why)
+{
+    struct spellings *spellings = &tm_host_of(lua)->spellings;
+    bool was_off = spellings->is_off;
+    enum err err = ERR_NONE;
+    int status;
+
+    lua_getfield(lua, LUA_REGISTRYINDEX, TM_SCHEMA_VALIDATOR);
+    lua_pushlightuserdata(lua, (void *)(uintptr_t)schema);
+    lua_pushlstring(lua, json.ptr, json.len);
+    /* The schema's numbers must not lend their spelling to the script's. */
+    spellings->is_off = true;
+    status = lua_pcall(lua, 2, 1, 0);
+    spellings->is_off = was_off;
+    if (status != LUA_OK) {
+        lua_error(lua);
+    }
+    if (!lua_isnil(lua, -1)) {
+        err = why_set(why, ERR_INVALID, "%s", lua_tostring(lua, -1));
+    }
+    lua_pop(lua, 1);
+    return err;
+}
+
+/* Converts the value only to the form that the schema needs. */
+static enum err encode_prepare(void *arg, const struct registry *registry,
+                               const struct registry_schema *schema,
+                               struct encoder_value *value, struct why *why)
+{
+    struct encode_call *call = arg;
+    lua_State *lua = call->lua;
+
+    vm_check_deadline(lua);
+    if (schema->type == REGISTRY_JSON) {
+        if (str_is_null(value->json)) {
+            arena_reset(&tm_host_of(lua)->scratch);
+            tm_out_begin(lua);
+            luajson_encode_field(lua, ARGUMENT_VALUE,
+                                 &(struct spelling_field){0});
+            tm_out_push(lua);
+            value->json = tm_check_str(lua, -1);
+        }
+        return tm_schema_validate(lua, schema, value->json, why);
+    }
+    tm_schema_load_detailed(lua, registry, schema);
+    if (value->datum == NULL) {
+        struct datum *root = ARENA_NEW(call->arena, struct datum);
+
+        lua_pushvalue(lua, ARGUMENT_VALUE);
+        encode_take(call, &(struct spelling_field){0}, root);
+        lua_pop(lua, 1);
+        value->datum = root;
+    }
+    return ERR_NONE;
+}
+
+static void encode_read_options(lua_State *lua, struct encoder_options *options)
+{
+    luaL_checktype(lua, ARGUMENT_OPTIONS, LUA_TTABLE);
+    for (lua_pushnil(lua); lua_next(lua, ARGUMENT_OPTIONS) != 0;
+         lua_pop(lua, 1)) {
+        struct str name =
+            lua_type(lua, -2) == LUA_TSTRING ? tm_check_str(lua, -2) : STR_NULL;
+        lua_Integer version = lua_tointeger(lua, -1);
+
+        if (str_eq(name, STR_LIT("version")) && version > 0 &&
+            version <= INT32_MAX) {
+            options->version = (int32_t)version;
+        } else if (str_eq(name, STR_LIT("message")) &&
+                   lua_type(lua, -1) == LUA_TSTRING) {
+            options->message = tm_check_str(lua, -1);
+        } else {
+            luaL_argerror(lua, ARGUMENT_OPTIONS,
+                          "the options are version, a number from 1, and "
+                          "message, a string");
+        }
+    }
+}
+
+int tm_schema_encode(lua_State *lua)
+{
+    struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    struct encode_call call = {.lua = lua, .arena = &own->encoding};
+    struct encoder_options options = {.subject =
+                                          tm_check_str(lua, ARGUMENT_SUBJECT),
+                                      .prepare = encode_prepare,
+                                      .arg = &call};
+    struct str bytes;
+    struct why why;
+
+    luaL_argcheck(lua, !lua_isnoneornil(lua, ARGUMENT_VALUE), ARGUMENT_VALUE,
+                  "the value is nil; for a null, use tm.NULL");
+    if (arena_used_bytes(call.arena) > ENCODE_KEPT_BYTES) {
+        arena_reset(call.arena);
+    }
+    if (!lua_isnoneornil(lua, ARGUMENT_OPTIONS)) {
+        encode_read_options(lua, &options);
+    }
+    if (encoder_write(&own->decoder, &options, &(struct encoder_value){0},
+                      call.arena, &bytes, &why)) {
+        /* The collector runs by itself only while a plugin is loaded. */
+        bool is_loading = own->decoder.registry == NULL &&
+                          own->decoder.look_up == NULL &&
+                          lua_gc(lua, LUA_GCISRUNNING) != 0;
+
+        return luaL_error(
+            lua, "%s",
+            is_loading ? "tm.schema.encode works only in hooks that get records"
+                       : why.text);
+    }
+    tm_out_begin(lua);
+    tm_out_add(lua, bytes);
+    tm_out_push(lua);
+    return 1;
+}
