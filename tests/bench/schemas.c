@@ -1,12 +1,17 @@
-/* schemas.c - the time to check and to decode one value by its schema.
+/* schemas.c - the time to check, decode and encode one value by its schema.
  *
  *   schemas TYPE FORM VALUE ROUNDS      FORM and VALUE are in Base64
  *
- * Prints the microseconds of CPU time for both, and the value's JSON. */
+ * Prints the microseconds of CPU time to check it, to decode it, and to encode
+ * it from JSON and from Lua; then its JSON. */
 #include "base/base64.h"
 #include "base/must.h"
 #include "metadata/model/registry_core.h"
-#include "plugin/format/decoder.h"
+#include "plugin/format/encoder.h"
+#include "plugin/host/plugin_globals.h"
+#include "plugin/host/validator.h"
+#include "plugin/lua/vm.h"
+#include "plugin/tm/tm.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +21,67 @@ static void print_us_each(clock_t start, long rounds)
 {
     printf("%f ",
            (double)(clock() - start) * 1e6 / CLOCKS_PER_SEC / (double)rounds);
+}
+
+struct sample {
+    struct str json;
+    struct str value;
+    long rounds;
+};
+
+static int encode_in_lua(lua_State *lua)
+{
+    const struct sample *sample = lua_touserdata(lua, 1);
+
+    plugin_globals_open(lua);
+    validator_install(lua);
+    vm_load_text(lua,
+                 STR_LIT("local json, size, rounds = ...\n"
+                         "local value = tm.json.decode(json)\n"
+                         "for _ = 1, rounds do\n"
+                         "  assert(#tm.schema.encode('s', value) <= size)\n"
+                         "end"),
+                 "=bench");
+    lua_pushlstring(lua, sample->json.ptr, sample->json.len);
+    lua_pushinteger(lua, (lua_Integer)sample->value.len);
+    lua_pushinteger(lua, sample->rounds);
+    lua_call(lua, 3, 0);
+    return 0;
+}
+
+static void time_encoding(struct registry_schema schema, struct sample sample)
+{
+    const struct encoder_options options = {.subject = STR_LIT("s")};
+    const struct allowance time = {.base_ns = INT64_C(100000000000)};
+    struct registry *registry = registry_draft(NULL);
+    struct tm_host host = {.schemas.decoder.registry = registry};
+    clock_t start = clock();
+    struct str bytes;
+    struct why why;
+    struct vm vm;
+
+    schema.text = schema.form;
+    registry_put_schema(registry, &schema);
+    registry_put_version(registry,
+                         &(struct registry_version){.subject = options.subject,
+                                                    .version = 1,
+                                                    .schema_id = schema.id});
+    for (long i = 0; i < sample.rounds; i++) {
+        arena_reset(&host.scratch);
+        must(!encoder_write(&host.schemas.decoder, &options,
+                            &(struct encoder_value){.json = sample.json},
+                            &host.scratch, &bytes, &why));
+        must(str_eq(bytes, sample.value));
+    }
+    print_us_each(start, sample.rounds);
+    must(!vm_open(&vm, 16 << 20, 1000, &why));
+    vm.host = &host;
+    start = clock();
+    must(!vm_run_watched(&vm, encode_in_lua, &sample, time, &why));
+    print_us_each(start, sample.rounds);
+    vm_close(&vm);
+    tm_host_fini(&host);
+    registry_unref(registry);
 }
 
 int main(int argc, char **argv)
@@ -43,6 +109,7 @@ int main(int argc, char **argv)
         must(decoder_json(&schema, value, &output, &json, &why) == ERR_NONE);
     }
     print_us_each(start, rounds);
+    time_encoding(schema, (struct sample){json, value, rounds});
     printf("%.*s\n", STR_ARG(json));
     arena_reset(&output);
     arena_reset(&input);

@@ -20,6 +20,7 @@ from results import Row, above, expect, progress, spread
 
 CONNECTIONS, READS, ROUNDS = 8, 16_000, 1_000_000
 READS_MIN, REGISTER_MS, CHECK_US, DECODE_US = 5000, 20, 1, 2  # the goals
+ENCODE_US = 3
 GROWTH_MAX = 12  # for ten times the versions
 PASSWORD = b"open sesame 123"
 # Fields of these types take about 100 B in both formats.
@@ -169,13 +170,13 @@ def registrations(broker: Broker) -> Iterator[Row]:
 
 
 def value_us(kind: str, form: bytes, value: bytes) -> list[list[float]]:
-    """The times to check the value, and those to decode it."""
+    """The times to check and decode the value, and to encode JSON and Lua."""
     turns = [subprocess.check_output(
         [OUT / "schemas", kind.upper(), base64.b64encode(form),
          base64.b64encode(b"\0\0\0\0\1" + value), str(int(ROUNDS * SCALE))],
-        timeout=120).split(maxsplit=2) for _ in range(PAIRS)]
-    expect(json.loads(turns[0][2]), VALUE, f"the decoded {kind}")
-    return [[float(turn[i]) for turn in turns] for i in (0, 1)]
+        timeout=120).split(maxsplit=4) for _ in range(PAIRS)]
+    expect(json.loads(turns[0][4]), VALUE, f"the decoded {kind}")
+    return [[float(turn[i]) for turn in turns] for i in range(4)]
 
 
 def values(broker: Broker) -> Iterator[Row]:
@@ -183,13 +184,16 @@ def values(broker: Broker) -> Iterator[Row]:
                          schemaType="PROTOBUF")["id"]
     file = base64.b64decode(
         broker.call(f"/schemas/ids/{number}?format=serialized")["schema"])
-    scan, _ = value_us("JSON", b"{}", json.dumps(VALUE).encode())
+    scan, *_ = value_us("JSON", b"{}", json.dumps(VALUE).encode())
     for kind, form in (("Avro", avro().encode()),
                        ("Protobuf", b"\x0a" + varint(len(file)) + file)):
-        check, decode = value_us(kind, form, encode(kind == "Avro"))
+        check, decode, *written = value_us(kind, form, encode(kind == "Avro"))
         yield row(f"check {kind}, µs", check, "scan its JSON", scan, CHECK_US)
         yield row(f"decode {kind}, µs", decode, "scan its JSON", scan,
                   DECODE_US)
+        for source, own in zip(("JSON", "Lua"), written, strict=True):
+            yield row(f"encode {kind} from {source}, µs", own, "scan its JSON",
+                      scan, ENCODE_US)
 
 
 def growth(broker: Broker) -> Iterator[Row]:

@@ -12,8 +12,9 @@ from lane_clients import Producing
 from lanes import TOPIC, Splitter, numbers
 from letters import DLQ, read_both
 from records import batch, batches, on_disk
+from registries import AdminRegistry, framed, record
 from short_run import ShortRun
-from sifting import stored_batches
+from sifting import stored_batches, write_plugins
 from waiting import until
 
 POLICY_VIOLATION, OUT_OF_ORDER = 44, 45
@@ -37,10 +38,11 @@ def test_killed_before_each_write_and_sync(each, file):
         run.live_on("nothing")
 
 
-def leave_only_a_receipt(node, stamp):
+def leave_only_a_receipt(node, stamp=None):
     """Kills the broker between the receipt of a batch and its parts."""
     arm = node.folder / "arm"
-    letters.configure(node, stamp)
+    if stamp is not None:
+        letters.configure(node, stamp)
     node.start(FAULT_PATHS="/log/__lanes.orders-0/00000000000000000000.log",
                FAULT_CALLS="sync", FAULT_HOW="kill", FAULT_AT=1, FAULT_ARM=arm)
     with node.connect() as connection:
@@ -72,6 +74,25 @@ def test_a_retry_is_encoded_by_the_new_codec(node):
     assert read_both(node) == [[b"s-0-", b"s-3-"], [b"s-1-"]]
     part, = on_disk(node.data / "log", TOPIC)
     assert next(part.records())[2] != b"s-0-"
+
+
+def test_a_retry_that_encodes_survives_a_registration(node):
+    def register(**fields):
+        return AdminRegistry(node.data).register("s", record(**fields))
+
+    letters.configure(node)
+    write_plugins(node.folder / "plugins", sift=letters.script().replace(
+        'record.value .. "1"', 'tm.schema.encode("s", { v = record.value })'))
+    node.start()
+    register(v="string")
+    node.stop()
+    producer = leave_only_a_receipt(node)
+    node.start()
+    second = register(v="string", n=("int", 1))
+    register(n="int")  # the values do not fit this version
+    producer.run(node, 1)
+    assert read_both(node) == [
+        [framed(second, b"\x08s-%d-\2" % n) for n in (0, 3)], [b"s-1-"]]
 
 
 def test_a_retry_that_can_never_pass_gets_a_final_error(node):

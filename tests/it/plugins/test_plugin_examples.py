@@ -28,6 +28,7 @@ EXPECTED = {
     "SERIALIZERS large": ("total", "dddd-ddd dd ddd"),
     "DEAD-LETTERS in-euros": ("currency", "cccccccc cc !!!"),
     "FORMATS add-currency": ("currency", "-------- cc !!!"),
+    "FORMATS to-schema": ("id", "rrrrrrrr rr rrr"),  # without a registry
     "LIBRARY pseudonym": ("email", "ccrrrrrr rr rrr", "key=k"),
     "ROUTERS jobs": ("kind", "--dddddd dd ddd"),
     "views adults": ("born", "dddddddd dd ddd"),
