@@ -1,6 +1,7 @@
 /* decimal.c - compares JSON numbers with each other and with 64-bit floats. */
 #include "base/decimal.h"
 
+#include "base/jsonscan.h"
 #include "base/must.h"
 #include <math.h>
 #include <stdio.h>
@@ -13,6 +14,15 @@ enum {
 };
 
 #define DECIMAL_EXPONENT_MAX INT64_C(100000000000000000)
+
+bool decimal_is_valid(struct str text)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_value value;
+
+    return jsonscan_read(&scan, &value) && value.kind == JSONSCAN_NUMBER &&
+           value.text.len == text.len;
+}
 
 /* at: behind the "e". */
 static int64_t decimal_parse_exponent(const char *at, const char *end)

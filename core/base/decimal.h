@@ -18,6 +18,8 @@ struct decimal {
 
 /* text: a JSON number; it may have leading zeros. */
 struct decimal decimal_parse(struct str text);
+/* Whether the text is a JSON number, and nothing else. */
+bool decimal_is_valid(struct str text);
 
 /* Orders two JSON numbers of any length by their exact values, as strcmp()
  * does. 1e2 equals 100, and -0 equals 0. Exponents above 10^17 count as that.

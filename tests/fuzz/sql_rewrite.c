@@ -17,13 +17,16 @@ static sqlite3 *database(void)
 
     if (db == NULL) {
         must(sqlite3_open(":memory:", &db) == SQLITE_OK);
+        /* An FTS table has a hidden column with its own name. */
         must(sqlite3_exec(db,
                           "create table t(at integer, n integer, s text);"
+                          "create virtual table decoded using fts4(s);"
                           "create table readable_t(at text, n integer)",
                           NULL, NULL, NULL) == SQLITE_OK);
         must(sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ==
              SQLITE_OK);
         time_functions_register(db, &warning);
+        rewrite_register(db, &warning);
     }
     return db;
 }

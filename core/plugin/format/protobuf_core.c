@@ -603,7 +603,13 @@ enum err protobuf_open(const struct protobuf_reader *reader,
         out->type = file->messages[0];
         out->entry.bytes = payload;
     }
-    if (out->type == NULL || out->type->is_map_entry) {
+    if (out->type != NULL && out->type->is_map_entry) {
+        return why_set(
+            reader->why, ERR_INVALID,
+            "the indexes at byte 6 name a map of the Protobuf "
+            "schema; declare nested messages before maps, or at the top level");
+    }
+    if (out->type == NULL) {
         return why_set(reader->why, ERR_INVALID,
                        "the indexes at byte 6 name no message of the Protobuf "
                        "schema; check that the producer uses this schema");

@@ -100,16 +100,6 @@ static bool condition_bytes_contain(struct str bytes, struct str part)
             memmem(bytes.ptr, bytes.len, part.ptr, part.len) != NULL);
 }
 
-/* Whether the bytes are a JSON number, and nothing else. */
-static bool condition_is_number(struct str bytes)
-{
-    struct jsonscan scan = {.at = bytes.ptr, .end = bytes.ptr + bytes.len};
-    struct jsonscan_value value;
-
-    return jsonscan_read(&scan, &value) && value.kind == JSONSCAN_NUMBER &&
-           value.text.len == bytes.len;
-}
-
 bool condition_passes_bytes(const struct condition *c, struct str bytes,
                             const struct condition_reader *reader)
 {
@@ -120,7 +110,7 @@ bool condition_passes_bytes(const struct condition *c, struct str bytes,
         return false;
     }
     if ((c->min.kind == JSONSCAN_NUMBER || c->max.kind == JSONSCAN_NUMBER) &&
-        bytes.len > 0 && condition_is_number(bytes)) {
+        bytes.len > 0 && decimal_is_valid(bytes)) {
         field.kind = JSONSCAN_NUMBER;
     }
     return condition_is_in_range(c, &field) &&
@@ -207,6 +197,27 @@ bool condition_passes_json(const struct condition *c,
            condition_passes_text(c, start, reader) &&
            (c->contains.len == 0 ||
             condition_json_contains(value, start, c->contains));
+}
+
+struct condition_value condition_as_number(struct condition_value value)
+{
+    if (value.kind == JSONSCAN_TEXT && value.text.len > 0 &&
+        decimal_is_valid(value.text)) {
+        value.kind = JSONSCAN_NUMBER;
+    }
+    return value;
+}
+
+bool condition_passes_decimal(const struct condition *c, struct str text,
+                              const struct condition_reader *reader)
+{
+    struct condition_value field =
+        condition_as_number((struct condition_value){JSONSCAN_TEXT, text});
+
+    return !c->must_be_missing && condition_passes_list(c, &field) &&
+           condition_is_in_range(c, &field) &&
+           condition_passes_text(c, text, reader) &&
+           condition_bytes_contain(text, c->contains);
 }
 
 static bool condition_is_json(struct str bytes)

@@ -58,6 +58,8 @@ struct condition_reader condition_reader_of(struct str principal,
 
 /* Orders two struct condition_value, for qsort(): by kind, then by value. */
 int condition_order(const void *a, const void *b);
+/* Turns a text such as "12.50" into that number. Other values stay. */
+struct condition_value condition_as_number(struct condition_value value);
 
 /* Tests a key, header or value that is there. bytes: null only for a header. */
 bool condition_passes_bytes(const struct condition *condition, struct str bytes,
@@ -66,6 +68,11 @@ bool condition_passes_bytes(const struct condition *condition, struct str bytes,
 bool condition_passes_json(const struct condition *condition,
                            const struct jsonscan_value *value,
                            const struct condition_reader *reader);
+/* Tests a decimal of Avro or Protobuf. condition: condition_as_number() has
+ * converted its values and bounds. */
+bool condition_passes_decimal(const struct condition *condition,
+                              struct str text,
+                              const struct condition_reader *reader);
 /* Whether a key or value has the text of `contains`, also behind JSON's
  * escapes. bytes: null is accepted. */
 bool condition_is_found_in(const struct condition *condition, struct str bytes);

@@ -250,6 +250,14 @@ static void condition_take_test(const struct given *test, struct condition *out)
     }
 }
 
+/* A decimal can lie between "200" and "1000", although no text does. */
+static bool condition_is_decimal_range(const struct condition *c)
+{
+    return c->place == CONDITION_JSON && decimal_is_valid(c->min.text) &&
+           decimal_is_valid(c->max.text) &&
+           decimal_compare(c->min.text, c->max.text) <= 0;
+}
+
 static void condition_check_range(const struct given *entry,
                                   const struct condition *c)
 {
@@ -259,7 +267,8 @@ static void condition_check_range(const struct given *entry,
     if (c->min.kind != c->max.kind) {
         given_refuse(entry,
                      "min and max must both be numbers, or both be text");
-    } else if (condition_order(&c->min, &c->max) > 0) {
+    } else if (condition_order(&c->min, &c->max) > 0 &&
+               !condition_is_decimal_range(c)) {
         given_refuse(entry, "min is greater than max, so no record matches: "
                             "swap them");
     }

@@ -2,6 +2,8 @@
 #include "plugin/view/view_decoded.h"
 
 #include "base/registry.h"
+#include "metadata/model/registry_core.h"
+#include "plugin/format/json_decimals.h"
 
 static bool view_tests_value(const struct where *where)
 {
@@ -19,13 +21,23 @@ bool view_decoded_shows(const struct topic_view *view,
                         const struct record *record,
                         const struct condition_reader *reader)
 {
-    if (registry_has_prefix(record->value) && view_tests_value(&view->where)) {
+    const struct registry_schema *schema =
+        registry_has_prefix(record->value) && view_tests_value(&view->where)
+            ? decoder_find(decoder, record->value)
+            : NULL;
+
+    if (schema != NULL && schema->type != REGISTRY_JSON) {
+        struct json_decimals decimals;
         struct record decoded = *record;
         struct arena scratch = {0};
+        struct why why;
         bool is_shown;
 
-        decoded.value = decoder_read(decoder, record->value, &scratch);
-        is_shown = topic_view_shows(view, &decoded, reader);
+        is_shown = decoder_json_marked(schema, record->value, &scratch,
+                                       &decoded.value, &decimals, &why)
+                       ? topic_view_shows(view, record, reader)
+                       : where_matches_decoded(&view->where, &decoded,
+                                               &decimals, reader);
         arena_reset(&scratch);
         return is_shown;
     }

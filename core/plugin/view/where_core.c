@@ -5,18 +5,41 @@
 #include "plugin/view/where_core.h"
 
 #include "base/must.h"
+#include "plugin/format/json_decimals.h"
 
 /* The conditions of one JSON field; the `end` of its node. */
 struct where_link {
     const struct condition *condition;
+    struct condition for_decimals;
     const struct where_link *next;
 };
 
 struct where_walk {
     struct jsonscan scan;
     const struct condition_reader *reader;
+    const struct json_decimals *decimals;
     size_t passed_count;
 };
+
+static struct condition where_for_decimals(const struct condition *c,
+                                           struct arena *arena)
+{
+    struct condition out = *c;
+
+    out.min = condition_as_number(c->min);
+    out.max = condition_as_number(c->max);
+    if (c->values_count > 0) {
+        struct condition_value *values =
+            arena_array(arena, c->values_count, sizeof(*values));
+
+        for (size_t i = 0; i < c->values_count; i++) {
+            values[i] = condition_as_number(c->values[i]);
+        }
+        qsort(values, c->values_count, sizeof(*values), condition_order);
+        out.values = values;
+    }
+    return out;
+}
 
 struct where where_compile(const struct condition *conditions, size_t count,
                            struct arena *arena)
@@ -32,7 +55,8 @@ struct where where_compile(const struct condition *conditions, size_t count,
             struct path_node *node = path_add(&where.paths, c->name, arena);
             struct where_link *link = ARENA_NEW(arena, struct where_link);
 
-            *link = (struct where_link){c, node->end};
+            *link =
+                (struct where_link){c, where_for_decimals(c, arena), node->end};
             node->end = link;
             where.required_count += !c->must_be_missing;
         }
@@ -96,8 +120,13 @@ static bool where_field_passes(struct where_walk *walk,
                                const struct path_node *node,
                                const struct jsonscan_value *value)
 {
+    bool is_decimal = json_decimals_has(walk->decimals, value);
+
     for (const struct where_link *at = node->end; at != NULL; at = at->next) {
-        if (!condition_passes_json(at->condition, value, walk->reader)) {
+        if (is_decimal
+                ? !condition_passes_decimal(&at->for_decimals, value->text,
+                                            walk->reader)
+                : !condition_passes_json(at->condition, value, walk->reader)) {
             return false;
         }
         walk->passed_count++;
@@ -142,9 +171,11 @@ static bool where_visit(struct where_walk *walk, const struct path_node *node)
 }
 
 static bool where_json_passes(const struct where *where, struct str value,
+                              const struct json_decimals *decimals,
                               const struct condition_reader *reader)
 {
-    struct where_walk walk = {.scan = path_scan(value), .reader = reader};
+    struct where_walk walk = {
+        .scan = path_scan(value), .reader = reader, .decimals = decimals};
 
     return where_visit(&walk, &where->paths) && jsonscan_ends(&walk.scan) &&
            walk.passed_count == where->required_count;
@@ -152,6 +183,14 @@ static bool where_json_passes(const struct where *where, struct str value,
 
 bool where_matches(const struct where *where, const struct record *record,
                    const struct condition_reader *reader)
+{
+    return where_matches_decoded(where, record, NULL, reader);
+}
+
+bool where_matches_decoded(const struct where *where,
+                           const struct record *record,
+                           const struct json_decimals *decimals,
+                           const struct condition_reader *reader)
 {
     struct str value = record->value;
 
@@ -172,5 +211,6 @@ bool where_matches(const struct where *where, const struct record *record,
         }
     }
     return where->paths.children == NULL ||
-           (!str_is_null(value) && where_json_passes(where, value, reader));
+           (!str_is_null(value) &&
+            where_json_passes(where, value, decimals, reader));
 }

@@ -10,6 +10,8 @@
 #include "plugin/view/path_core.h"
 #include "wire/record.h"
 
+struct json_decimals;
+
 enum { WHERE_CONDITIONS_MAX = 64 };
 
 /* Zero has no conditions, and matches every record. */
@@ -29,6 +31,12 @@ struct where where_compile(const struct condition *conditions, size_t count,
 /* Whether all conditions hold. A tombstone meets no condition on the value. */
 bool where_matches(const struct where *where, const struct record *record,
                    const struct condition_reader *reader);
+/* The same for a decoded value, whose decimals are compared as numbers.
+ * decimals: NULL has none. */
+bool where_matches_decoded(const struct where *where,
+                           const struct record *record,
+                           const struct json_decimals *decimals,
+                           const struct condition_reader *reader);
 /* Whether the conditions on the key and the headers hold. */
 bool where_matches_key_and_headers(const struct where *where,
                                    const struct record *record,

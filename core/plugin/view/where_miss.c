@@ -1,6 +1,8 @@
 /* where_miss.c - see where_miss.h. */
 #include "plugin/view/where_miss.h"
 
+#include "plugin/format/json_decimals.h"
+
 /* Later records are only counted, so that a long search keeps its speed. */
 enum { WHERE_MISS_RECORDS_MAX = 10000 };
 
@@ -33,45 +35,52 @@ static void where_miss_begin(struct where_miss *miss)
     }
 }
 
-/* A missing field counts as null. */
-static enum jsonscan_kind where_miss_kind(struct str value, struct str path)
+/* A missing field counts as null, and a decimal as a number. */
+static enum jsonscan_kind where_miss_kind(struct str value, struct str path,
+                                          const struct json_decimals *decimals)
 {
     struct jsonscan scan = path_scan(value);
     struct str json = str_sub(scan.at, (size_t)(scan.end - scan.at));
     struct jsonscan_value field;
 
-    return jsonscan_find(json, path, &field, &scan.failed) ? field.kind
-                                                           : JSONSCAN_NULL;
+    if (!jsonscan_find(json, path, &field, &scan.failed)) {
+        return JSONSCAN_NULL;
+    }
+    return json_decimals_has(decimals, &field) ? JSONSCAN_NUMBER : field.kind;
 }
 
 static void where_miss_examine(struct where_clue *clue,
-                               const struct record *record)
+                               const struct record *record,
+                               const struct json_decimals *decimals)
 {
     const struct condition *c = clue->alone.conditions;
     struct str path = c->name;
 
-    clue->has_passed = clue->has_passed ||
-                       where_matches(&clue->alone, record, &where_miss_reader);
+    clue->has_passed =
+        clue->has_passed || where_matches_decoded(&clue->alone, record,
+                                                  decimals, &where_miss_reader);
     clue->has_field = clue->has_field ||
                       where_matches(&clue->exists, record, &where_miss_reader);
     if (clue->has_passed || c->place != CONDITION_JSON ||
         record->value.len == 0) {
         return;
     }
-    clue->has_kind[where_miss_kind(record->value, path)] = true;
+    clue->has_kind[where_miss_kind(record->value, path, decimals)] = true;
     for (size_t i = 0; !clue->has_field && i + 1 < path.len; i++) {
         if (path.ptr[i] == '.' &&
             strchr("0123456789", path.ptr[i + 1]) == NULL &&
-            where_miss_kind(record->value, str_sub(path.ptr, i)) ==
+            where_miss_kind(record->value, str_sub(path.ptr, i), NULL) ==
                 JSONSCAN_ARRAY) {
             clue->array_bytes = i;
         }
     }
 }
 
-bool where_miss_test(struct where_miss *miss, const struct record *record)
+bool where_miss_test(struct where_miss *miss, const struct record *record,
+                     const struct json_decimals *decimals)
 {
-    bool matches = where_matches(miss->where, record, &where_miss_reader);
+    bool matches = where_matches_decoded(miss->where, record, decimals,
+                                         &where_miss_reader);
 
     miss->has_match |= matches;
     if (miss->has_match || ++miss->count > WHERE_MISS_RECORDS_MAX) {
@@ -81,7 +90,7 @@ bool where_miss_test(struct where_miss *miss, const struct record *record)
         where_miss_begin(miss);
     }
     for (size_t i = 0; i < miss->where->count; i++) {
-        where_miss_examine(&miss->clues[i], record);
+        where_miss_examine(&miss->clues[i], record, decimals);
     }
     return false;
 }

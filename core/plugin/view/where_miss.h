@@ -13,9 +13,10 @@ struct where_miss {
     struct arena arena;
 };
 
-/* where_matches() for a reader without a name. Until the first match, it also
- * notes why records fail. */
-bool where_miss_test(struct where_miss *miss, const struct record *record);
+/* where_matches_decoded() for a reader without a name. Until the first match,
+ * it also notes why records fail. */
+bool where_miss_test(struct where_miss *miss, const struct record *record,
+                     const struct json_decimals *decimals);
 /* The likely cause, valid until where_miss_fini(). Null if a record has
  * matched, or none was tested. */
 struct str where_miss_explain(struct where_miss *miss);

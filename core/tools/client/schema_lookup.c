@@ -189,8 +189,9 @@ static struct str lookup_json(struct schema_lookup *lookup, struct str bytes)
     struct str json = STR_NULL;
     struct why why;
 
-    return schema == NULL ||
-                   decoder_json(schema, bytes, &lookup->arena, &json, &why)
+    lookup->decimals.count = 0;
+    return schema == NULL || decoder_json_marked(schema, bytes, &lookup->arena,
+                                                 &json, &lookup->decimals, &why)
                ? bytes
                : json;
 }

@@ -37,7 +37,7 @@ static bool page_take(void *arg, const struct receiver_record *in)
     page->searched_count++;
     decoded = schema_lookup_decode(page->schemas, in->record);
     tested.value = decoded.value;
-    if (!where_miss_test(page->filter, &tested)) {
+    if (!where_miss_test(page->filter, &tested, &page->schemas->decimals)) {
         return true;
     }
     must(fseeko(search->line.out, 0, SEEK_SET) == 0);

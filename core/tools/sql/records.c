@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "tools/sql/decimal_watch.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
 #include "tools/sql/records_plan.h"
@@ -365,6 +366,10 @@ static int records_of_consumers(struct records_cursor *cursor,
     if (records_decoded_find(&cursor->decoded, &place, &value, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
         return SQLITE_ERROR;
+    }
+    if (cursor->options->watch != NULL) {
+        decimal_watch_see(cursor->options->watch, value,
+                          &cursor->decoded.schemas.decimals);
     }
     records_bytes(context, value);
     return SQLITE_OK;

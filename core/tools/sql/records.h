@@ -34,6 +34,7 @@ struct records_options {
     const struct sql_viewer *viewer; /* borrowed; NULL: all may be read */
     /* Borrowed, or NULL: gets the place of each key and value that is read. */
     struct records_place *read;
+    struct decimal_watch *watch; /* the same for each value of `decoded` */
 };
 
 /* Gives the connection the table temp.records. Errors: ERR_INVALID, why has

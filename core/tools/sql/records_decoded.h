@@ -11,7 +11,8 @@
 
 /* Of one cursor. Zero is valid. */
 struct records_decoded {
-    char *topic; /* private, all; NULL: none was asked about */
+    struct schema_lookup schemas; /* has the decimals of the last value */
+    char *topic; /* private from here on; NULL: none was asked about */
     bool is_as_stored;
     bool is_only_local; /* other brokers cannot be asked */
     int64_t partition;
@@ -24,7 +25,6 @@ struct records_decoded {
     struct arena arena;                   /* of that batch */
     struct records_decoded_value *values; /* its records, by offset */
     size_t values_count;
-    struct schema_lookup schemas;
 };
 
 /* A stored record. */

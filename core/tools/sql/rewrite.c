@@ -152,6 +152,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     }
     out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
     out->warning = r.warning == NULL ? "" : r.warning;
+    out->watch = r.watch;
     out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));
     for (size_t i = 0; i < count && column != NULL; i++) {
         out->is_time[i] =

@@ -15,6 +15,7 @@
 #define SQL_REWRITE_H
 
 #include "base/arena.h"
+#include "tools/sql/decimal_watch.h"
 #include "tools/sql/sql.h"
 
 struct sqlite3;
@@ -26,6 +27,7 @@ struct rewritten {
      * time itself, as max(committed_at) is. */
     bool *is_time;
     const char *warning; /* the first doubt about the query; empty: none */
+    struct decimal_watch watch;
 };
 
 /* query: prepared, so its syntax and names are valid. out: in the arena.

@@ -155,6 +155,8 @@ static void doubt_field(struct rewrite *r, struct term *term,
 void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
                    bool is_ordered)
 {
+    field_compare(r, a, b, is_ordered);
+    field_compare(r, b, a, is_ordered);
     doubt_field(r, a, b);
     doubt_field(r, b, a);
     doubt_operand(r, a, b->type, is_ordered);

@@ -54,7 +54,7 @@ static struct term *expr_computed(struct rewrite *r, size_t first,
                                   struct type type)
 {
     type.is_computed = true;
-    type.is_quoted = false;
+    type.is_quoted = type.converts_text = false;
     return expr_new(r, first, type);
 }
 
@@ -118,6 +118,7 @@ static struct type expr_cast(struct rewrite *r)
 static struct type expr_call(struct rewrite *r, struct token function)
 {
     struct term *arguments = expr_parentheses(r)->items;
+    struct type type;
 
     if (rewrite_is(r, r->at + 1, "(") && rewrite_take(r, "filter")) {
         (void)expr_parentheses(r);
@@ -131,7 +132,9 @@ static struct type expr_call(struct rewrite *r, struct token function)
     }
     function.text = token_value(function, r->arena);
     function.kind = TOKEN_WORD;
-    return type_of_call(r, function, arguments);
+    type = type_of_call(r, function, arguments);
+    type.field = field_of_call(r, function, arguments);
+    return type;
 }
 
 /* Reads from after the first name of [[schema.]table.]column. */
@@ -293,7 +296,12 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
         left->next = expr_above(r, level);
         type_compare(r, left, true);
     } else if (level >= LEVEL_SUM) {
-        type = type_of_operator(r, left, sign, expr_above(r, level));
+        struct term *right = expr_above(r, level);
+
+        type = type_of_operator(r, left, sign, right);
+        type.field = token_is(sign, "-> ->>")
+                         ? field_below(r, left->type.field, right)
+                         : NULL;
     } else {
         (void)expr_above(r, level);
     }
@@ -337,11 +345,18 @@ struct term *expr_read_all(struct rewrite *r, size_t end)
 {
     struct term *list = NULL;
     struct term **last = &list;
+    bool is_order = false;
 
     while (r->at < end) {
+        is_order |= rewrite_is(r, r->at, "order");
         if (!rewrite_take(r, ", * where group by having order limit as "
                              "distinct all")) {
             *last = expr_read(r);
+            /* In ORDER BY, a result hides a column of the same name. */
+            if (is_order && ((*last)->first != (*last)->last ||
+                             !select_has_result(r, (*last)->name))) {
+                field_order(r, *last);
+            }
             last = &(*last)->next;
         }
     }

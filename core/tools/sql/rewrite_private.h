@@ -35,11 +35,13 @@ struct type {
     bool is_made;  /* by one of SQLite's date functions */
     bool is_mixed; /* may also be another text: ifnull(expire_at, 'never') */
     bool is_year;  /* of TYPE_MISTAKEN: '2026', the start of a time as text */
-    bool is_column;   /* the value of a time column, unchanged */
-    bool is_shifted;  /* of TYPE_TIME: may be a duration, as at - x may */
-    bool is_quoted;   /* a string constant that is not empty */
-    bool is_computed; /* has no affinity, so SQLite converts no text for it */
-    double value;     /* of a constant number, also in quotes; 0: unknown */
+    bool is_column;     /* the value of a time column, unchanged */
+    bool is_shifted;    /* of TYPE_TIME: may be a duration, as at - x may */
+    bool is_quoted;     /* a string constant that is not empty */
+    bool is_computed;   /* has no affinity, so SQLite converts no text for it */
+    bool converts_text; /* to a number in a comparison, by its affinity */
+    const char *field;  /* its path in records.decoded, or NULL */
+    double value;       /* of a constant number, also in quotes; 0: unknown */
 };
 
 /* An expression, or a column of a table or query. Lists are linked by next. */
@@ -76,6 +78,7 @@ struct rewrite {
     struct sql_mistake *mistake;
     const char *warning; /* the first one, or NULL */
     const char *text;
+    struct decimal_watch watch;
 };
 
 /* ---- rewrite.c ---- */
@@ -109,6 +112,8 @@ struct term *select_table(struct rewrite *r);
 /* The type of a column that is visible here. table: null if none is named. */
 struct type select_find(const struct rewrite *r, struct str table,
                         struct str name);
+/* Whether a result of the current SELECT has this name. */
+bool select_has_result(const struct rewrite *r, struct str name);
 
 /* ---- rewrite_expr.c ---- */
 
@@ -127,6 +132,20 @@ void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
 /* Warns if the next token is a JSON path with an index in the form of
  * `--where`: 'items.0.sku'. */
 void doubt_path(struct rewrite *r);
+
+/* ---- rewrite_fields.c ---- */
+
+/* These return the path of `parent ->> step`, of a function's result, and of
+ * the column `value` of json_each(). NULL: it is not a field. */
+const char *field_below(struct rewrite *r, const char *parent,
+                        const struct term *step);
+const char *field_of_call(struct rewrite *r, struct token function,
+                          const struct term *arguments);
+const char *field_of_each(struct rewrite *r, const struct term *arguments);
+/* These note that the query orders by the term, or compares it with another. */
+void field_order(struct rewrite *r, const struct term *term);
+void field_compare(struct rewrite *r, const struct term *term,
+                   const struct term *other, bool is_ordered);
 
 /* ---- rewrite_times.c ---- */
 

@@ -65,9 +65,18 @@ struct type select_find(const struct rewrite *r, struct str table,
             return found->type;
         }
     }
+    /* The scopes lack hidden columns. */
+    if (select_is_named(name, STR_LIT("decoded"))) {
+        return (struct type){.field = ""};
+    }
     /* The alias of a join in parentheses is not recorded. */
     return str_is_null(table) ? (struct type){0}
                               : select_find(r, STR_NULL, name);
+}
+
+bool select_has_result(const struct rewrite *r, struct str name)
+{
+    return select_column(r->scope->results, STR_NULL, name) != NULL;
 }
 
 /* Appends a column at *last; gives the place for the next one. */
@@ -176,6 +185,7 @@ struct term *select_table(struct rewrite *r)
             }
         }
     }
+    r->watch.tables_count += select_is_named(name, STR_LIT("records"));
     return select_stored(r, schema, name);
 }
 
@@ -198,6 +208,7 @@ static struct str select_alias(struct rewrite *r, size_t end)
 struct deferred {
     size_t first;
     size_t end;
+    struct term *each; /* for the arguments of json_each(): its `value` */
     struct deferred *next;
 };
 
@@ -206,7 +217,7 @@ static void select_defer(struct rewrite *r, struct deferred **list,
 {
     struct deferred *it = ARENA_NEW(r->arena, struct deferred);
 
-    *it = (struct deferred){first, end, *list};
+    *it = (struct deferred){first, end, NULL, *list};
     *list = it;
 }
 
@@ -232,6 +243,10 @@ static struct term *select_source(struct rewrite *r, size_t end,
         name = select_name(r, r->at - 1);
         if (rewrite_is(r, r->at, "(")) {
             select_defer(r, later, r->at, rewrite_skip(r, r->at));
+            if (select_is_named(name, STR_LIT("json_each"))) {
+                (*later)->each =
+                    select_column(columns, STR_NULL, STR_LIT("value"));
+            }
             r->at = rewrite_skip(r, r->at);
         }
     }
@@ -291,6 +306,22 @@ static struct term *select_joins(struct rewrite *r, size_t end,
     }
     r->depth--;
     return columns;
+}
+
+/* Reads the arguments of each json_each() early, from left to right, because
+ * the type of its column `value` depends on them. */
+static void select_read_each(struct rewrite *r, struct deferred *list)
+{
+    if (list == NULL) {
+        return;
+    }
+    select_read_each(r, list->next);
+    if (list->each != NULL) {
+        r->at = list->first + 1;
+        list->each->type.field =
+            field_of_each(r, expr_read_all(r, list->end - 1));
+        list->first = list->end;
+    }
 }
 
 /* ---- results ---- */
@@ -366,6 +397,7 @@ static struct term *select_core(struct rewrite *r, size_t end)
     r->at = from + 1;
     scope.columns = select_joins(r, rest, &later);
     r->scope = &scope;
+    select_read_each(r, later);
     r->at = results;
     scope.results = select_results(r, from);
     select_defer(r, &later, rest, end);
@@ -421,6 +453,32 @@ static void select_with(struct rewrite *r, struct scope *scope, size_t end)
     } while (rewrite_take(r, ","));
 }
 
+/* Notes the results that ORDER BY refers to by their names or positions. */
+static void select_order(struct rewrite *r, const struct term *columns,
+                         size_t first, size_t end)
+{
+    end = select_seek(r, first, end, "limit");
+    for (size_t at = select_seek(r, first, end, "order") + 2; at < end;
+         at = select_seek(r, at, end, ",") + 1) {
+        struct str name = select_name(r, at);
+        int64_t position;
+
+        if (at + 1 < end &&
+            !rewrite_is(r, at + 1, ", asc desc nulls collate")) {
+            continue;
+        }
+        if (!str_to_i64(name, &position) || position < 0) {
+            position = 0;
+        }
+        for (const struct term *it = columns; it != NULL; it = it->next) {
+            if (--position == 0 || select_is_named(it->name, name)) {
+                field_order(r, it);
+                break;
+            }
+        }
+    }
+}
+
 /* table: the common table that this query defines, or NULL. It gets the columns
  * after the first SELECT, because the later ones may be recursive. */
 static struct term *select_query(struct rewrite *r, size_t end,
@@ -428,6 +486,7 @@ static struct term *select_query(struct rewrite *r, size_t end,
 {
     struct scope scope = {.outer = r->scope};
     struct term *columns = NULL;
+    size_t first = r->at;
     size_t compound = end;
 
     if (!rewrite_enter(r)) {
@@ -457,6 +516,7 @@ static struct term *select_query(struct rewrite *r, size_t end,
         compound = next;
         r->at = next + 1 + rewrite_is(r, next + 1, "all");
     }
+    select_order(r, columns, first, end);
     r->scope = scope.outer;
     r->depth--;
     return columns;

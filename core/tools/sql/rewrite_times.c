@@ -62,7 +62,8 @@ struct type type_of_column(const char *table, const char *name,
                              ? sqlite3_stricmp(declared, "integer") == 0
                              : sqlite3_strglob("*_ms", name) == 0;
 
-        return type_of(is_number ? TYPE_NUMBER : TYPE_UNKNOWN);
+        return (struct type){.kind = is_number ? TYPE_NUMBER : TYPE_UNKNOWN,
+                             .converts_text = is_number};
     }
     type.is_column = true;
     return is_text ? type_of(TYPE_STAMP) : type;
@@ -93,13 +94,13 @@ struct type type_of_string(struct str value)
     return type;
 }
 
-struct type type_either(struct type a, struct type b)
+static struct type type_common(struct type a, struct type b)
 {
     if (a.kind == TYPE_NULL || b.kind == TYPE_NULL) {
         return a.kind == TYPE_NULL ? b : a;
     }
     if (b.kind != a.kind && a.kind != TYPE_TIME && type_is_time(b)) {
-        return type_either(b, a);
+        return type_common(b, a);
     }
     if (a.kind == TYPE_TIME && b.kind == TYPE_TIME && a.unit_ms != b.unit_ms) {
         return type_of(TYPE_DERIVED);
@@ -123,6 +124,14 @@ struct type type_either(struct type a, struct type b)
     a.is_computed &= b.is_computed;
     a.value = a.value == b.value ? a.value : 0;
     return a;
+}
+
+struct type type_either(struct type a, struct type b)
+{
+    struct type type = type_common(a, b);
+
+    type.field = a.field != NULL ? a.field : b.field;
+    return type;
 }
 
 /* ---- conversions ---- */
@@ -596,7 +605,7 @@ struct type type_of_cast(struct type from, struct token to)
     from.is_column = from.is_mixed = false;
     return from.kind == TYPE_TIME || from.kind == TYPE_DERIVED
                ? from
-               : type_of(TYPE_NUMBER);
+               : (struct type){.kind = TYPE_NUMBER, .converts_text = true};
 }
 
 static bool type_is_literal(const struct rewrite *r, const struct term *term,

@@ -48,6 +48,7 @@ struct sql {
     struct history_live *history;
     struct permit permit;
     struct records_place read;
+    struct decimal_watch watch;
     int64_t now_ms;     /* when the query began */
     struct why warning; /* the first one of the query; empty: none */
 };
@@ -160,7 +161,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
                                       .disk = disk_real(),
                                       .permit = &sql->permit,
                                       .viewer = sql->options.viewer,
-                                      .read = &sql->read};
+                                      .read = &sql->read,
+                                      .watch = &sql->watch};
     enum err err;
 
     for (size_t i = 0; i < ARRAY_COUNT(functions); i++) {
@@ -362,6 +364,7 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     err = rewrite_query(query->statement, &query->arena, &query->rewritten,
                         mistake);
     (void)why_set(&sql->warning, ERR_INVALID, "%s", query->rewritten.warning);
+    sql->watch = query->rewritten.watch;
     if (err || str_is_null(query->rewritten.text)) {
         return err;
     }
@@ -418,6 +421,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
         if (is_good && !err && sink->warn) {
+            decimal_watch_warn(&sql->watch, &sql->warning);
             sql_warn(sql, sink);
         }
     }
@@ -427,6 +431,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         records_json_explain(sql->db, &sql->read, &mistake->why);
     }
     sqlite3_finalize(query.statement);
+    sql->watch = (struct decimal_watch){0};
     arena_reset(&query.arena);
     *at = end == NULL ? text.len : (size_t)(end - text.ptr);
     return err;

@@ -142,7 +142,7 @@ static bool consume_take(void *arg, const struct receiver_record *in)
     }
     job->uncommitted = true;
     tested.value = decoded.value;
-    if (!where_miss_test(&job->miss, &tested)) {
+    if (!where_miss_test(&job->miss, &tested, &job->schemas.decimals)) {
         return !client_stop;
     }
     if (job->json) {
