@@ -91,7 +91,8 @@ static void http_write_header(struct http_conn *conn, FILE *out,
     char date[64] = "";
 
     /* Unread content must not be taken for the next request. */
-    conn->keeps_alive = conn->keeps_alive && conn->content.left_bytes == 0;
+    conn->keeps_alive = conn->keeps_alive && conn->content.left_bytes == 0 &&
+                        !conn->content.is_chunked && conn->content.refusal == 0;
     gmtime_r(&now, &tm);
     strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", &tm);
     fprintf(out,

@@ -3,6 +3,7 @@
 #define HTTP_HTTP_PRIVATE_H
 
 #include "base/trace.h"
+#include "io/http/http_chunks.h"
 #include "io/http/http_server.h"
 #include "io/net/tls_queue.h"
 #include "io/loop/loop.h"
@@ -34,6 +35,10 @@ struct http_content {
     uint64_t left_bytes; /* that the client has yet to send */
     char *bytes;         /* from mem_ */
     size_t count;
+    size_t capacity; /* of bytes; it is part of contents_bytes */
+    bool is_chunked; /* then left_bytes is 0 */
+    struct http_chunks chunks;
+    int refusal; /* see http_conn_content_refusal() */
     bool expects_continue;
     void (*done)(void *arg,
                  struct str content); /* NULL: it is not being read */
@@ -84,7 +89,7 @@ void http_conn_free_maybe(struct http_conn *conn);
 
 /* http_content.c */
 
-/* Moves bytes that came to the content. True: it is whole. */
+/* Moves bytes that came to the content. True: it is whole, or refused. */
 bool http_content_gather(struct http_conn *conn);
 /* Hands the content to its reader, if it has one. */
 void http_content_end(struct http_conn *conn);

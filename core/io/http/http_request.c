@@ -20,6 +20,8 @@ struct http_header {
     unsigned counts[HTTP_FIELDS];
     uint64_t content_bytes; /* UINT64_MAX: there is no Content-Length */
     bool has_transfer_encoding;
+    unsigned codings; /* the number of such fields */
+    bool is_chunked;  /* and there is no other coding */
     bool expects_continue;
     bool keeps_alive;
     bool is_whole;
@@ -35,6 +37,7 @@ static const char *const http_field_names[HTTP_FIELDS] = {
     [HTTP_FIELD_CONTENT_TYPE] = "Content-Type",
     [HTTP_FIELD_ACCEPT_ENCODING] = "Accept-Encoding",
     [HTTP_FIELD_IF_NONE_MATCH] = "If-None-Match",
+    [HTTP_FIELD_ACCEPT] = "Accept",
 };
 
 bool http_text_is(struct str text, const char *other)
@@ -118,6 +121,12 @@ static int http_header_value(http_parser *parser, const char *at, size_t bytes)
             header->counts[i]++;
         }
     }
+    if (http_text_is(http_trim(header->name), "Transfer-Encoding")) {
+        header->is_chunked =
+            ++header->codings == 1 &&
+            http_text_is(header->name, "Transfer-Encoding") &&
+            http_text_is(http_trim(str_sub(at, bytes)), "chunked");
+    }
     if (http_text_is(header->name, "Expect")) {
         header->expects_continue =
             http_text_is(http_trim(str_sub(at, bytes)), "100-continue");
@@ -129,7 +138,8 @@ static int http_header_fields_end(http_parser *parser)
 {
     struct http_header *header = parser->data;
 
-    header->has_transfer_encoding = parser->uses_transfer_encoding;
+    header->has_transfer_encoding =
+        parser->uses_transfer_encoding || header->codings > 0;
     header->content_bytes = parser->content_length;
     header->keeps_alive = http_should_keep_alive(parser) != 0;
     return 1; /* whatever follows is not read as a body */
@@ -200,12 +210,18 @@ static int http_check_method(const http_parser *parser,
     if ((parser->method == HTTP_POST && rules->takes_post) ||
         ((parser->method == HTTP_PUT || is_delete) &&
          rules->takes_put_and_delete)) {
-        return (has_length || is_delete) && !header->has_transfer_encoding
-                   ? 200
-                   : http_refuse(why, 411,
-                                 "A %s needs Content-Length, and must not "
-                                 "have Transfer-Encoding.",
-                                 method);
+        bool takes_chunks =
+            rules->chunked_bytes_max > 0 && parser->http_minor == 1;
+
+        if (header->has_transfer_encoding
+                ? takes_chunks && header->is_chunked && !has_length
+                : has_length || is_delete) {
+            return 200;
+        }
+        return http_refuse(why, 411, "A %s needs Content-Length, %s.", method,
+                           takes_chunks
+                               ? "or else Transfer-Encoding: chunked"
+                               : "and must not have Transfer-Encoding");
     }
     if (parser->method != HTTP_GET && parser->method != HTTP_HEAD) {
         return http_refuse(why, 405, "This server answers %s, not %s.",
@@ -252,7 +268,7 @@ static int http_check(const http_parser *parser,
                            (int)MIN(host.len, (size_t)100), host.ptr);
     }
     for (int i = 0; i < HTTP_FIELDS && rules->takes_post; i++) {
-        if (header->counts[i] > 1) {
+        if (header->counts[i] > 1 && i != HTTP_FIELD_ACCEPT) {
             return http_refuse(why, 400, "A request has at most one %s field.",
                                http_field_names[i]);
         }
@@ -300,6 +316,7 @@ int http_request_read(struct str header, const struct http_rules *rules,
                     : str_sub(found.url.ptr, (size_t)(query - found.url.ptr)),
         .content_bytes =
             found.content_bytes == UINT64_MAX ? 0 : found.content_bytes,
+        .is_chunked = found.is_chunked,
         .is_post = parser.method == HTTP_POST,
         .expects_continue = found.expects_continue && parser.http_minor != 0,
         .is_head = parser.method == HTTP_HEAD,

@@ -1,5 +1,5 @@
 /* http_request.h - reads the header of an HTTP request: GET, HEAD, DELETE, and
- * POST and PUT with one Content-Length.
+ * POST and PUT with one Content-Length or with chunks.
  *
  * Pure; any thread. The bytes are read by the library http-parser. */
 #ifndef HTTP_HTTP_REQUEST_H
@@ -19,6 +19,7 @@ enum http_field {
     HTTP_FIELD_CONTENT_TYPE,
     HTTP_FIELD_ACCEPT_ENCODING,
     HTTP_FIELD_IF_NONE_MATCH,
+    HTTP_FIELD_ACCEPT, /* it may be repeated; the last one counts */
     HTTP_FIELDS,
 };
 
@@ -30,6 +31,7 @@ struct http_rules {
     /* It also refuses a request that repeats an enum http_field. */
     bool takes_post;
     bool takes_put_and_delete; /* only with takes_post */
+    size_t chunked_bytes_max;  /* of a content in chunks; 0: it is refused */
 };
 
 struct http_request {
@@ -38,6 +40,7 @@ struct http_request {
     struct str path;    /* "/metrics", without "?" and what follows it */
     struct str fields[HTTP_FIELDS]; /* null: it was not sent */
     uint64_t content_bytes;         /* that follow the header */
+    bool is_chunked;                /* a content of unknown length follows */
     bool is_post;
     bool expects_continue; /* the client waits before it sends the content */
     bool is_head;          /* the client wants the header of the answer only */

@@ -132,6 +132,7 @@ static void http_conn_ask(struct http_conn *conn, size_t header_bytes)
     conn->is_1_0 = request.is_1_0;
     conn->keeps_alive = request.keeps_alive && status == 200;
     conn->content.left_bytes = request.content_bytes;
+    conn->content.is_chunked = request.is_chunked;
     conn->content.expects_continue = request.expects_continue;
     http_conn_take(conn);
     if (status == 200) {
@@ -165,14 +166,15 @@ static void http_conn_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
 static void http_conn_next_content(struct http_conn *conn)
 {
     bool has_ended = false;
+    bool is_over;
 
-    while (!http_content_gather(conn)) {
+    while (!(is_over = http_content_gather(conn))) {
         has_ended = conn->tls != NULL && !http_tls_decrypt(conn);
         if (conn->count == 0) {
             break;
         }
     }
-    if (conn->content.left_bytes == 0) {
+    if (is_over) {
         http_content_end(conn);
     } else if (has_ended) {
         http_conn_close(conn);

@@ -73,12 +73,16 @@ size_t http_server_unsent_bytes(const struct http_server *server);
 /* Reads the content of a request, whose length the handler has accepted.
  * Without this call, the connection ends after the answer.
  * done: never within handle, else perhaps at once; then the answer is due.
- * content: valid until done returns; null if the client has gone.
+ * content: valid until done returns; null if the client has gone, or its
+ * chunks were refused.
  * False: the server reads too much content already, or the connection has
  * ended; done is not called. */
 MUST_USE bool
 http_conn_read_content(struct http_conn *conn,
                        void (*done)(void *arg, struct str content), void *arg);
+/* Why the chunks of a content were refused: 400 (they are malformed), 413 (they
+ * exceed chunked_bytes_max) or 503 (the server is busy). 0: they were not. */
+int http_conn_content_refusal(const struct http_conn *conn);
 
 /* A whole answer; all of it is copied. */
 struct http_answer {

@@ -7,6 +7,8 @@
 
 #define EXCHANGE_TYPE "application/vnd.schemaregistry.v1+json"
 #define EXCHANGE_BUSY "the schema registry is busy: try again later"
+#define EXCHANGE_LARGE                                                         \
+    "the request exceeds 4 MiB; a schema with its references may have 1 MiB"
 
 enum {
     /* For waiting requests, and again for unread answers. Large requests may
@@ -19,6 +21,7 @@ struct registry_exchange {
     struct registry_call call;
     struct registry_login login;
     struct principal principal;
+    const char *type; /* of the answer */
     size_t held_bytes;
     struct arena arena;
 };
@@ -70,13 +73,14 @@ static void exchange_done(struct registry_call *call,
 {
     struct registry_exchange *exchange =
         container_of(call, struct registry_exchange, call);
+    const char *type = exchange->type;
 
     if (answer->body.len > HTTP_SERVER_SMALL_CONTENT_BYTES &&
         http_server_unsent_bytes(exchange->login.site->server) >
             HELD_BYTES_MAX) {
         exchange_fail(exchange, 503, EXCHANGE_BUSY);
     } else {
-        http_conn_answer(exchange_free(exchange), answer->status, EXCHANGE_TYPE,
+        http_conn_answer(exchange_free(exchange), answer->status, type,
                          answer->body);
     }
 }
@@ -101,7 +105,19 @@ static void exchange_call(void *arg, struct str content)
     struct registry_http *http = exchange->login.site->http;
     struct registry_call *call = &exchange->call;
     bool is_large = content.len > HTTP_SERVER_SMALL_CONTENT_BYTES;
+    int refusal = http_conn_content_refusal(exchange->login.conn);
 
+    if (refusal == 413) {
+        exchange_send_error(exchange_free(exchange), 42209, NULL,
+                            EXCHANGE_LARGE);
+        return;
+    }
+    if (refusal == 400) {
+        exchange_fail(exchange, 400,
+                      "the chunks of the body are malformed: check the client "
+                      "and its proxy, or send Content-Length");
+        return;
+    }
     exchange->held_bytes =
         OVERHEAD_BYTES + call->request.target.len + content.len;
     http->held_bytes += exchange->held_bytes;
@@ -138,13 +154,39 @@ static void exchange_logged_in(struct registry_login *login,
     }
 }
 
-static bool exchange_is_json(struct str field)
+/* The JSON type that a media type with parameters names, or NULL. */
+static const char *exchange_json_type(struct str field)
 {
+    static const char *const types[] = {EXCHANGE_TYPE,
+                                        "application/vnd.schemaregistry+json",
+                                        "application/json"};
     struct str type = http_list_next(&field, ';');
 
-    return http_text_is(type, EXCHANGE_TYPE) ||
-           http_text_is(type, "application/vnd.schemaregistry+json") ||
-           http_text_is(type, "application/json");
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        if (http_text_is(type, types[i])) {
+            return types[i];
+        }
+    }
+    return NULL;
+}
+
+/* The first JSON type that the client accepts. */
+static const char *exchange_answer_type(struct str accepted)
+{
+    const char *type = NULL;
+
+    while (type == NULL && accepted.len > 0) {
+        type = exchange_json_type(http_list_next(&accepted, ','));
+    }
+    return type != NULL ? type : EXCHANGE_TYPE;
+}
+
+/* A web page can send none of these types without the server's consent. */
+static bool exchange_is_json(struct str field)
+{
+    return exchange_json_type(field) != NULL ||
+           http_text_is(http_list_next(&field, ';'),
+                        "application/octet-stream");
 }
 
 /* Gives 0, or the error code of the refusal and its *message. */
@@ -158,11 +200,12 @@ static int exchange_check(const struct registry_site *site,
         return 40301;
     }
     if (request->content_bytes > REGISTRY_BODY_BYTES_MAX) {
-        *message = "the request exceeds 4 MiB; a schema with its references "
-                   "may have 1 MiB";
+        *message = EXCHANGE_LARGE;
         return 42209;
     }
-    if (request->content_bytes > 0 &&
+    /* Proxies also send the empty body of a DELETE in chunks. */
+    if ((request->content_bytes > 0 ||
+         (request->is_chunked && strcmp(request->method, "DELETE") != 0)) &&
         !exchange_is_json(request->fields[HTTP_FIELD_CONTENT_TYPE])) {
         *message = "the request needs Content-Type: application/json "
                    "or " EXCHANGE_TYPE;
@@ -184,6 +227,7 @@ void registry_exchange_start(void *site, struct http_conn *conn,
         return;
     }
     exchange = MEM_NEW(struct registry_exchange);
+    exchange->type = exchange_answer_type(request->fields[HTTP_FIELD_ACCEPT]);
     exchange->login = (struct registry_login){
         .site = site, .conn = conn, .done = exchange_logged_in};
     exchange->call.request = (struct registry_request){

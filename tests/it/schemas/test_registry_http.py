@@ -19,6 +19,7 @@ pytestmark = pytest.mark.ours
 CONSOLE = {"listeners.3.bind": "127.0.0.1:0", "listeners.3.http": "true",
            "listeners.3.console": "true"}
 JSON = "Content-Type: application/json"
+CHUNKED = "Transfer-Encoding: chunked"
 
 
 @pytest.fixture(scope="module")
@@ -38,10 +39,10 @@ def header(start, *fields, host="localhost"):
         [f"{start} HTTP/1.1", f"Host: {host}", *fields, "", ""]).encode()
 
 
-def receive(raw, method="GET"):
+def receive(raw, method="GET", kind=TYPE):
     answer = http.client.HTTPResponse(raw, method=method)
     answer.begin()
-    assert answer.headers["Content-Type"] == TYPE
+    assert answer.headers["Content-Type"] == kind
     answer.json = json.loads(answer.read() or "null")
     return answer
 
@@ -80,8 +81,13 @@ def test_every_refusal_is_json(one):
             (header("GET /", host="?").replace(b"?", b'"\xff'), 40301,
              "advertise"),
             (header("PATCH /config"), 40501, "PUT and DELETE"),
-            (header("PUT /config", "Transfer-Encoding: chunked"), 41101,
+            (header("PUT /config", "Transfer-Encoding: gzip, chunked"), 41101,
              "Content-Length"),
+            (header("PUT /config", CHUNKED, CHUNKED), 41101, "Content-Length"),
+            (header("PUT /config", CHUNKED).replace(b"1.1", b"1.0"), 41101,
+             "Content-Length"),
+            (header("PUT /config", CHUNKED, "Content-Length: 2"), 40001,
+             "content-length"),
             (header("PUT /config", "Content-Length: 2",
                     "Content-Type: text/plain"), 41501, "application/json")):
         with connect(one.registry.url) as raw:
@@ -96,7 +102,8 @@ def test_all_methods_and_json_types_share_a_connection(one):
     content = b'{"compatibility":"FULL"}'
     with connect(one.registry.url) as raw:
         for kind in (TYPE, "application/vnd.schemaregistry+json",
-                     "Application/JSON; charset=utf-8"):
+                     "Application/JSON; charset=utf-8",
+                     "application/octet-stream"):
             raw.sendall(header("PUT /config/a%2Fb", f"Content-Type: {kind}",
                                f"Content-Length: {len(content)}") + content)
             assert receive(raw).json == json.loads(content)
@@ -107,6 +114,46 @@ def test_all_methods_and_json_types_share_a_connection(one):
                                "Authorization: Basic Og==",
                                host="schemas.example:8081"))
             assert receive(raw, method).status == status
+
+
+@pytest.mark.parametrize("accepted, kind", [
+    (["*/*"], TYPE), (["text/html"], TYPE),
+    ([f"{TYPE}, application/json"], TYPE),
+    (["text/html", "text/plain, application/json;q=0.9"], "application/json")])
+def test_the_answer_has_an_accepted_type(one, accepted, kind):
+    with connect(one.registry.url) as raw:
+        raw.sendall(header("GET /", *(f"Accept: {each}" for each in accepted)))
+        assert receive(raw, kind=kind).status == 200
+
+
+def test_bodies_in_chunks_share_a_connection(one):
+    sent = body({**record(), "doc": "chunks " * 30000})
+    content = json.dumps(sent).encode()
+    with contextlib.closing(http.client.HTTPConnection(
+            one.registry.url.split("//")[1], timeout=60)) as connection:
+        for size in 97, 50000:
+            connection.request("POST", "/subjects/chunks/versions", (
+                content[at:at + size] for at in range(0, len(content), size)),
+                {"Content-Type": TYPE, "Expect": "100-continue"})
+            assert json.load(connection.getresponse())["schema"] == sent["schema"]
+        connection.sock.sendall(
+            header("DELETE /subjects/chunks", CHUNKED) + b"0\r\n\r\n"
+            + header("GET /subjects/chunks/versions", "Connection: close"))
+        with connection.sock.makefile("rb") as answers:
+            assert re.findall(rb"HTTP/1.1 (\d+)", answers.read()) == [
+                b"200", b"404"]
+
+
+def test_refused_chunks_are_never_taken_for_a_request(one):
+    for kind, chunks, code in (
+            ("Content-Type: text/plain", b"", 41501), (JSON, b"2\n", 40001),
+            (JSON, b"f" * 16 + b"\r\n" + b" " * (4 << 20), 42209)):
+        with connect(one.registry.url) as raw:
+            raw.sendall(header("PUT /config", kind, CHUNKED) + chunks
+                        + header("GET /"))
+            answer = receive(raw)
+            assert answer.json["error_code"] == code
+            assert answer.will_close and raw.recv(1) == b""
 
 
 def test_a_client_that_expects_100_continue_gets_it(one):
@@ -130,6 +177,11 @@ def test_large_contents_are_limited_and_small_ones_still_pass(one):
     with contextlib.ExitStack() as stack:
         assert [announce(stack) for _ in range(9)] == [100] * 8 + [503]
         one.registry.register("small", record())
+        for size, status in (64 << 10, 200), (65 << 10, 503):
+            with connect(one.registry.url) as raw:
+                raw.sendall(header("PUT /config", JSON, CHUNKED)
+                            + b"%x\r\n%s\r\n0\r\n\r\n" % (size, b"{}".ljust(size)))
+                assert receive(raw).status == status
         stack.close()
         until(lambda: announce(stack) == 100)
 

@@ -22,6 +22,8 @@ TLS = {**LISTENER, "listeners.2.tls": "auto"}
 class Client(Registry):
     """A client with TLS. Without a user, the secret is a token."""
 
+    is_chunked = False
+
     def __init__(self, secure, user=None, secret=PASSWORD, cert=None):
         super().__init__(secure.broker.log)
         self.context = ssl.create_default_context(cafile=secure.ca)
@@ -37,7 +39,9 @@ class Client(Registry):
         with contextlib.closing(http.client.HTTPSConnection(
                 "127.0.0.1", int(self.url.rpartition(":")[2]), timeout=120,
                 context=self.context)) as connection:
-            connection.request(method, target, content and json.dumps(content),
+            text = content and json.dumps(content).encode()
+            connection.request(method, target,
+                               [text[:9], text[9:]] if self.is_chunked else text,
                                {**self.headers, **(headers or {})})
             answer = connection.getresponse()
             assert (answer.status == 401) == (
@@ -88,6 +92,20 @@ def test_a_cached_login_ends_with_its_password(shop, end):
     user.register(f"{end}-key", {**record(), "doc": "x" * 200000})
     shop.run("user", end, end, *(["--yes"] if end == "delete" else []))
     assert user.status() == 401
+
+
+def test_chunks_are_read_after_the_login(shop):
+    shop.add_user("chunks", "--write", "chunks")
+    user = Client(shop, "chunks")
+    user.is_chunked = True
+    user.register("chunks-key", {**record(), "doc": "x" * 200000})
+
+
+def test_a_writer_cannot_use_the_optional_parts_of_settings(shop):
+    shop.add_user("parts", "--write", "parts")
+    user = Client(shop, "parts")
+    user.call("PUT", "/config/parts-key", {"normalize": True}, 40301)
+    user.call("DELETE", "/mode?recursive=true", code=40301)
 
 
 def test_a_token_gives_its_roles(shop):
