@@ -2,6 +2,7 @@
 local errors = require("lib.errors")
 local json_text = require("lib.json_text")
 local parse = require("lib.avro_parse")
+local store = require("store")
 
 ---@class avro.Parsed: registry.Parsed
 ---@field root avro.Type
@@ -13,7 +14,7 @@ local SHAPES = {
     array = '{"type":"array","items":%s}', map = '{"type":"map","values":%s}',
 }
 
-local avro = { problems = require("lib.avro_resolve") }
+local avro = { problems = require("lib.avro_resolve"), inline = require("lib.avro_inline") }
 
 ---The JSON for plugin/format. It defines each name at its first use, and has only the attributes that decoding needs.
 ---@param of avro.Type
@@ -76,6 +77,21 @@ function avro.parse(text, imports)
         return key == "identity" and json_text.canonical(json)
             or key == "form" and form_of(root, "", { defined = {}, line_of = line_of }, 1) or nil
     end })
+end
+
+---@param schema avro.Parsed
+---@param normalizes boolean?
+---@return integer[]
+function avro.similar(schema, normalizes)
+    local form = normalizes and schema.form
+    return form and store.forms(#form, #form, form) or {}
+end
+
+---@param a avro.Parsed
+---@param b avro.Parsed
+---@return boolean
+function avro.equals(a, b)
+    return avro.inline(a) == avro.inline(b)
 end
 
 return avro

@@ -36,6 +36,7 @@ local function read_references(given, kind, with_deleted)
             or not (one.version == -1 or versions.number(one.version)) then
             errors.invalid(nil, shape)
         end
+        one.subject = versions.unqualify(one.subject)
         local number = versions.number(one.version)
         local version = number and versions.find(one.subject, number) or not number and versions.latest(one.subject)
         if not version or (version.deleted and not with_deleted) then
@@ -95,17 +96,24 @@ function candidate.read(body, with_deleted)
     return new
 end
 
+---@param schema registry.Schema
+---@return registry.Parsed
+function candidate.parse_stored(schema)
+    return parse({ imported = {}, bytes = 0 } --[[@as registry.Candidate]], schema)
+end
+
 ---Finds the newest stored schema that is equal, but has another fingerprint.
 ---@param new registry.Candidate
 ---@param choose fun(id: integer): any returns nil or false to skip a schema
+---@param normalizes boolean? see `registry.Format`
 ---@return any # the result of `choose`
-function candidate.find_equal(new, choose)
+function candidate.find_equal(new, choose, normalizes)
     local format, bytes = assert(formats(new.type)), 0
-    local ids = format.similar and format.similar(new.parsed) or {}
+    local ids = format.similar and format.similar(new.parsed, normalizes) or {}
     for i = #ids, 1, -1 do
         local chosen = bytes < SEARCH_BYTES_MAX and choose(ids[i])
         local old = chosen and store.schema(ids[i])
-        if old and format.equals(new.parsed, parse(new, old)) then
+        if old and format.equals(new.parsed, parse(new, old), normalizes) then
             return chosen
         end
         bytes = bytes + (old and math.max(#old.form, SEARCH_BYTES_MAX // SEARCH_SCHEMAS_MAX) or 0)

@@ -61,4 +61,11 @@ function errors.unsupported(name)
     error({ error_code = 42210, message = reason .. ": send the request without it", reason = reason }, 0)
 end
 
+---A message may quote bytes that are not UTF-8.
+---@param message string
+---@return string
+function errors.printable(message)
+    return utf8.len(message) and message or (message:gsub("[\128-\255]", "?"))
+end
+
 return errors

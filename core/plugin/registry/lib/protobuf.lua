@@ -184,18 +184,30 @@ function protobuf.parse(text, references)
     return schema
 end
 
+---@param scope protobuf.Node
+local function remove_extensions(scope)
+    scope.extension, scope.extension_range = nil, nil
+    for _, message in model.each(scope.nested_type) do
+        remove_extensions(message)
+    end
+end
+
 ---@param text string
 ---@param form string
----@param is_serialized boolean
+---@param style string?
 ---@return string
-function protobuf.render(text, form, is_serialized)
-    if is_base64(text) == is_serialized then
+function protobuf.render(text, form, style)
+    local is_serialized, is_bare = style == "serialized", style == "ignore_extensions"
+    if is_base64(text) == is_serialized and not is_bare then
         return is_serialized and text:gsub("[\r\n]", "") or text
     end
     local bytes, chunks = table.remove(descriptor.read("set", form).file), {}
     if not is_serialized then
         local file = descriptor.read("file", bytes)
-        return file.edition and protobuf.render(text, form, true) or print_text(file)
+        if is_bare then
+            remove_extensions(file)
+        end
+        return file.edition and protobuf.render(text, form, is_base64(text) and "serialized" or nil) or print_text(file)
     end
     for at = 1, #bytes, BASE64_CHUNK_BYTES do
         chunks[#chunks + 1] = tm.base64.encode(bytes:sub(at, at + BASE64_CHUNK_BYTES - 1))

@@ -22,9 +22,10 @@ local confluent
 
 ---Lists the ids of the stored schemas that may equal this one, without parsing them.
 ---@param schema protobuf.Schema
+---@param ignores_order boolean?
 ---@return integer[] ids ascending
-function equal.similar(schema)
-    if not schema.sees_options then
+function equal.similar(schema, ignores_order)
+    if not (schema.sees_options or ignores_order) then
         return {}
     end
     -- Forms have no custom options. But only a descriptor tells whether an undefined type is an enum. That takes two
@@ -32,34 +33,90 @@ function equal.similar(schema)
     local file, form = schema.file, schema.form
     local undefined = select(2, form:gsub("%.google%.", "")) + select(2, form:gsub("%.confluent%.", ""))
     local slack = undefined > 0 and 3 * undefined + model.DEPTH_MAX or 0
-    local head = descriptor.write("file", { name = "default", package = file.package, dependency = file.dependency })
+    local head = descriptor.write("file",
+        { name = "default", package = file.package, dependency = not ignores_order and file.dependency or nil })
     local first = descriptor.write("message", { name = schema.scopes[2] and schema.scopes[2].name })
     return store.forms(#form - slack, #form + slack, head, first)
 end
 
+---@type fun(list: any[]?, key?: string)
+local function sort(list, key)
+    table.sort(list or {}, key and function(a, b) return a[key] < b[key] end)
+end
+
+---Sorts the lists whose order has no meaning. Records name messages by position, and an enum's first value is its
+---default, so those keep their places.
+---@param scope protobuf.Node
+local function sort_scope(scope)
+    local oneofs, places = {}, {}
+    sort(scope.field, "number")
+    for _, field in model.each(scope.field) do
+        local index = field.oneof_index
+        if index and not places[index] then
+            places[index], oneofs[#oneofs + 1] = #oneofs, scope.oneof_decl[index + 1]
+        end
+        field.oneof_index = places[index]
+    end
+    scope.oneof_decl = oneofs
+    sort(scope.extension, "name")
+    sort(scope.extension_range, "start")
+    sort(scope.reserved_range, "start")
+    sort(scope.reserved_name)
+    if scope.value and not model.option(scope, "allow_alias") then
+        local default = table.remove(scope.value, 1)
+        sort(scope.value, "number")
+        table.insert(scope.value, 1, default)
+    end
+    for _, member in ipairs({ "nested_type", "enum_type" }) do
+        for _, inner in model.each(scope[member]) do
+            sort_scope(inner)
+        end
+    end
+end
+
+---@param file protobuf.Node
+local function sort_file(file)
+    for i, manner in pairs(model.import_manners(file)) do
+        file.dependency[i] = file.dependency[i] .. "\0" .. manner
+    end
+    file.public_dependency, file.weak_dependency = nil, nil
+    sort(file.dependency)
+    sort_scope(file)
+end
+
 ---@param schema protobuf.Schema
 ---@param keeps_source boolean
+---@param ignores_order boolean?
 ---@return string
-local function spell(schema, keeps_source)
+local function spell(schema, keeps_source, ignores_order)
     confluent = confluent or assert(formats("PROTOBUF")).parse(CONFLUENT_OPTIONS, {})
-    local _, plain = descriptor.write("file", descriptor.read("file", schema.bytes))
+    local file = descriptor.read("file", schema.bytes)
+    if ignores_order then
+        sort_file(file)
+    end
+    local _, plain = descriptor.write("file", file)
     return plain .. spell_custom(schema, confluent --[[@as protobuf.Schema]], keeps_source)
 end
 
 ---@param a protobuf.Schema
 ---@param b protobuf.Schema
+---@param ignores_order boolean?
 ---@param known? table<protobuf.Schema, protobuf.Schema> the imports that were found equal
 ---@return boolean
-function equal.test(a, b, known)
-    local keeps_source = a.is_text == b.is_text
+function equal.test(a, b, ignores_order, known)
+    local keeps_source, imported = a.is_text == b.is_text, {}
     known = known or {}
     if a == b or known[a] == b then
         return true
-    elseif not (a.file and b.file) or a.identity ~= b.identity and spell(a, keeps_source) ~= spell(b, keeps_source) then
+    elseif not (a.file and b.file) or a.identity ~= b.identity
+        and spell(a, keeps_source, ignores_order) ~= spell(b, keeps_source, ignores_order) then
         return false
     end
-    for i, import in ipairs(a.direct) do
-        if not equal.test(import.schema, b.direct[i].schema, known) then
+    for _, import in ipairs(b.direct) do
+        imported[import.name] = import.schema
+    end
+    for _, import in ipairs(a.direct) do
+        if not equal.test(import.schema, imported[import.name] or {}, ignores_order, known) then
             return false
         end
     end

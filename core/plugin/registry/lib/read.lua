@@ -1,4 +1,5 @@
 -- The routes that read subjects, versions and schemas.
+local candidate = require("lib.candidate")
 local errors = require("lib.errors")
 local formats = require("lib.formats")
 local store = require("store")
@@ -8,6 +9,17 @@ local read = {}
 
 local LIST_BYTES_MAX = 12 << 20
 
+---@param schema registry.Schema
+---@param style string? the parameter `format`
+---@return string
+local function text_of(schema, style)
+    local format = assert(formats(schema.type))
+    if style == "resolved" and schema.references and format.inline then
+        return format.inline(candidate.parse_stored(schema))
+    end
+    return format.render and format.render(schema.text, schema.form, style) or schema.text
+end
+
 ---A schema as the API shows it, with its version if one is given.
 ---@param request registry.Request
 ---@param version registry.Version?
@@ -15,9 +27,8 @@ local LIST_BYTES_MAX = 12 << 20
 ---@return table
 function read.show(request, version, schema)
     schema = schema or assert(version and store.schema(version.id))
-    local render = not request.flags.original and formats(schema.type).render
     local shown = {
-        schema = render and render(schema.text, schema.form, request.query.format == "serialized") or schema.text,
+        schema = request.flags.original and schema.text or text_of(schema, request.query.format),
         schemaType = schema.type ~= "AVRO" and schema.type or nil,
         references = schema.references and tm.json.decode(schema.references),
     }
@@ -42,23 +53,59 @@ local function distinct(list, field, with_deleted)
     return values
 end
 
+---The part of a list that `offset` and `limit` select. Values below 1 are ignored.
+---@generic T
+---@param request registry.Request
+---@param list T[]
+---@return T[]
+local function page(request, list)
+    local function count(text)
+        local number = tonumber(text and text:match("^%d+$") or "0")
+        return number > 0 and math.min(number, #list)
+    end
+    local offset, limit = count(request.query.offset) or 0, count(request.query.limit) or #list
+    return table.move(list, offset + 1, math.min(offset + limit, #list), 1, {})
+end
+
+---Whether `deleted` and `deletedOnly` select an item.
+---@param request registry.Request
+---@param is_deleted boolean?
+---@return boolean?
+local function is_listed(request, is_deleted)
+    if request.flags.deletedOnly then
+        return is_deleted
+    end
+    return request.flags.deleted or not is_deleted
+end
+
+---The subjects that `subjectPrefix` selects, also those without versions.
+---@param request registry.Request
+---@return string[]
+local function with_prefix(request)
+    -- ":*:" stands for all contexts, and ":.:" for the default context. There is no other.
+    return store.subjects(((request.query.subjectPrefix or ""):gsub("^:[*.]:", "")))
+end
+
 ---@param request registry.Request
 ---@return string[]
 function read.subjects(request)
-    -- ":*:" stands for all contexts, and there is only one.
-    local prefix = (request.query.subjectPrefix or ""):gsub("^:%*:", "")
     local names = {}
-    for _, name in ipairs(store.subjects(prefix)) do
-        names[#names + 1] = versions.latest(name, request.flags.deleted) and name or nil
+    for _, name in ipairs(with_prefix(request)) do
+        local latest = versions.latest(name) or versions.latest(name, true)
+        names[#names + 1] = latest and is_listed(request, latest.deleted) and name or nil
     end
-    return names
+    return page(request, names)
 end
 
 ---@param request registry.Request
 ---@return integer[]
 function read.numbers(request)
-    versions.need_subject(request.subject, request.flags.deleted)
-    return distinct(versions.all(request.subject, true), "version", request.flags.deleted)
+    local numbers = {}
+    versions.need_subject(request.subject, is_listed(request, true))
+    for _, version in ipairs(versions.all(request.subject, true)) do
+        numbers[#numbers + 1] = is_listed(request, version.deleted) and version.version or nil
+    end
+    return page(request, numbers)
 end
 
 ---@param request registry.Request
@@ -70,34 +117,33 @@ end
 ---@param request registry.Request
 ---@return integer[] ids
 function read.referrers(request)
-    local version = versions.need(request, true)
-    return distinct(versions.referrers(version.subject)[version.version] or {}, "id", request.flags.deleted)
+    local version = versions.names_latest(request) and versions.latest(request.subject, request.flags.deleted)
+        or versions.need(request, true)
+    local users = versions.referrers(version.subject)[version.version] or {}
+    return page(request, distinct(users, "id", request.flags.deleted))
 end
 
 ---@param request registry.Request
 ---@return string
 function read.schemas(request)
-    local skip = versions.number(request.query.offset) or 0
-    local limit = versions.number(request.query.limit)
+    if (request.query.ruleType or "") ~= "" then
+        return "[]" -- no schema has rules
+    end
     local with_deleted = request.flags.deleted
-    local list, bytes = {}, 0
-    for _, name in ipairs(read.subjects(request)) do
-        for _, version in ipairs(request.flags.latestOnly and { versions.latest(name, with_deleted) }
-            or versions.all(name, with_deleted)) do
-            skip = skip - 1
-            if skip < 0 then
-                list[#list + 1] = tm.json.encode(read.show(request, version))
-                bytes = bytes + #list[#list]
-            end
-            if bytes > LIST_BYTES_MAX then
-                errors.raise(42209, "the list has more than %d MiB: ask for less, with subjectPrefix, offset and limit",
-                    LIST_BYTES_MAX >> 20)
-            elseif #list == limit then
-                goto done
-            end
+    local all, list, bytes = {}, {}, 0
+    for _, name in ipairs(with_prefix(request)) do
+        local found = request.flags.latestOnly and { versions.latest(name, with_deleted) }
+            or versions.all(name, with_deleted)
+        table.move(found, 1, #found, #all + 1, all)
+    end
+    for i, version in ipairs(page(request, all)) do
+        list[i] = tm.json.encode(read.show(request, version))
+        bytes = bytes + #list[i]
+        if bytes > LIST_BYTES_MAX then
+            errors.raise(42209, "the list has more than %d MiB: ask for less, with subjectPrefix, offset and limit",
+                LIST_BYTES_MAX >> 20)
         end
     end
-    ::done::
     return "[" .. table.concat(list, ",") .. "]"
 end
 
@@ -112,15 +158,24 @@ end
 ---@param request registry.Request
 ---@return table
 function read.schema(request)
-    local schema = need_schema(request)
+    local shown = read.show(request, nil, need_schema(request))
+    shown.maxId = request.flags.fetchMaxId and store.last_id() or nil
     request.is_final = true
-    return read.show(request, nil, schema)
+    return shown
+end
+
+---No schema has a guid. Producers would then write values without an id, which masks, views and SQL cannot decode.
+---@param request registry.Request
+function read.guid(request)
+    request.is_final = true
+    errors.raise(40403, "this registry does not support schema ids in headers (guids): read this record with the "
+        .. "registry that its producer used, and let producers write the id before the value, as they do by default")
 end
 
 ---@param request registry.Request
 ---@return string[]
 function read.subjects_of_id(request)
-    return distinct(store.uses(need_schema(request).id), "subject", request.flags.deleted)
+    return page(request, distinct(store.uses(need_schema(request).id), "subject", request.flags.deleted))
 end
 
 ---@param request registry.Request
@@ -132,7 +187,7 @@ function read.versions_of_id(request)
             list[#list + 1] = { subject = use.subject, version = use.version }
         end
     end
-    return list
+    return page(request, list)
 end
 
 return read

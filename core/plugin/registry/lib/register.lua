@@ -41,17 +41,23 @@ end
 ---@param new registry.Candidate
 ---@param subject string
 ---@param with_deleted boolean?
+---@param normalizes boolean? see `registry.Format`
 ---@return registry.Version?
-local function find_version(new, subject, with_deleted)
-    return find_use(store.ids(new.fingerprint), subject, with_deleted)
-        or candidate.find_equal(new, function(id) return find_use({ id }, subject, with_deleted) end)
+local function find_version(new, subject, with_deleted, normalizes)
+    local function choose(id)
+        return find_use({ id }, subject, with_deleted)
+    end
+    return find_use(store.ids(new.fingerprint), subject, with_deleted) or candidate.find_equal(new, choose)
+        or normalizes and candidate.find_equal(new, choose, true) or nil
 end
 
+---A client's look-up always normalizes, because an imported schema has the spelling of its old registry.
 ---@param request registry.Request
 ---@return table
 function register.look_up(request)
     versions.need_subject(request.subject, request.flags.deleted)
-    local version = find_version(candidate.read(request.body, true), request.subject, request.flags.deleted)
+    local new = candidate.read(request.body, true)
+    local version = find_version(new, request.subject, request.flags.deleted, not request.is_declared)
         or errors.raise(40403, "subject \"%s\" has no version with this schema: register it first", request.subject)
     return read.show(request, version)
 end
@@ -59,8 +65,17 @@ end
 ---@param request registry.Request
 ---@return table
 function register.test(request)
-    local new, level = read_strictly(request), settings.level(request.subject)
-    local problems = request.number and candidate.problems_with(new, versions.need(request), level)
+    local is_read, new = pcall(read_strictly, request)
+    if not is_read then
+        local failure = new --[[@as registry.Error]]
+        if request.flags.verbose and not request.is_declared and failure.error_code == 42201 then
+            return { is_compatible = false, messages = { errors.printable(failure.message) } }
+        end
+        error(failure, 0)
+    end
+    local level = settings.level(request.subject)
+    local is_first = versions.names_latest(request) and not versions.latest(request.subject)
+    local problems = request.number and not is_first and candidate.problems_with(new, versions.need(request), level)
         or candidate.problems(new, request.subject, level)
     return {
         is_compatible = #problems == 0,
@@ -95,6 +110,9 @@ end
 ---@param version registry.Version
 ---@return table
 local function store_version(request, new, version)
+    if request.has_metadata then
+        errors.unsupported("metadata")
+    end
     local stored = store.schema(version.id)
     local schema = stored and is_usable(stored) and stored or new
     new.id = version.id
@@ -180,7 +198,8 @@ function register.add(request)
         return import(request, id, number)
     end
     local new = read_strictly(request)
-    local version = find_version(new, subject)
+    local is_look_up = settings.mode(subject) == "READONLY" and not request.is_declared
+    local version = find_version(new, subject, false, request.flags.normalize or is_look_up)
     if version then
         return read.show(request, version)
     end

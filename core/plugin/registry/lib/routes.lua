@@ -4,6 +4,7 @@ local errors = require("lib.errors")
 local read = require("lib.read")
 local register = require("lib.register")
 local settings = require("lib.settings")
+local versions = require("lib.versions")
 
 ---@class registry.Request
 ---@field subject string the segment S of the path
@@ -11,6 +12,7 @@ local settings = require("lib.settings")
 ---@field query table<string, string>
 ---@field flags table<string, boolean> whether a parameter of the query is true
 ---@field body table without its null members
+---@field has_metadata boolean the body has metadata that a new version would lose
 ---@field is_declared boolean
 ---@field is_final boolean? out: see `struct registry_answer`
 
@@ -32,6 +34,7 @@ local ROUTES = {
     ["/schemas/ids/N/subjects"] = { GET = read.subjects_of_id },
     ["/schemas/ids/N/versions"] = { GET = read.versions_of_id },
     ["/schemas/ids/N/reserved"] = { PUT = register.reserve },
+    ["/schemas/guids/N"] = { GET = read.guid },
     ["/compatibility/subjects/S/versions"] = { POST = register.test },
     ["/compatibility/subjects/S/versions/N"] = { POST = register.test },
     ["/config"] = settings.level_routes,
@@ -41,10 +44,10 @@ local ROUTES = {
 }
 
 -- The variable segment that follows each of these words.
-local VARIABLES = { subjects = "S", config = "S", mode = "S", versions = "N", ids = "N" }
+local VARIABLES = { subjects = "S", config = "S", mode = "S", versions = "N", ids = "N", guids = "N" }
 local SUBJECT_BYTES_MAX = 1000
 -- These change how clients write records, so they must not be dropped silently.
-local UNSUPPORTED = { "ruleSet", "metadata", "defaultRuleSet", "overrideRuleSet", "defaultMetadata",
+local UNSUPPORTED = { "ruleSet", "defaultRuleSet", "overrideRuleSet", "defaultMetadata",
     "overrideMetadata", "alias", "compatibilityGroup" }
 
 ---@param text string
@@ -72,6 +75,10 @@ local function read_target(request, target)
         request.query[name] = unescape((value:gsub("%+", " ")))
         request.flags[name] = value:lower() == "true"
     end
+    if request.subject and not request.is_declared then
+        request.subject = versions.unqualify(request.subject)
+    end
+    request.flags.deletedOnly = request.flags.deletedOnly or request.flags.deleted_only -- as Python's client spells it
     return table.concat(route, "/")
 end
 
@@ -108,6 +115,10 @@ local function read_body(text)
         if not is_empty(body[name]) then
             errors.unsupported(name)
         end
+        body[name] = nil
+    end
+    if type(body.metadata) == "table" and type(body.metadata.properties) == "table" then
+        body.metadata.properties["confluent:version"] = nil -- it only repeats the version's number
     end
     return body
 end
@@ -131,6 +142,7 @@ local function serve(request, method, target, body)
         errors.raise(42208, "a subject is at most %d bytes of UTF-8, without control characters", SUBJECT_BYTES_MAX)
     end
     request.body = body == "" and {} or read_body(body)
+    request.has_metadata = not is_empty(request.body.metadata)
     local result = methods[method](request)
     if type(result) == "string" then
         return result
@@ -151,10 +163,7 @@ return function(method, target, body, is_declared)
     elseif type(result) ~= "table" then
         error(result, 0)
     end
-    if not utf8.len(result.message) then
-        result.message = result.message:gsub("[\128-\255]", "?")
-        result.reason = result.reason and result.reason:gsub("[\128-\255]", "?")
-    end
+    result.message, result.reason = errors.printable(result.message), result.reason and errors.printable(result.reason)
     local code = result.error_code
     -- Clients of the REST API get only the members that they know.
     local failure = is_declared and result or { error_code = code, message = result.message }

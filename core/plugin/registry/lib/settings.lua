@@ -18,6 +18,9 @@ local LEVEL = { key = "compatibility", shown = "compatibilityLevel", unset = 404
 ---@type registry.Setting
 local MODE = { key = "mode", shown = "mode", unset = 40409, invalid = 42204,
     values = { "READWRITE", "READONLY", "IMPORT" } }
+-- The other members of Confluent's config that need no error. They are not stored.
+local OPTIONS = { normalize = true, validateFields = true, validateNewSchemas = true, validateRules = true,
+    compatibilityPolicy = true }
 
 ---@param setting registry.Setting
 ---@param subject string
@@ -51,6 +54,17 @@ function settings.permit(request, right)
 end
 
 ---@param setting registry.Setting
+---@param subject registry.Subject
+---@param value string?
+local function put(setting, subject, value)
+    if subject[setting.key] ~= value then
+        subject[setting.key] = value
+        subject.removed = not (subject.compatibility or subject.mode or versions.latest(subject.name, true))
+        store.put_subject(subject)
+    end
+end
+
+---@param setting registry.Setting
 ---@param request registry.Request
 ---@param value string?
 local function set(setting, request, value)
@@ -62,15 +76,23 @@ local function set(setting, request, value)
     else
         settings.permit(request, "alter")
     end
-    if subject[setting.key] ~= value then
-        subject[setting.key] = value
-        subject.removed = not (subject.compatibility or subject.mode or versions.latest(subject.name, true))
-        store.put_subject(subject)
+    put(setting, subject, value)
+end
+
+---Any other member may be a level under a wrong name.
+---@param body table
+---@return boolean
+local function has_only_options(body)
+    for name in pairs(body) do
+        if not OPTIONS[name] then
+            return false
+        end
     end
+    return true
 end
 
 ---@param setting registry.Setting
----@return table<string, fun(request: registry.Request): table>
+---@return table<string, fun(request: registry.Request): table|string>
 local function routes_of(setting)
     local routes = {}
 
@@ -87,6 +109,10 @@ local function routes_of(setting)
 
     function routes.PUT(request)
         request.subject = request.subject or store.DEFAULTS
+        if setting == LEVEL and has_only_options(request.body) then
+            settings.permit(request, "alter")
+            return request.body.normalize == nil and "{}" or { normalize = request.body.normalize }
+        end
         local given = tostring(request.body[setting.key]):upper()
         for _, value in ipairs(setting.values) do
             if value == given then
@@ -101,6 +127,11 @@ local function routes_of(setting)
     function routes.DELETE(request)
         local before = routes.GET(request)
         set(setting, request, nil)
+        if setting == MODE and request.flags.recursive and request.subject == store.DEFAULTS then
+            for _, name in ipairs(store.subjects("")) do
+                put(MODE, store.subject(name), nil)
+            end
+        end
         return before
     end
 

@@ -12,6 +12,17 @@ function versions.number(value)
     return math.type(number) == "integer" and number >= 1 and number < store.NUMBER_END and number or nil
 end
 
+---Removes ":.:", the default context, unless a stored subject has it in its name. Alone, it names the defaults.
+---@param subject string
+---@return string
+function versions.unqualify(subject)
+    local rest = subject:match("^:%.:(.*)")
+    if not rest or store.subjects(subject)[1] == subject then
+        return subject
+    end
+    return rest == "" and store.DEFAULTS or rest
+end
+
 ---Iterates from the newest version to the oldest.
 ---@param subject string
 ---@param with_deleted boolean?
@@ -64,12 +75,18 @@ function versions.need_subject(subject, with_deleted)
     return versions.latest(subject, with_deleted) or errors.raise(40401, "subject \"%s\" does not exist", subject)
 end
 
+---@param request registry.Request
+---@return boolean
+function versions.names_latest(request)
+    return request.number == "latest" or request.number == "-1"
+end
+
 ---Returns the version that the path names, or raises.
 ---@param request registry.Request
 ---@param with_deleted boolean?
 ---@return registry.Version
 function versions.need(request, with_deleted)
-    if request.number == "latest" or request.number == "-1" then
+    if versions.names_latest(request) then
         return versions.need_subject(request.subject, with_deleted)
     end
     local number = versions.number(request.number)
