@@ -31,6 +31,7 @@ enum err http_fetch(const struct http_fetch *fetch, http_fetch_cb take,
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct why why = {""};
+    struct http_document_head head;
     char *body;
     size_t count;
 
@@ -39,8 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     }
     piece_bytes = (size_t)data[0] + 1;
     answer = str_sub(data + 1, bytes - 1);
-    if (http_document_get(NULL, BODY_BYTES_MAX, &body, &count, &why)) {
-        must(why.text[0] != '\0');
+    if (http_document_get(NULL, BODY_BYTES_MAX, &head, &body, &count, &why)) {
+        must(why.text[0] != '\0' && head.retry_after_s >= 0);
     } else {
         must(count <= BODY_BYTES_MAX);
         mem_free(body);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 
 #include <http_parser.h>
+#include <stdlib.h>
 #include <strings.h>
 
 enum { FIELD_BYTES = 200 };
@@ -15,6 +16,8 @@ struct document {
     size_t bytes_max;
     char name[FIELD_BYTES]; /* of the header field that is being read */
     char location[FIELD_BYTES];
+    char retry_after[FIELD_BYTES];
+    struct http_document_head head;
     bool is_in_value;
 };
 
@@ -49,6 +52,8 @@ static int document_on_value(http_parser *parser, const char *at, size_t count)
     document->is_in_value = true;
     if (strcasecmp(document->name, "location") == 0) {
         document_append(document->location, at, count);
+    } else if (strcasecmp(document->name, "retry-after") == 0) {
+        document_append(document->retry_after, at, count);
     }
     return 0;
 }
@@ -56,9 +61,15 @@ static int document_on_value(http_parser *parser, const char *at, size_t count)
 /* An interim answer, such as 103, has no body (1), and another one follows. */
 static int document_on_header(http_parser *parser)
 {
+    struct document *document = parser->data;
+    long seconds = strtol(document->retry_after, NULL, 10);
+
     if (parser->status_code / 100 == 1 && !parser->upgrade) {
         return 1;
     }
+    document->head.status = (int)parser->status_code;
+    document->head.retry_after_s =
+        seconds < 0 ? 0 : (int)MIN(seconds, INT32_MAX);
     return parser->status_code == HTTP_STATUS_OK ? 0 : -1;
 }
 
@@ -122,7 +133,8 @@ static enum err document_take(void *arg, struct str piece, struct why *why)
     case HPE_CB_headers_complete:
         return document_refuse_status(document, why);
     case HPE_CB_body:
-        return why_set(why, ERR_CLOSED, "the document is larger than %zu bytes",
+        return why_set(why, ERR_TOO_LARGE,
+                       "the document is larger than %zu bytes",
                        document->bytes_max);
     default:
         return why_set(why, ERR_CLOSED, "its answer is not valid HTTP (%s)",
@@ -131,7 +143,8 @@ static enum err document_take(void *arg, struct str piece, struct why *why)
 }
 
 enum err http_document_get(const struct http_fetch *fetch, size_t bytes_max,
-                           char **body, size_t *bytes, struct why *why)
+                           struct http_document_head *head, char **body,
+                           size_t *bytes, struct why *why)
 {
     struct document document = {.body = mem_alloc(bytes_max),
                                 .bytes_max = bytes_max};
@@ -140,6 +153,9 @@ enum err http_document_get(const struct http_fetch *fetch, size_t bytes_max,
     http_parser_init(&document.parser, HTTP_RESPONSE);
     document.parser.data = &document;
     err = http_fetch(fetch, document_take, &document, why);
+    if (head != NULL) {
+        *head = document.head;
+    }
     if (err) {
         mem_free(document.body);
         return err;

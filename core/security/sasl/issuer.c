@@ -111,11 +111,11 @@ static enum err issuer_fetch(const struct issuer_options *options,
                                .timeout_s = FETCH_TIMEOUT_S};
     char *body = NULL;
     size_t bytes = 0;
-    enum err err =
-        options->jwks_is_url
-            ? http_document_get(&fetch, JWKS_BYTES_MAX, &body, &bytes, why)
-            : disk_read_all(env->disk, options->jwks, JWKS_BYTES_MAX, &body,
-                            &bytes, why);
+    enum err err = options->jwks_is_url
+                       ? http_document_get(&fetch, JWKS_BYTES_MAX, NULL, &body,
+                                           &bytes, why)
+                       : disk_read_all(env->disk, options->jwks, JWKS_BYTES_MAX,
+                                       &body, &bytes, why);
 
     if (err == ERR_NONE) {
         err = issuer_parse(body, bytes, out, why);

@@ -21,7 +21,9 @@ static const struct args_option schema_import_options[] = {
     {"user", "NAME", "log in at the source as this user or API key"},
     {"password-file", "FILE", "a file with its password; - is standard input"},
     {"ca", "FILE", "the source's CA (default: the CAs of the system)"},
-    {"timeout", "DURATION", "for each answer of the source (default: 30s)"},
+    {"timeout", "DURATION",
+     "for each answer of the source, and again for\nits retries (default: "
+     "30s)"},
     CLI_JSON,
     CLI_DATA,
 };
@@ -104,8 +106,9 @@ static const struct args_command schema_table[] = {
               "newer versions.\n\n"
               "Import before producers register schemas here. If an id or a "
               "version already\n"
-              "means another schema, nothing is copied.\n\n"
-              "Exits with 1 unless everything was copied.",
+              "means another schema, a first import copies nothing.\n\n"
+              "Exits with 1 unless everything was copied. Ids that it cannot "
+              "copy are reserved.",
      .example = "tidemark schema import http://registry.example:8081",
      OPTIONS(schema_import_options),
      .run = schema_verb_import},

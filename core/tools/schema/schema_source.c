@@ -2,31 +2,21 @@
 #include "tools/schema/schema_source.h"
 
 #include "base/array.h"
-#include "base/base64.h"
-#include "base/map.h"
-#include "base/mem.h"
 #include "base/streams.h"
-#include "base/units.h"
-#include "io/http/http_document.h"
 #include "metadata/model/registry_core.h"
-#include "security/sasl/credentials.h"
 #include <inttypes.h>
-#include <signal.h>
 #include <unistd.h>
 
-enum { ANSWER_BYTES_MAX = 32 << 20, PROGRESS_ITEMS = 500 };
+enum {
+    PROGRESS_ITEMS = 500,
+    ROUND_ITEMS = 500, /* Apicurio cuts its lists at 500 or 1,000 */
+};
 
-#define SOURCE_HINT "give the URL that your clients have as schema.registry.url"
-
-struct reader {
-    struct cli *cli;
-    struct arena *arena;
-    struct schema_source *out;
-    const char *url; /* without a slash at its end */
-    struct http_fetch fetch;
-    struct source_version **found; /* in the source's order */
-    size_t found_count;
-    struct map by_key; /* see source_key() */
+/* The distinct items of all pages of a list. */
+struct listing {
+    const struct jsontree **items;
+    size_t count;
+    enum remote_result result; /* of the first page */
 };
 
 void schema_source_progress(const char *step, size_t item, size_t count)
@@ -42,225 +32,371 @@ void schema_source_progress(const char *step, size_t item, size_t count)
     }
 }
 
-static void source_read_url(struct reader *r)
+static struct str source_key(struct schema_source *source, struct str name,
+                             int64_t number)
 {
-    struct str url = str_of(r->cli->args->operands[0]);
-
-    if (strchr(url.ptr, '@') != NULL) {
-        cli_misuse(
-            r->cli,
-            "the URL must not contain a login: use --user and --password-file");
-    } else if (strpbrk(url.ptr, "?#, \t\r\n") != NULL ||
-               (strncmp(url.ptr, "http://", strlen("http://")) != 0 &&
-                strncmp(url.ptr, "https://", strlen("https://")) != 0)) {
-        cli_misuse(r->cli, "give one URL, such as http://registry:8081");
-    }
-    while (url.len > 0 && url.ptr[url.len - 1] == '/') {
-        url.len--;
-    }
-    r->url = arena_str(r->arena, url).ptr;
+    return arena_printf(source->arena, "%" PRId64 " %.*s", number,
+                        STR_ARG(name));
 }
 
-static void source_read_options(struct reader *r)
+struct str schema_source_name(struct arena *arena, struct str subject,
+                              int64_t number)
 {
-    struct cli *cli = r->cli;
-    const char *user = args_value(cli->args, "user");
-    const char *path = args_value(cli->args, "password-file");
-    const char *timeout = args_value(cli->args, "timeout");
-    const char *password;
-    int64_t ms = 30000;
+    return arena_printf(arena, "version %" PRId64 " of \"%.*s\"", number,
+                        STR_ARG(subject));
+}
 
-    if (timeout != NULL &&
-        (!units_duration(str_of(timeout), &ms) || ms < 1000 || ms > 3600000)) {
-        cli_misuse(cli, "--timeout takes a duration from 1s to 1h");
-    } else if ((user == NULL) != (path == NULL)) {
-        cli_misuse(cli, "a login needs both --user and --password-file");
-    } else if (user != NULL && cli_is_ok(cli) &&
-               cli_check(cli, credentials_read_secret(path, r->arena, &password,
-                                                      &cli->why))) {
-        struct str login = arena_printf(r->arena, "%s:%s", user, password);
-
-        r->fetch.basic = base64_text(login, r->arena).ptr;
-    }
-    r->fetch.ca = args_value(cli->args, "ca");
-    r->fetch.timeout_s = (int)(ms / 1000);
+void schema_source_omit(struct schema_source *source, struct str item,
+                        const char *reason)
+{
+    *ARRAY_PUSH_LEAN(source->arena, source->omissions, source->omission_count) =
+        (struct source_omission){item, reason};
 }
 
 /* Fails the command unless the last answer has the shape of the API. */
-static bool source_expect(struct reader *r, bool is_right)
+static bool source_expect(struct schema_source *source, bool is_right)
 {
-    if (!is_right) {
-        cli_fail(r->cli,
-                 "%s does not answer like a schema registry: " SOURCE_HINT,
-                 r->fetch.url);
+    if (!is_right && cli_is_ok(source->cli)) {
+        schema_remote_reject(&source->remote);
+        cli_fail(source->cli, "%s", source->remote.problem);
     }
-    return cli_is_ok(r->cli);
+    return cli_is_ok(source->cli);
 }
 
-/* Returns an empty tree for the status 404, and after any failure. */
-static const struct jsontree *source_get(struct reader *r,
-                                         enum jsontree_kind kind,
-                                         const char *before, struct str name,
-                                         const char *after)
+static bool source_has_room(struct schema_source *source, size_t count)
 {
-    static const struct jsontree empty;
-    struct str target = registry_script_target(r->arena, before, name, after);
-    struct jsontree *tree;
-    struct why why;
-    char *body;
-    size_t bytes;
-    enum err err;
-
-    if (!cli_is_ok(r->cli)) {
-        return &empty;
-    }
-    r->fetch.url = arena_printf(r->arena, "%s%s", r->url, target.ptr).ptr;
-    err = http_document_get(&r->fetch, ANSWER_BYTES_MAX, &body, &bytes, &why);
-    if (err && err != ERR_NOT_FOUND) {
-        cli_fail(r->cli, "%s: check %s", why.text,
-                 err == ERR_DENIED ? "--user and --password-file"
-                                   : "the URL and its port (often 8081, not "
-                                     "Kafka's), --ca and --timeout");
-    }
-    if (err) {
-        return &empty;
-    }
-    err = jsontree_parse(str_sub(body, bytes), r->arena, &tree, &why);
-    mem_free(body);
-    source_expect(r, !err && tree->kind == kind);
-    return !err && tree->kind == kind ? tree : &empty;
-}
-
-static struct str source_key(struct reader *r, struct str name, int64_t number)
-{
-    return arena_printf(r->arena, "%" PRId64 " %.*s", number, STR_ARG(name));
-}
-
-static void source_read_version(struct reader *r, struct str name,
-                                int64_t number)
-{
-    struct source_version *version = ARENA_NEW(r->arena, struct source_version);
-    struct str rest = arena_printf(
-        r->arena, "/versions/%" PRId64 "?deleted=true&original=true", number);
-    const struct jsontree *tree =
-        source_get(r, JSONTREE_OBJECT, "/subjects/", name, rest.ptr);
-
-    *version = (struct source_version){.subject = name,
-                                       .number = number,
-                                       .id = jsontree_number(tree, "id"),
-                                       .tree = tree,
-                                       .is_deleted = true};
-    if (tree->kind == JSONTREE_NULL) {
-        cli_fail(
-            r->cli,
-            "the source lists %s, but does not have it: run the import again",
-            r->fetch.url);
-    } else if (r->found_count == REGISTRY_VERSIONS_MAX) {
-        cli_fail(r->cli,
+    if (count >= REGISTRY_VERSIONS_MAX) {
+        cli_fail(source->cli,
                  "the source has more than %d versions, which is the limit of "
                  "a cluster",
                  REGISTRY_VERSIONS_MAX);
-    } else if (source_expect(r, number > 0 && version->id >= 0)) {
-        *ARRAY_PUSH_LEAN(r->arena, r->found, r->found_count) = version;
-        map_put(&r->by_key, source_key(r, name, number), version);
-        r->out->highest_id = MAX(r->out->highest_id, version->id);
+    }
+    return cli_is_ok(source->cli);
+}
+
+/* As schema_remote_get(), but the result FAILED fails the command. */
+static const struct jsontree *source_get(struct schema_source *source,
+                                         enum jsontree_kind kind,
+                                         struct str target)
+{
+    const struct jsontree *tree =
+        schema_remote_get(&source->remote, kind, target);
+
+    if (source->remote.result == REMOTE_FAILED) {
+        cli_fail(source->cli, "%s", source->remote.problem);
+    }
+    return tree;
+}
+
+/* Adds the new items of a page, and returns the length of the page. */
+static size_t source_take_page(struct schema_source *source,
+                               const struct jsontree *page, bool has_names,
+                               struct map *seen, struct listing *list)
+{
+    size_t length = 0;
+
+    for (struct jsontree *at = page->first;
+         at &&
+         source_expect(source, has_names ? at->text.len > 0 : at->whole > 0);
+         at = at->next, length++) {
+        struct str key =
+            has_names ? at->text : str_sub(&at->whole, sizeof(at->whole));
+
+        if (map_put(seen, key, at) == NULL &&
+            source_has_room(source, list->count)) {
+            *ARRAY_PUSH_LEAN(source->arena, list->items, list->count) = at;
+        }
+    }
+    return length;
+}
+
+/* Lists subjects or version numbers. No registry marks a list as cut, and some
+ * ignore the offset, so the list ends with a page that adds nothing. */
+static struct listing source_list(struct schema_source *source,
+                                  struct str target, bool has_names)
+{
+    const struct jsontree *page = source_get(source, JSONTREE_ARRAY, target);
+    struct listing list = {.result = source->remote.result};
+    struct map seen = {0};
+    size_t first = source_take_page(source, page, has_names, &seen, &list);
+    /* This saves most requests: a limit would have cut the longer list too. */
+    bool is_whole = !has_names && first < MAX(source->longest_page, 2);
+
+    for (size_t offset = first, known = 0; !is_whole && list.count > known;) {
+        known = list.count;
+        page = source_get(
+            source, JSONTREE_ARRAY,
+            arena_printf(source->arena, "%s%coffset=%zu&limit=%zu", target.ptr,
+                         strchr(target.ptr, '?') ? '&' : '?', offset, first));
+        offset += source_take_page(source, page, has_names, &seen, &list);
+    }
+    if (!has_names) {
+        source->longest_page = MAX(source->longest_page, first);
+    }
+    source->may_hide |=
+        first > 0 && first % ROUND_ITEMS == 0 && list.count <= first;
+    map_fini(&seen);
+    return list;
+}
+
+static const struct jsontree *source_get_version(struct schema_source *source,
+                                                 struct str name,
+                                                 int64_t number,
+                                                 const char *query)
+{
+    struct str rest =
+        arena_printf(source->arena, "/versions/%" PRId64 "%s", number, query);
+
+    return source_get(
+        source, JSONTREE_OBJECT,
+        registry_script_target(source->arena, "/subjects/", name, rest.ptr));
+}
+
+/* Notes that the last request did not get an item. An item that is neither
+ * listed nor served does not exist. */
+static void source_miss(struct schema_source *source, struct str item,
+                        bool is_listed)
+{
+    bool is_refused = source->remote.result == REMOTE_REFUSED;
+
+    source->may_hide |= is_refused;
+    if (is_listed || is_refused) {
+        schema_source_omit(source, item, source->remote.problem);
     }
 }
 
-/* Returns the subject's refusal. Not all registries mark deleted versions, so
- * it compares two lists. */
-static const char *source_read_versions(struct reader *r, struct str name)
+/* NULL: the version was requested before, or cannot be read. */
+static struct source_version *source_read_version(struct schema_source *source,
+                                                  struct str name,
+                                                  int64_t number,
+                                                  bool is_listed)
 {
-    const struct jsontree *all = source_get(r, JSONTREE_ARRAY, "/subjects/",
-                                            name, "/versions?deleted=true");
-    const struct jsontree *live =
-        source_get(r, JSONTREE_ARRAY, "/subjects/", name, "/versions");
+    struct str key = source_key(source, name, number);
+    struct source_version *version;
+    const struct jsontree *tree;
 
-    for (const struct jsontree *at = all->first; at && cli_is_ok(r->cli);
-         at = at->next) {
-        source_read_version(r, name, at->whole);
+    if (map_find(&source->by_key, key) != NULL ||
+        !source_has_room(source, map_count(&source->by_key))) {
+        return NULL;
     }
-    for (const struct jsontree *at = live->first; at; at = at->next) {
+    version = ARENA_NEW(source->arena, struct source_version);
+    map_put(&source->by_key, key, version);
+    tree =
+        source_get_version(source, name, number, "?deleted=true&original=true");
+    if (source->remote.result != REMOTE_FOUND) {
+        version->is_blocked = true;
+        source_miss(source, schema_source_name(source->arena, name, number),
+                    is_listed);
+        return NULL;
+    }
+    *version = (struct source_version){.subject = name,
+                                       .number = number,
+                                       .id = jsontree_number(tree, "id"),
+                                       .tree = tree};
+    source_expect(source, version->id >= 0);
+    *ARRAY_PUSH_LEAN(source->arena, source->versions, source->version_count) =
+        version;
+    return version;
+}
+
+/* Returns whether the source lists the subject's versions. Not all registries
+ * mark deleted versions, so it compares two lists. */
+static bool source_read_versions(struct schema_source *source, struct str name)
+{
+    struct str target =
+        registry_script_target(source->arena, "/subjects/", name, "/versions");
+    struct listing all = source_list(
+        source, arena_printf(source->arena, "%s?deleted=true", target.ptr),
+        false);
+    struct listing live =
+        all.result == REMOTE_FOUND ? source_list(source, target, false) : all;
+
+    if (all.result != REMOTE_FOUND || live.result == REMOTE_REFUSED) {
+        return false;
+    }
+    for (size_t i = 0; i < all.count; i++) {
         struct source_version *version =
-            map_find(&r->by_key, source_key(r, name, at->whole));
+            source_read_version(source, name, all.items[i]->whole, true);
+
+        if (version != NULL) {
+            version->is_deleted = true;
+        }
+    }
+    for (size_t i = 0; i < live.count; i++) {
+        int64_t number = live.items[i]->whole;
+        struct source_version *version =
+            map_find(&source->by_key, source_key(source, name, number));
 
         if (version != NULL) {
             version->is_deleted = false;
+        } else {
+            source_read_version(source, name, number, true);
         }
     }
-    return all->kind == JSONTREE_NULL
-               ? "the source answers 404 for its versions"
-               : NULL;
+    return true;
 }
 
-static void source_read_subject(struct reader *r, struct str name)
+static const struct jsontree *source_get_setting(struct schema_source *source,
+                                                 const char *route,
+                                                 struct str name)
+{
+    struct str target = registry_script_target(source->arena, route, name, "");
+    const struct jsontree *tree = source_get(source, JSONTREE_OBJECT, target);
+
+    if (source->remote.result == REMOTE_REFUSED) {
+        schema_source_omit(source, target, source->remote.problem);
+    }
+    return tree;
+}
+
+static void source_read_settings(struct schema_source *source, struct str name)
 {
     struct source_subject subject = {.name = name};
-    bool is_named = name.len > 0;
     const struct jsontree *mode =
-        source_get(r, JSONTREE_OBJECT, is_named ? "/mode/" : "/mode", name, "");
+        source_get_setting(source, name.len > 0 ? "/mode/" : "/mode", name);
 
     subject.mode = jsontree_member(mode, "mode")->text;
-    subject.config = source_get(r, JSONTREE_OBJECT,
-                                is_named ? "/config/" : "/config", name, "");
-    if (name.len > 2 && memcmp(name.ptr, ":.", 2) == 0) {
-        subject.refusal = "contexts have their own ids, and are not supported";
-    } else if (is_named) {
-        subject.refusal = source_read_versions(r, name);
+    subject.config =
+        source_get_setting(source, name.len > 0 ? "/config/" : "/config", name);
+    subject.level = jsontree_member(subject.config, "compatibilityLevel")->text;
+    if (name.len > 0 && source->remote.result == REMOTE_MISSING &&
+        !source->shows_unset_levels) {
+        /* The subject may just have been deleted. */
+        source_get(source, JSONTREE_ARRAY,
+                   registry_script_target(source->arena, "/subjects/", name,
+                                          "/versions"));
+        source->shows_unset_levels = source->remote.result == REMOTE_FOUND;
     }
-    *ARRAY_PUSH_LEAN(r->arena, r->out->subjects, r->out->subject_count) =
+    *ARRAY_PUSH_LEAN(source->arena, source->subjects, source->subject_count) =
         subject;
+}
+
+/* Reads a subject once. Returns whether it is readable. */
+static bool source_read_subject(struct schema_source *source, struct str name,
+                                bool is_listed)
+{
+    bool *is_readable = map_find(&source->by_name, name);
+    struct str item;
+
+    if (is_readable != NULL ||
+        !source_has_room(source, map_count(&source->by_name))) {
+        return is_readable != NULL && *is_readable;
+    }
+    is_readable = ARENA_NEW(source->arena, bool);
+    map_put(&source->by_name, name, is_readable);
+    item = arena_printf(source->arena, "subject \"%.*s\"", STR_ARG(name));
+    if (name.len > 2 && memcmp(name.ptr, ":.", 2) == 0) {
+        schema_source_omit(
+            source, item, "contexts have their own ids, and are not supported");
+    } else if (source_read_versions(source, name)) {
+        source_read_settings(source, name);
+        *is_readable = true;
+    } else {
+        source_miss(source, item, is_listed);
+    }
+    source->name_count += is_listed || *is_readable;
+    return *is_readable;
+}
+
+void schema_source_add(struct schema_source *source,
+                       const struct jsontree *link)
+{
+    struct str name = jsontree_member(link, "subject")->text;
+    int64_t number = jsontree_number(link, "version");
+    size_t known = source->version_count;
+
+    if (name.len > 0 && number > 0 &&
+        source_read_subject(source, name, false)) {
+        struct source_version *version =
+            source_read_version(source, name, number, false);
+
+        if (version != NULL) {
+            source_get_version(source, name, number, "");
+            version->is_deleted = source->remote.result == REMOTE_MISSING;
+        }
+    }
+    source->may_hide |= source->version_count > known;
+}
+
+struct source_version *schema_source_find(struct schema_source *source,
+                                          const struct jsontree *link)
+{
+    return map_find(&source->by_key,
+                    source_key(source, jsontree_member(link, "subject")->text,
+                               jsontree_number(link, "version")));
 }
 
 /* Appends a version after its references. The limit of versions bounds the
  * depth. */
-static void source_order(struct reader *r, struct source_version *version)
+static void source_order(struct schema_source *source,
+                         struct source_version *version)
 {
     const struct jsontree *at;
 
-    if (version == NULL || version->is_ordered) {
+    if (version == NULL || version->tree == NULL || version->is_ordered) {
         return;
     }
     version->is_ordered = true;
     for (at = jsontree_member(version->tree, "references")->first; at;
          at = at->next) {
-        struct str key = source_key(r, jsontree_member(at, "subject")->text,
-                                    jsontree_number(at, "version"));
-
-        source_order(r, map_find(&r->by_key, key));
+        source_order(source, schema_source_find(source, at));
     }
-    *ARRAY_PUSH_LEAN(r->arena, r->out->versions, r->out->version_count) =
+    *ARRAY_PUSH_LEAN(source->arena, source->versions, source->version_count) =
         version;
 }
 
-void schema_source_read(struct cli *cli, struct schema_source *out)
+void schema_source_sort(struct schema_source *source)
 {
-    struct reader r = {.cli = cli, .arena = cli->args->arena, .out = out};
-    const struct jsontree *names;
-    const struct jsontree *at;
-    size_t count = 0;
+    struct source_version **found = source->versions;
+    size_t count = source->version_count;
 
-    *out = (struct schema_source){0};
-    signal(SIGPIPE, SIG_IGN); /* the source may close a connection early */
-    source_read_url(&r);
-    source_read_options(&r);
+    source->versions = NULL;
+    source->version_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        source_order(source, found[i]);
+    }
+}
+
+/* Even if each subject has a level, a registry that knows defaultToGlobal
+ * distinguishes a subject's level from the default. */
+static void source_test_levels(struct schema_source *source)
+{
+    struct str level = source->subjects[0].level;
+    const struct jsontree *config = schema_remote_get(
+        &source->remote, JSONTREE_OBJECT,
+        STR_LIT("/config/tidemark.no-such-subject?defaultToGlobal=true"));
+
+    source->shows_unset_levels =
+        level.len > 0 &&
+        str_eq(jsontree_member(config, "compatibilityLevel")->text, level);
+}
+
+void schema_source_read(struct cli *cli, struct schema_source *source)
+{
+    struct listing names;
+
+    *source = (struct schema_source){.cli = cli, .arena = cli->args->arena};
+    schema_remote_init(&source->remote, cli);
     /* Reading may take minutes, so an unreachable broker must fail first. */
     schema_client_need(
         cli, schema_client_send(cli, "GET", STR_LIT("/mode"), STR_NULL));
-    names =
-        source_get(&r, JSONTREE_ARRAY, "/subjects", STR_NULL, "?deleted=true");
-    source_expect(&r, names->kind == JSONTREE_ARRAY);
-    for (at = names->first; at && source_expect(&r, at->text.len > 0);
-         at = at->next) {
-        count++;
+    names = source_list(source, STR_LIT("/subjects?deleted=true"), true);
+    if (names.result == REMOTE_REFUSED) {
+        cli_fail(cli, "%s", source->remote.problem);
     }
-    source_read_subject(&r, STR_LIT(""));
-    for (at = names->first; at && cli_is_ok(cli); at = at->next) {
-        schema_source_progress("reading subject", out->subject_count, count);
-        source_read_subject(&r, at->text);
+    source_expect(source, names.result == REMOTE_FOUND);
+    source_read_settings(source, STR_LIT(""));
+    for (size_t i = 0; i < names.count && cli_is_ok(cli); i++) {
+        schema_source_progress("reading subject", i + 1, names.count);
+        source_read_subject(source, names.items[i]->text, true);
     }
-    for (size_t i = 0; i < r.found_count; i++) {
-        source_order(&r, r.found[i]);
+    if (!source->shows_unset_levels) {
+        source_test_levels(source);
     }
-    map_fini(&r.by_key);
+}
+
+void schema_source_fini(struct schema_source *source)
+{
+    map_fini(&source->by_key);
+    map_fini(&source->by_name);
 }

@@ -1,15 +1,11 @@
 """tidemark schema import, from one of our registries and from a mock."""
 import base64
-import contextlib
-import http.server
-import json
 import socket
-import ssl
-import threading
 
 import pytest
 
 from keys import certificate
+from other_registry import mock
 from registries import body, record, serving_registry
 from waiting import until
 
@@ -31,38 +27,6 @@ def source(tmp_path_factory):
 def site(tmp_path):
     with serving_registry(tmp_path) as one:
         yield one
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        page = self.server.pages.get(self.path.split("?")[0], 404)
-        if self.headers["Authorization"] != self.server.login:
-            page = 401
-        self.send_response(page if isinstance(page, int) else 200)
-        data = page if isinstance(page, bytes) else json.dumps(page).encode()
-        self.send_header("Content-Length", len(data))
-        with contextlib.suppress(OSError):
-            self.end_headers()
-            self.wfile.write(data)
-
-    def log_message(self, *_):
-        pass
-
-
-@contextlib.contextmanager
-def mock(pages, pem=None, login=None):
-    """The URL of a server of GETs. A page is JSON, bytes or a status."""
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.pages, server.login = pages, login
-        if pem:
-            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            tls.load_cert_chain(pem)
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=[0.01]).start()
-        try:
-            yield f"http{'s' if pem else ''}://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
 
 
 def pages_of(**versions):
@@ -123,7 +87,8 @@ def test_all_is_copied_and_a_second_run_adds_the_changes(source, site):
 
     site.registry.call("DELETE", "/subjects/json/versions/1")
     out, warnings = site.run("schema", "import", source.url)
-    assert out == "7 subjects: 0 versions copied, 10 already here, 0 failed\n"
+    assert out == ("7 subjects: 0 versions copied, 10 already here, 0 failed\n"
+                   "2 compatibility levels copied\n")
     assert "is now READONLY" in warnings and "stays deleted" in warnings
 
 
@@ -144,7 +109,7 @@ def test_a_conflict_is_found_before_anything_is_copied(site):
             assert message in told and "before producers register" in told
             assert "nothing was copied" in told and "delete" not in told
     assert site.registry.get(ALL) == before
-    assert site.registry.register("next", '"bytes"') == 3
+    assert site.registry.register("next", '"bytes"') == 10
 
 
 def test_each_omission_is_reported_and_keeps_its_id(site):
@@ -204,8 +169,8 @@ def test_a_wrong_source_is_named_and_changes_nothing(site):
             ("/subjects", 404, other), ("/subjects", b"<html>", other),
             ("/subjects", {}, other), ("/subjects", [1], other),
             ("/subjects/b/versions/1", {}, other),
-            ("/subjects/b/versions/1", 404, "does not have it"),
-            ("/config/b", 500, "status 500")):
+            ("/subjects", 403, "may read all subjects"),
+            ("/config/b", 401, "check --user")):
         with mock({**good, path: page}) as url:
             [told] = refused(site, url).splitlines()
         assert url + path in told and message in told
