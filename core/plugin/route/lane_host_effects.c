@@ -73,6 +73,9 @@ void lane_host_answer(struct job *job, enum err err, bool moved, int64_t offset)
     asker->base_offset = moved ? -1 : offset;
     if (err && !job->is_busy && err == job->decision.err) {
         refusal_copy(&job->refusal, asker->rules.keep, &asker->refusal);
+    } else if (!err && !job->is_busy) {
+        asker->refusal.report =
+            arena_str(asker->rules.keep, job->refusal.report);
     }
     if (!job->is_busy) {
         lane_host_answer_now(job);

@@ -14,6 +14,8 @@ struct refusal {
     struct why why;
     struct validate_error *errors; /* at most VALIDATE_ERRORS_MAX */
     int32_t errors_count;
+    /* For an accepted batch of our command line: see sift_report(). */
+    struct str report;
 };
 
 /* Lists a record; the first one also sets `why`. Indexes must rise, because

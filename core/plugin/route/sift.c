@@ -6,6 +6,7 @@
  */
 #include "plugin/route/sift.h"
 
+#include "base/jsonwrite.h"
 #include "plugin/route/partitioner.h"
 #include "plugin/route/shadow.h"
 
@@ -349,6 +350,33 @@ static enum err sift_split(struct sift *sift)
     return sift_cut(sift);
 }
 
+/* Kafka's protocol cannot say that an accepted batch has lost records. So our
+ * own client gets this JSON as the "error message" of its success. */
+static void sift_report(const struct sift *sift)
+{
+    int32_t letters = 0;
+    int32_t dropped = 0;
+    int32_t first = 0;
+
+    if (!str_eq(sift->asker->software, STR_LIT("tidemark-cli"))) {
+        return;
+    }
+    for (int32_t i = 0; i < sift->plan.count; i++) {
+        dropped += sift->plan.homes[i] == CUT_DROPPED;
+        if (sift->plan.homes[i] == CUT_DEAD_LETTER && letters++ == 0) {
+            first = i;
+        }
+    }
+    if (letters + dropped > 0 || sift->memo.is_changed) {
+        sift->job->refusal.report = JSON_PRINT(
+            &sift->job->arena, JSON_NUMBER("dead_letters", letters),
+            JSON_NUMBER("dropped", dropped),
+            JSON_BOOL("changed", sift->memo.is_changed),
+            JSON_IF(letters > 0, JSON_NUMBER("index", first),
+                    JSON_TEXT("reason", sift->memo.causes[first].reason)));
+    }
+}
+
 void sift_decide(struct job *job)
 {
     struct sift sift;
@@ -371,6 +399,8 @@ void sift_decide(struct job *job)
     if (err) {
         job->decision.verdict = LANE_REJECTED;
         job->decision.err = err;
+    } else {
+        sift_report(&sift);
     }
     arena_reset(&sift.arena);
 }

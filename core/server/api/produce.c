@@ -384,6 +384,8 @@ static void produce_lane_done(struct route_append *append)
         part->checked.errors = lane->refusal.errors;
         part->checked.errors_count = lane->refusal.errors_count;
     }
+    lane->refusal.report =
+        arena_str(part->produce->r->arena, append->refusal.report);
     produce_part_appended(part, append->err, append->is_duplicate);
 }
 
@@ -528,6 +530,9 @@ static void produce_answer_part(struct produce *p,
         }
         out->log_append_time_ms = part->append_time_ms;
         out->log_start_offset = part->append.log_start_offset;
+        if (part->lane != NULL) {
+            out->error_message = part->lane->refusal.report;
+        }
         produce_tell_epoch(p, part, out);
         return;
     }

@@ -22,6 +22,7 @@
  * - Any other error ends the flush.
  *
  * Invariant: sequence grows only when a batch was acknowledged. */
+#include "base/jsontree.h"
 #include "base/mem.h"
 #include "base/murmur2.h"
 #include "tools/client/client_topic.h"
@@ -81,6 +82,7 @@ struct sender_part {
     int64_t last_base_offset;
     int32_t last_epoch;
     int64_t records;
+    int64_t diverted; /* of these: dead letters and dropped records */
 };
 
 struct sender {
@@ -96,6 +98,7 @@ struct sender {
     struct sender_refusal refused;
     struct why refused_why;
     struct sender_totals totals;
+    struct sender_report report;
     bool is_discarding;
     struct connection connection; /* of `ahead` */
     struct exchange ahead;
@@ -416,6 +419,37 @@ static void sender_delivered(struct sender *sender, struct sender_part *part,
     sender_unqueue(sender, part);
 }
 
+/* Reads the report of plugin/route/sift.c on the partition's batch. */
+static void sender_take_report(struct sender *sender, struct sender_part *part,
+                               struct str json)
+{
+    struct sender_report *report = &sender->report;
+    const struct sender_item *item = part->first;
+    struct arena arena = {0};
+    struct jsontree *row;
+
+    if (json.len > 0 && !jsontree_parse_row(json, &arena, &row, NULL)) {
+        int64_t letters = jsontree_member(row, "dead_letters")->whole;
+        int64_t dropped = jsontree_member(row, "dropped")->whole;
+
+        for (int64_t i = jsontree_number(row, "index");
+             i > 0 && item->next != NULL; i--) {
+            item = item->next;
+        }
+        if (letters > 0 &&
+            (report->dead_letters == 0 || item->line < report->line)) {
+            report->line = item->line;
+            why_set(&report->reason, ERR_NONE, "%.*s",
+                    STR_ARG(jsontree_member(row, "reason")->text));
+        }
+        report->dead_letters += letters;
+        report->dropped += dropped;
+        report->is_changed |= jsontree_member(row, "changed")->whole != 0;
+        part->diverted += letters + dropped;
+    }
+    arena_reset(&arena);
+}
+
 /* Explains why a record that is alone in its batch is too large. detail: the
  * broker's words, for brokers that do not tell their configs. */
 static void sender_explain(struct sender *sender,
@@ -552,6 +586,7 @@ static enum err sender_answer(struct sender *sender,
                 part->last_epoch = answer->current_leader.leader_epoch;
             }
             if (!err || err == ERR_DUPLICATE_SEQUENCE_NUMBER) {
+                sender_take_report(sender, part, answer->error_message);
                 sender_delivered(sender, part, answer->base_offset);
             } else if (err == ERR_MESSAGE_TOO_LARGE ||
                        err == ERR_RECORD_LIST_TOO_LARGE) {
@@ -897,6 +932,11 @@ struct sender_refusal sender_refused(const struct sender *sender)
     return sender->refused;
 }
 
+const struct sender_report *sender_report(const struct sender *sender)
+{
+    return &sender->report;
+}
+
 int32_t sender_partitions(const struct sender *sender)
 {
     return sender->part_count;
@@ -922,6 +962,7 @@ bool sender_partition_totals(const struct sender *sender, int32_t index,
         .partition = sender->parts[index].index,
         .first_offset = sender->parts[index].first_offset,
         .records = sender->parts[index].records,
+        .diverted = sender->parts[index].diverted,
         .last_base_offset = sender->parts[index].last_base_offset,
         .last_epoch = sender->parts[index].last_epoch,
     };

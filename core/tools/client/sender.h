@@ -72,6 +72,16 @@ struct sender_refusal {
     int64_t last_line; /* of the last record that was added */
 };
 struct sender_refusal sender_refused(const struct sender *sender);
+/* The effect of the topic's plugins on the acknowledged records. A broker does
+ * not report it with acks=0, nor again for a repeated batch. */
+struct sender_report {
+    int64_t dead_letters;
+    int64_t dropped;
+    bool is_changed; /* some records are not stored as they were sent */
+    int64_t line;    /* of the first dead letter */
+    struct why reason;
+};
+const struct sender_report *sender_report(const struct sender *sender);
 struct sender_totals sender_totals(const struct sender *sender);
 int32_t sender_partitions(const struct sender *sender);
 /* -1: it is not idempotent. */
@@ -83,6 +93,7 @@ struct sender_partition_totals {
     int32_t partition;
     int64_t first_offset; /* negative: unknown (acks=0, or records moved) */
     int64_t records;
+    int64_t diverted;         /* of these: dead letters and dropped records */
     int64_t last_base_offset; /* of the last batch that got one; -1: none */
     int32_t last_epoch; /* of its leader; only a pipeline's worker learns it */
 };
