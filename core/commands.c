@@ -94,6 +94,13 @@ static const struct args_option cli_produce_options[] = {
     {"records", NULL,
      "lines are records in JSON, as `consume --json` prints\n"
      "them: value, and perhaps key, headers, timestamp"},
+    {"encode", NULL,
+     "turn JSON into the format of the subject TOPIC-value,\n"
+     "and keys into that of TOPIC-key if it exists"},
+    {"message", "NAME", "with --encode: the Protobuf message of the values"},
+    {"csv", NULL, "each row below the header becomes a JSON object"},
+    {"key-column", "COLUMN", "with --csv: the key; may be repeated"},
+    {"text", "COLUMN", "with --csv: keep its numbers as text; may be repeated"},
     {"file", "FILE", "send this whole file as one value"},
     {"from-line", "N", "start at this line of the input"},
     {"partition", "N", "the partition (default: by key, or by turns)"},
@@ -318,8 +325,13 @@ static const struct args_command cli_table[] = {
      .operands = "TOPIC [VALUE...]",
      .operands_min = 1,
      .operands_max = ARGS_ANY,
-     .about = "Writes records to a topic. Each VALUE becomes a record; "
-              "without any,\neach line of standard input does.",
+     .about =
+         "Writes records to a topic. Each VALUE becomes a record; "
+         "without any,\neach line of standard input does.\n\n"
+         "With --csv, give a file instead of values. A column named a.b fills "
+         "a nested\n"
+         "field. Add --encode for a topic with a schema:\n\n"
+         "  tidemark produce users --csv users.csv --key-column id --encode",
      .example = "printf 'ada\\t1\\nbob\\t2\\n' | tidemark produce orders "
                 "--keys '\\t'",
      OPTIONS(cli_produce_options),

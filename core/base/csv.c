@@ -4,7 +4,8 @@
 #include "base/csv.h"
 
 #include "base/base64.h"
-#include "base/text.h"
+#include <ctype.h>
+#include <strings.h>
 
 #define CSV_BASE64 "base64:"
 
@@ -24,9 +25,7 @@ static bool csv_is_one_of(char c, const char *set)
     return c != '\0' && strchr(set, c) != NULL;
 }
 
-/* Removes up to `most` characters of the set from the front, and counts them.
- */
-static size_t csv_skip(struct str *text, const char *set, size_t most)
+size_t csv_skip(struct str *text, const char *set, size_t most)
 {
     size_t count = 0;
 
@@ -38,8 +37,7 @@ static size_t csv_skip(struct str *text, const char *set, size_t most)
     return count;
 }
 
-/* "-5", "+1.5", "-2e-3" */
-static bool csv_is_number(struct str text)
+bool csv_is_number(struct str text)
 {
     static const char digits[] = "0123456789";
     size_t count;
@@ -267,4 +265,100 @@ struct csv_cell csv_read_cell(struct csv_reader *reader)
         reader->rest = csv_from(reader->rest, 1);
     }
     return cell;
+}
+
+/* Files as people save them. */
+
+bool csv_take_separator(struct csv_reader *reader)
+{
+    struct str line = csv_peek_line(reader);
+
+    csv_skip(&line, "\"", 1);
+    if (line.len < 5 || line.len > 32 ||
+        strncasecmp(line.ptr, "sep=", 4) != 0 ||
+        !(line.ptr[4] == '\t' || ispunct((uint8_t)line.ptr[4]))) {
+        return false;
+    }
+    reader->separator = line.ptr[4];
+    csv_skip_line(reader);
+    return true;
+}
+
+/* Takes the next byte that counts in a title, in lower case. 0: none is left.
+ */
+static int csv_take_letter(struct str *title)
+{
+    while (title->len > 0) {
+        uint8_t c = (uint8_t)title->ptr[0];
+
+        *title = csv_from(*title, 1);
+        if (c >= 0x80 || isalnum(c)) {
+            return tolower(c);
+        }
+    }
+    return 0;
+}
+
+bool csv_is_same_title(struct str a, struct str b)
+{
+    int letter;
+
+    do {
+        letter = csv_take_letter(&a);
+        if (letter != csv_take_letter(&b)) {
+            return false;
+        }
+    } while (letter != 0);
+    return true;
+}
+
+enum err csv_refuse_workbook(struct str start, struct why *why)
+{
+    return csv_starts_with(start, "PK\3\4") ||
+                   csv_starts_with(start, "\xd0\xcf\x11\xe0") ||
+                   csv_starts_with(start, "\x1f\x8b")
+               ? why_set(why, ERR_INVALID,
+                         "this is a workbook or an archive; save the sheet as "
+                         "\"CSV UTF-8\"")
+               : ERR_NONE;
+}
+
+/* The first character is nearly always ASCII, so one of its bytes is zero. */
+enum text_form csv_guess_form(struct str start)
+{
+    if (start.len < 2 || (start.ptr[0] == 0) == (start.ptr[1] == 0)) {
+        return TEXT_UNKNOWN;
+    }
+    return start.ptr[0] == 0 ? TEXT_UTF16_BE : TEXT_UTF16_LE;
+}
+
+/* Other scripts have long runs of bytes above 127. DOS and old Macs have their
+ * letters from 0x80 to 0x9f, so only common signs are accepted there. */
+struct str csv_from_western(struct str cell, struct arena *arena)
+{
+    static const char *const signs[32] = {
+        [0x00] = "\u20ac", [0x05] = "\u2026", [0x11] = "\u2018",
+        [0x12] = "\u2019", [0x13] = "\u201c", [0x14] = "\u201d",
+        [0x15] = "\u2022", [0x16] = "\u2013", [0x17] = "\u2014",
+        [0x19] = "\u2122", [0x1c] = "\u0153"};
+    char *start = arena_raw(arena, 3 * cell.len + 1);
+    char *out = start;
+    int run = 0;
+
+    for (size_t i = 0; i < cell.len; i++) {
+        uint8_t c = (uint8_t)cell.ptr[i];
+
+        run = c < 0x80 ? 0 : run + 1;
+        if (c < 0x80) {
+            *out++ = (char)c;
+        } else if (run > 3 || (c < 0xa0 && signs[c - 0x80] == NULL)) {
+            return STR_NULL;
+        } else if (c < 0xa0) {
+            out = stpcpy(out, signs[c - 0x80]);
+        } else {
+            *out++ = (char)(0xc0 | c >> 6);
+            *out++ = (char)(0x80 | (c & 0x3f));
+        }
+    }
+    return str_sub(start, (size_t)(out - start));
 }

@@ -7,6 +7,7 @@
 #define BASE_CSV_H
 
 #include "base/arena.h"
+#include "base/text.h"
 #include <stdio.h>
 
 /* How text is spelled in a cell. Each style adds to the one before it. */
@@ -48,5 +49,23 @@ struct csv_cell csv_read_cell(struct csv_reader *reader);
 struct str csv_peek_line(const struct csv_reader *reader);
 /* Moves to the start of the next line, whatever quotes this line has. */
 void csv_skip_line(struct csv_reader *reader);
+/* Takes Excel's first line "sep=;", and sets the separator. False: the current
+ * line is something else. */
+bool csv_take_separator(struct csv_reader *reader);
+
+/* Removes up to `most` characters of the set from the front; counts them. */
+size_t csv_skip(struct str *text, const char *set, size_t most);
+/* "-5", "+1.5", "-2e-3" */
+bool csv_is_number(struct str text);
+/* Compares without case, blanks and punctuation: "Group ID" is "groupid". */
+bool csv_is_same_title(struct str a, struct str b);
+
+/* Looks at the first bytes of a file. Errors: ERR_INVALID. */
+MUST_USE enum err csv_refuse_workbook(struct str start, struct why *why);
+/* Recognizes UTF-16 without a byte-order mark; otherwise TEXT_UNKNOWN. */
+enum text_form csv_guess_form(struct str start);
+/* Converts a cell from Windows-1252 or Latin-1, in which Western spreadsheets
+ * save plain "CSV". Null: it looks like another encoding. */
+struct str csv_from_western(struct str cell, struct arena *arena);
 
 #endif

@@ -23,19 +23,27 @@ static enum err input_add(struct input *input, struct sender_record *record,
     return input->add(input->arg, record, why);
 }
 
+enum err input_pair(struct input *input, struct str key, struct str value,
+                    struct why *why)
+{
+    struct sender_record out = {
+        .record = {.timestamp = input_now_ms(),
+                   .key = key,
+                   .value = value,
+                   .headers = input->headers,
+                   .headers_count = (int32_t)input->header_count},
+        .partition = -1,
+    };
+
+    return input_add(input, &out, why);
+}
+
 /* A record with the key and the headers of the command line.
  * Errors: ERR_INVALID (no separator), and those of add(). */
 static enum err input_value(struct input *input, struct str line,
                             struct why *why)
 {
-    struct sender_record out = {
-        .record = {.timestamp = input_now_ms(),
-                   .key = input->key,
-                   .value = line,
-                   .headers = input->headers,
-                   .headers_count = (int32_t)input->header_count},
-        .partition = -1,
-    };
+    struct str key = input->key;
 
     if (!str_is_null(input->separator)) {
         const char *at = memmem(line.ptr, line.len, input->separator.ptr,
@@ -50,11 +58,15 @@ static enum err input_value(struct input *input, struct str line,
                                : input->separator.ptr,
                            (int)MIN(line.len, 60u), line.ptr);
         }
-        out.record.key = str_sub(line.ptr, (size_t)(at - line.ptr));
+        key = str_sub(line.ptr, (size_t)(at - line.ptr));
         at += input->separator.len;
-        out.record.value = str_sub(at, line.len - (size_t)(at - line.ptr));
+        line = str_sub(at, line.len - (size_t)(at - line.ptr));
+        if (input->encodes_values) { /* `consume` prints null as nothing */
+            key = key.len == 0 ? STR_NULL : key;
+            line = line.len == 0 ? STR_NULL : line;
+        }
     }
-    return input_add(input, &out, why);
+    return input_pair(input, key, line, why);
 }
 
 /* A record in JSON; the headers of the command line come behind its own.
@@ -75,6 +87,12 @@ static enum err input_json(struct input *input, struct str line,
     }
     out =
         (struct sender_record){.record = in.record, .partition = in.partition};
+    if (input->encodes_values && !str_is_null(in.decoded)) {
+        out.record.value = in.decoded;
+    }
+    if (input->encodes_keys && !str_is_null(in.decoded_key)) {
+        out.record.key = in.decoded_key;
+    }
     if (!in.has_timestamp) {
         out.record.timestamp = input_now_ms();
     }
@@ -225,7 +243,7 @@ enum err input_line(struct input *input, struct str line, struct why *why)
     if (input_is_blank(line) &&
         !(keys && memmem(line.ptr, line.len, input->separator.ptr,
                          input->separator.len) != NULL)) {
-        return keys || input->form == INPUT_RECORDS
+        return keys || input->encodes_values || input->form == INPUT_RECORDS
                    ? ERR_NONE
                    : input_keep(input, line, why);
     }

@@ -2,7 +2,8 @@
  *
  * A line is a value, KEY SEPARATOR VALUE, or a record in JSON as `consume
  * --json` prints it. A blank line at the end of the input is not a record.
- * Where lines have a structure (--keys, --records), no blank line is. */
+ * Where lines have a structure (--keys, --records, --encode), no blank line is.
+ */
 #ifndef CLI_INPUT_H
 #define CLI_INPUT_H
 
@@ -23,6 +24,10 @@ struct input {
     struct str key;                      /* of every record; null: none */
     const struct record_header *headers; /* of every record */
     size_t header_count;
+    /* add() encodes JSON, so "decoded" and "decoded_key" of a record replace
+     * its bytes. */
+    bool encodes_values;
+    bool encodes_keys;
     /* Takes a record, which is valid until it returns. */
     enum err (*add)(void *arg, const struct sender_record *record,
                     struct why *why);
@@ -47,6 +52,9 @@ MUST_USE enum err input_line(struct input *input, struct str line,
 /* A value of the command line: it is not looked at, but for its form. */
 MUST_USE enum err input_operand(struct input *input, struct str value,
                                 struct why *why);
+/* A record with the headers of the command line. Errors: those of add(). */
+MUST_USE enum err input_pair(struct input *input, struct str key,
+                             struct str value, struct why *why);
 /* Whether the line begins as those of `consume --json` do. */
 bool input_is_envelope(struct str line);
 /* Gives back what was allocated, that of lines too. */

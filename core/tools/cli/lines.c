@@ -1,5 +1,6 @@
 /* lines.c - the lines of standard input or a file, as clean text. */
 #include "tools/cli/lines.h"
+#include "base/csv.h"
 #include "base/mem.h"
 #include <errno.h>
 #include <poll.h>
@@ -40,6 +41,19 @@ bool lines_take(struct lines *lines, struct str *line)
     return true;
 }
 
+struct str lines_peek(const struct lines *lines)
+{
+    return lines->bytes == NULL ? STR_NULL
+                                : str_sub(lines->bytes + lines->begin,
+                                          lines->end - lines->begin);
+}
+
+void lines_drop(struct lines *lines, size_t bytes)
+{
+    lines->begin += bytes;
+    lines->searched = lines->begin;
+}
+
 /* Makes room behind the bytes that were not taken yet. */
 static void lines_make_room(struct lines *lines, size_t bytes)
 {
@@ -77,6 +91,9 @@ enum err lines_read(struct lines *lines, struct why *why)
     if (lines->text.form == TEXT_UNKNOWN && count >= 4 &&
         memcmp(raw, lines_not_a_mark, 4) == 0) {
         lines->text.form = TEXT_UTF8;
+    }
+    if (lines->is_csv && lines->bytes == NULL && count > 0) {
+        lines->text.form = csv_guess_form(str_sub(raw, (size_t)count));
     }
     lines_make_room(lines, TEXT_ROOM(sizeof(raw)));
     if (count > 0) {

@@ -10,11 +10,12 @@
 
 /* Zero is ready to read. */
 struct lines {
-    int64_t number;   /* of the last line that was taken, from 1 */
-    bool over;        /* nothing more comes */
-    int fd;           /* borrowed; 0: standard input */
-    struct text text; /* private from here on */
-    char *bytes;      /* from mem_ */
+    int64_t number; /* of the last line that was taken, from 1 */
+    bool over;      /* nothing more comes */
+    int fd;         /* borrowed; 0: standard input */
+    bool is_csv;    /* so it may be UTF-16 without a mark */
+    struct text text;
+    char *bytes; /* private from here on; from mem_ */
     size_t capacity;
     size_t begin; /* of the bytes that were not taken yet */
     size_t end;
@@ -24,6 +25,10 @@ struct lines {
 /* Takes the next whole line, without its end. False: more must be read, or the
  * input is over. line: valid until the next read. */
 MUST_USE bool lines_take(struct lines *lines, struct str *line);
+/* For a caller that finds and counts the lines itself: all text that was not
+ * taken, valid until the next read; and the removal of its start. */
+struct str lines_peek(const struct lines *lines);
+void lines_drop(struct lines *lines, size_t bytes);
 /* Waits for more input and reads it.
  * Errors: ERR_INVALID (the line `number` is too long), ERR_DISK (the system
  *         cannot read). */

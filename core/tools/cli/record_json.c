@@ -188,8 +188,12 @@ static enum err record_json_take(const struct jsontree *in,
     case RECORD_JSON_MEMBERS:
         break;
     }
-    if (str_eq(in->name, STR_LIT("decoded")) ||
-        str_eq(in->name, STR_LIT("decoded_key"))) {
+    if (str_eq(in->name, STR_LIT("decoded"))) {
+        out->decoded = in->text;
+        return ERR_NONE;
+    }
+    if (str_eq(in->name, STR_LIT("decoded_key"))) {
+        out->decoded_key = in->text;
         return ERR_NONE;
     }
     return why_set(why, ERR_INVALID,

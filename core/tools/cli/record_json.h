@@ -13,6 +13,8 @@
 
 struct record_json {
     struct batch_record record; /* timestamp: -1 where none is given */
+    struct str decoded;         /* null: none is given, as for decoded_key */
+    struct str decoded_key;
     bool has_timestamp;
     int32_t partition; /* -1: none is given */
     bool complete;     /* it has all members that `consume --json` prints; also

@@ -13,7 +13,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <strings.h>
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
@@ -370,21 +369,6 @@ static enum err file_take_json(struct offset_list *list, struct str text,
 
 /* The whole file. */
 
-/* Takes Excel's first line "sep=;", and returns the possible separators. */
-static struct str file_separators(struct csv_reader *reader)
-{
-    struct str line = csv_peek_line(reader);
-    size_t at = line.len > 0 && line.ptr[0] == '"' ? 1 : 0;
-
-    if (line.len < at + 5 || line.len > 32 ||
-        strncasecmp(line.ptr + at, "sep=", 4) != 0 ||
-        !(line.ptr[at + 4] == '\t' || ispunct((uint8_t)line.ptr[at + 4]))) {
-        return STR_LIT(",;\t|");
-    }
-    csv_skip_line(reader);
-    return str_sub(line.ptr + at + 4, 1);
-}
-
 /* Tries one separator on the row at `at`. True: it is a header, which `layout`
  * then describes, or a row of offsets. */
 static bool file_try(struct csv_reader at, bool needs_group,
@@ -439,7 +423,9 @@ static enum err file_check_titles(struct csv_reader at, int64_t header_line,
 static enum err file_detect(struct csv_reader *reader, bool needs_group,
                             struct file_layout *layout, struct why *why)
 {
-    struct str separators = file_separators(reader);
+    bool is_named = csv_take_separator(reader);
+    char named = reader->separator;
+    struct str separators = is_named ? str_sub(&named, 1) : STR_LIT(",;\t|");
     struct csv_reader at = *reader;
     enum err err;
 
@@ -468,18 +454,14 @@ static enum err file_detect(struct csv_reader *reader, bool needs_group,
  * contain them. */
 static struct str file_decode(struct str bytes, struct arena *arena)
 {
-    const uint8_t *first = (const uint8_t *)bytes.ptr;
-    struct text text = {.keeps_cr = true};
+    struct text text = {.keeps_cr = true, .form = csv_guess_form(bytes)};
     size_t count;
     char *out;
 
     if (bytes.len < 2) {
         return bytes;
     }
-    /* Without a mark, UTF-16 shows by the zero in its first character. */
-    if ((first[0] == 0) != (first[1] == 0)) {
-        text.form = first[0] == 0 ? TEXT_UTF16_BE : TEXT_UTF16_LE;
-    } else if (first[0] < 0xfe) {
+    if (text.form == TEXT_UNKNOWN && (uint8_t)bytes.ptr[0] < 0xfe) {
         return text_without_mark(bytes);
     }
     out = arena_raw(arena, TEXT_ROOM(bytes.len) + TEXT_ROOM(0));
@@ -522,16 +504,10 @@ enum err offset_list_parse(struct offset_list *list, struct str bytes,
                                 .line = 1,
                                 .arena = list->arena};
     struct file_layout layout = {.width = 0};
-    enum err err = ERR_NONE;
+    enum err err = csv_refuse_workbook(bytes, why);
 
     list->place = "line";
-    if (bytes.len >= 4 && (memcmp(bytes.ptr, "PK\3\4", 4) == 0 ||
-                           memcmp(bytes.ptr, "\xd0\xcf\x11\xe0", 4) == 0)) {
-        return why_set(why, ERR_INVALID,
-                       "this is a workbook or an archive; save the sheet as "
-                       "\"CSV UTF-8\"");
-    }
-    if (!file_is_json(csv_peek_line(&reader))) {
+    if (!err && !file_is_json(csv_peek_line(&reader))) {
         err = file_detect(&reader, str_is_null(list->group), &layout, why);
     }
     while (!err && reader.rest.len > 0) {

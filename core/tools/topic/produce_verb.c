@@ -1,7 +1,8 @@
 /* produce_verb.c - produce: values or lines to records.
  *
  * 1. lines_take() gives a line of the input as soon as there is a whole one.
- * 2. input_line() makes a record of it; sender_add() batches it.
+ * 2. input_line() makes a record of it; sender_add() batches it. With --csv,
+ *    csv_input_take() does both steps. --encode then changes its format.
  * 3. While more input is waiting, batches grow. As soon as there is none, all
  *    records are sent, so each line of a person who types, or of a slow pipe,
  *    arrives at once.
@@ -10,37 +11,23 @@
  * Failure modes:
  * - A line that cannot become a record: all lines before it are written, and
  *   the message tells how to continue behind them.
- * - A record that is too large: all others that were read are written.
+ * - A row of CSV that fails the check before sending: nothing is written.
+ * - A record that is too large, or with --csv or --encode one that the topic
+ *   refuses: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
-#include "base/jsonwrite.h"
 #include "base/streams.h"
 #include "tools/cli/cli_private.h"
-#include "tools/cli/input.h"
 #include "tools/cli/print.h"
 #include "tools/client/client_topic.h"
 #include "base/mem.h"
 #include "io/loop/file.h"
-#include "tools/client/configs.h"
-#include "base/units.h"
+#include "tools/topic/produce_job.h"
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
 enum { PRODUCE_LINGER_MS = 5, PRODUCE_FILE_BYTES_MAX = 100 << 20 };
-
-struct produce_job {
-    struct cli cli;
-    struct sender *sender;
-    struct input input;
-    int64_t from_line;    /* earlier lines are left out */
-    int64_t added;        /* records */
-    int64_t written_line; /* this line and all before it are acknowledged */
-    int64_t shown_ms;
-    int64_t begun_ms;  /* since 1970 */
-    int64_t oldest_ms; /* that, or an earlier timestamp of a record */
-    char *file; /* the bytes of --file, from mem_; NULL: it is not given */
-    size_t file_bytes;
-};
 
 /* Shows progress once a second, where standard error is a terminal. */
 static void produce_progress(struct produce_job *job, bool last)
@@ -67,9 +54,24 @@ static enum err produce_add(void *arg, const struct sender_record *record,
                             struct why *why)
 {
     struct produce_job *job = arg;
+    struct sender_record out = *record;
+    struct str value = record->record.value;
+    enum err err = job->input.encodes_values
+                       ? record_encoder_apply(&job->encoder, &out.record, why)
+                       : ERR_NONE;
 
+    if (err && input_is_envelope(value)) {
+        return why_set(
+            why, err, "this is a record of `consume --json`, so add --records");
+    }
+    if (err || job->sender == NULL) {
+        return err;
+    }
+    if (job->added == 0 && !job->input.encodes_values) {
+        job->sends_plain_json = value.len > 0 && value.ptr[0] == '{';
+    }
     if (job->added++ == 0 && job->input.form == INPUT_VALUES &&
-        input_is_envelope(record->record.value)) {
+        job->csv.input == NULL && input_is_envelope(value)) {
         fputs("note: this looks like the output of `consume --json`; to copy "
               "its records, add --json\n",
               stderr);
@@ -77,25 +79,37 @@ static enum err produce_add(void *arg, const struct sender_record *record,
     if (record->record.timestamp >= 0) {
         job->oldest_ms = MIN(job->oldest_ms, record->record.timestamp);
     }
-    return sender_add(job->sender, record, why);
+    return sender_add(job->sender, &out, why);
+}
+
+static void produce_refused(void *arg, int64_t line, struct str reason)
+{
+    struct produce_job *job = arg;
+
+    job->refused++;
+    fprintf(stderr, "tidemark: %s %" PRId64 " was not written: ",
+            job->source == NULL ? "value" : "line", MAX(line, 1));
+    print_field(stderr, reason);
+    fputc('\n', stderr);
 }
 
 /* The message for a line that cannot become a record. */
 static enum err produce_bad_line(const struct produce_job *job, int64_t number,
                                  const char *cause, struct why *why)
 {
-    if (number == job->from_line) {
-        return why_set(why, ERR_INVALID,
-                       "standard input, line %" PRId64
-                       ": %s; nothing was written: correct the line and try "
-                       "again",
-                       number, cause);
+    if (job->added == 0) {
+        return why_set(
+            why, ERR_INVALID,
+            "%s, line %" PRId64 ": %.380s; nothing was written%s", job->source,
+            number, cause,
+            job->csv.input == NULL ? ": correct the line and try again" : "");
     }
-    return why_set(why, ERR_INVALID,
-                   "standard input, line %" PRId64
-                   ": %s; the lines before it are written: correct this one "
-                   "and continue with --from-line %" PRId64,
-                   number, cause, number);
+    return why_set(
+        why, ERR_INVALID,
+        "%s, line %" PRId64
+        ": %.380s; the %slines before it are written: correct this one "
+        "and continue with --from-line %" PRId64,
+        job->source, number, cause, job->refused > 0 ? "other " : "", number);
 }
 
 /* The message for records that are too large. cause: of the first one. */
@@ -160,18 +174,32 @@ static enum err produce_explain(struct produce_job *job, enum err err,
     return why_set(why, err, "%s", cause.text);
 }
 
+/* Takes a line, or a row of CSV. False: none is whole yet. */
+static bool produce_take(struct produce_job *job, enum err *err,
+                         struct why *why)
+{
+    struct str line;
+    bool has_taken;
+
+    if (job->csv.input != NULL) {
+        *err = csv_input_take(&job->csv, &has_taken, why);
+        return has_taken;
+    }
+    has_taken = lines_take(&job->input.lines, &line);
+    if (has_taken && job->input.lines.number >= job->from_line) {
+        *err = input_line(&job->input, line, why);
+    }
+    return has_taken;
+}
+
 /* All lines of the input. Sends what it has before it waits for more. */
 static enum err produce_lines(struct produce_job *job, struct why *why)
 {
     struct lines *lines = &job->input.lines;
     enum err err = ERR_NONE;
-    struct str line;
 
-    while (!err && !client_stop) {
-        if (lines_take(lines, &line)) {
-            if (lines->number >= job->from_line) {
-                err = input_line(&job->input, line, why);
-            }
+    while (!err && !client_stop && job->refused == 0) {
+        if (produce_take(job, &err, why)) {
             produce_progress(job, false);
         } else if (lines->over) {
             break;
@@ -179,8 +207,12 @@ static enum err produce_lines(struct produce_job *job, struct why *why)
             if (lines_wait(PRODUCE_LINGER_MS)) {
                 err = sender_flush(job->sender, why);
             }
-            if (!err) {
-                err = lines_read(lines, why);
+            if (!err && sender_totals(job->sender).records > 0) {
+                produce_warn_of_format(job, false);
+            }
+            if (!err && job->refused == 0) {
+                err = job->csv.input != NULL ? csv_input_read(&job->csv, why)
+                                             : lines_read(lines, why);
             }
         }
         if (!err && sender_totals(job->sender).records == job->added) {
@@ -189,6 +221,13 @@ static enum err produce_lines(struct produce_job *job, struct why *why)
     }
     if (!err) {
         err = sender_flush(job->sender, why);
+    }
+    if (!err && job->refused > 0) {
+        return why_set(why, ERR_INVALID_RECORD,
+                       "the other lines up to %" PRId64
+                       " are written: send the missing lines by themselves, "
+                       "and any later ones with --from-line %" PRId64,
+                       lines->number, lines->number + 1);
     }
     return err ? produce_explain(job, err, why) : ERR_NONE;
 }
@@ -221,9 +260,18 @@ static enum err produce_values(struct produce_job *job, struct why *why)
 /* --file: its bytes are one value. */
 static enum err produce_file(struct produce_job *job, struct why *why)
 {
-    enum err err =
-        input_operand(&job->input, str_sub(job->file, job->file_bytes), why);
+    struct str value = str_sub(job->file, job->file_bytes);
+    enum err err;
 
+    if (job->input.encodes_values) {
+        char *out = arena_raw(job->cli.args->arena,
+                              TEXT_ROOM(value.len) + TEXT_ROOM(0));
+        struct text text = {.keeps_cr = true};
+        size_t count = text_decode(&text, value.ptr, value.len, out);
+
+        value = str_sub(out, count + text_decode_end(&text, out + count));
+    }
+    err = input_operand(&job->input, value, why);
     return err ? err : sender_flush(job->sender, why);
 }
 
@@ -253,76 +301,6 @@ static enum err produce_open(struct produce_job *job,
     return err;
 }
 
-/* A copy keeps its timestamps, so retention may delete it within minutes. */
-static void produce_warn_of_age(const struct produce_job *job, struct str topic)
-{
-    struct describe_configs_response_result configs;
-    struct arena *arena = job->cli.args->arena;
-    int64_t retention_ms;
-    struct why why;
-
-    if (job->oldest_ms < job->begun_ms &&
-        configs_ask(job->cli.client, topic, arena, &configs, &why) ==
-            ERR_NONE &&
-        str_to_i64(configs_value(&configs, STR_LIT("retention.ms")),
-                   &retention_ms) &&
-        retention_ms >= 0 && job->begun_ms - job->oldest_ms > retention_ms &&
-        !str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
-                STR_LIT("compact")) &&
-        !str_eq(configs_value(&configs, STR_LIT("message.timestamp.type")),
-                STR_LIT("LogAppendTime"))) {
-        fprintf(stderr,
-                "warning: some records are older than the retention of \"%s\" "
-                "(%s), so the broker may delete them at once: raise its "
-                "retention.ms, and check that they are still there\n",
-                topic.ptr, units_duration_readable(arena, retention_ms));
-    }
-}
-
-static void produce_note_blanks(const struct input *input)
-{
-    if (input->blank_records > 0) {
-        fprintf(stderr,
-                "note: %" PRId64
-                " blank line%s; `grep '[^[:space:]]'` removes them\n",
-                input->blank_records,
-                input->blank_records == 1 ? " became a record"
-                                          : "s became records");
-    }
-}
-
-/* Prints how many records were written, and with --json where they are. */
-static void produce_summary(const struct produce_job *job)
-{
-    struct sender_totals totals = sender_totals(job->sender);
-    struct sender_partition_totals part;
-    struct json row;
-    struct json list;
-
-    if (!args_has(job->cli.args, "json")) {
-        printf("%" PRId64 " record%s to topic \"%s\"\n", totals.records,
-               totals.records == 1 ? "" : "s", job->cli.args->operands[0]);
-        return;
-    }
-    row = JSON_BEGIN(stdout, JSON_WORD("topic", job->cli.args->operands[0]),
-                     JSON_NUMBER("records", totals.records));
-    list = jsonwrite_array(&row, "partitions");
-    for (int32_t i = 0; sender_partition_totals(job->sender, i, &part); i++) {
-        /* The broker answers less than -1 if records have moved. */
-        struct json_member first =
-            JSON_NULL_IF(part.first_offset < -1,
-                         JSON_NUMBER("first_offset", part.first_offset));
-
-        if (part.records > 0) {
-            JSON_ADD(&list,
-                     JSON_OBJECT(NULL, JSON_NUMBER("partition", part.partition),
-                                 first, JSON_NUMBER("records", part.records)));
-        }
-    }
-    jsonwrite_end(&list);
-    jsonwrite_end_row(&row);
-}
-
 /* Reads the options that say how a line becomes a record. */
 static void produce_input_options(struct produce_job *job)
 {
@@ -333,11 +311,52 @@ static void produce_input_options(struct produce_job *job)
         !input_options(&job->input, args, args_has(args, "json"))) {
         cli_take_code(cli, ARGS_MISUSED);
     }
-    if (args_has(args, "from-line") && args->operand_count > 1) {
+    if (args_has(args, "from-line") && args->operand_count > 1 &&
+        !args_has(args, "csv")) {
         cli_misuse(cli, "--from-line is for standard input, not for values of "
                         "the command line");
     }
     job->from_line = cli_number(cli, "from-line", 1, INT64_MAX, 1);
+    if (args->operand_count == 1 && !args_has(args, "file")) {
+        job->source = "standard input";
+    }
+    if (args_has(args, "message") && !args_has(args, "encode")) {
+        cli_misuse(cli, "--message needs --encode");
+    }
+    if ((args_has(args, "key-column") || args_has(args, "text")) &&
+        !args_has(args, "csv")) {
+        cli_misuse(cli, "--key-column and --text need --csv");
+    }
+}
+
+/* A file of CSV takes the place of standard input. */
+static void produce_csv_options(struct produce_job *job)
+{
+    struct csv_record *record = &job->csv.record;
+    struct cli *cli = &job->cli;
+    const struct args *args = cli->args;
+    size_t count;
+    const char *const *paths = args_values(args, "file", &count);
+    const char *path = args->operand_count > 1 ? args->operands[1] : "-";
+
+    job->csv.input = &job->input;
+    job->csv.from_line = job->from_line;
+    record->key_titles = args_values(args, "key-column", &record->key_count);
+    record->text_titles = args_values(args, "text", &record->text_count);
+    if (args_has(args, "keys") || args_has(args, "key") ||
+        args_has(args, "records")) {
+        cli_misuse(cli, "with --csv, use --key-column COLUMN instead of --key, "
+                        "--keys or --records");
+    }
+    if (count + args->operand_count > 2) {
+        cli_misuse(cli, "--csv reads one file: run the command for each");
+    }
+    path = count > 0 ? paths[0] : path;
+    job->source = strcmp(path, "-") == 0 ? "standard input" : path;
+    if (job->source == path && cli_is_ok(cli) &&
+        freopen(path, "r", stdin) == NULL) {
+        cli_fail(cli, "could not open \"%s\": %s", path, strerror(errno));
+    }
 }
 
 static void produce_read_file(struct produce_job *job)
@@ -385,38 +404,63 @@ static void produce_options(struct cli *cli, struct sender_options *options)
         (int32_t)cli_number(cli, "partition", 0, INT32_MAX, -1);
 }
 
+/* The steps of --encode and --csv before the topic may be created. */
+static enum err produce_prepare(struct produce_job *job, struct why *why)
+{
+    enum err err = produce_find_schemas(job, why);
+    struct why cause;
+
+    if (err || job->csv.input == NULL) {
+        return err;
+    }
+    err = csv_input_check(&job->csv, why);
+    cause = *why;
+    return err ? produce_bad_line(job, MAX(job->input.lines.number, 1),
+                                  cause.text, why)
+               : ERR_NONE;
+}
+
 int produce_verb(const struct args *args)
 {
     struct produce_job job = {.cli.args = args, .input.add = produce_add};
     struct cli *cli = &job.cli;
     struct sender_options options;
-    enum err err;
+    enum err err = ERR_NONE;
 
     job.input.arg = &job;
     job.begun_ms = job.oldest_ms = input_now_ms();
     produce_options(cli, &options);
     produce_input_options(&job);
-    produce_read_file(&job);
+    if (args_has(args, "csv")) {
+        produce_csv_options(&job);
+    } else {
+        produce_read_file(&job);
+    }
     if (!cli_open_client(cli)) {
         mem_free(job.file);
         return cli_end(cli);
     }
+    if (args_has(args, "csv") || args_has(args, "encode")) {
+        options.refused = produce_refused;
+        options.arg = &job;
+        err = produce_prepare(&job, &cli->why);
+    }
     cli_catch_signals();
-    err = produce_open(&job, &options, &cli->why);
+    err = err ? err : produce_open(&job, &options, &cli->why);
     if (!err) {
-        err = args_has(args, "file")     ? produce_file(&job, &cli->why)
-              : args->operand_count == 1 ? produce_lines(&job, &cli->why)
-                                         : produce_values(&job, &cli->why);
+        err = job.source != NULL       ? produce_lines(&job, &cli->why)
+              : args_has(args, "file") ? produce_file(&job, &cli->why)
+                                       : produce_values(&job, &cli->why);
         produce_progress(&job, true);
-        produce_note_blanks(&job.input);
-        if (!err) {
-            produce_warn_of_age(&job, options.topic);
-        }
-        produce_summary(&job);
+        produce_warn_of_format(&job, err == ERR_INVALID_RECORD);
+        produce_report(&job, err != ERR_NONE);
         sender_close(job.sender);
     }
+    csv_input_end(&job.csv);
+    record_encoder_fini(&job.encoder);
     mem_free(job.file);
     input_free(&job.input);
     cli_check(cli, err);
+    cli_take_code(cli, job.refused > 0 ? ARGS_FAILED : ARGS_DONE);
     return cli_end(cli);
 }

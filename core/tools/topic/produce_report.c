@@ -1,0 +1,117 @@
+/* produce_report.c - tells the user what became of the records. */
+#include "base/units.h"
+#include "tools/cli/print.h"
+#include "tools/client/configs.h"
+#include "tools/topic/produce_job.h"
+#include <inttypes.h>
+
+/* A copy keeps its timestamps, so retention may delete it within minutes. */
+static void produce_warn_of_age(const struct produce_job *job, struct str topic)
+{
+    struct describe_configs_response_result configs;
+    struct arena *arena = job->cli.args->arena;
+    int64_t retention_ms;
+    struct why why;
+
+    if (job->oldest_ms < job->begun_ms &&
+        configs_ask(job->cli.client, topic, arena, &configs, &why) ==
+            ERR_NONE &&
+        str_to_i64(configs_value(&configs, STR_LIT("retention.ms")),
+                   &retention_ms) &&
+        retention_ms >= 0 && job->begun_ms - job->oldest_ms > retention_ms &&
+        !str_eq(configs_value(&configs, STR_LIT("cleanup.policy")),
+                STR_LIT("compact")) &&
+        !str_eq(configs_value(&configs, STR_LIT("message.timestamp.type")),
+                STR_LIT("LogAppendTime"))) {
+        fprintf(stderr,
+                "warning: some records are older than the retention of \"%s\" "
+                "(%s), so the broker may delete them at once: raise its "
+                "retention.ms, and check that they are still there\n",
+                topic.ptr, units_duration_readable(arena, retention_ms));
+    }
+}
+
+static void produce_note_blanks(const struct input *input)
+{
+    if (input->blank_records > 0) {
+        fprintf(stderr,
+                "note: %" PRId64
+                " blank line%s; `grep '[^[:space:]]'` removes them\n",
+                input->blank_records,
+                input->blank_records == 1 ? " became a record"
+                                          : "s became records");
+    }
+}
+
+static void produce_print_line(const char *topic, int64_t stored,
+                               const struct sender_report *report)
+{
+    printf("%" PRId64 " record%s to topic \"%s\"", stored,
+           stored == 1 ? "" : "s", topic);
+    if (report->dead_letters > 0) {
+        printf(", %" PRId64 " dead letter%s to \"%s.dlq\"",
+               report->dead_letters, report->dead_letters == 1 ? "" : "s",
+               topic);
+    }
+    if (report->dropped > 0) {
+        printf(", %" PRId64 " dropped by a plugin", report->dropped);
+    }
+    putchar('\n');
+}
+
+static void produce_print_json(const struct produce_job *job, int64_t stored)
+{
+    const struct sender_report *report = sender_report(job->sender);
+    struct sender_partition_totals part;
+    struct json row;
+    struct json list;
+
+    row = JSON_BEGIN(
+        stdout, JSON_WORD("topic", job->cli.args->operands[0]),
+        JSON_NUMBER("records", stored),
+        JSON_IF(report->dead_letters > 0,
+                JSON_NUMBER("dead_letters", report->dead_letters)),
+        JSON_IF(report->dropped > 0, JSON_NUMBER("dropped", report->dropped)));
+    list = jsonwrite_array(&row, "partitions");
+    for (int32_t i = 0; sender_partition_totals(job->sender, i, &part); i++) {
+        /* The broker answers less than -1 if records have moved. */
+        struct json_member first =
+            JSON_NULL_IF(part.first_offset < -1,
+                         JSON_NUMBER("first_offset", part.first_offset));
+
+        if (part.records > 0) {
+            JSON_ADD(&list,
+                     JSON_OBJECT(
+                         NULL, JSON_NUMBER("partition", part.partition), first,
+                         JSON_NUMBER("records", part.records - part.diverted)));
+        }
+    }
+    jsonwrite_end(&list);
+    jsonwrite_end_row(&row);
+}
+
+void produce_report(const struct produce_job *job, bool has_failed)
+{
+    const struct args *args = job->cli.args;
+    const char *topic = args->operands[0];
+    const struct sender_report *report = sender_report(job->sender);
+    int64_t stored = sender_totals(job->sender).records - report->dead_letters -
+                     report->dropped;
+
+    produce_note_blanks(&job->input);
+    if (!has_failed) {
+        produce_warn_of_age(job, str_of(topic));
+    }
+    if (report->dead_letters > 0) {
+        fprintf(stderr, "warning: %s %" PRId64 " became %s dead letter: ",
+                job->source == NULL ? "value" : "line", MAX(report->line, 1),
+                report->dead_letters == 1 ? "a" : "the first");
+        print_field(stderr, str_of(report->reason.text));
+        fprintf(stderr, "; see `tidemark dlq show %s`\n", topic);
+    }
+    if (args_has(args, "json")) {
+        produce_print_json(job, stored);
+    } else {
+        produce_print_line(topic, stored, report);
+    }
+}

@@ -1,0 +1,126 @@
+/* produce_schemas.c - the schemas of the topic that `produce` writes to. */
+#include "plugin/format/protobuf_write_core.h"
+#include "tools/cli/cli_schemas.h"
+#include "tools/topic/produce_job.h"
+
+static void *produce_take_memory(void *arena, size_t bytes)
+{
+    return arena_alloc(arena, bytes);
+}
+
+/* The field for a whole key or value. If the schema or its message cannot be
+ * loaded, the encoder says so at the first row. schema: may be NULL. */
+static struct csv_field produce_load_field(const struct registry_schema *schema,
+                                           struct str message,
+                                           struct arena *arena)
+{
+    const struct format_memory memory = {produce_take_memory, arena};
+    const struct csv_field none = {.is_binary = schema != NULL &&
+                                                schema->type != REGISTRY_JSON};
+    const struct avro_type *avro;
+    struct protobuf_scope file;
+    struct jsontree *form;
+    struct why why;
+
+    if (schema != NULL && schema->type == REGISTRY_PROTOBUF) {
+        return protobuf_schema_load_registered(schema->form, &memory, &file,
+                                               &why)
+                   ? none
+                   : csv_field_of_protobuf(protobuf_write_find(&file, message));
+    }
+    if (schema == NULL || jsontree_parse(schema->form, arena, &form, &why)) {
+        return none;
+    }
+    if (schema->type == REGISTRY_JSON) {
+        return csv_field_of_json(form);
+    }
+    return avro_schema_load_registered(form, NULL, 0, &memory, &avro, &why)
+               ? none
+               : csv_field_of_avro(avro);
+}
+
+static enum err produce_open_encoder(struct produce_job *job, struct why *why)
+{
+    const struct args *args = job->cli.args;
+    struct record_encoder *encoder = &job->encoder;
+    struct schema_lookup lookup =
+        cli_schemas_begin(&job->cli, str_of(args->operands[0]));
+    struct decoder decoder = schema_lookup_decoder(&lookup);
+    enum err err;
+
+    lookup.is_required = true;
+    encoder->message = str_of(args_value(args, "message"));
+    encoder->is_text = job->csv.input != NULL;
+    err = record_encoder_open(encoder, &decoder, lookup.topic, &job->input,
+                              args->arena, why);
+    if (lookup.err) {
+        err = schema_lookup_check(&lookup, why);
+    } else if (lookup.is_off) {
+        err = why_set(why, ERR_INVALID,
+                      "--encode: topic \"%s\" has tidemark.decode=false, so "
+                      "its readers do not use this cluster's schema ids; use a "
+                      "client of its own registry, or remove that config",
+                      args->operands[0]);
+    }
+    schema_lookup_fini(&lookup);
+    if (!err && encoder->is_text) {
+        job->csv.record.value.field = produce_load_field(
+            encoder->value.newest, encoder->message, args->arena);
+        job->csv.record.key.field =
+            produce_load_field(encoder->key.newest, STR_NULL, args->arena);
+    }
+    if (!err && encoder->key.versions > 1) {
+        fprintf(stderr,
+                "warning: %s has %d versions, and keys get the id of the "
+                "newest one that fits; for partitions and compaction, they "
+                "differ from keys with another id\n",
+                encoder->key.name.ptr, encoder->key.versions);
+    }
+    return err;
+}
+
+/* Refuses plain JSON if TOPIC-value is Avro or Protobuf, or with `is_strict`
+ * any schema. A broker that cannot be asked has no schemas. */
+static enum err produce_check_format(struct produce_job *job, bool is_strict,
+                                     struct why *why)
+{
+    const char *topic = job->cli.args->operands[0];
+    struct str name = arena_printf(job->cli.args->arena, "%s-value", topic);
+    struct schema_lookup lookup = cli_schemas_begin(&job->cli, str_of(topic));
+    struct decoder decoder = schema_lookup_decoder(&lookup);
+    const struct registry_schema *schema =
+        record_encoder_find(&decoder, name, false).newest;
+    enum err err = ERR_NONE;
+
+    if (schema != NULL && !lookup.is_off &&
+        (is_strict || schema->type != REGISTRY_JSON)) {
+        err = why_set(why, ERR_INVALID,
+                      "topic \"%s\" has a schema (%s, %s), and its "
+                      "deserializers cannot read plain JSON: add --encode",
+                      topic, name.ptr, registry_type_name(schema->type));
+    }
+    schema_lookup_fini(&lookup);
+    return err;
+}
+
+enum err produce_find_schemas(struct produce_job *job, struct why *why)
+{
+    return args_has(job->cli.args, "encode")
+               ? produce_open_encoder(job, why)
+               : produce_check_format(job, false, why);
+}
+
+void produce_warn_of_format(struct produce_job *job, bool has_failed)
+{
+    const struct sender_report *report = sender_report(job->sender);
+    bool is_refused =
+        has_failed || job->refused + report->dead_letters + report->dropped > 0;
+    struct why why;
+
+    /* A serializer that changes the records may be encoding them. */
+    if (job->sends_plain_json && !report->is_changed &&
+        produce_check_format(job, is_refused, &why)) {
+        fprintf(stderr, "warning: %s\n", why.text);
+    }
+    job->sends_plain_json = false;
+}

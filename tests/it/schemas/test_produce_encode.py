@@ -1,0 +1,227 @@
+"""tidemark produce on topics with schemas. Confluent's deserializers read the
+records."""
+import base64
+import datetime
+import decimal
+import json
+
+import pytest
+from confluent_kafka import Producer
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import (AvroDeserializer,
+                                                  AvroSerializer)
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
+from confluent_kafka.serialization import SerializationContext
+
+import secure
+from formats import compile_proto, message_class
+from registries import record, serving_registry
+
+pytestmark = pytest.mark.ours
+
+AVRO = record(
+    user_id="long", zip="string", score="double", paid="boolean",
+    tags=({"type": "array", "items": "string"}, []),
+    home=(["null", record("Home", floor="int")], None))
+PROTO = """syntax = "proto3"; package shop;
+    message Home { int32 floor = 1; }
+    message User { int64 user_id = 1; string zip = 2; double score = 3;
+                   bool paid = 4; repeated string tags = 5; Home home = 6; }"""
+JSON = {
+    "type": "object", "required": ["user_id", "zip"],
+    "$defs": {"home": {"properties": {"floor": {"type": "integer"}}}},
+    "properties": {
+        "user_id": {"type": "integer"}, "zip": {"type": "string"},
+        "score": {"type": "number", "maximum": 100},
+        "paid": {"type": "boolean"}, "tags": {"type": "array"},
+        "home": {"$ref": "#/$defs/home"}}}
+USERS = [{"user_id": 2**63 - 1, "zip": "12345", "score": 1.5, "paid": True,
+          "tags": ["a", "é"], "home": {"floor": 3}},
+         {"user_id": 7, "zip": "", "score": -2, "paid": False}]
+LINES = "\n\n".join(map(json.dumps, USERS))
+ROWS = ("User ID;zip;score;paid;tags;home.floor\n"
+        '9223372036854775807;12345;1,5;TRUE;["a","é"];3\n'
+        "007;;-2;0;;\n")
+SMALL = record(n="int")
+ODD = """return { api = 1, kind = "serializer", name = "odd",
+  version = "1.0.0", on_produce = function(record)
+    if record:json().n % 2 == 0 then return tm.reject("n is even") end
+  end }"""
+TO_AVRO = """return { api = 1, kind = "serializer", name = "to-avro",
+  version = "1.0.0", on_produce = function(record)
+    record.value = tm.schema.encode("converted-value", record:json())
+  end }"""
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with serving_registry(tmp_path_factory.mktemp("encode"),
+                          {"odd": ODD, "to-avro": TO_AVRO}) as one:
+        one.client = SchemaRegistryClient({"url": one.registry.url})
+        yield one
+
+
+def stored(site, topic, part="value"):
+    return [base64.b64decode(row[f"{part}_base64"]) if part not in row
+            else row[part] and row[part].encode()
+            for row in site.consume(topic)]
+
+
+def read(site, topic, deserializer=None, part="value"):
+    deserializer = deserializer or AvroDeserializer(site.client)
+    return [deserializer(one, SerializationContext(topic, part))
+            for one in stored(site, topic, part)]
+
+
+def encode(site, topic, *args, **how):
+    return "".join(site.run(
+        "produce", topic, "--encode", "--partition", 0, *args, **how))
+
+
+def send_in_all_ways(site, topic, name, schema, *flags):
+    """Writes USERS eight times."""
+    (site.path / name).write_text(schema)
+    site.run("schema", "register", f"{topic}-value", name)
+    encode(site, topic, *flags, data=LINES)
+    encode(site, topic, *flags, "--csv", data=ROWS)
+    for printing, reading in ("--decode", []), ("--json", ["--json"]):
+        printed = site.run("consume", topic, "--to", "end", printing)[0]
+        encode(site, topic, *flags, *reading, data=printed)
+
+
+def test_avro(site):
+    send_in_all_ways(site, "avro", "u.avsc", json.dumps(AVRO))
+    assert read(site, "avro") == [
+        {"tags": [], "home": None} | one for one in USERS] * 8
+
+
+def test_protobuf(site, tmp_path):
+    user = message_class(compile_proto(tmp_path, PROTO), "shop.User")
+    send_in_all_ways(site, "proto", "u.proto", PROTO, "--message", "User")
+    assert read(site, "proto", ProtobufDeserializer(user)) == [
+        user(**one) for one in USERS] * 8
+    assert "another message" in encode(site, "proto", data=LINES, code=1)
+    assert "Usr" in encode(site, "proto", "--message", "Usr", "{}", code=1)
+
+
+def test_json_schema(site):
+    send_in_all_ways(site, "json", "u.json", json.dumps(JSON))
+    for row, fault in ("x,1", "not a number"), (",1", "empty"), (
+            "1,101", "score"):
+        assert fault in encode(site, "json", "--csv", code=1,
+                               data=f"zip,user_id,score\na,1,1\nb,{row}")
+    assert "zip" in encode(site, "json", '{"user_id": 1}', code=1)
+    assert read(site, "json", JSONDeserializer(json.dumps(JSON))) == USERS * 8
+
+
+def test_cells_fill_logical_types(site):
+    site.registry.register("bills-value", record(
+        day={"type": "int", "logicalType": "date"},
+        due={"type": "bytes", "logicalType": "decimal", "precision": 22,
+             "scale": 2}))
+    rows = "day;due\n2026-01-02;12345678901234567890,1\n"
+    said = encode(site, "bills", "--csv", data=rows + "1;0,125", code=1)
+    assert "line 3" in said and "due" in said and "nothing was" in said
+    encode(site, "bills", "--csv", data=rows)
+    assert read(site, "bills") == [{
+        "day": datetime.date(2026, 1, 2),
+        "due": decimal.Decimal("12345678901234567890.10")}]
+
+
+@pytest.mark.parametrize("topic, schema, key, typed", [
+    ("texts", "string", "42", "42"), ("numbers", "long", 42, "42"),
+    ("records", record("Key", id="long"), {"id": 42}, '{"id": 42}')])
+def test_keys_agree_with_a_real_producer(site, topic, schema, key, typed):
+    site.run("topic", "create", topic, "--partitions", 7,
+             "--config", "cleanup.policy=compact")
+    site.registry.register(f"{topic}-value", SMALL)
+    real = AvroSerializer(site.client, json.dumps(schema))(
+        key, SerializationContext(topic, "key"))
+    producer = Producer({"bootstrap.servers": site.broker.bootstrap,
+                         "partitioner": "murmur2_random"})
+    producer.produce(topic, None, real)
+    assert producer.flush(60) == 0
+    produce = "produce", topic, "--encode"
+    site.run(*produce, "--csv", "--key-column", "id", data="id,n\n42,1\n")
+    site.run(*produce, "--key", typed, '{"n": 2}', "null")
+    site.run(*produce, "--keys", r"\t", data=site.run(
+        "consume", topic, "--to", "end", "--decode", "--keys")[0])
+    site.run(*produce, "--json", data=site.run(
+        "consume", topic, "--to", "end", "--json")[0])
+    assert set(stored(site, topic, "key")) == {real}
+    assert len({row["partition"] for row in site.consume(topic)}) == 1
+    assert read(site, topic) == [None, {"n": 1}, {"n": 2}, None] * 4
+
+
+def test_several_versions_of_a_key_get_a_warning(site):
+    site.registry.register("grown-value", SMALL)
+    for schema, warns in ('"int"', False), ('"long"', True):
+        site.registry.register("grown-key", schema)
+        assert ("warning" in encode(site, "grown", "--key=1", "null")) == warns
+
+
+def test_a_misfit_says_which_lines_are_written(site):
+    said = encode(site, "small", "{}", code=1)
+    assert "schema register small-value" in said and "created" not in said
+    site.registry.register("small-value", SMALL)
+    said = encode(site, "small", data='{"n":1}\n{"n":2.5}\n{"n":3}', code=1)
+    assert "1 record" in said and "--from-line 2" in said and "int" in said
+    (site.path / "n.json").write_text('{\r\n"n": 4\r\n}', "utf-16")
+    encode(site, "small", "--file", "n.json", "--key", "plain")
+    assert read(site, "small") == [{"n": 1}, {"n": 4}]
+    assert stored(site, "small", "key") == [None, b"plain"]
+
+
+def test_plain_json_for_a_binary_subject_names_encode(site):
+    for topic in "open", "converted", "strict":
+        site.registry.register(f"{topic}-value", SMALL)
+    assert "--encode" in site.run("produce", "open", '{"n":1}')[1]
+    assert "--encode" in site.run("produce", "open", "--csv", code=1,
+                                  data="n\n1\n")[1]
+    site.declare("strict", '"schema"')
+    assert "--encode" in site.run("produce", "strict", "{}", code=1)[1]
+    assert encode(site, "strict", '{"n":1}') == '1 record to topic "strict"\n'
+    site.declare("converted", '"to-avro"')
+    assert site.run("produce", "converted", '{"n":1}')[1] == ""
+    site.run("topic", "alter", "open", "--config", "tidemark.decode=false")
+    assert site.run("produce", "open", '{"n":1}')[1] == ""
+    assert "tidemark.decode" in encode(site, "open", '{"n":1}', code=1)
+
+
+def test_the_result_counts_only_stored_records(site):
+    def produce(on_error, *flags, code=0):
+        site.declare("odd", f'{{ "odd", on_error = "{on_error}" }}',
+                     "partitions = 3")
+        return site.run("produce", "odd", "--csv", "--key-column", "n", *flags,
+                        data="n\n1\n2\n3\n4\n5\n", code=code)
+
+    out, said = produce("dead_letter")
+    assert out == '3 records to topic "odd", 2 dead letters to "odd.dlq"\n'
+    assert "line 3 became the first dead letter: n is even" in said
+    assert site.rows("produce", "odd", '{"n":0}')[0]["dead_letters"] == 1
+    result = json.loads(produce("drop", "--json")[0])
+    assert (result["records"], result["dropped"]) == (3, 2)
+    assert sum(one["records"] for one in result["partitions"]) == 3
+    said = produce("reject", code=1)[1]
+    assert "line 3 was not" in said and "line 5 was not" in said
+    assert "the other lines up to 6 are written" in said
+    assert sorted(stored(site, "odd", "key")) == sorted([b"1", b"3", b"5"] * 3)
+
+
+def test_a_remote_user_needs_only_the_right_to_write():
+    with secure.running() as far:
+        far.add_user("ann")
+        admin, ann = far.remote(), far.remote("ann")
+        admin.run("topic", "create", "far", code=0)
+        (ann.folder / "s.avsc").write_text(json.dumps(SMALL))
+        steps = [("schema", "register", "far-value", "s.avsc"),
+                 ("produce", "far", "--encode", '{"n":1}')]
+        for step in steps:
+            assert "ann" in ann.run(*step, code=1)[2]
+        admin.run("acl", "allow", "User:ann", "write", "--topic", "far",
+                  code=0)
+        for step in steps:
+            ann.run(*step, code=0)
+        assert admin.run("consume", "far", "--to", "end", "--decode")[1] == (
+            '{"n":1}\n')
