@@ -1,4 +1,4 @@
--- redact: masks or removes fields of JSON values.
+-- redact: masks or removes fields of JSON, and of registered Avro and Protobuf.
 --
 --   topics.users.serializers = {
 --     { "redact", mask = { "email", "cards.number" }, remove = { "password" } },
@@ -94,7 +94,7 @@ local plugin = {
   kind = "serializer",
   name = "redact",
   version = "1.3.0",
-  doc = "Masks or removes fields of JSON values",
+  doc = "Masks or removes fields of JSON, Avro and Protobuf",
   options = {
     mask = { type = "string[]", default = {}, doc = "Paths of fields to mask" },
     remove = { type = "string[]", default = {},

@@ -407,7 +407,7 @@
 ---@field get fun(text: string, path: string): any, string?
 ---The text with values set and removed by their paths; all else keeps its bytes.
 ---@field edit fun(text: string, changes: { set?: table<string, any>, remove?: string[] }): string
----Applies rules to every field with their path, also within arrays: JSON text replaces it, false removes it, true searches inside it. Gives nil and the reason if the text cannot be searched.
+---Applies rules to every field with their path, also within arrays: JSON text replaces it, false removes it, true searches inside it. Registered Avro and Protobuf keep their format. Gives nil and the reason if the text cannot be searched.
 ---@field rewrite fun(text: string, rules: table<string, string|boolean>): string?, string?
 ---An empty list that encode() writes as [] and not as {}.
 ---@field array fun(): table
@@ -449,6 +449,8 @@
 ---@class tidemark.tm.schema
 ---The registered schema of a key or value; nil and a reason if its id is unknown or its bytes do not fit.
 ---@field of fun(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?
+---The value in the format of the subject's newest version that it fits, with the schema's id. Raises an error if it fits none.
+---@field encode fun(subject: string, value: any, options?: { version?: integer, message?: string }): string
 
 ---Base64 encoding.
 ---@class tidemark.tm.base64

@@ -21,6 +21,7 @@ from results import Row, above, expect, progress, spread
 CONNECTIONS, READS, ROUNDS = 8, 16_000, 1_000_000
 READS_MIN, REGISTER_MS, CHECK_US, DECODE_US = 5000, 20, 1, 2  # the goals
 ENCODE_US = 3
+MASK_RATIO_MAX = 2  # to the same mask on JSON
 GROWTH_MAX = 12  # for ten times the versions
 PASSWORD = b"open sesame 123"
 # Fields of these types take about 100 B in both formats.
@@ -179,6 +180,20 @@ def value_us(kind: str, form: bytes, value: bytes) -> list[list[float]]:
     return [[float(turn[i]) for turn in turns] for i in range(4)]
 
 
+def mask_row(kind: str, form: bytes) -> Row:
+    def mask_us(value: bytes) -> float:
+        return float(subprocess.check_output(
+            [OUT / "masks", kind.upper(), base64.b64encode(form),
+             base64.b64encode(value), str(int(ROUNDS * SCALE))], timeout=120))
+
+    own, other = [], []
+    for _ in range(PAIRS):
+        own.append(mask_us(b"\0\0\0\0\1" + encode(kind == "Avro")))
+        other.append(mask_us(json.dumps(VALUE).encode()))
+    return row(f"mask {kind}, µs", own, "mask its JSON", other,
+               MASK_RATIO_MAX * statistics.median(other))
+
+
 def values(broker: Broker) -> Iterator[Row]:
     number = broker.call("/subjects/proto/versions", schema=proto(),
                          schemaType="PROTOBUF")["id"]
@@ -194,6 +209,7 @@ def values(broker: Broker) -> Iterator[Row]:
         for source, own in zip(("JSON", "Lua"), written, strict=True):
             yield row(f"encode {kind} from {source}, µs", own, "scan its JSON",
                       scan, ENCODE_US)
+        yield mask_row(kind, form)
 
 
 def growth(broker: Broker) -> Iterator[Row]:

@@ -242,6 +242,7 @@ struct plan_item {
     struct plan_loss *loss; /* NULL: it deletes no records */
     /* Of PLAN_DELETE, in place of `loss`: these records go at once. */
     struct plan_loss *contents;
+    struct str masking;   /* see plan_zeros.h; null: there is nothing to tell */
     struct str *warnings; /* beside those about keys and records */
     size_t warnings_count;
 

@@ -312,6 +312,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
     }
     json_origin(&object, item->origin);
     JSON_ADD(&object, JSON_OPTIONAL(JSON_TEXT("failure", item->failure)),
+             JSON_OPTIONAL(JSON_TEXT("masking", item->masking)),
              JSON_OPTIONAL(JSON_WORD("needs", item->needs)),
              JSON_IF(item->why.len > 0, JSON_TEXT("why", item->why)),
              JSON_IF(json_has_place(item),

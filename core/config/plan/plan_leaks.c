@@ -36,12 +36,46 @@ struct leaks_secret {
     struct str guard; /* the topic or view with that mask */
 };
 
-static bool leaks_covers(struct str field, struct leaks_place at)
+/* In Avro and Protobuf, a masked field may have other names. */
+static const struct mask_names *leaks_find_names(struct leaks *leaks,
+                                                 struct str field)
 {
-    return at.part == LEAKS_VALUE && field.len > 0 &&
-           at.path.len >= field.len &&
-           memcmp(at.path.ptr, field.ptr, field.len) == 0 &&
-           (at.path.len == field.len || at.path.ptr[field.len] == '.');
+    struct mask_names *names = map_find(&leaks->names, field);
+
+    if (names == NULL) {
+        const struct decoder decoder = {.registry =
+                                            leaks->feed->look->state.registry};
+        const struct mask_rule rule = {.path = field};
+        struct str *copies;
+
+        names = ARENA_NEW(&leaks->scratch, struct mask_names);
+        *names = masker_names(&leaks->masker, &decoder, leaks->value, &rule);
+        copies = arena_array(&leaks->scratch, names->count, sizeof(*copies));
+        for (size_t i = 0; i < names->count; i++) {
+            copies[i] = arena_str(&leaks->scratch, names->paths[i]);
+        }
+        names->paths = copies;
+        (void)map_put(&leaks->names, field, names);
+    }
+    return names;
+}
+
+static bool leaks_covers(struct leaks *leaks, struct str field,
+                         struct leaks_place at)
+{
+    const struct mask_names *names = at.part == LEAKS_VALUE && field.len > 0
+                                         ? leaks_find_names(leaks, field)
+                                         : NULL;
+
+    for (size_t i = 0; names != NULL && i < names->count; i++) {
+        field = names->paths[i];
+        if (at.path.len >= field.len &&
+            memcmp(at.path.ptr, field.ptr, field.len) == 0 &&
+            (at.path.len == field.len || at.path.ptr[field.len] == '.')) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void leaks_add_input(struct leaks *leaks, struct leaks_place at,
@@ -54,7 +88,7 @@ static void leaks_add_input(struct leaks *leaks, struct leaks_place at,
     for (const struct dataflow_node *node = leaks->input; node != NULL;
          node = node->source) {
         for (size_t i = 0; i < node->masks_count; i++) {
-            if (!leaks_covers(node->masks[i].field, at)) {
+            if (!leaks_covers(leaks, node->masks[i].field, at)) {
                 continue;
             }
             if (!dataflow_exempts(leaks->after->auth, &leaks->feed->user,
@@ -94,7 +128,7 @@ static void leaks_add(struct leaks *leaks, struct leaks_place at,
         struct str field = at.target->masks[i].field;
 
         /* A mask that does not list its fields is trusted. */
-        if (str_is_null(field) || leaks_covers(field, at)) {
+        if (str_is_null(field) || leaks_covers(leaks, field, at)) {
             return;
         }
     }
@@ -151,11 +185,11 @@ static void leaks_add_record(struct leaks *leaks,
 {
     struct decoder decoder = {.registry = leaks->feed->look->state.registry};
     struct leaks_place at = {target, LEAKS_VALUE, STR_LIT("")};
-    struct arena arena = {0};
-    struct str value = decoder_read(&decoder, record->value, &arena);
+    struct str value = decoder_read(&decoder, record->value, &leaks->scratch);
     struct record_header header;
     struct reader headers;
 
+    leaks->value = record->value;
     if (value.len > 0) {
         struct jsonscan scan = {.at = value.ptr, .end = value.ptr + value.len};
         struct jsonscan check = scan;
@@ -163,7 +197,7 @@ static void leaks_add_record(struct leaks *leaks,
 
         /* A mask refuses or withholds a value that it cannot search. */
         if (jsonscan_read(&check, &whole) && jsonscan_ends(&check)) {
-            leaks_add_json(leaks, at, &scan, &arena);
+            leaks_add_json(leaks, at, &scan, &leaks->scratch);
         } else if (target == NULL || target->masks_count == 0) {
             leaks_add(leaks, at, value);
         }
@@ -177,7 +211,8 @@ static void leaks_add_record(struct leaks *leaks,
         leaks_add(leaks, (struct leaks_place){target, LEAKS_HEADER, header.key},
                   header.value);
     }
-    arena_reset(&arena);
+    map_fini(&leaks->names);
+    arena_reset(&leaks->scratch);
 }
 
 void leaks_begin_input(struct leaks *leaks, struct str name)
@@ -368,5 +403,6 @@ void leaks_fini(struct leaks *leaks)
     map_fini(&leaks->secrets);
     map_fini(&leaks->lengths);
     map_fini(&leaks->unmasked);
+    masker_fini(&leaks->masker);
     arena_reset(&leaks->arena);
 }

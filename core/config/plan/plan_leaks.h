@@ -6,6 +6,7 @@
 
 #include "config/plan/exposure_core.h"
 #include "config/plan/plan_look_private.h"
+#include "plugin/format/masker.h"
 
 /* Ends with leaks_fini(). */
 struct leaks {
@@ -18,6 +19,11 @@ struct leaks {
     struct map unmasked; /* the set of the inputs' other texts */
     struct leaks_output *outputs; /* that no mask covers */
     size_t outputs_count;
+    struct str value; /* of the current record */
+    struct map
+        names; /* by a mask's field: its struct mask_names in that value */
+    struct masker masker;
+    struct arena scratch; /* of that record */
     struct arena arena;
 };
 

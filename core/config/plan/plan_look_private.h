@@ -250,13 +250,14 @@ void plan_trial_run(const struct plan_look *look,
 /* plan_paths.c: the fields that an item names, and no record so far has. */
 struct look_paths {
     const struct plan_look *look;
+    struct look_masks *masks;
     struct look_path *items;
     size_t count;
 };
 struct look_paths plan_paths_of(const struct plan_look *look,
-                                const struct plan_item *item,
-                                struct arena *arena);
-/* Removes the fields that a record of the batch has. */
+                                struct plan_item *item, struct arena *arena);
+/* Removes the fields that a record of the batch has. Adds to the item's
+ * `masking`. */
 void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload);
 void plan_paths_warn(const struct look_paths *paths, int32_t records,

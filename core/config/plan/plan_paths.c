@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "config/plan/plan_zeros.h"
 #include "config/settings/settings_schemas.h"
 #include "plugin/lua/lexer.h"
 #include "plugin/view/topic_view_core.h"
@@ -15,6 +16,20 @@ struct look_path {
     struct str name;
     struct where test; /* that a record with the field passes */
 };
+
+/* The masks of an item, for the schemas of its records. */
+struct look_masks {
+    struct zeros_rules rules;
+    struct masker masker;
+    struct plan_item *item;
+    struct arena *arena;
+    struct arena_cleanup cleanup;
+};
+
+static void paths_free_masks(struct arena_cleanup *cleanup)
+{
+    masker_fini(&container_of(cleanup, struct look_masks, cleanup)->masker);
+}
 
 static void paths_add(struct look_paths *paths, const char *owner,
                       const struct condition *condition, struct arena *arena)
@@ -89,11 +104,17 @@ static void paths_add_masks(struct look_paths *paths,
 }
 
 struct look_paths plan_paths_of(const struct plan_look *look,
-                                const struct plan_item *item,
-                                struct arena *arena)
+                                struct plan_item *item, struct arena *arena)
 {
-    struct look_paths paths = {.look = look};
+    struct look_paths paths = {.look = look,
+                               .masks = ARENA_NEW(arena, struct look_masks)};
 
+    *paths.masks =
+        (struct look_masks){.rules = plan_zeros_rules_of(item, arena),
+                            .item = item,
+                            .arena = arena,
+                            .cleanup.run = paths_free_masks};
+    arena_on_reset(arena, &paths.masks->cleanup);
     if (item->kind == PLAN_VIEW) {
         paths_add_view(&paths, item->view.wanted->view, arena);
     }
@@ -107,6 +128,32 @@ struct look_paths plan_paths_of(const struct plan_look *look,
     return paths;
 }
 
+/* A masked path is not a typo if the value's schema has it, under any name. */
+static void paths_find_in_schema(struct look_paths *paths,
+                                 const struct decoder *decoder,
+                                 struct str value)
+{
+    struct look_masks *masks = paths->masks;
+
+    for (size_t i = 0; i < masks->rules.count; i++) {
+        const struct zeros_rule *at = &masks->rules.items[i];
+        struct mask_names names =
+            masker_names(&masks->masker, decoder, value, &at->rule);
+        size_t kept = 0;
+
+        plan_zeros_tell(at, names, &masks->item->masking, masks->arena);
+        for (size_t j = 0; j < paths->count; j++) {
+            struct look_path path = paths->items[j];
+
+            if (!names.is_field || !str_eq(path.name, at->rule.path) ||
+                !str_eq(str_of(path.owner), at->plugin)) {
+                paths->items[kept++] = path;
+            }
+        }
+        paths->count = kept;
+    }
+}
+
 void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
                      const struct batch_header *header, struct str payload)
 {
@@ -115,10 +162,12 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
     struct record record;
 
     record_iter_init(&iter, header, payload);
-    while (paths->count > 0 && record_iter_next(&iter, &record)) {
+    while (paths->count + paths->masks->rules.count > 0 &&
+           record_iter_next(&iter, &record)) {
         struct arena arena = {0};
         size_t kept = 0;
 
+        paths_find_in_schema(paths, decoder, record.value);
         record.value = decoder_read(decoder, record.value, &arena);
         for (size_t i = 0; i < paths->count; i++) {
             paths->items[kept] = paths->items[i];

@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "config/plan/plan_private.h"
+#include "config/plan/plan_zeros.h"
 #include "config/plan/script_paths.h"
 #include "config/settings/settings_stored.h"
 #include "plugin/format/schema_fields.h"
@@ -17,6 +18,7 @@ enum { READERS_DEPTH_MAX = 16 };
 struct readers {
     const struct settings *settings;
     const struct state *state;
+    const struct registry *after; /* the apply */
     struct subject_item *item;
     struct str topic;
     enum script_input input;
@@ -98,6 +100,36 @@ static void readers_check(struct readers *r, struct str reader,
     }
 }
 
+/* The plugin's paths, without those that its mask follows to a new name. Tells
+ * of these names, and of new zeros. */
+static struct script_paths readers_follow(struct readers *r,
+                                          const struct settings_plugin *plugin)
+{
+    struct script_paths paths = script_paths_of(plugin, r->input, r->arena);
+    struct zeros_rules rules = {0};
+
+    if (r->input == SCRIPT_VALUE) {
+        plan_zeros_add_rules(&rules, plugin, r->arena);
+    }
+    for (size_t i = 0; i < rules.count; i++) {
+        const struct mask_rule *rule = &rules.items[i].rule;
+        struct mask_names before = plan_zeros_find(
+            r->state->registry, r->item->subject, rule, r->arena);
+        struct mask_names after =
+            plan_zeros_find(r->after, r->item->subject, rule, r->arena);
+
+        after.zero = str_eq(before.zero, after.zero) ? STR_NULL : after.zero;
+        plan_zeros_tell(&rules.items[i], after, &r->item->text, r->arena);
+        for (size_t j = 0; after.count > 1 && after.is_field && j < paths.count;
+             j++) {
+            if (str_eq(paths.items[j], rule->path)) {
+                paths.items[j] = paths.items[--paths.count];
+            }
+        }
+    }
+    return paths;
+}
+
 /* The declared plugin, or else the stored one. Both may be NULL. */
 static void readers_check_plugin(struct readers *r, const char *kind,
                                  struct str owner,
@@ -119,8 +151,7 @@ static void readers_check_plugin(struct readers *r, const char *kind,
         readers_check(r,
                       arena_printf(r->arena, "the %s %s of %.*s", kind,
                                    wanted->spec.plugin.ptr, STR_ARG(owner)),
-                      script_paths_of(wanted, r->input, r->arena),
-                      settings_traits(wanted).hides);
+                      readers_follow(r, wanted), settings_traits(wanted).hides);
     }
 }
 
@@ -263,6 +294,7 @@ void plan_look_at_readers(const struct plan_look *look, struct plan *plan)
         const char *dash = strrchr(item->subject.ptr, '-');
         struct readers r = {.settings = look->settings,
                             .state = &look->state,
+                            .after = look->state.registry,
                             .item = item,
                             .arena = &plan->arena};
 

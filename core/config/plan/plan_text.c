@@ -57,6 +57,10 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
                                  text.len > 0 ? "; " : "",
                                  value_escape(to->arena, item->failure).ptr);
     }
+    if (!str_is_null(item->masking) && mark != PLAN_MARK_WARNING) {
+        line.text = arena_printf(to->arena, "%.*s; %s", STR_ARG(line.text),
+                                 value_escape(to->arena, item->masking).ptr);
+    }
     if (item->needs != NULL) {
         line.note = arena_printf(to->arena, "[needs %s]", item->needs);
     }

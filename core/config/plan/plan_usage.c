@@ -6,6 +6,7 @@
 #include "config/plan/plan_look_private.h"
 
 #include "config/plan/exposure_core.h"
+#include "config/plan/plan_zeros.h"
 #include "config/plan/policy_loss_core.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
@@ -513,6 +514,9 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
         if (source != NULL) {
             usage_count_backlog(&usage, &items[i], usage_add(&usage, source));
         }
+    }
+    for (size_t i = 0; i < count; i++) {
+        plan_zeros_look(look, &items[i], arena);
     }
     if (usage.trials > 0) {
         usage_try(&usage, items, count, arena);

@@ -179,8 +179,7 @@ bool avro_next(struct avro_cursor *cursor, const struct avro_type *type,
     return cursor->fault == NULL;
 }
 
-/* Checks a value and moves behind it. */
-static void avro_skip(struct avro_cursor *cursor, const struct avro_type *type)
+void avro_skip(struct avro_cursor *cursor, const struct avro_type *type)
 {
     struct avro_list list = {0};
 

@@ -50,6 +50,9 @@ const struct avro_type *avro_find(struct avro_cursor *cursor,
                                   const struct avro_type *type,
                                   struct str path);
 
+/* Checks a value and moves behind it. */
+void avro_skip(struct avro_cursor *cursor, const struct avro_type *type);
+
 /* Reads which branch a union has. Returns any other type as it is. */
 const struct avro_type *avro_branch(struct avro_cursor *cursor,
                                     const struct avro_type *type);

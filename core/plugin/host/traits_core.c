@@ -167,7 +167,8 @@ static struct traits traits_of_redact(bool is_named)
                            .options = {STR_LIT("mask"), STR_LIT("remove")},
                            .options_count = 2,
                            .lists_all = is_named,
-                           .is_guess = !is_named};
+                           .is_guess = !is_named,
+                           .rewrites = true};
 }
 
 struct traits traits_of_name(struct str plugin)
@@ -183,20 +184,21 @@ struct traits traits_of(struct str plugin,
                         const struct plugin_source_file *files, int32_t count)
 {
     struct traits assumed = traits_of_name(plugin);
+    bool rewrites = false;
 
+    for (int32_t i = 0; i < count; i++) {
+        rewrites |= traits_mentions(files[i].text, STR_LIT("json.rewrite"));
+    }
     for (int32_t i = 0; i < count; i++) {
         struct traits declared = traits_read(files[i].text);
 
         if (declared.hides) {
+            declared.rewrites = rewrites;
             return declared;
         }
-        /* Copies of an older redact have other names, but call this. */
-        if (!assumed.hides &&
-            traits_mentions(files[i].text, STR_LIT("json.rewrite"))) {
-            assumed = traits_of_redact(false);
-        }
     }
-    return assumed;
+    /* Copies of an older redact have other names, but call that function. */
+    return !assumed.hides && rewrites ? traits_of_redact(false) : assumed;
 }
 
 struct traits traits_of_stored(const struct attachment *a,

@@ -19,6 +19,7 @@ struct traits {
     bool hides;           /* it masks or removes fields */
     bool lists_all;       /* it hides no field that these options do not list */
     bool is_guess;        /* its code only resembles that of redact */
+    bool rewrites;        /* with tm.json.rewrite, so also Avro and Protobuf */
     bool reads_only_json; /* record:json() must not decode Avro or Protobuf */
 };
 

@@ -2,6 +2,7 @@
 #include "plugin/tm/tm.h"
 
 #include "base/mem.h"
+#include "plugin/format/masker.h"
 #include "plugin/lua/vm.h"
 #include <lauxlib.h>
 
@@ -43,6 +44,10 @@ void tm_host_fini(struct tm_host *host)
     arena_reset(&host->scratch);
     arena_reset(&host->schemas.arena);
     arena_reset(&host->schemas.encoding);
+    if (host->masker != NULL) {
+        masker_fini(host->masker);
+        mem_free(host->masker);
+    }
     spelling_fini(&host->spellings);
     *host = (struct tm_host){0};
 }

@@ -62,6 +62,7 @@ extern const struct tm_module tm_verdict;
 
 #define TM_ONLY_PROCESSORS "works only in on_record and on_due of a processor"
 
+struct masker;
 struct tm_call;
 struct tm_shared;
 
@@ -112,6 +113,7 @@ struct tm_host {
     struct arena scratch;
     struct spellings spellings;
     struct tm_schemas schemas;
+    struct masker *masker; /* NULL until tm_mask.c needs it */
     /* For the current record, the script has read JSON behind a registry's
      * prefix, and has called tm.json.encode(). */
     bool has_read_prefixed;

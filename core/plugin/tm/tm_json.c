@@ -415,7 +415,8 @@ static const struct tm_function functions[] = {
     {"rewrite", tm_json_rewrite,
      "(text: string, rules: table<string, string|boolean>): string?, string?",
      "Applies rules to every field with their path, also within arrays: JSON "
-     "text replaces it, false removes it, true searches inside it. Gives nil "
+     "text replaces it, false removes it, true searches inside it. Registered "
+     "Avro and Protobuf keep their format. Gives nil "
      "and the reason if the text cannot be searched."},
     {"array", tm_json_array, "(): table",
      "An empty list that encode() writes as [] and not as {}."},

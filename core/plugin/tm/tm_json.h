@@ -19,5 +19,12 @@ bool tm_json_wants_big_text(lua_State *lua, int index);
 struct str tm_json_whole(const struct jsonscan_value *value);
 /* tm.json.rewrite(). MAY_LJMP. */
 int tm_json_rewrite(lua_State *lua);
+/* Returns its rule at the top, whose path is below it. Raises unless the rule
+ * is JSON. */
+struct jsonscan_value tm_json_check_rule(lua_State *lua);
+/* Pushes an Avro or Protobuf value after the rules at index 2. MAY_LJMP.
+ * Errors: ERR_NOT_FOUND (it has another format), ERR_INVALID. */
+MUST_USE enum err tm_mask_push(lua_State *lua, struct str value,
+                               struct why *why);
 
 #endif

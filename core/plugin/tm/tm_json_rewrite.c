@@ -1,16 +1,16 @@
 /* tm_json_rewrite.c - tm.json.rewrite: replaces or removes every occurrence of
  * some fields, including repeated names, escaped names and items of arrays.
+ * tm_mask.c does the same for Avro and Protobuf.
  *
  * The rules are at index 2 of the stack. The top holds the path of the current
  * value: empty, or ending in a dot. */
 #include "plugin/tm/tm_json.h"
 
 #include "base/registry.h"
-#include "base/text.h"
+#include "metadata/model/registry_core.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
-#include "plugin/tm/tm_format.h"
 #include <lauxlib.h>
 
 struct rewrite {
@@ -20,21 +20,6 @@ struct rewrite {
 
 static void rewrite_value(lua_State *lua, struct rewrite *state,
                           const struct jsonscan_value *value);
-
-/* Returns the rule at the top, whose path is below it. Raises unless it is
- * JSON. */
-static struct str rewrite_replacement(lua_State *lua)
-{
-    struct str text = tm_check_str(lua, -1);
-
-    if (!tm_json_is_valid(text) || !text_is_utf8(text)) {
-        luaL_error(lua,
-                   "field \"%s\": the rule is not JSON text; make it with "
-                   "tm.json.encode",
-                   lua_tostring(lua, -2));
-    }
-    return text;
-}
 
 /* Writes a member of an object, unless it is removed. Returns whether it did.
  */
@@ -65,7 +50,8 @@ static bool rewrite_member(lua_State *lua, struct rewrite *state,
         rewrite_value(lua, state, value);
     } else {
         state->is_changed = true;
-        tm_out_add(lua, rewrite_replacement(lua));
+        tm_json_check_rule(lua);
+        tm_out_add(lua, tm_check_str(lua, -1));
     }
     return true;
 }
@@ -145,6 +131,33 @@ static void rewrite_check_rules(lua_State *lua, struct str json)
     lua_settop(lua, top);
 }
 
+/* For a value with a prefix. Returns the number of results, or 0 if the value
+ * is to be rewritten as JSON. json: NULL if it is not JSON. */
+static int rewrite_binary(lua_State *lua, struct str text,
+                          const struct jsonscan_value *json)
+{
+    const struct registry_schema *schema =
+        decoder_find(&tm_host_of(lua)->schemas.decoder, text);
+    /* In Avro, a string of 16 digits is a blank and a number. */
+    bool is_json =
+        json != NULL && (json->kind != JSONSCAN_NUMBER ||
+                         json->text.ptr == registry_payload(text).ptr);
+    struct why why;
+    enum err err;
+
+    if (schema == NULL ? is_json : schema->type == REGISTRY_JSON) {
+        return 0;
+    }
+    err = tm_mask_push(lua, text, &why);
+    if (err == ERR_NOT_FOUND) {
+        return is_json
+                   ? 0
+                   : rewrite_fail(lua, lua_pushfstring(lua, "not JSON, and %s",
+                                                       why.text));
+    }
+    return err ? rewrite_fail(lua, why.text) : 1;
+}
+
 int tm_json_rewrite(lua_State *lua)
 {
     struct str text = tm_json_check(lua);
@@ -152,11 +165,17 @@ int tm_json_rewrite(lua_State *lua)
     struct jsonscan scan = {.at = json.ptr, .end = json.ptr + json.len};
     struct rewrite state = {0};
     struct jsonscan_value value;
+    bool is_json = jsonscan_read(&scan, &value) && jsonscan_ends(&scan);
 
     luaL_checktype(lua, 2, LUA_TTABLE);
-    /* In Avro, a string of 16 digits is a blank and a number. */
-    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan) ||
-        (json.len < text.len && tm_schema_is_binary(lua, text))) {
+    if (registry_has_prefix(text)) {
+        int results = rewrite_binary(lua, text, is_json ? &value : NULL);
+
+        if (results > 0) {
+            return results;
+        }
+    }
+    if (!is_json) {
         return rewrite_fail(lua, "not JSON");
     }
     lua_pushliteral(lua, "");

@@ -79,12 +79,14 @@ static void copies_walk(struct copies_parts *parts, struct jsonscan_value value,
 
 /* Returns the shown texts. A mask shows nothing of a value that is not JSON. */
 static struct str copies_divide(struct copies_parts *parts,
-                                const struct batch_record *record)
+                                const struct dlq_copies_side *side)
 {
+    const struct batch_record *record = &side->record;
     struct str text = registry_has_prefix(record->value)
                           ? registry_payload(record->value)
                           : record->value;
 
+    parts->paths = side->paths;
     writer_init(&parts->shown, parts->arena, text.len + 1);
     copies_show(parts, STR_NULL);
     copies_show(parts, record->key);
@@ -123,13 +125,13 @@ static int32_t copies_count(struct str shown, struct str text)
     return count;
 }
 
-struct str dlq_copies_find(struct str paths, const struct batch_record *letter,
-                           const struct batch_record *fixed)
+struct str dlq_copies_find(struct dlq_copies_side letter,
+                           struct dlq_copies_side fixed)
 {
     struct arena arena = {0};
-    struct copies_parts parts = {.paths = paths, .arena = &arena};
-    struct str before = copies_divide(&parts, letter);
-    struct str after = copies_divide(&parts, fixed);
+    struct copies_parts parts = {.arena = &arena};
+    struct str before = copies_divide(&parts, &letter);
+    struct str after = copies_divide(&parts, &fixed);
     struct str found = STR_NULL;
 
     for (int32_t i = 0; i < parts.masked_count; i++) {

@@ -7,10 +7,14 @@
 
 #include "wire/batch.h"
 
-/* The path of a field whose content `fixed` shows more often than `letter`,
- * borrowed from `paths`; null: there is none.
- * paths: the topic's masked fields, with commas between them. */
-struct str dlq_copies_find(struct str paths, const struct batch_record *letter,
-                           const struct batch_record *fixed);
+struct dlq_copies_side {
+    struct batch_record record;
+    struct str paths; /* of its masked fields, with commas between them */
+};
+
+/* The borrowed path of a field whose content `fixed` shows more often than
+ * `letter`; null: there is none. */
+struct str dlq_copies_find(struct dlq_copies_side letter,
+                           struct dlq_copies_side fixed);
 
 #endif

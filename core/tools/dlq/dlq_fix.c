@@ -81,6 +81,7 @@ bool dlq_fix_open_sent(struct dlq_fix *fix, struct cli *cli,
 void dlq_fix_close(struct dlq_fix *fix)
 {
     plugin_close(fix->predictor);
+    masker_fini(&fix->masker);
     kit_free(&fix->kit);
 }
 

@@ -7,6 +7,7 @@
 #include "tools/cli/cli.h"
 #include "tools/plugin/kit.h"
 #include "tools/client/receiver.h"
+#include "plugin/format/masker.h"
 #include "tools/cli/cli_schemas.h"
 
 /* Zero changes no record. */
@@ -15,6 +16,7 @@ struct dlq_fix {
     struct plugin *predictor; /* a second instance, for dlq_fix_predict() */
     struct str topic;
     struct schema_lookup schemas; /* the verb begins and ends it */
+    struct masker masker;
 };
 
 enum dlq_fate {

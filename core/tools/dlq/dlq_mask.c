@@ -54,6 +54,16 @@ static bool dlq_mask_has_same_key_and_headers(const struct batch_record *a,
     return is_same;
 }
 
+static struct replay_pair dlq_mask_decode(struct dlq_fix *fix,
+                                          struct str stored, struct str masked,
+                                          struct arena *arena)
+{
+    const struct decoder decoder = schema_lookup_decoder(&fix->schemas);
+
+    return (struct replay_pair){decoder_read(&decoder, stored, arena),
+                                decoder_read(&decoder, masked, arena)};
+}
+
 /* Whether the fix may have moved hidden data to a place that no mask covers.
  * masked: gets its result for the masked value. If that value is unknown, every
  * change counts. */
@@ -80,8 +90,8 @@ static bool dlq_mask_is_bypassed(struct dlq_fix *fix,
     }
     return !dlq_mask_has_same_key_and_headers(fixed, &masked->record) ||
            !replay_fix_is_confined(
-               (struct replay_pair){item->letter.value, letter.value},
-               (struct replay_pair){fixed->value, masked->record.value});
+               dlq_mask_decode(fix, item->letter.value, letter.value, arena),
+               dlq_mask_decode(fix, fixed->value, masked->record.value, arena));
 }
 
 static bool dlq_mask_is_exempt(const struct dlq_item *item)
@@ -117,6 +127,32 @@ static enum err dlq_mask_refuse(const struct dlq_replay *replay,
                                        : "drop that record with --fix");
 }
 
+/* The record as JSON, and the names of the topic's masked fields in it. */
+static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
+                                            struct batch_record record,
+                                            struct arena *arena)
+{
+    const struct decoder decoder = schema_lookup_decoder(&replay->fix.schemas);
+    struct str fields = arena_str(arena, replay->masked_fields);
+    struct writer paths;
+
+    writer_init(&paths, arena, fields.len);
+    for (size_t at = 0; at < fields.len; at++) {
+        const struct mask_rule rule = {
+            .path = str_sub(fields.ptr + at, strcspn(fields.ptr + at, ","))};
+        struct mask_names names =
+            masker_names(&replay->fix.masker, &decoder, record.value, &rule);
+
+        for (size_t i = 0; i < names.count; i++) {
+            writer_raw(&paths, ",", writer_total(&paths) > 0);
+            writer_raw(&paths, names.paths[i].ptr, names.paths[i].len);
+        }
+        at += rule.path.len;
+    }
+    record.value = decoder_read(&decoder, record.value, arena);
+    return (struct dlq_copies_side){record, writer_output(&paths)};
+}
+
 /* The topic may mask fields that its letters show. */
 static enum err dlq_mask_check_copies(struct dlq_replay *replay,
                                       const struct dlq_item *item,
@@ -125,11 +161,13 @@ static enum err dlq_mask_check_copies(struct dlq_replay *replay,
     struct batch_record letter;
     struct str path;
 
-    if (replay->masked_fields.len == 0 || item->fixed.fate != DLQ_SEND) {
+    if (replay->masked_fields.len == 0 || replay->fix.kit.plugin == NULL ||
+        item->fixed.fate != DLQ_SEND) {
         return ERR_NONE;
     }
     letter = dlq_letter_strip(&item->letter, item->timestamp, arena);
-    path = dlq_copies_find(replay->masked_fields, &letter, &item->fixed.record);
+    path = dlq_copies_find(dlq_mask_side(replay, letter, arena),
+                           dlq_mask_side(replay, item->fixed.record, arena));
     if (str_is_null(path) || replay->sends_masked) {
         replay->exposed += !str_is_null(path);
         return ERR_NONE;

@@ -7,7 +7,7 @@ from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.serialization import SerializationContext
-from registries import LISTENERS, at, record
+from registries import LISTENERS, at, framed, record
 
 from cluster import until
 
@@ -61,6 +61,27 @@ def check(node, versions):
         where topic = 'pay' and decoded ->> 'cents' < 20
         group by decoded ->> 'shop', partition""").stdout.splitlines()
     assert list(map(json.loads, rows)) == [{"records": 2 * versions}] * 10
+
+
+def test_each_broker_masks_a_field_that_is_renamed_later(new_cluster):
+    cluster = new_cluster(config="""topics = { t = { partitions = 3,
+      serializers = { { "redact", mask = { "email" }, on = "fetch" } } } }""",
+                          **LISTENERS).start()
+    cluster.wait_in_sync("t", copies=3)
+
+    def read():
+        return cluster[3].cli("consume", "t", "--count", "3", "--json",
+                              "--server", cluster[3].bootstrap).stdout
+
+    number = at(cluster[1]).register("t-value", record(mail="string"))
+    for index in range(3):
+        cluster.produce("t", [framed(number, b"\x0csecret")], index)
+    assert "secret" in read()
+    renamed = record(email="string")
+    renamed["fields"][0]["aliases"] = ["mail"]
+    at(cluster[2]).register("t-value", renamed)
+    assert [json.loads(line)["decoded"] for line in read().splitlines()] == [
+        '{"mail":"***"}'] * 3
 
 
 def test_all_readers_decode_after_a_failover_and_a_restore(

@@ -290,23 +290,10 @@ def test_running_readers_learn_later_ids(one):
     assert view.communicate(timeout=60)[0] == ADA_JSON + "\n"
 
 
-def test_no_mask_lets_avro_through(one):
-    # These bytes are also JSON: a blank and a number.
-    card = framed(one.registry.register("card", record("User", name="string")),
-                  b" 4111111111111111")
-    one.declare("masked", '{ "redact", mask = { "name" }, on = "fetch" }')
-    send(one, "masked", one.ada, card)
-    assert [(row["value"], row.get("decoded"))
-            for row in one.consume("masked")] == [(None, None)] * 2
-    assert in_sql(one, "masked") == [None] * 2
-
-
-@pytest.mark.parametrize("plugin", [
-    '"redact", mask = { "name" }',
-    '"json-schema", schema = { type = "object" }'])
-def test_json_plugins_refuse_avro_and_dlq_decodes_it(one, plugin):
+def test_json_schema_refuses_avro_and_dlq_decodes_it(one):
     topic = uuid.uuid4().hex
-    one.declare(topic, f'{{ {plugin}, on_error = "dead_letter" }}')
+    one.declare(topic, """{ "json-schema", schema = { type = "object" },
+      on_error = "dead_letter" }""")
     send(one, topic, one.ada)
     (row,) = one.rows("dlq", "show", topic)
     assert "not JSON" in row["reason"] and row["decoded"] == ADA_JSON

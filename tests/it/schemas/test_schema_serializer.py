@@ -188,14 +188,12 @@ def test_stored_forms_give_the_verdicts_of_jsonschema(served, draft):
     assert values_of(served, draft) == wanted
 
 
-@pytest.mark.parametrize("topic,serializer", [
-    ("checked", '{ "json-schema", schema = { required = { "city" } } }'),
-    ("masked", '{ "redact", mask = { "city" } }')])
-def test_plugins_for_json_refuse_avro_and_protobuf(served, topic, serializer):
-    served.declare(topic, f'"schema", {serializer}')
+def test_json_schema_refuses_avro_and_protobuf(served):
+    served.declare("checked", """"schema",
+      { "json-schema", schema = { required = { "city" } } }""")
     for kind, (schema, good, _) in FORMATS.items():
-        schema_id = served.registry.register(f"{topic}-value", schema, kind)
-        reason = send(served, topic, framed(schema_id, good))
+        schema_id = served.registry.register("checked-value", schema, kind)
+        reason = send(served, "checked", framed(schema_id, good))
         assert not reason if kind == "JSON" else "JSON" in reason
 
 

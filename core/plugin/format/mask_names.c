@@ -1,0 +1,428 @@
+/* mask_names.c - see mask_names.h.
+ *
+ * A field's key is its name in Avro, and its number in Protobuf. For each step
+ * of the path in turn, a walk over all versions collects the keys that the step
+ * covers. A last walk finds the fields with these keys in the target. */
+#include "plugin/format/mask_names.h"
+
+#include "base/array.h"
+#include "base/map.h"
+#include "plugin/format/avro_mask_core.h"
+#include "plugin/format/protobuf_mask_core.h"
+#include "plugin/format/schema_cache.h"
+#include <ctype.h>
+
+enum { NAMES_PATHS_MAX = 4096 };
+
+/* What a version's message may be to the target's. The closest ones count. */
+enum names_likeness { NAMES_SAME, NAMES_MOVED, NAMES_RENAMED, NAMES_OTHER };
+
+struct names_list {
+    struct str *items;
+    size_t count;
+};
+
+struct names_step {
+    struct names_list names; /* the path's own name, then the target's */
+    struct map keys;         /* a set */
+    struct map links; /* Avro: by name, a names_list of its direct aliases */
+};
+
+/* A type that the first `level` steps lead to. */
+struct names_visit {
+    const void *type;
+    size_t level;
+};
+
+struct names_search {
+    const struct mask_target *target;
+    const struct mask_rule *rule;
+    struct names_step steps[FORMAT_DEPTH_MAX];
+    size_t depth;
+    size_t goal; /* the step that is collected; `depth` in the last walk */
+    struct str message;     /* of the target */
+    struct map messages;    /* the set of the full names in the target's file */
+    struct map short_names; /* of these messages */
+    struct map fields;      /* of the target's message: their names, by key */
+    struct names_visit *todo;
+    size_t todo_count;
+    size_t todo_capacity;
+    struct map visited;
+    struct mask_names found;
+    struct arena arena;
+};
+
+static void names_add(struct names_search *s, struct names_list *list,
+                      struct str name)
+{
+    *ARRAY_PUSH_LEAN(&s->arena, list->items, list->count) =
+        arena_str(&s->arena, name);
+}
+
+static void names_visit(struct names_search *s, const void *type, size_t level)
+{
+    struct names_visit visit = {type, level};
+
+    if (type != NULL && level <= s->goal && level < s->depth &&
+        map_put(&s->visited, str_sub(&visit, sizeof(visit)), s) == NULL) {
+        *ARRAY_PUSH(&s->arena, s->todo, s->todo_count, s->todo_capacity) =
+            visit;
+    }
+}
+
+/* The key of a map may contain dots, and so take several steps. */
+static void names_visit_map(struct names_search *s, const void *item,
+                            size_t level)
+{
+    while (++level < s->depth) {
+        names_visit(s, item, level);
+    }
+}
+
+/* Notes a field that a step covers, if this is the last walk. */
+static void names_take(struct names_search *s, size_t level, struct str name,
+                       struct str zero)
+{
+    struct names_list *names = &s->steps[level].names;
+    bool is_new = names->count <= NAMES_PATHS_MAX;
+
+    if (s->goal < s->depth) {
+        return;
+    }
+    for (size_t i = 0; is_new && i < names->count; i++) {
+        is_new = !str_eq(names->items[i], name);
+    }
+    if (is_new) {
+        names_add(s, names, name);
+    }
+    if (level + 1 == s->depth && str_is_null(s->found.zero)) {
+        s->found.is_field = true;
+        s->found.zero = arena_str(&s->arena, zero);
+    }
+}
+
+/* --- Avro --- */
+
+static void names_link(struct names_search *s, struct str from, struct str to)
+{
+    struct map *links = &s->steps[s->goal].links;
+    struct names_list *list = map_find(links, from);
+
+    if (list == NULL) {
+        list = ARENA_NEW(&s->arena, struct names_list);
+        (void)map_put(links, from, list);
+    }
+    if (list->count == 0 || !str_eq(list->items[list->count - 1], to)) {
+        names_add(s, list, to);
+    }
+}
+
+/* Gives the step all names that a chain of aliases connects with its own. */
+static void names_follow_links(struct names_search *s, struct names_step *step)
+{
+    struct names_list queue = {0};
+
+    names_add(s, &queue, step->names.items[0]);
+    for (size_t i = 0; i < queue.count; i++) {
+        const struct names_list *next =
+            map_remove(&step->links, queue.items[i]);
+
+        (void)map_put(&step->keys, queue.items[i], s);
+        for (size_t j = 0; next != NULL && j < next->count; j++) {
+            names_add(s, &queue, next->items[j]);
+        }
+    }
+}
+
+static void names_walk_avro(struct names_search *s,
+                            const struct avro_type *type, size_t level)
+{
+    if (type->kind == AVRO_ARRAY) {
+        names_visit(s, type->item, level);
+    } else if (type->kind == AVRO_MAP) {
+        names_visit_map(s, type->item, level);
+    }
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
+        names_visit(s, type->members[i].type, level);
+    }
+    for (size_t i = 0; type->kind == AVRO_RECORD && i < type->count; i++) {
+        const struct avro_member *field = &type->members[i];
+
+        for (size_t j = 0; level == s->goal && j < field->aliases_count; j++) {
+            names_link(s, field->name, field->aliases[j]);
+            names_link(s, field->aliases[j], field->name);
+        }
+        if (map_find(&s->steps[level].keys, field->name) != NULL) {
+            names_take(s, level, field->name,
+                       avro_mask_name_zero(field->type, s->rule));
+            names_visit(s, field->type, level + 1);
+        }
+    }
+}
+
+/* --- Protobuf --- */
+
+static struct str names_key(const struct protobuf_field *field)
+{
+    return str_sub(&field->number, sizeof(field->number));
+}
+
+/* Whether `camel` is the default name of the field in Google's JSON. */
+static bool names_is_camel_case(struct str name, struct str camel)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < name.len; i++) {
+        int c = (unsigned char)name.ptr[i];
+
+        c = i > 0 && name.ptr[i - 1] == '_' ? toupper(c) : c;
+        if (c != '_' && (count == camel.len || camel.ptr[count++] != c)) {
+            return false;
+        }
+    }
+    return count == camel.len;
+}
+
+static void names_walk_protobuf(struct names_search *s,
+                                const struct protobuf_type *type, size_t level)
+{
+    struct names_step *step = &s->steps[level];
+    struct str name = step->names.items[0];
+
+    if (type->is_map_entry) {
+        names_visit_map(s, type->fields[1].type, level);
+        return;
+    }
+    for (size_t i = 0; !type->is_enum && i < type->count; i++) {
+        const struct protobuf_field *field = &type->fields[i];
+        struct str key = names_key(field);
+
+        if (level < s->goal && map_find(&step->keys, key) != NULL) {
+            names_take(s, level, field->name,
+                       protobuf_mask_name_zero(field, s->rule));
+            names_visit(s, field->type, level + 1);
+        } else if (str_eq(field->name, name) || str_eq(field->oneof, name) ||
+                   str_eq(field->json_name, name) ||
+                   names_is_camel_case(field->name, name)) {
+            (void)map_put(&step->keys, key, s);
+        }
+    }
+}
+
+static struct str names_shorten(struct str name)
+{
+    struct str last = name;
+
+    while (!str_is_null(name)) {
+        last = format_path_next(&name);
+    }
+    return last;
+}
+
+static void names_list_messages(struct names_search *s,
+                                const struct protobuf_scope *scope)
+{
+    for (size_t i = 0; i < scope->count; i++) {
+        const struct protobuf_type *type = scope->messages[i];
+
+        if (str_is_null(s->message)) {
+            s->message = arena_str(&s->arena, type->name);
+        }
+        (void)map_put(&s->messages, type->name, s);
+        (void)map_put(&s->short_names, names_shorten(type->name), s);
+        for (size_t j = 0; str_eq(type->name, s->message) && j < type->count;
+             j++) {
+            struct str *name = ARENA_NEW(&s->arena, struct str);
+
+            *name = arena_str(&s->arena, type->fields[j].name);
+            (void)map_put(&s->fields, names_key(&type->fields[j]), name);
+        }
+        names_list_messages(s, &type->nested);
+    }
+}
+
+/* A subject may also hold unrelated messages, whose numbers link nothing. Most
+ * fields of a renamed message keep their names. */
+static bool names_may_be_renamed(const struct names_search *s,
+                                 const struct protobuf_type *type)
+{
+    size_t same = 0;
+    size_t shared = 0;
+
+    for (size_t i = 0; i < type->count; i++) {
+        const struct str *name =
+            map_find(&s->fields, names_key(&type->fields[i]));
+
+        shared += name != NULL;
+        same += name != NULL && str_eq(*name, type->fields[i].name);
+    }
+    return !type->is_map_entry && shared - same <= MAX(same, (size_t)1) &&
+           map_find(&s->short_names, names_shorten(type->name)) == NULL;
+}
+
+static enum names_likeness names_compare(const struct names_search *s,
+                                         const struct protobuf_type *type)
+{
+    if (map_find(&s->messages, type->name) != NULL) {
+        return str_eq(type->name, s->message) ? NAMES_SAME : NAMES_OTHER;
+    }
+    if (str_eq(names_shorten(type->name), names_shorten(s->message))) {
+        return NAMES_MOVED;
+    }
+    return names_may_be_renamed(s, type) ? NAMES_RENAMED : NAMES_OTHER;
+}
+
+static void names_visit_messages(struct names_search *s,
+                                 const struct protobuf_scope *scope,
+                                 enum names_likeness wanted)
+{
+    for (size_t i = 0; i < scope->count; i++) {
+        if (names_compare(s, scope->messages[i]) == wanted) {
+            names_visit(s, scope->messages[i], 0);
+        }
+        names_visit_messages(s, &scope->messages[i]->nested, wanted);
+    }
+}
+
+/* --- both --- */
+
+static enum err names_walk(struct names_search *s,
+                           const struct registry_schema *schema,
+                           struct why *why)
+{
+    const struct loaded_schema *loaded =
+        schema_cache_load_detailed(s->target->registry, schema);
+
+    if (loaded->fault != NULL) {
+        return why_set(why, ERR_INVALID,
+                       "schema id %d of its subject cannot be loaded: %s",
+                       schema->id, loaded->fault);
+    }
+    if (schema->type == REGISTRY_AVRO) {
+        names_visit(s, loaded->avro, 0);
+    } else if (schema == s->target->schema && s->goal == 0) {
+        names_list_messages(s, &loaded->protobuf);
+    }
+    for (enum names_likeness i = 0; i < NAMES_OTHER && s->todo_count == 0;
+         i++) {
+        names_visit_messages(s, &loaded->protobuf, i);
+    }
+    while (s->todo_count > 0) {
+        struct names_visit at = s->todo[--s->todo_count];
+
+        if (schema->type == REGISTRY_AVRO) {
+            names_walk_avro(s, at.type, at.level);
+        } else {
+            names_walk_protobuf(s, at.type, at.level);
+        }
+    }
+    map_fini(&s->visited);
+    return ERR_NONE;
+}
+
+static enum err names_walk_subject(struct names_search *s, struct str subject,
+                                   struct why *why)
+{
+    const struct registry *registry = s->target->registry;
+    const struct registry_version first = {.subject = subject};
+    int32_t place = registry_seek(registry, REGISTRY_VERSIONS, &first);
+    const struct registry_version *at;
+
+    while ((at = registry_at(registry, REGISTRY_VERSIONS, place++)) != NULL &&
+           str_eq(at->subject, subject)) {
+        const struct registry_schema *schema =
+            registry_find_schema(registry, at->schema_id);
+
+        if (schema != NULL && schema != s->target->schema &&
+            schema->type == s->target->schema->type &&
+            names_walk(s, schema, why)) {
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Collects the keys of the step `goal`. */
+static enum err names_collect(struct names_search *s, struct why *why)
+{
+    const struct registry *registry = s->target->registry;
+    const struct registry_version first = {.schema_id = s->target->schema->id};
+    int32_t place = registry_seek(registry, REGISTRY_USES, &first);
+    enum err err = names_walk(s, s->target->schema, why);
+    const struct registry_version *use;
+
+    while (!err &&
+           (use = registry_at(registry, REGISTRY_USES, place++)) != NULL &&
+           use->schema_id == first.schema_id) {
+        err = names_walk_subject(s, use->subject, why);
+    }
+    if (s->target->schema->type == REGISTRY_AVRO) {
+        names_follow_links(s, &s->steps[s->goal]);
+    }
+    return err;
+}
+
+/* Makes a path of each combination of the steps' names. */
+static enum err names_combine(struct names_search *s, struct arena *arena,
+                              struct why *why)
+{
+    struct str *paths;
+    size_t count = 1;
+
+    for (size_t level = 0; level < s->depth; level++) {
+        count *= s->steps[level].names.count;
+        if (count > NAMES_PATHS_MAX) {
+            return why_set(why, ERR_INVALID,
+                           "a path has more than %d spellings: hide a field "
+                           "nearer to the top",
+                           NAMES_PATHS_MAX);
+        }
+    }
+    s->found.paths = paths = arena_array(arena, count, sizeof(*paths));
+    s->found.count = count;
+    for (size_t i = 0; i < count; i++) {
+        struct writer path;
+
+        writer_init(&path, arena, s->rule->path.len + 1);
+        for (size_t level = 0, left = i; level < s->depth; level++) {
+            const struct names_list *names = &s->steps[level].names;
+            struct str name = names->items[left % names->count];
+
+            writer_raw(&path, ".", level > 0);
+            writer_raw(&path, name.ptr, name.len);
+            left /= names->count;
+        }
+        paths[i] = writer_output(&path);
+    }
+    return ERR_NONE;
+}
+
+enum err mask_names_find(const struct mask_target *target,
+                         const struct mask_rule *rule, struct arena *arena,
+                         struct mask_names *out, struct why *why)
+{
+    struct names_search s = {
+        .target = target, .rule = rule, .message = target->message};
+    struct str path = rule->path;
+    enum err err = format_path_begin(&path, why);
+
+    while (!err && !str_is_null(path)) {
+        names_add(&s, &s.steps[s.depth++].names, format_path_next(&path));
+    }
+    for (; !err && s.goal < s.depth; s.goal++) {
+        err = names_collect(&s, why);
+    }
+    err = err ? err : names_walk(&s, target->schema, why);
+    err = err ? err : names_combine(&s, arena, why);
+    *out = s.found;
+    out->zero = arena_str(arena, out->zero);
+    for (size_t i = 0; i < s.depth; i++) {
+        map_fini(&s.steps[i].keys);
+        map_fini(&s.steps[i].links);
+    }
+    map_fini(&s.messages);
+    map_fini(&s.short_names);
+    map_fini(&s.fields);
+    arena_reset(&s.arena);
+    return err;
+}

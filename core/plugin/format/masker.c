@@ -1,0 +1,222 @@
+/* masker.c - see masker.h. A full cache is emptied as a whole. */
+#include "plugin/format/masker.h"
+
+#include "base/array.h"
+#include "base/registry.h"
+#include "plugin/format/avro_mask_core.h"
+#include "plugin/format/protobuf_mask_core.h"
+#include "plugin/format/schema_cache.h"
+#include <stdlib.h>
+
+enum { MASKER_BYTES_MAX = 4 << 20, MASKER_SPARE_BYTES = 128 };
+
+/* The rules of a job, for one type of values. */
+struct masker_entry {
+    int64_t revision;
+    struct str fingerprint; /* the ids of a plan are only provisional */
+    const char *fault;
+    struct mask_path *paths; /* sorted */
+    size_t count;
+    struct mask_names names; /* of the last rule */
+};
+
+/* A checked value. It is valid until the thread loads another schema. */
+struct masker_value {
+    struct mask_target target;
+    const struct avro_type *avro; /* NULL: it is Protobuf */
+    struct avro_cursor cursor;
+    struct protobuf_found message;
+};
+
+void masker_fini(struct masker *masker)
+{
+    map_fini(&masker->known);
+    arena_reset(&masker->arena);
+    masker->keys_bytes = 0;
+}
+
+static enum err masker_find_schema(const struct masker_job *job,
+                                   struct mask_target *out, struct why *why)
+{
+    struct decoder known = decoder_resolve_versions(job->decoder, job->value);
+
+    out->registry = known.registry;
+    out->schema = decoder_find(&known, job->value);
+    if (out->schema != NULL && out->schema->type != REGISTRY_JSON) {
+        return ERR_NONE;
+    }
+    return why_set(
+        why, ERR_NOT_FOUND, "%s",
+        known.is_off
+            ? "the topic has tidemark.decode=false"
+            : "the registry has no Avro or Protobuf schema with its id");
+}
+
+/* out: has its schema. */
+static enum err masker_check(const struct masker_job *job,
+                             struct masker_value *out, struct why *why)
+{
+    const struct protobuf_reader reader = {.value = job->value, .why = why};
+    const struct registry_schema *schema = out->target.schema;
+    const struct loaded_schema *loaded =
+        job->is_hurried
+            ? schema_cache_find(schema)
+            : schema_cache_load_detailed(out->target.registry, schema);
+
+    if (loaded == NULL || (job->is_hurried && !loaded->has_details)) {
+        return ERR_BUSY;
+    }
+    if (loaded->fault != NULL) {
+        return why_set(why, ERR_NOT_FOUND, "schema id %d cannot be loaded: %s",
+                       schema->id, loaded->fault);
+    }
+    out->avro = loaded->avro;
+    if (out->avro != NULL && out->avro->kind == AVRO_BYTES) {
+        return why_set(why, ERR_NOT_FOUND, "schema id %d has only bytes",
+                       schema->id);
+    }
+    if (out->avro != NULL
+            ? avro_open_registered(out->avro, job->value, &out->cursor, why)
+            : protobuf_open(&reader, &loaded->protobuf, &out->message)) {
+        return why_set(why, ERR_NOT_FOUND, "it does not fit schema id %d",
+                       schema->id);
+    }
+    out->target.message = out->avro ? STR_NULL : out->message.type->name;
+    return ERR_NONE;
+}
+
+/* Leaves out the texts, which a script may change for each record. */
+static struct str masker_key(const struct masker_job *job,
+                             const struct mask_target *target,
+                             struct arena *arena)
+{
+    struct writer key;
+
+    writer_init(&key, arena, MASKER_SPARE_BYTES);
+    writer_i32(&key, target->schema->id);
+    writer_bytes(&key, true, true, target->message);
+    for (size_t i = 0; i < job->count; i++) {
+        writer_bytes(&key, true, true, job->rules[i].path);
+        writer_bool(&key, str_is_null(job->rules[i].text));
+    }
+    return writer_output(&key);
+}
+
+static int masker_compare(const void *a, const void *b)
+{
+    return str_cmp(((const struct mask_path *)a)->path,
+                   ((const struct mask_path *)b)->path);
+}
+
+static struct masker_entry *masker_translate(const struct masker_job *job,
+                                             struct mask_target target,
+                                             struct arena *arena)
+{
+    struct masker_entry *entry = ARENA_NEW(arena, struct masker_entry);
+    struct why why;
+
+    entry->revision = target.registry->revision;
+    entry->fingerprint = arena_str(arena, target.schema->fingerprint);
+    target.message = arena_str(arena, target.message);
+    for (size_t i = 0; i < job->count; i++) {
+        if (arena_used_bytes(arena) > 2 * (size_t)MASKER_BYTES_MAX) {
+            entry->fault = "the mask has too many paths";
+            return entry;
+        }
+        if (mask_names_find(&target, &job->rules[i], arena, &entry->names,
+                            &why)) {
+            entry->fault = arena_str(arena, str_of(why.text)).ptr;
+            return entry;
+        }
+        for (size_t j = 0; j < entry->names.count; j++) {
+            *ARRAY_PUSH_LEAN(arena, entry->paths, entry->count) =
+                (struct mask_path){entry->names.paths[j], i};
+        }
+    }
+    if (entry->count > 1) {
+        qsort(entry->paths, entry->count, sizeof(*entry->paths),
+              masker_compare);
+    }
+    return entry;
+}
+
+/* Checks the value, and finds or makes its entry. */
+static enum err masker_open(struct masker *masker, const struct masker_job *job,
+                            struct arena *arena, struct masker_value *value,
+                            struct masker_entry **out, struct why *why)
+{
+    const struct mask_target *target = &value->target;
+    enum err err = masker_find_schema(job, &value->target, why);
+    struct str key;
+
+    err = err ? err : masker_check(job, value, why);
+    if (err) {
+        return err;
+    }
+    key = masker_key(job, target, arena);
+    *out = map_find(&masker->known, key);
+    if (*out == NULL || (*out)->revision != target->registry->revision ||
+        !str_eq((*out)->fingerprint, target->schema->fingerprint)) {
+        if (job->is_hurried) {
+            return ERR_BUSY;
+        }
+        if (arena_used_bytes(&masker->arena) + masker->keys_bytes >
+            MASKER_BYTES_MAX) {
+            masker_fini(masker);
+        }
+        *out = masker_translate(job, *target, &masker->arena);
+        (void)map_put(&masker->known, key, *out);
+        masker->keys_bytes += key.len;
+        /* The other versions may have pushed its schema out of the cache. */
+        err = masker_check(job, value, why);
+    }
+    return (*out)->fault == NULL
+               ? err
+               : why_set(why, ERR_INVALID, "%s", (*out)->fault);
+}
+
+enum err masker_run(struct masker *masker, const struct masker_job *job,
+                    struct arena *arena, struct str *out, struct why *why)
+{
+    struct mask mask = {.rules = job->rules, .bytes_max = job->bytes_max};
+    struct masker_entry *entry = NULL;
+    struct masker_value value = {0};
+    struct mask_place top;
+    enum err err = masker_open(masker, job, arena, &value, &entry, why);
+
+    if (err) {
+        return err;
+    }
+    top = (struct mask_place){.paths = entry->paths, .count = entry->count};
+    writer_init(&mask.out, arena, job->value.len + MASKER_SPARE_BYTES);
+    if (value.avro != NULL) {
+        mask_copy(&mask, job->value.ptr, value.cursor.rest.ptr);
+        avro_mask_write(&mask, &value.cursor, value.avro, top);
+    } else {
+        mask_copy(&mask, job->value.ptr, value.message.entry.bytes.ptr);
+        protobuf_mask_write(&mask, &value.message, top);
+    }
+    if (!mask_has_room(&mask, 0)) {
+        return why_set(why, ERR_INVALID, "%s", mask.fault);
+    }
+    *out = mask.is_changed ? writer_output(&mask.out) : job->value;
+    return ERR_NONE;
+}
+
+struct mask_names masker_names(struct masker *masker,
+                               const struct decoder *decoder, struct str value,
+                               const struct mask_rule *rule)
+{
+    const struct masker_job job = {
+        .decoder = decoder, .value = value, .rules = rule, .count = 1};
+    struct masker_entry *entry = NULL;
+    struct masker_value checked = {0};
+    struct arena arena = {0};
+    struct why why;
+    bool is_known = registry_has_prefix(value) &&
+                    !masker_open(masker, &job, &arena, &checked, &entry, &why);
+
+    arena_reset(&arena);
+    return is_known ? entry->names
+                    : (struct mask_names){.paths = &rule->path, .count = 1};
+}
