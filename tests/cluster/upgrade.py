@@ -22,6 +22,7 @@ import slow
 from histories import Tally
 from node import PROGRAM
 from pipelines import Operator
+from proto_files import PROTO3, compile_file, encoded
 from registries import AdminRegistry, record
 from sifting import write_plugins
 from viewing import GERMAN, orders
@@ -359,6 +360,28 @@ def test_schemas_wait_for_the_last_released_broker(new_cluster):
     until("the level rises", lambda: stored_levels(cluster) == {NEW})
     assert registry.register("s", record()) == 1
     assert AdminRegistry(late.data).get("/schemas/ids/1/schema") == record()
+
+
+@only_if(OLD >= 9)
+def test_schemas_keep_their_ids_in_both_programs(new_cluster, tmp_path):
+    def forms(value):
+        text = PROTO3 + f"""import "google/protobuf/descriptor.proto";
+            extend google.protobuf.FileOptions {{ int32 n = 5000; }}
+            option (n) = {value};"""
+        return text, encoded(compile_file(tmp_path, text))
+
+    def ids(node, *schemas):
+        return [AdminRegistry(node.data).register("s", schema, "PROTOBUF")
+                for schema in schemas]
+
+    cluster = released(new_cluster()).start()
+    assert ids(cluster[1], *forms(1), forms(2)[0], forms(3)[1]) == [1, 2, 3, 4]
+    cluster[1].stop()
+    cluster[1].program = PROGRAM
+    cluster.start(cluster[1])
+    assert ids(cluster[1], *forms(1), *forms(2), *forms(3), *forms(4)) == [
+        1, 2, 3, 3, 4, 4, 5, 5]
+    assert ids(cluster[2], forms(4)[0]) == [5]
 
 
 @pytest.mark.parametrize(("sender", "receiver"), [

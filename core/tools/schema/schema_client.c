@@ -22,11 +22,6 @@ struct schema_answer schema_client_send(struct cli *cli, const char *method,
         return answer;
     }
     if (reply.status == 200) {
-        if (tree->kind == JSONTREE_OBJECT &&
-            jsontree_member(tree, "warning")->text.len > 0) {
-            fprintf(stderr, "warning: %s\n",
-                    jsontree_bytes(tree, "warning", arena).ptr);
-        }
         return (struct schema_answer){.message = STR_LIT(""), .body = tree};
     }
     answer.error = jsontree_number(tree, "error_code");

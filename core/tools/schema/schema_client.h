@@ -27,8 +27,7 @@ struct schema_answer {
 
 /* Sends a request; a change overrides the subject's mode. The command fails if
  * the registry is unavailable or denies the request. Other errors are left to
- * the caller. After a failure it sends nothing. It prints the answer's warning.
- * body: may be null. */
+ * the caller. After a failure it sends nothing. body: may be null. */
 struct schema_answer schema_client_send(struct cli *cli, const char *method,
                                         struct str target, struct str body);
 /* The body of an answer. Any error fails the command. */

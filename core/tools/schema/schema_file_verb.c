@@ -188,6 +188,9 @@ static const struct jsontree *file_test(struct cli *cli,
     }
     if (answer.error != 0) {
         file_fail(cli, file, answer);
+    } else if (jsontree_member(answer.body, "warning")->text.len > 0) {
+        fprintf(stderr, "warning: %s\n",
+                jsontree_bytes(answer.body, "warning", cli->args->arena).ptr);
     }
     return answer.body;
 }

@@ -178,6 +178,12 @@ def test_a_tagged_union_can_grow(registry, place):
         assert "no longer" in problems(registry, subject_of(registry, new), old)
 
 
+def test_a_problem_of_a_tagged_choice_names_its_property(registry):
+    subject = subject_of(registry, union(model("a"), model("b")))
+    assert '"x" is now required' in problems(registry, subject, union(
+        model("a", x=NULL) | {"required": ["x"]}, model("b")))
+
+
 def test_only_the_writers_discriminator_counts_and_not_under_not(registry):
     old, new = (union(*map(model, tags)) for tags in ("ab", "abc"))
     assert "several choices" in problems(

@@ -11,7 +11,7 @@ local versions = require("lib.versions")
 
 ---@class registry.Candidate: registry.Schema
 ---@field parsed registry.Parsed
----@field imported table<integer, registry.Parsed> the referenced schemas that are parsed so far, by id
+---@field imported table<integer, registry.Parsed> the referenced and similar schemas that are parsed so far, by id
 ---@field bytes integer of its text and theirs
 
 local candidate = {}
@@ -113,10 +113,13 @@ function candidate.find_equal(new, choose, normalizes)
     for i = #ids, 1, -1 do
         local chosen = bytes < SEARCH_BYTES_MAX and choose(ids[i])
         local old = chosen and store.schema(ids[i])
-        if old and format.equals(new.parsed, parse(new, old), normalizes) then
-            return chosen
+        if old then
+            new.imported[old.id] = new.imported[old.id] or parse(new, old)
+            if format.equals(new.parsed, new.imported[old.id], normalizes) then
+                return chosen
+            end
+            bytes = bytes + math.max(#old.form, SEARCH_BYTES_MAX // SEARCH_SCHEMAS_MAX)
         end
-        bytes = bytes + (old and math.max(#old.form, SEARCH_BYTES_MAX // SEARCH_SCHEMAS_MAX) or 0)
     end
     return nil
 end
@@ -152,7 +155,7 @@ function candidate.problems_with(new, version, level)
     elseif old.type ~= new.type then
         return { ("version %d is %s, not %s: use another subject"):format(version.version, old.type, new.type) }
     end
-    local problems, parsed = formats(new.type).problems, parse(new, old)
+    local problems, parsed = formats(new.type).problems, new.imported[old.id] or parse(new, old)
     for _, problem in ipairs(level:find("^FORWARD") and {} or problems(new.parsed, parsed, true)) do
         found[#found + 1] = ("it cannot read records of version %d: %s"):format(version.version, problem)
     end

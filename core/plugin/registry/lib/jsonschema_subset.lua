@@ -114,16 +114,23 @@ local function is_apart(a, b, kinds)
     return kinds == 0 or not overlap(a, b, kinds) or not overlap(b, a, kinds)
 end
 
+---@param writer jsonschema.Node
+---@param other jsonschema.Node
+---@return boolean?
+local function has_other_tag(writer, other)
+    return any(writer.tags, function(_, name)
+        local own = (writer.properties or NONE)[name]
+        return own and own.kinds ~= 0 and is_apart(own, schemas_of(other, name)[1], ANY.kinds)
+    end)
+end
+
 overlap = remembered(1, function(a, b, kinds)
     local function meets(inner) return not is_apart(inner, b, kinds) end
     local is_shown = any(a.unions, function(union) return not any(union, meets) end)
         or kinds == KINDS.object and any(a.required, function(_, name)
             return is_apart(schemas_of(a, name)[1], schemas_of(b, name)[1], ANY.kinds)
         end)
-        or kinds == KINDS.object and any(a.tags, function(_, name)
-            local own = (a.properties or NONE)[name]
-            return own and own.kinds ~= 0 and is_apart(own, schemas_of(b, name)[1], ANY.kinds)
-        end)
+        or kinds == KINDS.object and has_other_tag(a, b)
     return not is_shown and DIFFERENT or nil
 end)
 
@@ -249,6 +256,17 @@ local function is_same_list(a, b)
     end)
 end
 
+---Explains a gap by the choice that has the writer's tags.
+---@param choices jsonschema.Node[]
+---@param writer jsonschema.Node
+---@param kind integer
+---@return jsonschema.Gap?
+local function namesake_gap(choices, writer, kind)
+    return writer.tags and any(choices, function(choice)
+        return not has_other_tag(writer, choice.target) and kind_gap(choice, writer, kind)
+    end)
+end
+
 for _, keyword in ipairs({ "anyOf", "oneOf" }) do
     searches[keyword] = function(reader, writer, kind)
         if writer[keyword] and is_same_list(reader[keyword], writer[keyword]) then
@@ -261,7 +279,8 @@ for _, keyword in ipairs({ "anyOf", "oneOf" }) do
         if #near == 1 then
             return kind_gap(near[1], writer, kind)
         elseif not near[1] then
-            return { cause = "type", detail = writer.text or ('a choice of "%s"'):format(keyword) }
+            return namesake_gap(reader[keyword], writer, kind)
+                or { cause = "type", detail = writer.text or ('a choice of "%s"'):format(keyword) }
         elseif keyword == "oneOf" then
             return { cause = "overlap" }
         end
@@ -329,7 +348,7 @@ rule_gap = remembered(2, function(rule, writer, kind)
         if not found[1] then
             return nil
         end
-        gap = gap.cause and found[1].cause ~= "open" and found or gap -- the more specific explanation
+        gap = (tag or gap.cause) and found[1].cause ~= "open" and found or gap -- the more specific explanation
     end
     return gap
 end)

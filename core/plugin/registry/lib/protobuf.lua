@@ -16,6 +16,7 @@ local store = require("store")
 ---@field bytes string its descriptor, without a name
 ---@field is_text boolean
 ---@field sees_options? boolean the file or one of its imports can define custom options
+---@field spelled? table<boolean, string> caches its custom options for protobuf_equal.lua
 ---@field types table<string, protobuf.Node> its own messages and enums, by full name
 ---@field scopes protobuf.Node[] the file, and all its messages, enums and services
 ---@field direct protobuf.Import[] its import statements

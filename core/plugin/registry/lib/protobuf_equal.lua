@@ -85,17 +85,26 @@ local function sort_file(file)
 end
 
 ---@param schema protobuf.Schema
----@param keeps_source boolean
 ---@param ignores_order boolean?
----@return string
-local function spell(schema, keeps_source, ignores_order)
-    confluent = confluent or assert(formats("PROTOBUF")).parse(CONFLUENT_OPTIONS, {})
+---@return string identity without custom options
+local function plain_identity(schema, ignores_order)
     local file = descriptor.read("file", schema.bytes)
     if ignores_order then
         sort_file(file)
     end
-    local _, plain = descriptor.write("file", file)
-    return plain .. spell_custom(schema, confluent --[[@as protobuf.Schema]], keeps_source)
+    return (select(2, descriptor.write("file", file)))
+end
+
+---@param schema protobuf.Schema
+---@param keeps_source boolean
+---@return string
+local function spell(schema, keeps_source)
+    local spelled = schema.spelled or {}
+    confluent = confluent or assert(formats("PROTOBUF")).parse(CONFLUENT_OPTIONS, {})
+    schema.spelled = spelled
+    spelled[keeps_source] = spelled[keeps_source]
+        or spell_custom(schema, confluent --[[@as protobuf.Schema]], keeps_source)
+    return spelled[keeps_source]
 end
 
 ---@param a protobuf.Schema
@@ -108,8 +117,9 @@ function equal.test(a, b, ignores_order, known)
     known = known or {}
     if a == b or known[a] == b then
         return true
-    elseif not (a.file and b.file) or a.identity ~= b.identity
-        and spell(a, keeps_source, ignores_order) ~= spell(b, keeps_source, ignores_order) then
+    elseif not (a.file and b.file)
+        or a.bytes ~= b.bytes and plain_identity(a, ignores_order) ~= plain_identity(b, ignores_order)
+        or a.identity ~= b.identity and spell(a, keeps_source) ~= spell(b, keeps_source) then
         return false
     end
     for _, import in ipairs(b.direct) do
