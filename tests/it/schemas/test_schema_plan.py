@@ -5,7 +5,7 @@ import shlex
 import pytest
 
 from applying import hang_up
-from commands import refused, run
+from commands import command, refused, run
 from proto_files import compile_file, encoded
 from registries import LISTENER, Registry, record
 from secure import running
@@ -193,6 +193,29 @@ def test_all_commands_take_an_imported_flaw(site):
     assert site.plan(site.run("export"), code=0) == ["Nothing to do."]
     done = run(site.path, "config", "check")
     assert done.returncode == 0 and "was imported with it" in done.stderr
+
+
+def test_a_flawed_schema_is_encoded_checked_and_masked(site):
+    spaces = {"a": "shop-db.Order Details", "b": '..a"\\.'}
+    site.registry.call("PUT", "/mode", {"mode": "IMPORT"})
+    for number, (topic, space) in enumerate(spaces.items(), 1):
+        schema = record(f"{space}.Value", note=("string", None), n=("int", 7),
+                        x=record("int", straße="string"), y=f"{space}.int")
+        site.registry.register(
+            f"{topic}-value", '/* a */ {"type": "record",'
+            + json.dumps(schema)[1:], id=number)
+    site.apply("""local t = { serializers = { "schema",
+          { "redact", mask = { "y.straße" }, with = "-" } } }
+        topics = { a = t, b = t }""")
+    value = {"x": {"straße": "open"}, "y": {"straße": "secret"}}
+    for topic in spaces:
+        words = "produce", topic, "--encode", "--data", site.broker.dir()
+        assert "note" in command(*words, data=json.dumps(value), code=1).stderr
+        command(*words, data=json.dumps(value | {"note": ""}))
+        (text,), = site.rows(
+            f"select decoded from records where topic = '{topic}'")
+        assert json.loads(text) == value | {
+            "note": "", "n": 7, "y": {"straße": "-"}}
 
 
 def test_messages_that_clients_confuse_get_a_warning(site):
