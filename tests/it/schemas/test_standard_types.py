@@ -22,6 +22,7 @@ import formats
 from pipelines import Operator
 from records import batch
 from registries import framed, record, serving_registry
+from serving import read
 
 pytestmark = pytest.mark.ours
 
@@ -125,6 +126,9 @@ def test_every_standard_type_is_decoded_from_a_descriptor_and_from_text(one):
     send(one, "text", [framed(schema_id, data[5:]) for data in sent])
     assert decoded(one, "text") == wanted
 
+    one.run("produce", "compiled", "--encode", data="\n".join(map(json.dumps, wanted)))
+    assert [kind.FromString(data[6:]) for _, data in read(one, "compiled")] == values * 2
+
 
 def test_a_protobuf_decimal_is_text(one):
     kind, luck = message_class("Price", d="confluent.type.Decimal"), random.Random(1)
@@ -181,6 +185,19 @@ def test_views_compare_decimals_as_numbers_and_strings_as_text(one):
         f"topics = {{ avro = {{}}, proto = {{}}, json = {{}} }} views = {{ {views} }}")
     for n, case in enumerate(cases):
         assert [row["offset"] for row in one.consume(f"v{n}")] == case[-1], case
+
+
+@pytest.mark.parametrize("source,field", [("avro", "code"), ("proto", "paid.currency_code")])
+def test_a_decimal_stays_a_number_behind_a_mask(one, source, field):
+    topic = f"masked_{source}"
+    send(one, topic, [data for _, data in read(one, source)])
+    one.op.apply(f"""topics = {{ {topic} = {{ serializers = {{
+          {{ "redact", mask = {{ "{field}" }}, on = "fetch" }} }} }} }}
+        views = {{ small_{source} = {{ from = "{topic}",
+          where = {{ ["value.total"] = {{ min = 0, max = 100 }} }} }} }}""")
+    (shown,) = decoded(one, f"small_{source}")
+    assert shown["total"] == "12.50" and "***" in str(shown)
+    assert "as text" in warning(one, "select max(TOTAL) from SALES", topic)
 
 
 def test_consume_compares_decimals_as_numbers(one):
