@@ -47,7 +47,7 @@ local plugin = {
   api = 1,
   kind = "serializer",
   name = "json-schema",
-  version = "1.1.2",
+  version = "1.1.3",
   doc = "Refuses values that do not fit a JSON Schema",
   options = {
     schema = { type = "json", required = true,
@@ -69,7 +69,10 @@ local plugin = {
   on_produce = function(record)
     read_json = read_json or record.json
     -- Data must not cause failures: they would get the plugin disabled.
-    local is_read, value = pcall(read_json, record)
+    local is_read, value, reason = pcall(read_json, record)
+    if reason and reason:find "Avro" then
+      return tm.reject("the value is " .. reason .. '; the plugin "schema" checks those')
+    end
     if is_read and value == nil and not SKIPS_PREFIX and record:u8(1) == 0 then
       is_read, value = pcall(tm.json.decode, json_text(record))
     end

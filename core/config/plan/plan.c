@@ -12,16 +12,12 @@ struct plan *plan_new(const struct plan_input *input)
     return plan;
 }
 
-void plan_add_subjects(struct plan *plan, const struct plan_input *input)
+void plan_add_subjects(struct plan *plan, const struct plan_input *input,
+                       struct subjects_plan subjects)
 {
     const size_t *counts = plan->subjects.counts;
 
-    plan->subjects = subjects_compare(
-        &(struct subjects_input){.settings = input->settings,
-                                 .registry = input->state->registry,
-                                 .level = (int)input->state->schema_version,
-                                 .allow_delete = input->allow_delete},
-        &plan->arena);
+    plan->subjects = subjects;
     plan->kinds[PLAN_ERROR] += counts[SUBJECT_ERROR];
     plan->blocked += counts[SUBJECT_BLOCKED];
     plan->blocked_subjects =

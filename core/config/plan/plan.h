@@ -352,8 +352,9 @@ static inline bool plan_has_changes(const struct plan *plan)
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */
 struct plan *plan_new(const struct plan_input *input);
-/* Adds the differences in `schemas`: see subjects_compare(). */
-void plan_add_subjects(struct plan *plan, const struct plan_input *input);
+/* Adds the differences that subjects_compare() has found, and borrows them. */
+void plan_add_subjects(struct plan *plan, const struct plan_input *input,
+                       struct subjects_plan subjects);
 /* plan: NULL is accepted. */
 void plan_free(struct plan *plan);
 

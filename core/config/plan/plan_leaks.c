@@ -183,7 +183,7 @@ static void leaks_add_record(struct leaks *leaks,
                              const struct dataflow_node *target,
                              const struct record *record)
 {
-    struct decoder decoder = {.registry = leaks->feed->look->state.registry};
+    struct decoder decoder = {.registry = leaks->feed->look->registry};
     struct leaks_place at = {target, LEAKS_VALUE, STR_LIT("")};
     struct str value = decoder_read(&decoder, record->value, &leaks->scratch);
     struct record_header header;

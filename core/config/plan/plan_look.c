@@ -30,6 +30,7 @@ enum err plan_look_open(struct plan_look *look, const char *folder,
     mem_free(path);
     if (err == ERR_NONE) {
         err = db_load(look->db, &look->state, why);
+        look->registry = registry_ref(look->state.registry);
     }
     if (err != ERR_NONE) {
         plan_look_close(look);
@@ -42,8 +43,24 @@ void plan_look_close(struct plan_look *look)
     if (look->db != NULL) {
         db_abandon(look->db);
     }
+    registry_unref(look->registry);
+    look->registry = NULL;
     state_fini(&look->state);
     arena_reset(&look->arena);
+}
+
+struct subjects_plan plan_look_at_subjects(struct plan_look *look,
+                                           bool allow_delete)
+{
+    registry_unref(look->registry);
+    look->registry = NULL;
+    return subjects_compare(
+        &(struct subjects_input){.settings = look->settings,
+                                 .registry = look->state.registry,
+                                 .level = (int)look->state.schema_version,
+                                 .allow_delete = allow_delete,
+                                 .after = &look->registry},
+        &look->arena);
 }
 
 /* A plugin was loaded with the partitions that the file gives the topic. Where

@@ -32,6 +32,7 @@ struct plan_look {
     const char *folder;              /* of the broker's data; borrowed */
     const struct settings *settings; /* borrowed */
     struct state state;
+    const struct registry *registry; /* for trials; with the planned versions */
     bool is_remote; /* the caller sets it: all logs are on other machines */
     int64_t now_ms; /* when it was opened; since 1970 */
     struct db *db;  /* private from here on */
@@ -49,6 +50,10 @@ MUST_USE enum err plan_look_open(struct plan_look *look, const char *folder,
                                  struct settings *settings,
                                  const struct plan_asker *asker,
                                  struct why *why);
+/* Compares `schemas`, so that later trials know the new versions. The result
+ * lives as long as the look. */
+struct subjects_plan plan_look_at_subjects(struct plan_look *look,
+                                           bool allow_delete);
 /* For look of struct plan_input; arg: the struct plan_look. What cannot be read
  * stays unknown. */
 void plan_look_at(void *arg, struct plan_item *items, size_t count,

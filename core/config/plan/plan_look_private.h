@@ -194,7 +194,11 @@ int64_t plan_routers_find_delay(const struct look_expiry *expiry,
                                 const struct expiry_check *check,
                                 const struct settings_plugin *router);
 
-/* plan_slips.c */
+/* plan_slips.c: whether the plugin's text names a function, as "tm.emit". */
+bool plan_slips_uses(const struct settings_plugin *plugin,
+                     const char *function);
+/* Whether the plugin looks up the schemas of records, and rejects records. */
+bool plan_slips_checks_schemas(const struct settings_plugin *plugin);
 void plan_slips_warn(const struct plan_look *look, struct plan_item *item,
                      struct arena *arena);
 

@@ -272,6 +272,9 @@ void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                                int32_t records, struct plan_item *item,
                                struct arena *arena)
 {
+    if (!str_is_null(plugin->asked.warning)) {
+        plan_warn(arena, item, arena_str(arena, plugin->asked.warning));
+    }
     for (size_t i = 0; records > 0 && i < plugin->asked.count; i++) {
         const struct asked_path *at = &plugin->asked.items[i];
         int32_t count = MIN(at->misses, records);

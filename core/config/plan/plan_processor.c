@@ -5,11 +5,13 @@
  * warning. */
 #include "config/plan/plan_look_private.h"
 
+#include "config/plan/plan_formats.h"
 #include "config/plan/plan_leaks.h"
 #include "config/plan/plan_private.h"
 #include "plugin/host/processor.h"
 #include "plugin/host/withheld_core.h"
 #include "plugin/lua/watchdog.h"
+#include "plugin/tm/lookup_table.h"
 #include "plugin/tm/sites.h"
 
 enum {
@@ -37,8 +39,9 @@ struct probe {
     struct processor *processor;
     struct processor_target targets[PIPELINE_TARGETS_MAX];
     struct processor_lookup lookups[PIPELINE_LOOKUPS_MAX];
-    struct store *loading;    /* the rows of the lookup that is being read */
-    unsigned partial_lookups; /* a bit for each */
+    struct target_format formats[PIPELINE_TARGETS_MAX];
+    struct lookup_table *loading; /* the lookup that is being read */
+    unsigned partial_lookups;     /* a bit for each */
     struct store *state;
     struct leaks leaks;
     struct probe_faults certain;
@@ -59,6 +62,20 @@ static bool probe_is_target(const struct pipeline *pipeline, struct str topic)
     return false;
 }
 
+/* A pipeline without a processor is tried only for such a target. */
+static bool probe_has_registered_target(const struct plan_look *look,
+                                        const struct pipeline *pipeline)
+{
+    struct arena arena = {0};
+    bool needs_id = false;
+
+    for (int32_t i = 0; !needs_id && i < pipeline->targets_count; i++) {
+        needs_id = plan_formats_of(look, pipeline->targets[i], &arena).needs_id;
+    }
+    arena_reset(&arena);
+    return needs_id;
+}
+
 bool plan_processor_is_tried(const struct plan_look *look,
                              const struct plan_item *item)
 {
@@ -67,7 +84,8 @@ bool plan_processor_is_tried(const struct plan_look *look,
     bool differs;
 
     if (item->kind != PLAN_PIPELINE ||
-        item->pipeline.wanted->processor->count == 0) {
+        (item->pipeline.wanted->processor->count == 0 &&
+         !probe_has_registered_target(look, item->pipeline.wanted->pipeline))) {
         return false;
     }
     wanted = item->pipeline.wanted->pipeline;
@@ -159,6 +177,8 @@ static bool probe_count(struct probe *probe,
     }
     for (int32_t i = 0; i < result->emits_count; i++) {
         probe->out->emitted[result->emits[i].target]++;
+        plan_formats_count(&probe->formats[result->emits[i].target],
+                           result->emits[i].record.value);
         leaks_take_output(&probe->leaks,
                           probe->pipeline->targets[result->emits[i].target],
                           &result->emits[i].record);
@@ -189,6 +209,17 @@ static bool probe_take_record(struct look_feed *feed,
             result.emits[i].record.timestamp <= input->timestamp_ms;
     }
     return probe_count(probe, &result, false);
+}
+
+static bool probe_take_copy(struct look_feed *feed,
+                            const struct processor_input *input)
+{
+    struct probe *probe = container_of(feed, struct probe, feed);
+
+    for (int32_t i = 0; i < probe->pipeline->targets_count; i++) {
+        plan_formats_count(&probe->formats[i], input->record->value);
+    }
+    return true;
 }
 
 /* Runs one timer for each entry at most, because on_due may set new ones. */
@@ -224,12 +255,12 @@ static bool probe_take_row(struct look_feed *feed,
 
     if (!str_is_null(input->record->key)) {
         leaks_take_input(&probe->leaks, input->record);
-        store_load(probe->loading,
-                   &(struct store_entry){.key = input->record->key,
-                                         .value = input->record->value,
-                                         .due_ms = STORE_NEVER});
+        lookup_table_load(
+            probe->loading,
+            &(struct lookup_row){input->record->key, input->record->value,
+                                 input->partition, input->timestamp_ms});
     }
-    return store_bytes(probe->loading) <=
+    return lookup_table_bytes(probe->loading) <=
            (size_t)(PROBE_LOOKUPS_BYTES / probe->pipeline->lookups_count);
 }
 
@@ -239,21 +270,25 @@ static void probe_load_lookup(struct probe *probe, int32_t place,
 {
     struct str name = probe->pipeline->lookups[place];
     struct look_feed *feed = &probe->feed;
+    struct decoder decoder = {.registry = feed->look->registry,
+                              .is_off = used != NULL &&
+                                        !used->topic->settings.decode};
     bool is_partial = false;
 
-    probe->loading = store_new();
+    probe->loading = lookup_table_new(decoder);
     if (used != NULL) {
         feed->take = probe_take_row;
         leaks_begin_input(&probe->leaks, name);
         plan_matches_feed(feed, used, name);
         is_partial = feed->lacks_older || feed->has_gaps;
         if (feed->has_gaps) { /* its rows may be outdated */
-            store_free(probe->loading);
-            probe->loading = store_new();
+            lookup_table_free(probe->loading);
+            probe->loading = lookup_table_new(decoder);
         }
     }
+    lookup_table_settle(probe->loading);
     /* People fill a new lookup before the records come that need it. */
-    if (store_count(probe->loading) == 0) {
+    if (lookup_table_bytes(probe->loading) == 0) {
         is_partial |=
             probe->pipeline->starts_at_end || probe->pipeline->is_paused;
     }
@@ -417,7 +452,7 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
     leaks_fini(&probe->leaks);
     store_free(probe->state);
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
-        store_free(probe->lookups[i].rows);
+        lookup_table_free(probe->lookups[i].rows);
     }
 }
 
@@ -435,6 +470,31 @@ static void probe_check_rights(struct probe *probe,
         probe->out->unknown =
             arena_printf(probe->arena, "you may not read the topic %.*s",
                          STR_ARG(used->topic->name));
+    }
+}
+
+static void probe_try(struct probe *probe, const struct principal *caller,
+                      const struct look_inputs *inputs, struct plan_item *item,
+                      bool has_named_topic)
+{
+    bool has_script = item->pipeline.wanted->processor->count > 0;
+    struct principal user = probe->feed.user;
+
+    for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
+        probe_check_rights(probe, caller, inputs->lookups[i]);
+    }
+    probe_check_rights(probe, caller, inputs->source);
+    probe->feed.user.roles_count = authorizer_roles(
+        inputs->after->auth, &user, probe->arena, &probe->feed.user.roles);
+    if (str_is_null(probe->out->unknown) && has_script) {
+        probe_run(probe, inputs, item, has_named_topic);
+    } else if (str_is_null(probe->out->unknown)) {
+        probe->feed.take = probe_take_copy;
+        plan_matches_feed(&probe->feed, inputs->source, probe->pipeline->from);
+    }
+    if (has_script &&
+        (probe->out->records > 0 || !str_is_null(probe->out->unknown))) {
+        item->pipeline.run = probe->out;
     }
 }
 
@@ -459,24 +519,19 @@ void plan_processor_try(const struct plan_look *look,
         .may_quote = true,
         .out = ARENA_NEW(arena, struct plan_run),
         .arena = arena};
-    bool has_named_topic =
-        now != NULL && probe_warn_of_removed(now, false, item, arena);
+    bool has_named_topic = false;
 
-    has_named_topic |=
-        now != NULL && probe_warn_of_removed(now, true, item, arena);
-    if (inputs->source == NULL) {
-        return;
+    if (now != NULL && item->pipeline.wanted->processor->count > 0) {
+        has_named_topic = probe_warn_of_removed(now, false, item, arena);
+        has_named_topic |= probe_warn_of_removed(now, true, item, arena);
     }
-    for (int32_t i = 0; i < wanted->lookups_count; i++) {
-        probe_check_rights(&probe, caller, inputs->lookups[i]);
+    for (int32_t i = 0; i < wanted->targets_count; i++) {
+        probe.formats[i] = plan_formats_of(look, wanted->targets[i], arena);
     }
-    probe_check_rights(&probe, caller, inputs->source);
-    if (str_is_null(probe.out->unknown)) {
-        probe.feed.user.roles_count = authorizer_roles(
-            inputs->after->auth, &user, arena, &probe.feed.user.roles);
-        probe_run(&probe, inputs, item, has_named_topic);
+    if (inputs->source != NULL) {
+        probe_try(&probe, caller, inputs, item, has_named_topic);
     }
-    if (probe.out->records > 0 || !str_is_null(probe.out->unknown)) {
-        item->pipeline.run = probe.out;
+    for (int32_t i = 0; i < wanted->targets_count; i++) {
+        plan_formats_warn(&probe.formats[i], item, arena);
     }
 }

@@ -51,7 +51,7 @@ struct look_sample plan_sample_begin(const struct plan_look *look,
                     .host = STR_LIT("127.0.0.1"),
                     .listener = STR_LIT("PLAINTEXT"),
                     .is_idempotent = true,
-                    .decoder = {.registry = look->state.registry,
+                    .decoder = {.registry = look->registry,
                                 .is_off = !used->topic->settings.decode}}};
 
     for (int32_t i = 0; i < used->topic->partitions_count; i++) {

@@ -27,20 +27,26 @@ static void slips_check_retention(struct plan_item *item, struct arena *arena)
     }
 }
 
-/* Whether the plugin looks up the schemas of records, and rejects records. */
-static bool slips_checks_schemas(const struct settings_plugin *plugin,
-                                 struct arena *arena)
+bool plan_slips_uses(const struct settings_plugin *plugin, const char *function)
 {
-    bool looks_up = false;
-    bool rejects = false;
+    struct arena arena = {0};
+    bool uses = false;
 
-    for (const struct names_use *use = names_list_uses(
-             arena, plugin->files[0].text, plugin_globals_names, true);
-         use != NULL; use = use->next) {
-        looks_up |= str_eq(use->path, STR_LIT("tm.schema.of"));
-        rejects |= str_eq(use->path, STR_LIT("tm.reject"));
+    for (int32_t i = 0; i < plugin->spec.files_count && !uses; i++) {
+        for (const struct names_use *use = names_list_uses(
+                 &arena, plugin->files[i].text, plugin_globals_names, true);
+             use != NULL; use = use->next) {
+            uses |= str_eq(use->path, str_of(function));
+        }
     }
-    return looks_up && rejects;
+    arena_reset(&arena);
+    return uses;
+}
+
+bool plan_slips_checks_schemas(const struct settings_plugin *plugin)
+{
+    return plan_slips_uses(plugin, "tm.schema.of") &&
+           plan_slips_uses(plugin, "tm.reject");
 }
 
 static bool slips_is_declared(const struct plan_look *look, struct str name)
@@ -87,7 +93,7 @@ static void slips_check_subject(const struct plan_look *look,
     for (size_t i = 0; i < look->settings->listener_count; i++) {
         is_served |= look->settings->listeners[i].is_registry;
     }
-    if (!is_served && slips_checks_schemas(plugin, &scratch) &&
+    if (!is_served && plan_slips_checks_schemas(plugin) &&
         !jsontree_parse(plugin->spec.options, &scratch, &options, &why) &&
         !slips_names_subject(look, options)) {
         plan_warn(

@@ -593,6 +593,9 @@ struct subjects_plan subjects_compare(const struct subjects_input *input,
     for (size_t i = 0; i < count; i++) {
         subjects_visit(&work, &all[i], 0);
     }
+    if (input->after != NULL) {
+        *input->after = registry_ref(work.registry);
+    }
     while (subjects_delete(&work, false)) {
     }
     (void)subjects_delete(&work, true);

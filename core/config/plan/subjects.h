@@ -51,6 +51,8 @@ struct subjects_input {
     /* For a broker, which must not undo later changes. NULL: for an apply. */
     const struct declared *declared;
     bool keeps_settings; /* even an edit replaces no stored level or mode */
+    /* Gets a reference to the registry with the new versions. May be NULL. */
+    const struct registry **after;
 };
 
 static inline size_t subjects_count_steps(const struct subjects_plan *plan)

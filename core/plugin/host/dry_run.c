@@ -2,6 +2,7 @@
 #include "plugin/host/dry_run.h"
 
 #include "base/must.h"
+#include "plugin/tm/lookup_table.h"
 
 enum { DRY_RUN_MEMORY_BYTES = 256 << 20 }; /* the default of pipelines */
 
@@ -19,7 +20,7 @@ enum err dry_run_open(struct dry_run *run, struct plugin_program *program,
 
     *run = (struct dry_run){.state = options.state, .context = *context};
     for (int i = 0; i < DRY_RUN_LOOKUPS_MAX; i++) {
-        run->lookups[i].rows = store_new();
+        run->lookups[i].rows = lookup_table_new(context->decoder);
     }
     err = processor_open(&options, &run->processor, why);
     if (err) {
@@ -33,7 +34,7 @@ void dry_run_close(struct dry_run *run)
     processor_close(run->processor);
     store_free(run->state);
     for (int i = 0; i < DRY_RUN_LOOKUPS_MAX; i++) {
-        store_free(run->lookups[i].rows);
+        lookup_table_free(run->lookups[i].rows);
     }
     *run = (struct dry_run){0};
 }

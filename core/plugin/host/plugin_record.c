@@ -15,6 +15,7 @@
 #include "plugin/tm/show.h"
 #include "plugin/tm/tm_format.h"
 #include "plugin/tm/tm_json.h"
+#include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
 
 /* In the order of plugin_record_fields; 0 is no field. */
@@ -294,18 +295,45 @@ static struct str plugin_record_plain_value(lua_State *lua)
     return it->plain_value != NULL ? *it->plain_value : it->record.value;
 }
 
+/* If a plugin with a schema of its own reads registered Avro or Protobuf as
+ * JSON, pushes nil and the reason. Its ids may be those of another registry. */
+static bool plugin_record_refuse_binary(lua_State *lua, struct str bytes)
+{
+    static const char reason[] =
+        "not JSON but Avro or Protobuf, and tm.avro.schema or "
+        "tm.protobuf.schema switches off their decoding in record:json; remove "
+        "that call, or use tm.schema.decode";
+    struct plugin *plugin = container_of(tm_host_of(lua), struct plugin, host);
+
+    if (!plugin->host.schemas.has_own || !tm_schema_is_binary(lua, bytes)) {
+        return false;
+    }
+    lua_pushnil(lua);
+    if (plugin_program_manifest(plugin->program)->reads_only_json) {
+        lua_pushliteral(lua, "not JSON but Avro or Protobuf");
+    } else {
+        tm_schema_warn(lua, reason);
+        lua_pushstring(lua, reason);
+    }
+    return true;
+}
+
 static int plugin_record_json(lua_State *lua)
 {
     struct str value = tm_schema_read(lua, plugin_record_plain_value(lua));
 
-    return plugin_record_json_of(lua, tm_json_payload(lua, value));
+    return plugin_record_refuse_binary(lua, value)
+               ? 2
+               : plugin_record_json_of(lua, tm_json_payload(lua, value));
 }
 
 static int plugin_record_key_json(lua_State *lua)
 {
     struct str key = tm_schema_read(lua, plugin_record_check(lua)->record.key);
 
-    return plugin_record_json_of(lua, registry_payload(key));
+    return plugin_record_refuse_binary(lua, key)
+               ? 2
+               : plugin_record_json_of(lua, registry_payload(key));
 }
 
 static int plugin_record_protobuf(lua_State *lua)

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "plugin/host/plugin_private.h"
+#include "plugin/tm/lookup_table.h"
 #include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_verdict.h"
 #include <lauxlib.h>
@@ -36,6 +37,7 @@ enum err processor_open(const struct processor_options *options,
     if (err) {
         return err;
     }
+    must(options->lookups_count <= TM_CALL_LOOKUPS_MAX);
     *out = MEM_NEW(struct processor);
     (*out)->plugin = plugin;
     (*out)->context_ref = LUA_NOREF;
@@ -162,7 +164,7 @@ static size_t processor_state_bytes_max(const struct processor_options *options)
     size_t bytes = options->memory_bytes;
 
     for (int32_t i = 0; i < options->lookups_count; i++) {
-        bytes -= MIN(bytes, store_bytes(options->lookups[i].rows));
+        bytes -= MIN(bytes, lookup_table_bytes(options->lookups[i].rows));
     }
     return MAX(bytes, store_bytes(options->state));
 }
@@ -174,6 +176,7 @@ static void processor_reset_call(struct processor *processor)
     arena_reset(&call->arena);
     arena_lend(&call->arena, processor->room, sizeof(processor->room));
     call->notes = (struct processor_notes){0};
+    memset(call->found, 0, sizeof(call->found));
     call->emits = NULL;
     call->emits_count = 0;
     call->emitted_bytes = 0;

@@ -229,7 +229,8 @@ struct trial_processor *trial_check_processor(lua_State *lua)
     struct plugin *plugin = trial_check_plugin(lua, PLUGIN_PROCESSOR);
     const struct trial_plugin *it = lua_touserdata(lua, 1);
     const struct plugin_context context = {
-        .topic = trial_of(lua)->spec->plugin.topic};
+        .topic = trial_of(lua)->spec->plugin.topic,
+        .decoder = trial_of(lua)->spec->decoder};
     struct why why;
 
     if (it->processor->run.processor == NULL &&
@@ -251,8 +252,12 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
     arena_reset(&tm_host_of(lua)->scratch);
     context = ARENA_NEW(arena, struct plugin_context);
     context->topic = trial_of(lua)->spec->plugin.topic;
+    context->decoder = trial_of(lua)->spec->decoder;
     batch->context = context;
     if (lua_istable(lua, ctx)) {
+        struct str topic = trial_field(lua, ctx, "topic");
+
+        context->topic = str_is_null(topic) ? context->topic : topic;
         context->client_id = trial_field(lua, ctx, "client_id");
         context->principal = trial_field(lua, ctx, "principal");
         trial_roles(lua, ctx, arena, context);
@@ -523,6 +528,7 @@ enum err trial_run(const struct trial_spec *spec,
     trial->arg = arg;
     trial->host.plugin = spec->test.name.ptr;
     trial->host.needs = TM_NEEDS_TIME | TM_NEEDS_RANDOM | TM_NEEDS_KV;
+    trial->host.schemas.decoder = spec->decoder;
     trial->host.shared = tm_shared_new();
     if (!err) {
         vm.host = &trial->host;

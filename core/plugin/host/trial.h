@@ -20,6 +20,7 @@
 struct trial_spec {
     struct plugin_spec plugin; /* options: given by the test file */
     struct plugin_file test;   /* "plugins/by-region_test.lua" */
+    struct decoder decoder;    /* for the plugin, and for the test file */
 };
 
 struct trial_case {

@@ -2,6 +2,7 @@
 #include "plugin/host/trial_private.h"
 
 #include "plugin/host/plugin_private.h"
+#include "plugin/tm/lookup_table.h"
 #include "plugin/tm/tm_call.h"
 #include <lauxlib.h>
 
@@ -86,8 +87,8 @@ int trial_advance(lua_State *lua)
 }
 
 /* The rows of a lookup topic, which is added if it is new. */
-static struct store *trial_find_rows(lua_State *lua, struct trial_processor *it,
-                                     struct str topic)
+static struct lookup_table *
+trial_find_rows(lua_State *lua, struct trial_processor *it, struct str topic)
 {
     struct processor_lookup *lookup = it->run.lookups;
 
@@ -107,18 +108,24 @@ static struct store *trial_find_rows(lua_State *lua, struct trial_processor *it,
 int trial_lookup(lua_State *lua)
 {
     struct trial_processor *it = trial_check_processor(lua);
-    struct store *rows = trial_find_rows(lua, it, tm_check_str(lua, 2));
+    struct lookup_table *rows = trial_find_rows(lua, it, tm_check_str(lua, 2));
 
     luaL_checktype(lua, 3, LUA_TTABLE);
     for (lua_pushnil(lua); lua_next(lua, 3) != 0; lua_pop(lua, 2)) {
-        struct store_entry row = {.due_ms = STORE_NEVER};
+        struct lookup_row row = {0};
 
         lua_pushvalue(lua, -2); /* lua_next() needs its key unconverted */
+        if (lua_istable(lua, -1)) {
+            struct str json = tm_call_read_value(lua, -1);
+
+            lua_pushlstring(lua, json.ptr, json.len);
+            lua_replace(lua, -2);
+        }
         row.key = tm_call_read_key(lua, -1, "a row's key");
         if (!lua_islightuserdata(lua, -2)) {
             row.value = tm_call_read_value(lua, -2);
         }
-        store_load(rows, &row);
+        lookup_table_load(rows, &row);
     }
     return 0;
 }

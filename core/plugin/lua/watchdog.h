@@ -25,8 +25,8 @@ int64_t watchdog_now_ns(void);
 void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg);
 /* No interrupt comes any more. */
 void watchdog_end(void);
-/* Between these calls, the host waits for another process on behalf of a
- * script: no interrupt comes, and watchdog_cpu_ns() does not count the time. */
+/* Between these calls, the host prepares data for a script, and may block:
+ * no interrupt comes, and watchdog_cpu_ns() does not count the time. */
 void watchdog_pause(void);
 void watchdog_resume(void);
 

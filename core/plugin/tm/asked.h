@@ -26,7 +26,8 @@ struct asked {
     /* The first error that Lua's interpreter raised, such as "attempt to index
      * a nil value". Those name variables and types, but quote no value. */
     struct str fault;
-    struct map names; /* of the fields of all those tables */
+    struct str warning; /* the first of tm_schema_warn() */
+    struct map names;   /* of the fields of all those tables */
     struct arena arena;
 };
 

@@ -45,6 +45,11 @@ void store_rollback(struct store *store);
 MUST_USE bool store_first_due(const struct store *store,
                               struct store_entry *out);
 
+/* Visits the present entries in no order. visit must not change the store. */
+void store_each(const struct store *store,
+                void (*visit)(void *arg, const struct store_entry *entry),
+                void *arg);
+
 size_t store_count(const struct store *store);
 /* The memory of the entries with their overhead. It depends only on the present
  * entries, so a restored state has the size that it had before. */

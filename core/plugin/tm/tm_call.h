@@ -8,6 +8,8 @@
 #include "plugin/tm/tm.h"
 #include "plugin/tm/tm_pipeline.h"
 
+enum { TM_CALL_LOOKUPS_MAX = 8 };
+
 struct tm_call {
     struct processor_options options;
     bool needs_value; /* the script has api = 2 */
@@ -20,6 +22,8 @@ struct tm_call {
     struct processor_emit *emits;
     int32_t emits_count;
     size_t emitted_bytes;
+    /* The last value from each lookup, which decodes by that topic's config. */
+    struct str found[TM_CALL_LOOKUPS_MAX];
     bool was_growing;   /* the emits or the state, when its time ran short */
     bool is_over_limit; /* the script was halted */
     struct why excess;  /* the limit that it has exceeded last */

@@ -11,6 +11,7 @@
 #include "plugin/lua/vm.h"
 #include "plugin/tm/json_path.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
 
 struct str tm_json_check(lua_State *lua)
@@ -57,8 +58,12 @@ bool tm_json_wants_big_text(lua_State *lua, int index)
 
 static int tm_json_decode(lua_State *lua)
 {
-    struct str text = tm_json_payload(lua, tm_json_check(lua));
+    struct str text = tm_json_check(lua);
 
+    if (tm_schema_refuse_binary(lua, text)) {
+        return 2;
+    }
+    text = tm_json_payload(lua, text);
     return luajson_decode(lua, text, tm_json_wants_big_text(lua, 2));
 }
 
@@ -84,8 +89,12 @@ static int tm_json_encode(lua_State *lua)
 
 static int tm_json_get(lua_State *lua)
 {
-    struct str text = tm_json_payload(lua, tm_json_check(lua));
+    struct str text = tm_json_check(lua);
 
+    if (tm_schema_refuse_binary(lua, text)) {
+        return 2;
+    }
+    text = tm_json_payload(lua, text);
     return luajson_push_at(lua, text, tm_check_str(lua, 2), false);
 }
 
@@ -367,6 +376,9 @@ static int tm_json_edit(lua_State *lua)
     const struct str *names;
     size_t count;
 
+    if (tm_schema_refuse_binary(lua, text)) {
+        return luaL_error(lua, "%s", lua_tostring(lua, -1));
+    }
     if (!tm_json_is_valid(json)) {
         return luaL_error(lua, "not JSON");
     }

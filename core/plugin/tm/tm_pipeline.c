@@ -2,9 +2,12 @@
 #include "plugin/tm/tm_pipeline.h"
 
 #include "base/array.h"
+#include "base/registry.h"
 #include "plugin/lua/vm.h"
+#include "plugin/tm/lookup_table.h"
 #include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_headers.h"
+#include "plugin/tm/tm_schema.h"
 #include <lauxlib.h>
 
 /* Each emit counts with this much more, so empty emits reach the limit too. */
@@ -268,18 +271,48 @@ static int tm_pipeline_forward(lua_State *lua)
     return 0;
 }
 
+/* key: the JSON of a table, or else bytes. Returns the value, or null. */
+static struct str lookup_find_value(lua_State *lua, struct lookup_table *table,
+                                    struct str key, bool is_table)
+{
+    struct tm_host *host = tm_host_of(lua);
+    struct str value = is_table ? STR_NULL : lookup_table_get(table, key);
+    struct key_name name = {.text = key};
+
+    if (!str_is_null(value) || str_is_null(key)) {
+        return value;
+    }
+    arena_reset(&host->scratch);
+    if (is_table) {
+        name = key_name_of(key, &host->scratch);
+    } else if (registry_has_prefix(key)) {
+        name = lookup_table_name(&host->schemas.decoder, key, &host->scratch);
+    }
+    if (!name.is_record && table->has_wide_keys && !table->has_other_keys) {
+        tm_schema_warn(lua, "tm.lookup finds nothing, because the topic's keys "
+                            "are records; pass a table with all their fields");
+    }
+    return lookup_table_find(table, name, &host->scratch);
+}
+
 static int tm_pipeline_lookup(lua_State *lua)
 {
     struct tm_call *call = tm_call_of(lua, "lookup");
     const struct processor_options *options = &call->options;
     struct str topic = tm_pipeline_read_topic(lua, 1, "tm.lookup: topic");
-    struct str key = tm_call_read_key(lua, 2, "tm.lookup: key");
-    struct store_entry row;
+    bool is_table = lua_istable(lua, 2);
+    struct str key = is_table ? tm_call_read_value(lua, 2)
+                              : tm_call_read_key(lua, 2, "tm.lookup: key");
 
     lua_pushnil(lua);
     for (int32_t i = 0; i < options->lookups_count; i++) {
         if (str_eq(topic, options->lookups[i].topic)) {
-            if (store_get(options->lookups[i].rows, key, &row)) {
+            struct store_entry row = {
+                .value = lookup_find_value(lua, options->lookups[i].rows, key,
+                                           is_table)};
+
+            if (!str_is_null(row.value)) {
+                call->found[i] = row.value;
                 tm_call_push_value(lua, &row);
             } else if (!str_is_null(key)) {
                 call->notes.missed_lookups |= 1U << i;
@@ -307,8 +340,9 @@ static const struct tm_function functions[] = {
     {"forward", tm_pipeline_forward, "(topic: string?)",
      "Copies the record to a target of the pipeline. Only in on_record."},
     {"lookup", tm_pipeline_lookup,
-     "(topic: string, key: string|integer|nil): string?",
-     "The key's latest value in a lookup topic. Only in processors."},
+     "(topic: string, key: string|integer|table|nil): string?",
+     "The key's latest value in a lookup topic; a table names a key that is a "
+     "record. Only in processors."},
 };
 
 const struct tm_module tm_pipeline = {

@@ -6,6 +6,7 @@
 #include "plugin/tm/store_core.h"
 #include "wire/batch.h"
 
+struct lookup_table;
 struct plugin_context;
 struct plugin_program;
 
@@ -21,7 +22,7 @@ struct processor_target {
 
 struct processor_lookup {
     struct str topic;
-    struct store *rows;
+    struct lookup_table *rows;
 };
 
 struct processor_emit;

@@ -1,9 +1,17 @@
 /* tm_schema.c - tm.schema, and the decoding behind record:json(). */
+#include "plugin/tm/tm_schema.h"
+
 #include "base/registry.h"
 #include "plugin/format/schema_cache.h"
 #include "plugin/lua/vm.h"
+#include "plugin/tm/asked.h"
+#include "plugin/tm/lookup_table.h"
+#include "plugin/tm/luajson.h"
+#include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_format.h"
 #include "plugin/tm/tm_schema_encode.h"
+#include "plugin/tm/tm_json.h"
+#include "plugin/tm/tm_shared.h"
 #include <lauxlib.h>
 
 /* Results are kept in up to this share of the plugin's memory. */
@@ -48,6 +56,34 @@ bool tm_schema_is_binary(lua_State *lua, struct str bytes)
     struct why why;
 
     return schema != NULL && !decoder_check(schema, bytes, &why);
+}
+
+void tm_schema_warn(lua_State *lua, const char *text)
+{
+    struct asked *asked = tm_host_of(lua)->shared->asked;
+
+    luaL_where(lua, 1);
+    tm_log_pitfall(lua, "%s%s", lua_tostring(lua, -1), text);
+    if (asked != NULL && str_is_null(asked->warning)) {
+        asked->warning =
+            arena_printf(&asked->arena, "%s%s", lua_tostring(lua, -1), text);
+    }
+    lua_pop(lua, 1);
+}
+
+bool tm_schema_refuse_binary(lua_State *lua, struct str bytes)
+{
+    static const char reason[] =
+        "not JSON but Avro or Protobuf: read it with tm.schema.decode, and "
+        "write it with tm.schema.encode";
+
+    if (!registry_has_prefix(bytes) || !tm_schema_is_binary(lua, bytes)) {
+        return false;
+    }
+    tm_schema_warn(lua, reason);
+    lua_pushnil(lua);
+    lua_pushstring(lua, reason);
+    return true;
 }
 
 struct str tm_schema_read(lua_State *lua, struct str bytes)
@@ -158,7 +194,8 @@ static int tm_schema_of(lua_State *lua)
 
     if (!registry_has_prefix(bytes)) {
         why_set(&why, ERR_INVALID,
-                "it has no schema id: write it with a registry's serializer");
+                "it has no schema id: write it with a registry's serializer, "
+                "tm.schema.encode or `produce --encode`");
         return tm_format_fail(lua, &why);
     }
     schema = registry_find_schema(registry, registry_id(bytes));
@@ -179,7 +216,73 @@ static int tm_schema_of(lua_State *lua)
     return 1;
 }
 
+/* The decoder of the topic that the bytes come from. */
+static const struct decoder *schema_find_decoder(lua_State *lua,
+                                                 struct str bytes)
+{
+    const struct tm_host *host = tm_host_of(lua);
+    const struct tm_call *call = host->call;
+
+    for (int32_t i = 0; call != NULL && i < call->options.lookups_count; i++) {
+        if (str_eq(call->found[i], bytes)) {
+            return &call->options.lookups[i].rows->decoder;
+        }
+    }
+    return &host->schemas.decoder;
+}
+
+/* The JSON of bytes with a prefix, by the schema of their id. */
+static enum err schema_to_json(lua_State *lua, struct str bytes,
+                               struct str *out, struct why *why)
+{
+    struct arena *scratch = &tm_host_of(lua)->scratch;
+    struct decoder known =
+        decoder_resolve(schema_find_decoder(lua, bytes), bytes);
+    const struct registry_schema *schema = decoder_find(&known, bytes);
+    enum err err;
+
+    if (schema == NULL) {
+        return why_set(
+            why, ERR_NOT_FOUND, "schema id %d is %s", registry_id(bytes),
+            known.is_off
+                ? "not used, because the topic has tidemark.decode=false"
+                : "unknown");
+    }
+    schema_load(lua, schema);
+    arena_reset(scratch);
+    tm_host_of(lua)->has_read_prefixed |= schema->type == REGISTRY_JSON;
+    err = decoder_json(schema, bytes, scratch, out, why);
+    vm_grow_input(vm_of(lua), arena_used_bytes(scratch));
+    return err ? why_wrap(why, err, "cannot decode it with schema id %d",
+                          schema->id)
+               : ERR_NONE;
+}
+
+static int tm_schema_decode(lua_State *lua)
+{
+    struct str bytes = tm_format_optional(lua, 1);
+    bool is_big_text = tm_json_wants_big_text(lua, 2);
+    struct str json = bytes;
+    struct why why;
+
+    if (str_is_null(bytes)) {
+        lua_pushnil(lua);
+        return 1;
+    }
+    if (registry_has_prefix(bytes) && schema_to_json(lua, bytes, &json, &why)) {
+        json = tm_json_payload(lua, bytes); /* JSON needs no schema */
+        if (!tm_json_is_valid(json)) {
+            return tm_format_fail(lua, &why);
+        }
+    }
+    return luajson_decode(lua, json, is_big_text);
+}
+
 static const struct tm_function functions[] = {
+    {"decode", tm_schema_decode,
+     "(bytes: string?, options?: { big: \"string\" }): any, string?",
+     "The value of JSON, or of registered Avro or Protobuf, as record:json() "
+     "gives it; or nil and the reason."},
     {"of", tm_schema_of,
      "(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?",
      "The registered schema of a key or value; nil and a reason if its id is "

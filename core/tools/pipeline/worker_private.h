@@ -10,6 +10,7 @@
 #include "cluster/replica/wall_core.h"
 #include "plugin/host/processor.h"
 #include "server/workers/workers.h"
+#include "plugin/tm/lookup_table.h"
 #include "tools/client/receiver.h"
 #include "tools/client/sender.h"
 #include "tools/client/transactor.h"
@@ -33,7 +34,9 @@ struct worker_output {
 struct worker_table {
     struct worker *worker;
     struct receiver receiver;
-    struct store *store;
+    struct store *store;       /* of the state */
+    struct lookup_table *rows; /* of a lookup */
+    struct schema_lookup schemas;
     bool has_logged_withheld;
     char *checkpoint; /* of the state's last record with the empty key */
 };

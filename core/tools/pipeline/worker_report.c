@@ -22,7 +22,7 @@ size_t worker_tables_bytes(const struct worker *worker)
     size_t bytes = store_bytes(worker->state.store);
 
     for (int32_t i = 0; i < worker->lookups_count; i++) {
-        bytes += store_bytes(worker->lookups[i].store);
+        bytes += lookup_table_bytes(worker->lookups[i].rows);
     }
     return bytes;
 }

@@ -93,7 +93,7 @@ enum err worker_script_open(struct worker *worker)
     }
     for (int32_t i = 0; i < worker->lookups_count; i++) {
         lookups[i] = (struct processor_lookup){
-            worker->lookups[i].receiver.topic, worker->lookups[i].store};
+            worker->lookups[i].receiver.topic, worker->lookups[i].rows};
     }
     worker->on_error =
         (enum attachment_on_error)jsontree_member(given, "on_error")->whole;
@@ -208,12 +208,22 @@ static enum err worker_stop_at(struct worker *worker,
                : err;
 }
 
+static enum err worker_check_schemas(struct worker *worker)
+{
+    enum err err = schema_lookup_check(&worker->schemas, &worker->why);
+
+    for (int32_t i = 0; !err && i < worker->lookups_count; i++) {
+        err = schema_lookup_check(&worker->lookups[i].schemas, &worker->why);
+    }
+    return err;
+}
+
 static enum err worker_apply(struct worker *worker,
                              const struct processor_input *input,
                              const struct processor_result *result)
 {
     int64_t *counters = worker->report.counters;
-    enum err err = schema_lookup_check(&worker->schemas, &worker->why);
+    enum err err = worker_check_schemas(worker);
 
     /* A schema could not be fetched, so the script may have treated a valid id
      * as unknown. Its result must not be used. */

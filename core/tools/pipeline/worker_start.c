@@ -14,11 +14,22 @@ static void worker_terminated(int number)
     worker_is_stopping = 1;
 }
 
-static struct worker_table worker_table_of(struct worker *worker,
-                                           struct str topic)
+static struct schema_lookup worker_schemas_of(const struct receiver *receiver)
 {
-    return (struct worker_table){
-        .worker = worker, .receiver.topic = topic, .store = store_new()};
+    return (struct schema_lookup){.place = "",
+                                  .topic = receiver->topic,
+                                  .fetches = &receiver->answers,
+                                  .is_required = true,
+                                  .syncs = true};
+}
+
+static void worker_add_lookup(struct worker *worker, struct str topic)
+{
+    struct worker_table *table = &worker->lookups[worker->lookups_count++];
+
+    *table = (struct worker_table){.worker = worker, .receiver.topic = topic};
+    table->schemas = worker_schemas_of(&table->receiver);
+    table->rows = lookup_table_new(schema_lookup_decoder(&table->schemas));
 }
 
 static void worker_name_topics(struct worker *worker)
@@ -29,10 +40,10 @@ static void worker_name_topics(struct worker *worker)
         jsontree_member(input, "batch_limits")->first;
 
     worker->source.topic = worker->context.topic;
+    worker->schemas = worker_schemas_of(&worker->source);
     for (const struct jsontree *at = jsontree_member(input, "lookups")->first;
          at != NULL; at = at->next) {
-        worker->lookups[worker->lookups_count++] =
-            worker_table_of(worker, at->text);
+        worker_add_lookup(worker, at->text);
     }
     for (const struct jsontree *at = jsontree_member(input, "targets")->first;
          at != NULL; at = at->next) {
@@ -53,7 +64,9 @@ static void worker_name_topics(struct worker *worker)
                                                      STR_ARG(worker->name))};
     worker->state_output = &output[1];
     worker->letters_output = &output[0];
-    worker->state = worker_table_of(worker, output[1].topic);
+    worker->state = (struct worker_table){.worker = worker,
+                                          .receiver.topic = output[1].topic,
+                                          .store = store_new()};
 }
 
 static void worker_read_input(struct worker *worker)
@@ -71,11 +84,6 @@ static void worker_read_input(struct worker *worker)
         .client_id = id,
         .decoder = schema_lookup_decoder(&worker->schemas),
         .principal = arena_printf(arena, "User:%s", id.ptr)};
-    worker->schemas = (struct schema_lookup){.place = "",
-                                             .topic = worker->context.topic,
-                                             .fetches = &worker->source.answers,
-                                             .is_required = true,
-                                             .syncs = true};
     worker->memory_bytes = (size_t)jsontree_number(input, "memory_bytes");
     worker->has_state = jsontree_member(input, "has_state")->whole != 0;
     worker->suspect = (struct worker_place){
@@ -162,7 +170,8 @@ void worker_close(struct worker *worker)
         sender_close(worker->outputs[i].sender);
     }
     for (int32_t i = 0; i < worker->lookups_count; i++) {
-        store_free(worker->lookups[i].store);
+        lookup_table_free(worker->lookups[i].rows);
+        schema_lookup_fini(&worker->lookups[i].schemas);
     }
     store_free(worker->state.store);
     mem_free(worker->state.checkpoint);

@@ -13,12 +13,8 @@
  * is exact only at the end, and until then this much more is allowed. */
 enum { WORKER_HISTORY_BYTES = 256 << 20 };
 
-static bool worker_table_load(const struct worker_table *table,
-                              const struct store_entry *entry)
+static bool worker_table_has_room(const struct worker_table *table)
 {
-    if (!str_is_null(entry->key)) {
-        store_load(table->store, entry);
-    }
     return worker_tables_bytes(table->worker) <=
            table->worker->memory_bytes + WORKER_HISTORY_BYTES;
 }
@@ -35,7 +31,10 @@ static bool worker_take_state(void *arg, const struct receiver_record *record)
         table->checkpoint = str_dup(str_is_null(text) ? STR_LIT("") : text);
         return true;
     }
-    return worker_table_load(table, &entry);
+    if (!str_is_null(entry.key)) {
+        store_load(table->store, &entry);
+    }
+    return worker_table_has_room(table);
 }
 
 static void worker_table_log_withheld(struct worker_table *table,
@@ -56,18 +55,35 @@ static void worker_table_log_withheld(struct worker_table *table,
     arena_reset(&arena);
 }
 
+static void worker_table_log_ids(const struct worker_table *table)
+{
+    char *text = mem_printf(
+        "the lookup \"%.*s\" has one key with several schema ids. Its newest "
+        "record counts, but compaction keeps one for each id; to delete such a "
+        "key for good, write a tombstone with each id",
+        STR_ARG(table->receiver.topic));
+
+    worker_report_log(NULL, TRACE_WARN, str_of(text));
+    mem_free(text);
+}
+
 /* A withheld value removes its key, because the earlier value is outdated. */
 static bool worker_take_row(void *arg, const struct receiver_record *record)
 {
     struct worker_table *table = arg;
+    bool had_several_ids = table->rows->has_several_ids;
 
     if (!table->has_logged_withheld && withheld_is_evident(record->record)) {
         worker_table_log_withheld(table, record);
     }
-    return worker_table_load(
-        arg, &(struct store_entry){.key = record->record->key,
-                                   .value = record->record->value,
-                                   .due_ms = STORE_NEVER});
+    lookup_table_load(table->rows, &(struct lookup_row){record->record->key,
+                                                        record->record->value,
+                                                        record->partition,
+                                                        record->timestamp_ms});
+    if (table->rows->has_several_ids && !had_several_ids) {
+        worker_table_log_ids(table);
+    }
+    return worker_table_has_room(table);
 }
 
 /* Reads each partition up to its `end`. If that is not set, the last stable
@@ -96,6 +112,10 @@ static enum err worker_table_read(struct worker_table *table)
                 part->end = part->stable_end;
             }
         }
+    }
+    /* Without room, the reading has ended early and must fail. */
+    if (table->rows != NULL && worker_table_has_room(table)) {
+        lookup_table_settle(table->rows);
     }
     if (worker_tables_bytes(worker) > worker->memory_bytes) {
         return why_set(

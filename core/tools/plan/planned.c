@@ -154,6 +154,7 @@ enum err planned_compare(struct planned *out, struct why *why)
                                .confirms_loss = out->input.confirms_loss,
                                .look = plan_look_at,
                                .arg = &out->look};
+    struct subjects_plan subjects;
     enum err err = ask_sync(out->folder, why);
 
     if (err == ERR_NONE) {
@@ -178,10 +179,11 @@ enum err planned_compare(struct planned *out, struct why *why)
                    STR_LIT("{\"verb\":\"plugin.list\",\"broker\":\"all\"}"),
                    plan_failures_take, &out->failures, NULL);
     }
+    subjects = plan_look_at_subjects(&out->look, input.allow_delete);
     out->plan = plan_new(&input);
     plan_look_at_settings(&out->look, out->plan);
     plan_look_at_policy(&out->look, input.allow_delete, out->plan);
-    plan_add_subjects(out->plan, &input);
+    plan_add_subjects(out->plan, &input, subjects);
     plan_look_at_readers(&out->look, out->plan);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
     out->loss_question = planned_loss_question(out->plan, &out->arena);

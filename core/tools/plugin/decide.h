@@ -38,6 +38,7 @@ struct decision {
     const char *reason;                 /* NULL: none */
     const struct processor_emit *emits; /* of a processor */
     int32_t emits_count;
+    const struct decoder *decoder; /* for the emits */
     bool is_timer; /* the call was on_due, for `key` at due_ms */
     int64_t due_ms;
     const struct router_result *route; /* NULL: no router has kept it */

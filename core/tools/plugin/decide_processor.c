@@ -13,6 +13,7 @@ static void decide_processor_take(struct decide *decide,
                                   const struct processor_result *result,
                                   struct decision *decision)
 {
+    decision->decoder = &decide->context.decoder;
     decision->emits = result->emits;
     decision->emits_count = result->emits_count;
     if (result->outcome == PROCESSOR_DEAD_LETTER) {

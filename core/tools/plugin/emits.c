@@ -53,6 +53,7 @@ void emits_write_call(struct json *row, const struct decision *decision,
                          JSON_NUMBER("partition", emit->partition)),
                  JSON_NUMBER("timestamp", emit->record.timestamp));
         shown_record(&item, &emit->record, bytes_max);
+        shown_decoded(&item, decision->decoder, &emit->record, bytes_max);
         jsonwrite_end(&item);
     }
     jsonwrite_end(&list);
@@ -71,9 +72,11 @@ void emits_flush(struct emits *emits)
 
 /* The value, with the headers and the partition if the emit has them. */
 static struct str emits_describe(struct arena *arena,
+                                 const struct decoder *decoder,
                                  const struct processor_emit *emit)
 {
-    struct str out = shown_cell(arena, emit->record.value, SHOWN_RESULT_BYTES);
+    struct str out = shown_decoded_cell(arena, decoder, emit->record.value,
+                                        SHOWN_RESULT_BYTES);
 
     if (emit->record.headers_count > 0) {
         out = arena_printf(arena, "%s; headers: %s", out.ptr,
@@ -100,12 +103,12 @@ static void emits_add_row(struct emits *emits, const struct decision *decision,
                                       decision->line)
                        : arena_printf(arena, "%" PRId64, decision->line);
     }
-    cells[2] =
-        shown_cell(arena, emit != NULL ? emit->record.key : decision->key,
-                   SHOWN_TEXT_BYTES);
+    cells[2] = shown_decoded_cell(
+        arena, decision->decoder,
+        emit != NULL ? emit->record.key : decision->key, SHOWN_TEXT_BYTES);
     if (emit != NULL) {
         cells[1] = shown_cell(arena, emit->topic, SHOWN_RESULT_BYTES);
-        cells[3] = emits_describe(arena, emit);
+        cells[3] = emits_describe(arena, decision->decoder, emit);
     } else if (decision->why != NULL) {
         cells[3] = arena_printf(arena, "error: %s", decision->why);
     } else if (decision->reason != NULL) {

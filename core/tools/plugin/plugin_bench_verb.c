@@ -12,6 +12,7 @@
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
+#include "tools/plugin/kit_schemas.h"
 #include "tools/plugin/plugin_verb.h"
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
@@ -25,6 +26,7 @@ enum { BENCH_ROUNDS_MAX = 200, BENCH_MS = 1000 };
 struct bench_job {
     struct cli cli;
     struct decide decide;
+    struct kit_schemas schemas;
     struct emits emits;
     struct verdicts verdicts;
     int round;            /* only the first one is counted */
@@ -294,8 +296,11 @@ int plugin_verb_bench(const struct args *args)
         return ARGS_MISUSED;
     }
     if (cli_take_code(&job.cli, kit_chain_open(&chain, args, &job.decide))) {
+        job.decide.context.decoder = kit_schemas_open(
+            &job.schemas, args, chain.settings, job.decide.context.topic);
         bench_chain(&job, &chain);
     }
+    kit_schemas_close(&job.schemas, &job.cli);
     decide_free(&job.decide);
     kit_chain_free(&chain);
     return cli_end(&job.cli);

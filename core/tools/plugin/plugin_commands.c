@@ -25,6 +25,12 @@
         "config", "FILE",                                                      \
             "the config file; by default that of `tidemark serve`"             \
     }
+#define PLUGIN_SCHEMAS                                                         \
+    {                                                                          \
+        "data", "DIR",                                                         \
+            "use the schemas of the broker with this data folder,\nin place "  \
+            "of those of the config"                                           \
+    }
 #define PLUGIN_PARTITIONS                                                      \
     {                                                                          \
         "partitions", "N", "of the topic (default: as declared, or 12)"        \
@@ -66,26 +72,21 @@ static const struct args_option plugin_check_options[] = {
 };
 
 static const struct args_option plugin_test_options[] = {
+    PLUGIN_SCHEMAS,
+    PLUGIN_CONFIG,
     PLUGIN_JSON,
     CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_run_options[] = {
-    {"data", "DIR",
-     "use the registered schemas of the broker\nwith this data folder"},
-    PLUGIN_TOPIC,
-    PLUGIN_CONFIG,
-    PLUGIN_PARTITIONS,
-    PLUGIN_OPTION,
-    PLUGIN_INPUT,
-    PLUGIN_CLIENT,
-    PLUGIN_GROUP,
-    PLUGIN_JSON,
-    CLI_IGNORED_PROFILE,
+    PLUGIN_SCHEMAS, PLUGIN_TOPIC,        PLUGIN_CONFIG, PLUGIN_PARTITIONS,
+    PLUGIN_OPTION,  PLUGIN_INPUT,        PLUGIN_CLIENT, PLUGIN_GROUP,
+    PLUGIN_JSON,    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_bench_options[] = {
     {"input", "FILE", "a file with a record in each line"},
+    PLUGIN_SCHEMAS,
     PLUGIN_TOPIC,
     PLUGIN_CONFIG,
     PLUGIN_PARTITIONS,

@@ -37,6 +37,7 @@ struct replay_job {
     struct kit_chain chain;
     struct decide decide;
     struct schema_lookup schemas;
+    struct schema_lookup lookup_schemas[DRY_RUN_LOOKUPS_MAX];
     struct emits emits;
     struct verdicts verdicts;
     struct map moves; /* by the bytes of from and to */
@@ -248,7 +249,8 @@ static void replay_topic(struct replay_job *job, int64_t last)
     job->schemas = cli_schemas_begin(cli, job->receiver.topic);
     job->decide.context.decoder = schema_lookup_decoder(&job->schemas);
     if (!err && job->decide.processor != NULL) {
-        err = replay_lookups_load(cli, &job->chain, &job->decide, &job->arena);
+        err = replay_lookups_load(cli, &job->chain, &job->decide,
+                                  job->lookup_schemas, &job->arena);
     }
     err = err ? err : replay_read(job, &cli->why);
     emits_flush(&job->emits);
@@ -311,6 +313,9 @@ int plugin_verb_replay(const struct args *args)
         }
     }
     cli_schemas_end(&job.cli, &job.schemas);
+    for (int i = 0; i < DRY_RUN_LOOKUPS_MAX; i++) {
+        cli_schemas_end(&job.cli, &job.lookup_schemas[i]);
+    }
     decide_free(&job.decide);
     kit_chain_free(&job.chain);
     map_fini(&job.moves);

@@ -11,11 +11,11 @@
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
+#include "tools/plugin/kit_schemas.h"
 #include "tools/plugin/plugin_verb.h"
 #include "tools/plugin/shown.h"
 #include "tools/plugin/verdicts.h"
 #include "tools/client/client_topic.h"
-#include "tools/cli/cli_schemas.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -24,6 +24,7 @@ enum { RUN_ROWS_MAX = 1000, RUN_LINGER_MS = 5 };
 struct run_job {
     struct cli cli;
     struct decide decide;
+    struct kit_schemas schemas;
     struct emits emits;
     struct input input;
     struct print_table table;
@@ -61,8 +62,10 @@ static void run_take_placement(struct run_job *job,
     print_table_add(
         &job->table,
         (struct str[]){arena_printf(arena, "%" PRId64, decision->line),
-                       shown_cell(arena, decision->key, SHOWN_TEXT_BYTES),
-                       shown_cell(arena, decision->value, SHOWN_TEXT_BYTES),
+                       shown_decoded_cell(arena, &job->decide.context.decoder,
+                                          decision->key, SHOWN_TEXT_BYTES),
+                       shown_decoded_cell(arena, &job->decide.context.decoder,
+                                          decision->value, SHOWN_TEXT_BYTES),
                        arena_printf(arena, "%" PRId32, decision->from),
                        decision->fate != CHAIN_KEEP
                            ? STR_LIT("-")
@@ -90,13 +93,16 @@ static struct str run_result(struct run_job *job,
     struct str out = arena_str(arena, str_of(reason == NULL ? "" : reason));
 
     if (decision->is_changed[DECIDE_VALUE]) {
-        out =
-            run_join(arena, out, out.len > 0 ? "value: " : "",
-                     shown_cell(arena, result->value, SHOWN_RESULT_BYTES).ptr);
+        out = run_join(arena, out, out.len > 0 ? "value: " : "",
+                       shown_decoded_cell(arena, &job->decide.context.decoder,
+                                          result->value, SHOWN_RESULT_BYTES)
+                           .ptr);
     }
     if (decision->is_changed[DECIDE_KEY]) {
         out = run_join(arena, out, "key: ",
-                       shown_cell(arena, result->key, SHOWN_RESULT_BYTES).ptr);
+                       shown_decoded_cell(arena, &job->decide.context.decoder,
+                                          result->key, SHOWN_RESULT_BYTES)
+                           .ptr);
     }
     if (shown_needs_key_change(&job->decide, decision)) {
         out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
@@ -114,15 +120,17 @@ static struct str run_result(struct run_job *job,
                : STR_LIT("unchanged");
 }
 
-static struct str run_route(struct arena *arena,
+static struct str run_route(struct arena *arena, const struct decoder *decoder,
                             const struct router_result *route)
 {
     struct str out = STR_LIT("");
     char time[PRINT_TIME_BYTES];
 
     if (route->key_hash != 0) {
-        out = run_join(arena, out, "key: ",
-                       shown_cell(arena, route->key, SHOWN_RESULT_BYTES).ptr);
+        out = run_join(
+            arena, out, "key: ",
+            shown_decoded_cell(arena, decoder, route->key, SHOWN_RESULT_BYTES)
+                .ptr);
     }
     if (route->at_ms > 0) {
         out = run_join(arena, out, "at: ", print_time(route->at_ms, time));
@@ -149,8 +157,10 @@ static void run_take_verdict(struct run_job *job,
         return;
     }
     cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
-    cells[count++] = shown_cell(arena, decision->key, SHOWN_TEXT_BYTES);
-    cells[count++] = shown_cell(arena, decision->value, SHOWN_TEXT_BYTES);
+    cells[count++] = shown_decoded_cell(arena, &job->decide.context.decoder,
+                                        decision->key, SHOWN_TEXT_BYTES);
+    cells[count++] = shown_decoded_cell(arena, &job->decide.context.decoder,
+                                        decision->value, SHOWN_TEXT_BYTES);
     if (job->decide.partitioner.plugin != NULL) {
         cells[count++] = arena_printf(arena, "%" PRId32, decision->from);
         cells[count++] = decision->fate > CHAIN_MARKED
@@ -158,8 +168,10 @@ static void run_take_verdict(struct run_job *job,
                              : arena_printf(arena, "%" PRId32, decision->to);
     }
     cells[count++] = str_of(shown_verdict(&job->decide, decision));
-    cells[count] = decision->route != NULL ? run_route(arena, decision->route)
-                                           : run_result(job, decision);
+    cells[count] =
+        decision->route != NULL
+            ? run_route(arena, &job->decide.context.decoder, decision->route)
+            : run_result(job, decision);
     print_table_add(&job->table, cells);
     job->rows++;
 }
@@ -293,8 +305,6 @@ int plugin_verb_run(const struct args *args)
     struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
                               .logs_all = true,
                               .wants_checks = true};
-    struct schema_lookup schemas = {.place = args_value(args, "data"),
-                                    .is_required = true};
 
     job.decide.arg = &job;
     job.input.arg = &job;
@@ -303,8 +313,8 @@ int plugin_verb_run(const struct args *args)
     }
     trace_level_set(TRACE_DEBUG);
     if (cli_take_code(&job.cli, kit_chain_open(&chain, args, &job.decide))) {
-        schemas.topic = job.decide.context.topic;
-        job.decide.context.decoder = schema_lookup_decoder(&schemas);
+        job.decide.context.decoder = kit_schemas_open(
+            &job.schemas, args, chain.settings, job.decide.context.topic);
         if (kit_is_assignor(chain.kits)) {
             kit_assignor_run(&job.cli, chain.kits);
         } else if (job.decide.processor != NULL) {
@@ -313,7 +323,7 @@ int plugin_verb_run(const struct args *args)
             run_records(&job);
         }
     }
-    cli_schemas_end(&job.cli, &schemas);
+    kit_schemas_close(&job.schemas, &job.cli);
     decide_free(&job.decide);
     input_free(&job.input);
     kit_chain_free(&chain);

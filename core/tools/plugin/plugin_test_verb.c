@@ -7,6 +7,7 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
 #include "tools/plugin/kit.h"
+#include "tools/plugin/kit_schemas.h"
 #include "tools/plugin/plugin_verb.h"
 #include "plugin/host/trial.h"
 #include "plugin/lua/source.h"
@@ -18,6 +19,7 @@ struct test_job {
     int64_t passed;
     int64_t failed;
     int64_t without; /* plugins that have no file of tests */
+    struct decoder decoder;
     bool json;
 };
 
@@ -83,7 +85,8 @@ static void test_one(struct test_job *job, struct kit *kit)
     struct trial_spec spec = {.plugin = {.topic = STR_LIT("test"),
                                          .generation = 1,
                                          .logs_all = true,
-                                         .kind = PLUGIN_ANY_KIND}};
+                                         .kind = PLUGIN_ANY_KIND},
+                              .decoder = job->decoder};
     struct why why = {{0}};
     enum err err = test_read(kit, &spec.test, &why);
 
@@ -119,7 +122,10 @@ static bool test_is_done(const struct args *args, size_t at)
 int plugin_verb_test(const struct args *args)
 {
     struct test_job job = {.json = args_has(args, "json")};
+    struct cli cli = {.args = args};
+    struct kit_schemas schemas;
 
+    job.decoder = kit_schemas_open(&schemas, args, NULL, STR_LIT("test"));
     trace_level_set(TRACE_DEBUG);
     for (size_t i = 0; i < args->operand_count; i++) {
         struct kit kit = {.program = NULL};
@@ -146,5 +152,8 @@ int plugin_verb_test(const struct args *args)
         }
         fputc('\n', stdout);
     }
-    return job.failed == 0 && job.passed > 0 ? ARGS_DONE : ARGS_FAILED;
+    cli_take_code(&cli,
+                  job.failed == 0 && job.passed > 0 ? ARGS_DONE : ARGS_FAILED);
+    kit_schemas_close(&schemas, &cli);
+    return cli_end(&cli);
 }

@@ -2,7 +2,9 @@
 #include "tools/plugin/replay_lookups.h"
 
 #include "metadata/model/pipeline_core.h"
+#include "plugin/tm/lookup_table.h"
 #include "plugin/tm/sites.h"
+#include "tools/cli/cli_schemas.h"
 #include "tools/client/client_topic.h"
 #include "tools/plugin/latest.h"
 #include "tools/plugin/option_json.h"
@@ -56,13 +58,10 @@ static bool lookups_take(void *arg, const struct receiver_record *in)
 {
     struct lookups_load *load = arg;
 
-    if (!str_is_null(in->record->key)) {
-        store_load(load->next->rows,
-                   &(struct store_entry){.key = in->record->key,
-                                         .value = in->record->value,
-                                         .due_ms = STORE_NEVER});
-    }
-    return store_bytes(load->next->rows) <= load->bytes_left;
+    lookup_table_load(load->next->rows,
+                      &(struct lookup_row){in->record->key, in->record->value,
+                                           in->partition, in->timestamp_ms});
+    return lookup_table_bytes(load->next->rows) <= load->bytes_left;
 }
 
 static enum err lookups_read(struct cli *cli, struct lookups_load *load,
@@ -86,7 +85,7 @@ static enum err lookups_read(struct cli *cli, struct lookups_load *load,
     while (!err && !receiver_is_done(&receiver) && !client_stop) {
         err = receiver_poll(&receiver, LOOKUPS_WAIT_MS, &cli->why);
     }
-    if (!err && store_bytes(load->next->rows) > load->bytes_left) {
+    if (!err && lookup_table_bytes(load->next->rows) > load->bytes_left) {
         err = why_set(&cli->why, ERR_TOO_LARGE,
                       "a replay holds at most %d MiB; `tidemark plan` tries "
                       "the script with a part of it",
@@ -95,14 +94,16 @@ static enum err lookups_read(struct cli *cli, struct lookups_load *load,
     if (err) {
         return why_wrap(&cli->why, err, "the lookup \"%s\"", name.ptr);
     }
-    load->bytes_left -= store_bytes(load->next->rows);
+    lookup_table_settle(load->next->rows);
+    load->bytes_left -= lookup_table_bytes(load->next->rows);
     load->next->topic = name;
     load->next++;
     return ERR_NONE;
 }
 
 enum err replay_lookups_load(struct cli *cli, const struct kit_chain *chain,
-                             struct decide *decide, struct arena *arena)
+                             struct decide *decide,
+                             struct schema_lookup *schemas, struct arena *arena)
 {
     struct dry_run *run = &decide->dry_run;
     struct lookups_load load = {run->lookups, PIPELINE_MEMORY_BYTES};
@@ -117,7 +118,11 @@ enum err replay_lookups_load(struct cli *cli, const struct kit_chain *chain,
     lookups_list_declared(chain, &names);
     while (!err && load.next < run->lookups + DRY_RUN_LOOKUPS_MAX &&
            map_next(&names, &at, &name, &value)) {
-        err = lookups_read(cli, &load, arena_str(arena, name), arena);
+        struct schema_lookup *own = &schemas[load.next - run->lookups];
+
+        *own = cli_schemas_begin(cli, arena_str(arena, name));
+        load.next->rows->decoder = schema_lookup_decoder(own);
+        err = lookups_read(cli, &load, own->topic, arena);
     }
     map_fini(&names);
     return err;

@@ -2,6 +2,7 @@
 #include "tools/plugin/shown.h"
 
 #include "base/must.h"
+#include "metadata/model/registry_core.h"
 #include "tools/plugin/verdicts.h"
 #include "plugin/host/trial.h"
 #include "plugin/lua/value.h"
@@ -20,6 +21,24 @@ struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max)
     return arena_printf(arena, "%s%s",
                         value_escape(arena, str_sub(text.ptr, bytes)).ptr,
                         bytes < text.len ? "..." : "");
+}
+
+struct str shown_decoded_cell(struct arena *arena,
+                              const struct decoder *decoder, struct str bytes,
+                              size_t bytes_max)
+{
+    const struct registry_schema *schema = decoder_find(decoder, bytes);
+    struct arena scratch = {0};
+    struct str json = STR_NULL;
+    struct why why;
+    struct str cell =
+        schema == NULL || decoder_json(schema, bytes, &scratch, &json, &why)
+            ? shown_cell(arena, bytes, bytes_max)
+            : arena_printf(arena, "%s %s", registry_type_name(schema->type),
+                           shown_cell(arena, json, bytes_max).ptr);
+
+    arena_reset(&scratch);
+    return cell;
 }
 
 struct str shown_headers(struct arena *arena, const struct batch_record *record)
@@ -59,6 +78,19 @@ void shown_record(struct json *row, const struct batch_record *record,
         must(record_iter_next(&iter, &encoded));
     }
     record_json_write_fields(row, &encoded, bytes_max);
+    arena_reset(&arena);
+}
+
+void shown_decoded(struct json *row, const struct decoder *decoder,
+                   const struct batch_record *record, size_t bytes_max)
+{
+    struct arena arena = {0};
+    struct record stored = {.key = record->key, .value = record->value};
+    struct record decoded = {.key = decoder_read(decoder, record->key, &arena),
+                             .value =
+                                 decoder_read(decoder, record->value, &arena)};
+
+    record_json_write_decoded(row, &stored, &decoded, bytes_max);
     arena_reset(&arena);
 }
 
@@ -122,6 +154,8 @@ void shown_result(struct json *row, const struct decide *decide,
                  JSON_NULL("headers"), JSON_NULL("timestamp"));
     } else {
         shown_record(row, &decision->result, bytes_max);
+        shown_decoded(row, &decide->context.decoder, &decision->result,
+                      bytes_max);
         JSON_ADD(row, JSON_NUMBER("timestamp", decision->result.timestamp));
     }
     changed = jsonwrite_array(row, "changed");

@@ -13,6 +13,10 @@ enum {
 
 /* A text as a cell: short, on one line. */
 struct str shown_cell(struct arena *arena, struct str text, size_t bytes_max);
+/* The same for a key or value. A registered one is shown as `AVRO {"a":1}`. */
+struct str shown_decoded_cell(struct arena *arena,
+                              const struct decoder *decoder, struct str bytes,
+                              size_t bytes_max);
 /* Encoded headers as a cell: "a=1, b=2". */
 struct str shown_headers(struct arena *arena,
                          const struct batch_record *record);
@@ -21,6 +25,9 @@ struct str shown_headers(struct arena *arena,
  * record_json_write_fields(). */
 void shown_record(struct json *row, const struct batch_record *record,
                   size_t bytes_max);
+/* Adds "decoded_key" and "decoded" for registered Avro and Protobuf. */
+void shown_decoded(struct json *row, const struct decoder *decoder,
+                   const struct batch_record *record, size_t bytes_max);
 
 /* Without the config, on_error is unknown, so a failure is "error". */
 const char *shown_verdict(const struct decide *decide,

@@ -35,8 +35,9 @@ return {
     if ctx.roles.audit then
       return
     end
-    local total = record:json("total")
-    if type(total) ~= "number" or total < least then
+    -- A decimal of Avro is a string, such as "12.50".
+    local total = tonumber((record:json("total")) or "")
+    if not total or total < least then
       return tm.drop("the order is too small")
     end
   end,

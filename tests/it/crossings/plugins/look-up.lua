@@ -1,17 +1,11 @@
 -- Looks up the record's key in the topic that its value names. Emits the order
 -- as JSON, with the length of its note in place of the note.
-local decode = tm.json.decode
--- Prefers tm.schema.decode. To name a function that `tm` lacks is an error.
-for name, found in pairs(tm.schema) do
-  if name == "decode" then decode = found end
-end
-
 return {
   api = 2,
   on_record = function(record)
     local bytes = tm.lookup(record.value, record.key)
     if not bytes then return tm.emit { value = tm.NULL } end
-    local order, why = decode(bytes)
+    local order, why = tm.schema.decode(bytes)
     if order then order.note = #order.note end
     tm.emit { value = order or { unreadable = why } }
   end,

@@ -1,5 +1,6 @@
 /* Calls of a processor, as the worker of a pipeline makes them. */
 #include "plugin/host/processor.h"
+#include "plugin/tm/lookup_table.h"
 
 #include "lib/fixture.h"
 
@@ -21,7 +22,8 @@ static struct {
 static int set_up(void **state)
 {
     f.state = store_new();
-    f.lookup = (struct processor_lookup){STR_LIT("names"), store_new()};
+    f.lookup = (struct processor_lookup){STR_LIT("names"),
+                                         lookup_table_new((struct decoder){0})};
     f.processor = NULL;
     f.memory_bytes = 1 << 20;
     return 0;
@@ -31,7 +33,7 @@ static int tear_down(void **state)
 {
     processor_close(f.processor);
     store_free(f.state);
-    store_free(f.lookup.rows);
+    lookup_table_free(f.lookup.rows);
     arena_reset(&f.arena);
     return 0;
 }
@@ -208,10 +210,10 @@ static void a_full_state_may_change_but_not_grow(void **state)
 {
     expect_done("tm.state.set('a', 1) tm.state.set('b', 1)");
     f.memory_bytes = 2 * store_bytes(f.state);
-    store_load(f.lookup.rows, &(struct store_entry){
-                                  .key = STR_LIT("7"),
-                                  .value = arena_printf(&f.arena, "%999d", 1),
-                                  .due_ms = STORE_NEVER});
+    lookup_table_load(
+        f.lookup.rows,
+        &(struct lookup_row){.key = STR_LIT("7"),
+                             .value = arena_printf(&f.arena, "%999d", 1)});
     expect_end("", PROCESSOR_OVER_LIMIT, "raise the pipeline's `memory`");
     expect_done("assert(#tm.lookup('names', 7) == 999) "
                 "assert(not tm.lookup('names', nil)) tm.state.set('a', 2) "

@@ -1,0 +1,50 @@
+/* lookup_table.h - the latest values of a lookup topic, by the bytes of their
+ * keys and by their decoded keys. One thread. */
+#ifndef TM_LOOKUP_TABLE_H
+#define TM_LOOKUP_TABLE_H
+
+#include "plugin/format/decoder.h"
+#include "plugin/tm/key_name_core.h"
+
+struct store;
+
+struct lookup_table {
+    struct decoder decoder; /* of its topic; set it before the first row */
+    bool has_several_ids;   /* out: one key was written with several ids */
+    bool has_wide_keys;     /* out: a registered key has several fields */
+    bool has_other_keys;    /* out: a key is not such a record */
+    struct store *rows;     /* private from here on: by the key's bytes */
+    struct store *newest;   /* by the key's name: its newest record */
+    struct store *deleted;  /* the same, if that record is a tombstone */
+    char *only_field;       /* of keys that are records with one field */
+    int32_t only_id;        /* of all keys so far; 0: none, -1: several */
+    bool names_plain_json;
+};
+
+struct lookup_row {
+    struct str key;   /* null: the row is ignored */
+    struct str value; /* null: a tombstone */
+    int32_t partition;
+    int64_t timestamp_ms;
+};
+
+struct lookup_table *lookup_table_new(struct decoder decoder);
+/* table: NULL is accepted. */
+void lookup_table_free(struct lookup_table *table);
+
+/* Copies the next record of a partition. */
+void lookup_table_load(struct lookup_table *table,
+                       const struct lookup_row *row);
+/* Frees the tombstones. Call it when all partitions are read to their ends. */
+void lookup_table_settle(struct lookup_table *table);
+size_t lookup_table_bytes(const struct lookup_table *table);
+
+/* The name of a key with a schema id. Its text is null for other bytes. */
+struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
+                                  struct arena *arena);
+/* These give the value, which is valid until the next row; or null. */
+struct str lookup_table_get(const struct lookup_table *table, struct str key);
+struct str lookup_table_find(struct lookup_table *table, struct key_name name,
+                             struct arena *arena);
+
+#endif
