@@ -447,6 +447,8 @@
 
 ---Asks the cluster's schema registry.
 ---@class tidemark.tm.schema
+---The value of JSON, or of registered Avro or Protobuf, as record:json() gives it; or nil and the reason.
+---@field decode fun(bytes: string?, options?: { big: "string" }): any, string?
 ---The registered schema of a key or value; nil and a reason if its id is unknown or its bytes do not fit.
 ---@field of fun(bytes: string?, only_id?: boolean): tidemark.RegisteredSchema?, string?
 ---The value in the format of the subject's newest version that it fits, with the schema's id. Raises an error if it fits none.
@@ -607,8 +609,8 @@
 ---@field emit fun(record: tidemark.Emit)
 ---Copies the record to a target of the pipeline. Only in on_record.
 ---@field forward fun(topic: string?)
----The key's latest value in a lookup topic. Only in processors.
----@field lookup fun(topic: string, key: string|integer|nil): string?
+---The key's latest value in a lookup topic; a table names a key that is a record. Only in processors.
+---@field lookup fun(topic: string, key: string|integer|table|nil): string?
 ---The state of a pipeline, committed together with its output.
 ---@field state tidemark.tm.state
 ---The null of JSON.

@@ -307,6 +307,9 @@ static int kit_chain_check(const struct kit_chain *chain,
     if (args_has(args, "config") && !has_subject) {
         return args_misused(args->command, "--config needs --topic TOPIC");
     }
+    if (chain->encodes && str_is_null(chain->topic)) {
+        return args_misused(args->command, "--encode needs --topic TOPIC");
+    }
     if (args->operand_count == 0 && count > 0) {
         return args_misused(args->command,
                             "--option needs the name of its plugin");

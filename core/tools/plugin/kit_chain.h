@@ -20,6 +20,7 @@ struct kit_chain {
     /* A broken config is reported, and the operand runs without it. */
     bool may_skip_config;
     bool wants_checks; /* decide makes the checks of a declared topic too */
+    bool encodes;      /* --encode */
     struct kit kits[KIT_CHAIN_MAX]; /* out: at least one */
     int32_t count;                  /* out */
     struct settings *settings;      /* out; NULL: not read */

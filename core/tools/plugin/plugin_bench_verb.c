@@ -8,6 +8,7 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/input.h"
 #include "tools/cli/print.h"
+#include "tools/cli/record_encoder.h"
 #include "tools/plugin/decide_processor.h"
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
@@ -27,6 +28,7 @@ struct bench_job {
     struct cli cli;
     struct decide decide;
     struct kit_schemas schemas;
+    struct record_encoder encoder;
     struct emits emits;
     struct verdicts verdicts;
     int round;            /* only the first one is counted */
@@ -69,9 +71,14 @@ static enum err bench_add(void *arg, const struct sender_record *record,
                           struct why *why)
 {
     struct bench_job *job = arg;
+    struct batch_record given = record->record;
+    enum err err = job->encoder.value.newest == NULL
+                       ? ERR_NONE
+                       : record_encoder_apply(&job->encoder, &given, why);
 
-    return decide_add(&job->decide, &record->record, record->partition,
-                      record->line, why);
+    return err ? err
+               : decide_add(&job->decide, &given, record->partition,
+                            record->line, why);
 }
 
 /* Decides about all records of the file, once. */
@@ -84,6 +91,14 @@ static enum err bench_round(struct bench_job *job, int fd, struct why *why)
     if (!input_options(&input, job->cli.args, true)) {
         return why_set(why, ERR_INVALID, "nothing was measured");
     }
+    if (job->round == 0 && args_has(job->cli.args, "encode") &&
+        record_encoder_open(&job->encoder, &job->decide.context.decoder,
+                            job->decide.context.topic, &input,
+                            job->cli.args->arena, why)) {
+        return ERR_NOT_FOUND;
+    }
+    input.encodes_values = job->encoder.value.newest != NULL;
+    input.encodes_keys = job->encoder.key.newest != NULL;
     input.form = job->round == 0 ? input.form : job->form;
     while (!err && !client_stop) {
         if (lines_take(&input.lines, &line)) {
@@ -288,7 +303,8 @@ int plugin_verb_bench(const struct args *args)
     struct bench_job job = {
         .cli.args = args,
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = bench_take}};
-    struct kit_chain chain = {.topic = str_of(args_value(args, "topic"))};
+    struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
+                              .encodes = args_has(args, "encode")};
     struct input input = {.arg = NULL};
 
     job.decide.arg = &job;
@@ -300,6 +316,7 @@ int plugin_verb_bench(const struct args *args)
             &job.schemas, args, chain.settings, job.decide.context.topic);
         bench_chain(&job, &chain);
     }
+    record_encoder_fini(&job.encoder);
     kit_schemas_close(&job.schemas, &job.cli);
     decide_free(&job.decide);
     kit_chain_free(&chain);

@@ -48,7 +48,8 @@
         "role", "NAME", "a role in ctx.roles; may be repeated"                 \
     }
 #define PLUGIN_INPUT                                                           \
-    {"key", "TEXT", "the key of every record"},                                \
+    {"encode", NULL, "turn JSON into the format of the subjects of --topic"},  \
+        {"key", "TEXT", "the key of every record"},                            \
         {"header", "NAME=VALUE",                                               \
          "a header for every record; may be repeated"},                        \
         {"keys", "SEPARATOR",                                                  \

@@ -7,6 +7,7 @@
 #include "tools/cli/cli_private.h"
 #include "tools/cli/input.h"
 #include "tools/cli/print.h"
+#include "tools/cli/record_encoder.h"
 #include "tools/plugin/decide_processor.h"
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
@@ -25,6 +26,7 @@ struct run_job {
     struct cli cli;
     struct decide decide;
     struct kit_schemas schemas;
+    struct record_encoder encoder;
     struct emits emits;
     struct input input;
     struct print_table table;
@@ -219,9 +221,14 @@ static enum err run_add(void *arg, const struct sender_record *record,
                         struct why *why)
 {
     struct run_job *job = arg;
+    struct batch_record given = record->record;
+    enum err err = job->encoder.value.newest == NULL
+                       ? ERR_NONE
+                       : record_encoder_apply(&job->encoder, &given, why);
 
-    return decide_add(&job->decide, &record->record, record->partition,
-                      record->line, why);
+    return err ? err
+               : decide_add(&job->decide, &given, record->partition,
+                            record->line, why);
 }
 
 static enum err run_lines(struct run_job *job, struct why *why)
@@ -230,6 +237,12 @@ static enum err run_lines(struct run_job *job, struct why *why)
     enum err err = ERR_NONE;
     struct str line;
 
+    if (args_has(job->cli.args, "encode") &&
+        record_encoder_open(&job->encoder, &job->decide.context.decoder,
+                            job->decide.context.topic, &job->input,
+                            job->cli.args->arena, why)) {
+        return ERR_NOT_FOUND;
+    }
     while (!err && !client_stop) {
         if (lines_take(lines, &line)) {
             err = input_line(&job->input, line, why);
@@ -303,6 +316,7 @@ int plugin_verb_run(const struct args *args)
                           .decide.is_strict = true,
                           .input.add = run_add};
     struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
+                              .encodes = args_has(args, "encode"),
                               .logs_all = true,
                               .wants_checks = true};
 
@@ -323,6 +337,7 @@ int plugin_verb_run(const struct args *args)
             run_records(&job);
         }
     }
+    record_encoder_fini(&job.encoder);
     kit_schemas_close(&job.schemas, &job.cli);
     decide_free(&job.decide);
     input_free(&job.input);
