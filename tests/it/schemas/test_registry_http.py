@@ -135,7 +135,9 @@ def test_bodies_in_chunks_share_a_connection(one):
             connection.request("POST", "/subjects/chunks/versions", (
                 content[at:at + size] for at in range(0, len(content), size)),
                 {"Content-Type": TYPE, "Expect": "100-continue"})
-            assert json.load(connection.getresponse())["schema"] == sent["schema"]
+            assert (
+                json.load(connection.getresponse())["schema"] == sent["schema"]
+            )
         connection.sock.sendall(
             header("DELETE /subjects/chunks", CHUNKED) + b"0\r\n\r\n"
             + header("GET /subjects/chunks/versions", "Connection: close"))
@@ -179,8 +181,10 @@ def test_large_contents_are_limited_and_small_ones_still_pass(one):
         one.registry.register("small", record())
         for size, status in (64 << 10, 200), (65 << 10, 503):
             with connect(one.registry.url) as raw:
-                raw.sendall(header("PUT /config", JSON, CHUNKED)
-                            + b"%x\r\n%s\r\n0\r\n\r\n" % (size, b"{}".ljust(size)))
+                raw.sendall(
+                    header("PUT /config", JSON, CHUNKED)
+                    + b"%x\r\n%s\r\n0\r\n\r\n" % (size, b"{}".ljust(size))
+                )
                 assert receive(raw).status == status
         stack.close()
         until(lambda: announce(stack) == 100)

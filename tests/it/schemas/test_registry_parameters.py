@@ -1,4 +1,4 @@
-"""Each parameter and body member of Confluent's API, on the routes that we serve.
+"""Each parameter and body member of Confluent's API, on our routes.
 
 The expected answers were read from the source of Confluent's registry.
 """
@@ -9,8 +9,14 @@ import pytest
 from confluent_kafka.schema_registry import (
     Metadata, MetadataProperties, Schema, SchemaRegistryClient,
     SchemaRegistryError, ServerConfig, header_schema_id_serializer)
-from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
-from confluent_kafka.serialization import SerializationContext, SerializationError
+from confluent_kafka.schema_registry.avro import (
+    AvroDeserializer,
+    AvroSerializer,
+)
+from confluent_kafka.serialization import (
+    SerializationContext,
+    SerializationError,
+)
 
 from registries import body, record, serving_registry
 
@@ -36,14 +42,17 @@ A3 = version("a", 3, 3, "float", deleted=True)
 
 @pytest.fixture(scope="module")
 def fixed(tmp_path_factory):
-    """No test changes this registry. Subject b and a's version 3 are deleted."""
+    """No test changes it. Subject b and a's version 3 are deleted."""
     with serving_registry(tmp_path_factory.mktemp("fixed")) as one:
         api = one.registry
-        for subject, text in zip("aaabc", ("int", "long", "float", "int", "int"),
-                                 strict=True):
+        for subject, text in zip(
+            "aaabc", ("int", "long", "float", "int", "int"), strict=True
+        ):
             api.register(subject, f'"{text}"')
         for text in '"int"', '"long"':  # ids 4 and 5
-            api.register("d", text, references=[{**refer(":.:a")[0], "version": 2}])
+            api.register(
+                "d", text, references=[{**refer(":.:a")[0], "version": 2}]
+            )
         api.call("DELETE", "/subjects/a/versions/3")
         api.call("DELETE", "/subjects/b")
         api.call("PUT", "/config/c", {"compatibility": "FULL"})
@@ -94,7 +103,7 @@ TABLE = [
     ("GET /schemas?subjectPrefix=a&latestOnly=true&ruleType=", [A2]),
     ("GET /schemas?ruleType=ENCRYPT", []),
     ("GET /schemas/ids/1?fetchMaxId=true", {"schema": '"int"', "maxId": 5}),
-    # `subject` only chooses a context, although the reference calls it a filter.
+    # `subject` only chooses a context, and does not filter.
     ("GET /schemas/ids/2?subject=c&fetchMaxId=false", {"schema": '"long"'}),
     ("GET /schemas/ids/1/subjects?subject=c", ["a", "c"]),
     ("GET /schemas/ids/1/subjects?deleted=true&offset=1&limit=1", ["b"]),
@@ -166,8 +175,11 @@ def test_ids_in_headers_fail_on_both_sides(api):
     context = SerializationContext("guid", "value", {})
     with SchemaRegistryClient({"url": api.url}) as client:
         with pytest.raises(SerializationError, match="GUID is not set"):
-            AvroSerializer(client, '"int"', conf={
-                "schema.id.serializer": header_schema_id_serializer})(1, context)
+            AvroSerializer(
+                client,
+                '"int"',
+                conf={"schema.id.serializer": header_schema_id_serializer},
+            )(1, context)
         context.headers["__value_schema_id"] = b"\1" * 17
         with pytest.raises(SchemaRegistryError, match="ids in headers"):
             AvroDeserializer(client)(b"\x0ahello", context)
@@ -194,23 +206,47 @@ def test_force_is_optional_and_recursive_resets_all_modes(api):
 
 def test_avro_is_served_and_found_with_inlined_references(api):
     kind = {"type": "enum", "name": "Kind", "symbols": ["A"], "doc": "ü"}
-    item = record("x.Item", next=(["null", "Item"], None),
-                  at=({"type": "long", "logicalType": "timestamp-millis"}, 2**62 + 1),
-                  code={"type": "fixed", "name": "Code", "size": 2})
+    item = record(
+        "x.Item",
+        next=(["null", "Item"], None),
+        at=({"type": "long", "logicalType": "timestamp-millis"}, 2**62 + 1),
+        code={"type": "fixed", "name": "Code", "size": 2},
+    )
     api.register("Kind", kind)
     api.register("Item", item)
-    number = api.register("order", record(
-        "y.Order", Kind="Kind", code="x.Code", again={"type": "map", "values": "x.Item"},
-        last=["null", "x.Item"]), references=refer("Kind", "Item"))
+    number = api.register(
+        "order",
+        record(
+            "y.Order",
+            Kind="Kind",
+            code="x.Code",
+            again={"type": "map", "values": "x.Item"},
+            last=["null", "x.Item"],
+        ),
+        references=refer("Kind", "Item"),
+    )
     code, item["fields"][2]["type"] = item["fields"][2]["type"], "Code"
-    whole = record("y.Order", Kind={**kind, "namespace": ""},
-                   code={**code, "namespace": "x"},
-                   again={"type": "map", "values": item}, last=["null", "x.Item"])
+    whole = record(
+        "y.Order",
+        Kind={**kind, "namespace": ""},
+        code={**code, "namespace": "x"},
+        again={"type": "map", "values": item},
+        last=["null", "x.Item"],
+    )
     with SchemaRegistryClient({"url": api.url}) as client:
         text = client.get_schema(number, fmt="resolved").schema_str
-        assert client.get_latest_version("order", "resolved").schema.schema_str == text
-        assert client.lookup_schema("order", Schema(json.dumps(whole))).schema_id == number
-    assert fastavro.parse_schema(json.loads(text))["fields"][0]["type"]["name"] == "Kind"
+        assert (
+            client.get_latest_version("order", "resolved").schema.schema_str
+            == text
+        )
+        assert (
+            client.lookup_schema("order", Schema(json.dumps(whole))).schema_id
+            == number
+        )
+    assert (
+        fastavro.parse_schema(json.loads(text))["fields"][0]["type"]["name"]
+        == "Kind"
+    )
     assert api.register("whole", text) == api.register("whole", whole)
     api.call("POST", "/subjects/order", body({**whole, "doc": "new"}), 40403)
 
@@ -225,10 +261,20 @@ def test_normalize_ignores_the_order_of_fields_and_imports(api):
     a, b, c = ("optional int32 a = 1;", "oneof x { bool b = 2; }",
                "oneof y { bool c = 3; }")
     rest = "message P {} message Q {} enum E { U = 0; V = 1; W = 2; }"
-    first = api.call("POST", "/subjects/n/versions", proto(a, b, c, "reserved 8, 9;", rest))
-    other = proto(c, "reserved 9, 8;", b, a, rest.replace("V = 1; W = 2", "W = 2; V = 1"),
-                  imports=("empty", "any"))
-    assert api.call("POST", "/subjects/n/versions?normalize=true", other) == first
+    first = api.call(
+        "POST", "/subjects/n/versions", proto(a, b, c, "reserved 8, 9;", rest)
+    )
+    other = proto(
+        c,
+        "reserved 9, 8;",
+        b,
+        a,
+        rest.replace("V = 1; W = 2", "W = 2; V = 1"),
+        imports=("empty", "any"),
+    )
+    assert (
+        api.call("POST", "/subjects/n/versions?normalize=true", other) == first
+    )
     assert api.call("POST", "/subjects/n", other) == first
     for old, new in (("P {} message Q", "Q {} message P"), ("a = 1", "a = 4"),
                      ("U = 0; W = 2", "W = 2; U = 0"), ("oneof x", "oneof z"),
@@ -246,7 +292,12 @@ def test_normalize_ignores_the_order_of_fields_and_imports(api):
 def test_protobuf_is_served_without_extensions(api):
     sent = proto("optional int32 a = 1 [(secret) = true]; extensions 5 to 9;",
                  "extend M { optional int32 b = 5; }", imports=())
-    answer = api.call("POST", "/subjects/e/versions?format=ignore_extensions", sent)
+    answer = api.call(
+        "POST", "/subjects/e/versions?format=ignore_extensions", sent
+    )
     assert " ".join(answer["schema"].split()) == (
         'syntax = "proto2"; message M { optional int32 a = 1; }')
-    assert api.get("/subjects/e/versions/1?format=resolved")["schema"] == sent["schema"]
+    assert (
+        api.get("/subjects/e/versions/1?format=resolved")["schema"]
+        == sent["schema"]
+    )

@@ -40,9 +40,12 @@ class Client(Registry):
                 "127.0.0.1", int(self.url.rpartition(":")[2]), timeout=120,
                 context=self.context)) as connection:
             text = content and json.dumps(content).encode()
-            connection.request(method, target,
-                               [text[:9], text[9:]] if self.is_chunked else text,
-                               {**self.headers, **(headers or {})})
+            connection.request(
+                method,
+                target,
+                [text[:9], text[9:]] if self.is_chunked else text,
+                {**self.headers, **(headers or {})},
+            )
             answer = connection.getresponse()
             assert (answer.status == 401) == (
                 "WWW-Authenticate" in answer.headers)

@@ -21,8 +21,8 @@
 ---`parse` gets UTF-8 without a byte-order mark, and the direct references. It refuses with `errors.invalid`.
 ---`problems` lists why the reader cannot read the writer's values. Each sentence names a field, and a remedy that
 ---changes the new schema. `render` gives the text that a client gets; without it, that is the first spelling.
----`similar` and `equals` are for a format whose equal schemas can differ in their identity. With `normalizes`, they also
----ignore the order of Protobuf's fields and imports, and whether Avro's references are inlined.
+---`similar` and `equals` are for a format whose equal schemas can differ in their identity. With `normalizes`, they
+---also ignore the order of Protobuf's fields and imports, and whether Avro's references are inlined.
 ---@class registry.Format
 ---@field parse fun(text: string, imports: registry.Import[]): registry.Parsed
 ---@field problems fun(reader: registry.Parsed, writer: registry.Parsed, is_reader_new: boolean): string[]
