@@ -9,7 +9,6 @@
 #include "metadata/model/registry_core.h"
 #include "plugin/format/encoder.h"
 #include "plugin/host/plugin_globals.h"
-#include "plugin/host/validator.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm.h"
 
@@ -34,16 +33,15 @@ static int encode_in_lua(lua_State *lua)
     const struct sample *sample = lua_touserdata(lua, 1);
 
     plugin_globals_open(lua);
-    validator_install(lua);
     vm_load_text(lua,
-                 STR_LIT("local json, size, rounds = ...\n"
+                 STR_LIT("local json, bytes, rounds = ...\n"
                          "local value = tm.json.decode(json)\n"
                          "for _ = 1, rounds do\n"
-                         "  assert(#tm.schema.encode('s', value) <= size)\n"
+                         "  assert(tm.schema.encode('s', value) == bytes)\n"
                          "end"),
                  "=bench");
     lua_pushlstring(lua, sample->json.ptr, sample->json.len);
-    lua_pushinteger(lua, (lua_Integer)sample->value.len);
+    lua_pushlstring(lua, sample->value.ptr, sample->value.len);
     lua_pushinteger(lua, sample->rounds);
     lua_call(lua, 3, 0);
     return 0;
@@ -109,8 +107,10 @@ int main(int argc, char **argv)
         must(decoder_json(&schema, value, &output, &json, &why) == ERR_NONE);
     }
     print_us_each(start, rounds);
-    time_encoding(schema, (struct sample){json, value, rounds});
-    printf("%.*s\n", STR_ARG(json));
+    if (schema.type != REGISTRY_JSON) {
+        time_encoding(schema, (struct sample){json, value, rounds});
+    }
+    printf("\n%.*s\n", STR_ARG(json));
     arena_reset(&output);
     arena_reset(&input);
     return 0;

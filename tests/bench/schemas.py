@@ -175,9 +175,10 @@ def value_us(kind: str, form: bytes, value: bytes) -> list[list[float]]:
     turns = [subprocess.check_output(
         [OUT / "schemas", kind.upper(), base64.b64encode(form),
          base64.b64encode(b"\0\0\0\0\1" + value), str(int(ROUNDS * SCALE))],
-        timeout=120).split(maxsplit=4) for _ in range(PAIRS)]
-    expect(json.loads(turns[0][4]), VALUE, f"the decoded {kind}")
-    return [[float(turn[i]) for turn in turns] for i in range(4)]
+        timeout=120).splitlines() for _ in range(PAIRS)]
+    expect(json.loads(turns[0][1]), VALUE, f"the decoded {kind}")
+    return [[*map(float, times)] for times in
+            zip(*(turn[0].split() for turn in turns), strict=True)]
 
 
 def mask_row(kind: str, form: bytes) -> Row:
@@ -199,7 +200,7 @@ def values(broker: Broker) -> Iterator[Row]:
                          schemaType="PROTOBUF")["id"]
     file = base64.b64decode(
         broker.call(f"/schemas/ids/{number}?format=serialized")["schema"])
-    scan, *_ = value_us("JSON", b"{}", json.dumps(VALUE).encode())
+    scan, _ = value_us("JSON", b"{}", json.dumps(VALUE).encode())
     for kind, form in (("Avro", avro().encode()),
                        ("Protobuf", b"\x0a" + varint(len(file)) + file)):
         check, decode, *written = value_us(kind, form, encode(kind == "Avro"))

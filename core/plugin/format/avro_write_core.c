@@ -246,7 +246,7 @@ static bool put_allows(const struct avro_type *type, enum avro_kind kind)
     return type->kind == kind && type->logical == AVRO_PLAIN;
 }
 
-/* The registry tolerates a default that does not fit, which then is none. */
+/* False: the default does not fit its field, which the registry tolerates. */
 static bool put_default(struct avro_writer *w, const struct avro_member *field)
 {
     struct encoding *e = w->e;
@@ -319,7 +319,7 @@ static bool put_record(struct avro_writer *w, const struct avro_type *type,
         fits = put_field(w, field, value);
     }
     e->place = place.parent;
-    return (fits && (used == object->count || w->is_default)) ||
+    return (fits && (used >= object->count || w->is_default)) ||
            encoding_refuse_object(e, object, put_names(type));
 }
 

@@ -5,6 +5,8 @@
 #include "plugin/format/protobuf_core.h"
 #include "plugin/format/protobuf_standard_core.h"
 
+enum { EMIT_NUMBER_MAX = (1 << 29) - 1 };
+
 /* Protobuf's own JSON has numbers of 64 bits as strings. */
 static const struct convert_range emit_ranges[] = {
     [PROTOBUF_UNDEFINED] = {"a number or Base64", INT64_MIN, INT64_MAX, false},
@@ -303,6 +305,9 @@ static bool emit_field(struct encoding *e, const struct protobuf_field *field,
     if (value == NULL || emit_is_unset(e, field, value)) {
         return !field->is_required ||
                encoding_refuse(e, "it is required, but missing");
+    }
+    if (field->number < 1 || field->number > EMIT_NUMBER_MAX) {
+        return encoding_refuse(e, "the schema gives it an invalid number");
     }
     if (!str_is_null(field->oneof)) {
         if (!str_is_null(chosen[field->oneof_index])) {

@@ -4,6 +4,7 @@
  * JSON, which has no NaN and must decide whether {} is an array. */
 #include "plugin/tm/tm_schema_encode.h"
 
+#include "base/array.h"
 #include "plugin/format/encoder.h"
 #include "plugin/format/schema_cache.h"
 #include "plugin/lua/vm.h"
@@ -11,7 +12,7 @@
 #include <lauxlib.h>
 
 enum { ARGUMENT_SUBJECT = 1, ARGUMENT_VALUE, ARGUMENT_OPTIONS };
-enum { ENCODE_KEPT_BYTES = 4 << 10 };
+enum { ENCODE_KEPT_BYTES = 16 << 10, ENCODE_FEW_MEMBERS = 16 };
 
 struct encode_call {
     lua_State *lua;
@@ -23,6 +24,67 @@ struct encode_call {
 static void encode_take(struct encode_call *call,
                         const struct spelling_field *field, struct datum *out);
 
+static void encode_count_parts(struct encode_call *call, size_t count)
+{
+    call->parts += count;
+    if (call->parts > DATUM_PARTS_MAX) {
+        luaL_error(call->lua, "the value has more than %d parts; split it",
+                   DATUM_PARTS_MAX);
+    }
+}
+
+/* False: a key is not a string. */
+static bool encode_take_members(struct encode_call *call,
+                                struct spelling_field *member,
+                                struct datum *out)
+{
+    lua_State *lua = call->lua;
+    struct datum few[ENCODE_FEW_MEMBERS];
+    struct datum *parts = few;
+    size_t capacity = ARRAY_COUNT(few);
+
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+        struct datum *part =
+            ARRAY_PUSH(call->arena, parts, out->count, capacity);
+
+        if (lua_type(lua, -2) != LUA_TSTRING) {
+            return false;
+        }
+        member->name.ptr = lua_tolstring(lua, -2, &member->name.len);
+        *part = (struct datum){.name = member->name};
+        encode_count_parts(call, 1);
+        encode_take(call, member, part);
+    }
+    out->kind = out->count > 0 ? DATUM_OBJECT : DATUM_EMPTY;
+    out->parts = memcpy(arena_array(call->arena, out->count, sizeof(*parts)),
+                        parts, out->count * sizeof(*parts));
+    datum_sort(out);
+    return true;
+}
+
+/* False: the keys are not the numbers from 1 to n. */
+static bool encode_take_items(struct encode_call *call,
+                              struct spelling_field *item, struct datum *out)
+{
+    lua_State *lua = call->lua;
+    lua_Integer count;
+
+    if (!luajson_is_array(lua, lua_gettop(lua), &count)) {
+        return false;
+    }
+    encode_count_parts(call, (size_t)count);
+    out->kind = DATUM_ARRAY;
+    out->parts = arena_array(call->arena, (size_t)count, sizeof(*out));
+    for (item->index = 1; item->index <= count; item->index++) {
+        if (lua_rawgeti(lua, -1, item->index) == LUA_TNIL) {
+            return false;
+        }
+        encode_take(call, item, &out->parts[out->count++]);
+        lua_pop(lua, 1);
+    }
+    return true;
+}
+
 static void encode_take_table(struct encode_call *call,
                               const struct spelling_field *field,
                               struct datum *out)
@@ -30,40 +92,16 @@ static void encode_take_table(struct encode_call *call,
     lua_State *lua = call->lua;
     int table = lua_gettop(lua);
     struct spelling_field part = spelling_enter(lua, table, field);
-    size_t count = 0;
 
     vm_check_deadline(lua);
-    for (lua_pushnil(lua); lua_next(lua, table) != 0; lua_pop(lua, 1)) {
-        count++;
+    if (!(lua_rawlen(lua, table) > 0 ? encode_take_items(call, &part, out)
+                                     : encode_take_members(call, &part, out))) {
+        spelling_refuse(lua, field,
+                        "a table needs either strings or the numbers 1 to n as "
+                        "keys; for a map, use tostring(key)");
     }
-    call->parts += count;
-    if (call->parts > DATUM_PARTS_MAX) {
-        luaL_error(lua, "the value has more than %d parts; split it",
-                   DATUM_PARTS_MAX);
-    }
-    out->kind = count == lua_rawlen(lua, table) ? DATUM_ARRAY : DATUM_OBJECT;
-    if (count == 0 && !luajson_is_array(lua, table, &(lua_Integer){0})) {
-        out->kind = DATUM_EMPTY;
-    }
-    out->parts = arena_array(call->arena, count, sizeof(*out));
-    for (lua_pushnil(lua); lua_next(lua, table) != 0; lua_pop(lua, 1)) {
-        size_t at = out->count++;
-
-        if (out->kind == DATUM_OBJECT && lua_type(lua, -2) == LUA_TSTRING) {
-            out->parts[at].name = part.name = tm_check_str(lua, -2);
-        } else {
-            part.index = lua_isinteger(lua, -2) ? lua_tointeger(lua, -2) : 0;
-            at = (size_t)part.index - 1;
-            if (out->kind == DATUM_OBJECT || at >= count) {
-                spelling_refuse(lua, field,
-                                "a table needs either strings or the numbers 1 "
-                                "to n as keys; for a map, use tostring(key)");
-            }
-        }
-        encode_take(call, &part, &out->parts[at]);
-    }
-    if (out->kind == DATUM_OBJECT) {
-        datum_sort(out);
+    if (out->count == 0 && luajson_is_array(lua, table, &(lua_Integer){0})) {
+        out->kind = DATUM_ARRAY;
     }
 }
 

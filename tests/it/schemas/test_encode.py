@@ -26,19 +26,19 @@ import formats
 from formats import array, avro_bytes, logical
 from pipelines import Operator
 from records import batch, batches
-from registries import framed, record, serving_registry
+from registries import decoded, framed, record, serving_registry
 from serving import read, value_of
 
 pytestmark = pytest.mark.ours
 
 # The key has the subject and the options. "@NAME" is a value that JSON lacks.
 ENCODE = r"""
-local loop, wide = {}, {}
+local loop = {}
 loop[1] = loop
-for _ = 1, 60 do wide = { wide, wide } end
 local LUA = { nan = 0 / 0, inf = -1 / 0, sum = 0.1 + 0.2, big = 2.0 ^ 53,
   latin = "caf\xe9", key = { ["caf\xe9"] = 1 }, holes = { 1, nil, 3, x = 1 },
-  sparse = { [5] = 1 }, call = { f = print }, loop = loop, wide = wide }
+  sparse = { [5] = 1 }, call = { f = print }, loop = loop }
+assert(select(2, pcall(tm.schema.encode, "s", 1)):find "only in hooks")
 return { api = 1, on_produce = function(record)
   local value, call = LUA[record.value:sub(2)] or record:json(), record:key_json()
   return (select(2, pcall(tm.schema.encode, call[1], value, call[2])))
@@ -264,6 +264,8 @@ AVRO_CASES = [
     (record(a=("bytes", "\xff"), b=["int", "null"], c=(["float", "int"], 1),
             d=(record("Inner", e=("string", "x")), {}), f=("float", 0.5)),
      ({}, b"\2\xff\2\0\0\0\x80\x3f\2x\0\0\0\x3f")),
+    ({"namespace": "odd-name", **record(a=record("int", b=("int", 1)))},
+     ({"a": {}}, b"\2")),
     (["float", "double", "int", "long", "bytes", "string", COLOR],
      (1, b"\4\2"), (1 << 31, b"\6\x80\x80\x80\x80\x10"), ("RED", b"\x0c\0"),
      (1.0, b"\2" + struct.pack("d", 1)), ("AA==", b"\x0a\x08AA=="),
@@ -337,6 +339,24 @@ def test_json_is_validated(one):
     assert subject.encode({"n": 5}) == framed(second, b'{"n":5}')
     subject.check(b'{"n": 1.50}', b'{"n":1.50}')
     subject.check({"n": 0}, "n: must be at least 5")
+
+
+@pytest.mark.parametrize("kind, schema, blank", [
+    ("AVRO", record(code="string", n=("long", 0), ok="boolean", x="double",
+                    tags=(array("string"), []),
+                    home=["null", record("Home", zip="int")]), {"home": None}),
+    ("PROTOBUF", """syntax = "proto3"; message A { string code = 1; int64 n = 2;
+        bool ok = 3; double x = 4; repeated string tags = 5; Home home = 6; }
+        message Home { int32 zip = 1; }""", {})])
+def test_cells_get_the_types_of_their_fields(one, kind, schema, blank):
+    one.registry.register(kind + "-value", schema, kind)
+    one.run("topic", "create", kind)
+    one.run("produce", kind, "--csv", "--encode", data=(
+        'code,n,ok,x,tags,home.zip\n007,012,TRUE,.5,"[""a""]",+7\n,,0,1,,\n'))
+    assert decoded(one, kind) == [
+        {"code": "007", "n": 12, "ok": True, "x": 0.5, "tags": ["a"],
+         "home": {"zip": 7}},
+        {"code": "", "n": 0, "ok": False, "x": 1, "tags": [], **blank}]
 
 
 # --- versions and limits ---
