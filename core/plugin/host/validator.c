@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "metadata/model/registry_core.h"
 #include "plugin/host/plugin_globals.h"
-#include "plugin/host/plugin_shipped.h"
+#include "plugin/host/plugin_shipped_texts.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/tm_schema_encode.h"
 #include <lauxlib.h>
