@@ -92,15 +92,15 @@ static const struct args_option cli_produce_options[] = {
     {"key", "TEXT", "the key of every record"},
     {"header", "NAME=VALUE", "a header for every record; may be repeated"},
     {"records", NULL,
-     "lines are records in JSON, as `consume --json` prints\n"
-     "them: value, and perhaps key, headers, timestamp"},
+     "lines are records in JSON, as from `consume --json`:\n"
+     "value, and perhaps key, headers, timestamp"},
     {"encode", NULL,
-     "turn JSON into the format of the subject TOPIC-value,\n"
-     "and keys into that of TOPIC-key if it exists"},
+     "write JSON in the format of the subject TOPIC-value,\n"
+     "and keys in that of TOPIC-key if it exists"},
     {"message", "NAME", "with --encode: the Protobuf message of the values"},
     {"csv", NULL, "each row below the header becomes a JSON object"},
     {"key-column", "COLUMN", "with --csv: the key; may be repeated"},
-    {"text", "COLUMN", "with --csv: keep its numbers as text; may be repeated"},
+    {"text", "COLUMN", "with --csv: a column of text; may be repeated"},
     {"file", "FILE", "send this whole file as one value"},
     {"from-line", "N", "start at this line of the input"},
     {"partition", "N", "the partition (default: by key, or by turns)"},

@@ -75,7 +75,7 @@ void lane_host_answer(struct job *job, enum err err, bool moved, int64_t offset)
         refusal_copy(&job->refusal, asker->rules.keep, &asker->refusal);
     } else if (!err && !job->is_busy) {
         asker->refusal.report =
-            arena_str(asker->rules.keep, job->refusal.report);
+            arena_str(asker->rules.keep, sift_get_report(job, moved));
     }
     if (!job->is_busy) {
         lane_host_answer_now(job);

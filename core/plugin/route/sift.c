@@ -350,6 +350,11 @@ static enum err sift_split(struct sift *sift)
     return sift_cut(sift);
 }
 
+static bool sift_wants_report(const struct job *job)
+{
+    return str_eq(job->asker->software, STR_LIT("tidemark-cli"));
+}
+
 /* Kafka's protocol cannot say that an accepted batch has lost records. So our
  * own client gets this JSON as the "error message" of its success. */
 static void sift_report(const struct sift *sift)
@@ -358,7 +363,7 @@ static void sift_report(const struct sift *sift)
     int32_t dropped = 0;
     int32_t first = 0;
 
-    if (!str_eq(sift->asker->software, STR_LIT("tidemark-cli"))) {
+    if (!sift_wants_report(sift->job)) {
         return;
     }
     for (int32_t i = 0; i < sift->plan.count; i++) {
@@ -375,6 +380,16 @@ static void sift_report(const struct sift *sift)
             JSON_IF(letters > 0, JSON_NUMBER("index", first),
                     JSON_TEXT("reason", sift->memo.causes[first].reason)));
     }
+}
+
+struct str sift_get_report(const struct job *job, bool is_split)
+{
+    /* The counts were lost with the first answer. */
+    if (is_split && job->request.is_duplicate && sift_wants_report(job) &&
+        (job->dead_letters != NULL || sift_has_serializers(job))) {
+        return STR_LIT("{\"repeated\":true}");
+    }
+    return job->refusal.report;
 }
 
 void sift_decide(struct job *job)

@@ -17,6 +17,9 @@ bool sift_is_needed(const struct job *job);
 void sift_decide(struct job *job);
 /* Cuts a retried batch into the parts of its receipt (job_take_receipt()). */
 void sift_repeat(struct job *job);
+/* The refusal.report for the answer to an accepted batch. On the lane's loop.
+ */
+struct str sift_get_report(const struct job *job, bool is_split);
 
 /* --- private to sift*.c --- */
 

@@ -445,6 +445,7 @@ static void sender_take_report(struct sender *sender, struct sender_part *part,
         report->dead_letters += letters;
         report->dropped += dropped;
         report->is_changed |= jsontree_member(row, "changed")->whole != 0;
+        report->is_incomplete |= jsontree_member(row, "repeated")->whole != 0;
         part->diverted += letters + dropped;
     }
     arena_reset(&arena);

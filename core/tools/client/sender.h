@@ -73,12 +73,13 @@ struct sender_refusal {
 };
 struct sender_refusal sender_refused(const struct sender *sender);
 /* The effect of the topic's plugins on the acknowledged records. A broker does
- * not report it with acks=0, nor again for a repeated batch. */
+ * not report it with acks=0. */
 struct sender_report {
     int64_t dead_letters;
     int64_t dropped;
-    bool is_changed; /* some records are not stored as they were sent */
-    int64_t line;    /* of the first dead letter */
+    bool is_incomplete; /* the counts lack a batch that was sent twice */
+    bool is_changed;    /* some records are not stored as they were sent */
+    int64_t line;       /* of the first dead letter */
     struct why reason;
 };
 const struct sender_report *sender_report(const struct sender *sender);

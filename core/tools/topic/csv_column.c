@@ -8,6 +8,9 @@
 
 /* Readers that parse JSON into floats would round longer integers. */
 enum { COLUMN_DIGITS_MAX = 15 };
+/* Spreadsheets count days from 1900. These are their years 2000 to 2050, which
+ * as Avro's dates would be 70 years later. */
+enum { COLUMN_SERIAL_MIN = 36526, COLUMN_SERIAL_MAX = 55153 };
 
 /* How a cell spells a number. */
 struct column_number {
@@ -107,11 +110,16 @@ static const char *column_to_number(const struct csv_column *column,
 {
     struct column_number number = column_read_number(column);
     size_t sign = column->cell.ptr[0] == '-' ? 1 : 0;
+    int64_t whole;
     char *text;
 
     if (!number.is_valid) {
-        /* The encoder also takes dates and NaN, and refuses the rest. */
-        return field->is_binary ? NULL : "is not a number";
+        /* The encoder reads dates and times. */
+        return field->is_time ? NULL : "is not a number";
+    }
+    if (field->is_date && str_to_i64(column->cell, &whole) &&
+        whole >= COLUMN_SERIAL_MIN && whole <= COLUMN_SERIAL_MAX) {
+        return "looks like a spreadsheet's serial number, not like 2026-11-25";
     }
     if (number.is_code && field->type == CSV_UNTYPED) {
         return "would lose characters as a number";

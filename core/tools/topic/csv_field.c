@@ -26,7 +26,13 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind == AVRO_BOOLEAN) {
         field_allow(field, CSV_BOOL);
     } else if (type->kind <= AVRO_DOUBLE || type->logical == AVRO_DECIMAL) {
+        struct str name = type->logical_name;
+
         field_allow(field, CSV_NUMBER);
+        field->is_time = name.len > 0 && type->logical == AVRO_PLAIN;
+        field->is_date = field->is_time &&
+                         !str_eq(name, STR_LIT("time-millis")) &&
+                         !str_eq(name, STR_LIT("time-micros"));
     } else if (type->kind == AVRO_RECORD || type->kind >= AVRO_ARRAY) {
         field_allow(field, CSV_NESTED);
         field->avro = type->kind == AVRO_RECORD ? type : field->avro;

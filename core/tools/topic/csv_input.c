@@ -80,8 +80,10 @@ static enum err csv_input_extend(struct csv_input *csv, struct why *why)
         all = lines_peek(lines);
     } while (!err && !lines->over && all.len < wanted &&
              !lines_wait(CSV_MORE_MS));
-    while (!lines->over && all.len > 0 && all.ptr[all.len - 1] != '\n') {
-        all.len--;
+    if (!lines->over && all.len > 0) {
+        const char *last = memrchr(all.ptr, '\n', all.len);
+
+        all.len = last == NULL ? 0 : (size_t)(last + 1 - all.ptr);
     }
     csv->text = all;
     csv->table.is_unicode |= text_is_utf16(&lines->text);

@@ -109,6 +109,11 @@ void produce_report(const struct produce_job *job, bool has_failed)
         print_field(stderr, str_of(report->reason.text));
         fprintf(stderr, "; see `tidemark dlq show %s`\n", topic);
     }
+    if (report->is_incomplete) {
+        fprintf(stderr, "note: an answer of the broker was lost, so the count "
+                        "of records may include dead letters or dropped "
+                        "records; see `tidemark plugin stats`\n");
+    }
     if (args_has(args, "json")) {
         produce_print_json(job, stored);
     } else {

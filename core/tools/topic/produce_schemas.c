@@ -3,40 +3,31 @@
 #include "tools/cli/cli_schemas.h"
 #include "tools/topic/produce_job.h"
 
-static void *produce_take_memory(void *arena, size_t bytes)
-{
-    return arena_alloc(arena, bytes);
-}
-
-/* The field for a whole key or value. If the schema or its message cannot be
- * loaded, the encoder says so at the first row. schema: may be NULL. */
-static struct csv_field produce_load_field(const struct registry_schema *schema,
+/* The field for a whole key or value. The cache has room for both schemas, and
+ * gets no others before the header is read. If a schema cannot be loaded, the
+ * encoder says so at the first row. */
+static struct csv_field produce_load_field(const struct record_subject *subject,
                                            struct str message,
                                            struct arena *arena)
 {
-    const struct format_memory memory = {produce_take_memory, arena};
-    const struct csv_field none = {.is_binary = schema != NULL &&
-                                                schema->type != REGISTRY_JSON};
-    const struct avro_type *avro;
-    struct protobuf_scope file;
+    const struct registry_schema *schema = subject->newest;
+    const struct loaded_schema *loaded;
     struct jsontree *form;
-    struct why why;
 
-    if (schema != NULL && schema->type == REGISTRY_PROTOBUF) {
-        return protobuf_schema_load_registered(schema->form, &memory, &file,
-                                               &why)
-                   ? none
-                   : csv_field_of_protobuf(protobuf_write_find(&file, message));
+    if (schema == NULL || schema->type == REGISTRY_JSON) {
+        return schema == NULL ||
+                       jsontree_parse(schema->form, arena, &form, NULL)
+                   ? (struct csv_field){.type = CSV_UNTYPED}
+                   : csv_field_of_json(form);
     }
-    if (schema == NULL || jsontree_parse(schema->form, arena, &form, &why)) {
-        return none;
+    loaded = schema_cache_load_detailed(subject->registry, schema);
+    if (loaded->fault != NULL) {
+        return (struct csv_field){.is_binary = true};
     }
-    if (schema->type == REGISTRY_JSON) {
-        return csv_field_of_json(form);
-    }
-    return avro_schema_load_registered(form, NULL, 0, &memory, &avro, &why)
-               ? none
-               : csv_field_of_avro(avro);
+    return schema->type == REGISTRY_AVRO
+               ? csv_field_of_avro(loaded->avro)
+               : csv_field_of_protobuf(
+                     protobuf_write_find(&loaded->protobuf, message));
 }
 
 static enum err produce_open_encoder(struct produce_job *job, struct why *why)
@@ -64,10 +55,10 @@ static enum err produce_open_encoder(struct produce_job *job, struct why *why)
     }
     schema_lookup_fini(&lookup);
     if (!err && encoder->is_text) {
-        job->csv.record.value.field = produce_load_field(
-            encoder->value.newest, encoder->message, args->arena);
+        job->csv.record.value.field =
+            produce_load_field(&encoder->value, encoder->message, args->arena);
         job->csv.record.key.field =
-            produce_load_field(encoder->key.newest, STR_NULL, args->arena);
+            produce_load_field(&encoder->key, STR_NULL, args->arena);
     }
     if (!err && encoder->key.versions > 1) {
         fprintf(stderr,

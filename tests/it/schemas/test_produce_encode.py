@@ -15,7 +15,9 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
 from confluent_kafka.serialization import SerializationContext
 
 import secure
+from commands import command
 from formats import compile_proto, message_class
+from proxy import Cut, Proxy
 from registries import record, serving_registry
 
 pytestmark = pytest.mark.ours
@@ -50,7 +52,7 @@ ODD = """return { api = 1, kind = "serializer", name = "odd",
   end }"""
 TO_AVRO = """return { api = 1, kind = "serializer", name = "to-avro",
   version = "1.0.0", on_produce = function(record)
-    record.value = tm.schema.encode("converted-value", record:json())
+    return tm.schema.encode("converted-value", record:json())
   end }"""
 
 
@@ -123,6 +125,8 @@ def test_cells_fill_logical_types(site):
     rows = "day;due\n2026-01-02;12345678901234567890,1\n"
     said = encode(site, "bills", "--csv", data=rows + "1;0,125", code=1)
     assert "line 3" in said and "due" in said and "nothing was" in said
+    for row, fault in ("46024;1", "serial number"), ("1;n/a", '"n/a" is not'):
+        assert fault in encode(site, "bills", "--csv", data=rows + row, code=1)
     encode(site, "bills", "--csv", data=rows)
     assert read(site, "bills") == [{
         "day": datetime.date(2026, 1, 2),
@@ -198,7 +202,7 @@ def test_the_result_counts_only_stored_records(site):
 
     out, said = produce("dead_letter")
     assert out == '3 records to topic "odd", 2 dead letters to "odd.dlq"\n'
-    assert "line 3 became the first dead letter: n is even" in said
+    assert "line 3 became the first dead letter" in said and "is even" in said
     assert site.rows("produce", "odd", '{"n":0}')[0]["dead_letters"] == 1
     result = json.loads(produce("drop", "--json")[0])
     assert (result["records"], result["dropped"]) == (3, 2)
@@ -207,6 +211,21 @@ def test_the_result_counts_only_stored_records(site):
     assert "line 3 was not" in said and "line 5 was not" in said
     assert "the other lines up to 6 are written" in said
     assert sorted(stored(site, "odd", "key")) == sorted([b"1", b"3", b"5"] * 3)
+
+
+def test_a_count_after_a_lost_answer_gets_a_note(site):
+    answers = []
+
+    def lose_the_first(answer):
+        answers.append(answer)
+        if len(answers) == 1:
+            raise Cut
+
+    site.declare("lost", '{ "odd", on_error = "dead_letter" }')
+    with Proxy(site.broker.bootstrap,
+               answers={"Produce": lose_the_first}) as proxy:
+        assert "may include dead letters" in command(
+            "produce", "lost", '{"n":2}', "--server", proxy.bootstrap).stderr
 
 
 def test_a_remote_user_needs_only_the_right_to_write():
