@@ -254,8 +254,10 @@ int tm_schema_encode(lua_State *lua)
     struct str bytes;
     struct why why;
 
-    luaL_argcheck(lua, !lua_isnoneornil(lua, ARGUMENT_VALUE), ARGUMENT_VALUE,
-                  "the value is nil; for a null, use tm.NULL");
+    if (lua_isnoneornil(lua, ARGUMENT_VALUE)) {
+        return luaL_error(lua, "the value is nil: the record may not be JSON; "
+                               "for a null, use tm.NULL");
+    }
     if (arena_used_bytes(call.arena) > ENCODE_KEPT_BYTES) {
         arena_reset(call.arena);
     }
