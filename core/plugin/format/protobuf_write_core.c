@@ -439,15 +439,16 @@ bool protobuf_write(struct encoding *e, const struct protobuf_scope *file,
                     struct str name, const struct datum *value)
 {
     const struct protobuf_type *type = protobuf_write_find(file, name);
+    const struct protobuf_type *first = protobuf_write_find(file, STR_NULL);
 
-    if (file->count == 0) {
+    if (first == NULL) {
         return encoding_refuse(e, "the schema has no message");
     }
     if (type == NULL || type->is_map_entry) {
         return encoding_refuse(e,
                                "the message \"%.*s\" is unknown or ambiguous; "
                                "write a full name, such as \"%.*s\"",
-                               STR_ARG(name), STR_ARG(file->messages[0]->name));
+                               STR_ARG(name), STR_ARG(first->name));
     }
     emit_indexes(&e->writer, type, 0);
     if (emit_message(e, type, value)) {
