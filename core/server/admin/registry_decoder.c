@@ -3,61 +3,54 @@
  * asks. Any user may read all schemas, so only the topic needs a right. */
 #include "server/admin/live.h"
 
+#include "base/array.h"
 #include "base/map.h"
 #include "plugin/format/schema_references.h"
 #include "server/api/api.h"
 
+/* The versions of a subject can exceed a connection's buffer, so they are
+ * listed first, and written as fast as the caller reads. */
 struct decoder_answer {
     struct admin_call *call;
     const struct registry *registry;
+    bool is_for_writer; /* it needs whole subjects, and references */
+    struct registry_version *versions;
+    size_t count;
+    size_t next;
+    struct map listed; /* those versions, by their addresses */
     struct map written_ids;
 };
 
-static void decoder_write_schema(struct decoder_answer *answer, int32_t id)
+/* version: an item of the registry. */
+static void decoder_list(struct decoder_answer *answer,
+                         const struct registry_version *version)
 {
-    const struct registry_schema *schema =
-        registry_find_schema(answer->registry, id);
+    uintptr_t address = (uintptr_t)version;
 
-    if (schema != NULL && map_put(&answer->written_ids,
-                                  str_sub(&id, sizeof(id)), answer) == NULL) {
-        ADMIN_ROW(answer->call, JSON_NUMBER("id", id),
-                  JSON_WORD("type", registry_type_name(schema->type)),
-                  JSON_TEXT("fingerprint", schema->fingerprint),
-                  JSON_TEXT("text", schema->text),
-                  JSON_TEXT("references", schema->references),
-                  JSON_BASE64("form_base64", schema->form));
+    if (map_put(&answer->listed, str_sub(&address, sizeof(address)), answer) ==
+        NULL) {
+        *ARRAY_PUSH_LEAN(&answer->call->arena, answer->versions,
+                         answer->count) = *version;
     }
-}
-
-static void decoder_write_version(struct decoder_answer *answer,
-                                  const struct registry_version *version)
-{
-    decoder_write_schema(answer, version->schema_id);
-    ADMIN_ROW(answer->call, JSON_NUMBER("id", version->schema_id),
-              JSON_TEXT("subject", version->subject),
-              JSON_NUMBER("version", version->version),
-              JSON_BOOL("deleted", version->is_deleted));
 }
 
 /* Avro's form lacks defaults and aliases, so writers read all the texts. */
-static void decoder_write_references(struct decoder_answer *answer, int32_t id)
+static void decoder_list_references(struct decoder_answer *answer,
+                                    const struct registry_schema *schema)
 {
-    const struct registry_schema *schema =
-        registry_find_schema(answer->registry, id);
-    struct schema_references all = {0};
     struct arena arena = {0};
+    struct schema_references all =
+        schema_references_of(answer->registry, schema, &arena);
 
-    if (schema != NULL && schema->type == REGISTRY_AVRO) {
-        all = schema_references_of(answer->registry, schema, &arena);
-    }
     for (size_t i = 0; i < all.count; i++) {
-        decoder_write_version(answer, &all.versions[i]);
+        decoder_list(answer, registry_find(answer->registry, REGISTRY_VERSIONS,
+                                           &all.versions[i]));
     }
     arena_reset(&arena);
 }
 
-static void decoder_write_subject(struct decoder_answer *answer,
-                                  struct str subject)
+static void decoder_list_subject(struct decoder_answer *answer,
+                                 struct str subject)
 {
     const struct registry *registry = answer->registry;
     const struct registry_version first = {.subject = subject};
@@ -66,14 +59,12 @@ static void decoder_write_subject(struct decoder_answer *answer,
 
     while ((at = registry_at(registry, REGISTRY_VERSIONS, place++)) != NULL &&
            str_eq(at->subject, subject)) {
-        decoder_write_version(answer, at);
-        decoder_write_references(answer, at->schema_id);
+        decoder_list(answer, at);
     }
 }
 
-/* Older commands ask without versions, and take each row for one of this id. */
-static void decoder_write_id(struct decoder_answer *answer, int32_t id,
-                             bool with_versions)
+/* An older command takes each row for a live version with this id. */
+static void decoder_list_uses(struct decoder_answer *answer, int32_t id)
 {
     const struct registry *registry = answer->registry;
     const struct registry_version first = {.schema_id = id};
@@ -81,23 +72,71 @@ static void decoder_write_id(struct decoder_answer *answer, int32_t id,
     const struct registry_version *use;
     struct str last = STR_NULL;
 
-    decoder_write_schema(answer, id);
     while ((use = registry_at(registry, REGISTRY_USES, place++)) != NULL &&
            use->schema_id == id) {
-        if (with_versions && !str_eq(use->subject, last)) {
-            decoder_write_subject(answer, use->subject);
-        } else if (!with_versions && !use->is_deleted) {
-            decoder_write_version(answer, use);
+        if (answer->is_for_writer && !str_eq(use->subject, last)) {
+            decoder_list_subject(answer, use->subject);
+        } else if (!use->is_deleted) {
+            decoder_list(answer, use);
         }
         last = use->subject;
     }
+}
+
+static void decoder_write_schema(struct decoder_answer *answer, int32_t id)
+{
+    const struct registry_schema *schema =
+        registry_find_schema(answer->registry, id);
+
+    if (schema == NULL || map_put(&answer->written_ids,
+                                  str_sub(&id, sizeof(id)), answer) != NULL) {
+        return;
+    }
+    ADMIN_ROW(answer->call, JSON_NUMBER("id", id),
+              JSON_WORD("type", registry_type_name(schema->type)),
+              JSON_TEXT("fingerprint", schema->fingerprint),
+              JSON_TEXT("text", schema->text),
+              JSON_TEXT("references", schema->references),
+              JSON_BASE64("form_base64", schema->form));
+    if (answer->is_for_writer && schema->type == REGISTRY_AVRO) {
+        decoder_list_references(answer, schema);
+    }
+}
+
+static bool decoder_write_next(struct admin_call *call)
+{
+    struct decoder_answer *answer = call->own;
+    struct registry_version version;
+
+    if (answer->next == answer->count) {
+        return false;
+    }
+    version = answer->versions[answer->next++];
+    decoder_write_schema(answer, version.schema_id);
+    ADMIN_ROW(call, JSON_NUMBER("id", version.schema_id),
+              JSON_TEXT("subject", version.subject),
+              JSON_NUMBER("version", version.version),
+              JSON_BOOL("deleted", version.is_deleted));
+    return true;
+}
+
+static void decoder_end(struct admin_call *call)
+{
+    struct decoder_answer *answer = call->own;
+
+    map_fini(&answer->listed);
+    map_fini(&answer->written_ids);
+    admin_done(call);
 }
 
 void registry_decoder(struct admin_call *call)
 {
     const struct jsontree *id = admin_member(call, "id");
     const struct jsontree *versions = admin_member(call, "versions");
-    struct decoder_answer answer = {.call = call};
+    struct str subject = admin_text(call, "subject");
+    struct decoder_answer *answer =
+        ARENA_NEW(&call->arena, struct decoder_answer);
+    const struct registry *registry;
     struct decoder decoder;
 
     if (!admin_require_topic(call, ACL_DESCRIBE)) {
@@ -105,20 +144,23 @@ void registry_decoder(struct admin_call *call)
     }
     decoder = api_decoder(controller_image(call->options->controller),
                           admin_text(call, "topic"), &call->arena);
-    answer.registry = decoder.registry;
-    ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(answer.registry)),
-              JSON_NUMBER("last_id", answer.registry == NULL
-                                         ? 0
-                                         : answer.registry->last_id),
+    registry = decoder.registry;
+    *answer = (struct decoder_answer){
+        .call = call,
+        .registry = registry,
+        .is_for_writer =
+            subject.len > 0 || (versions != NULL && versions->whole != 0)};
+    ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(registry)),
+              JSON_NUMBER("last_id", registry == NULL ? 0 : registry->last_id),
               JSON_BOOL("decodes", !decoder.is_off),
               JSON_BOOL("gives_subjects", true));
     if (id != NULL && id->whole == (int32_t)id->whole) {
-        decoder_write_id(&answer, (int32_t)id->whole,
-                         versions != NULL && versions->whole != 0);
+        decoder_write_schema(answer, (int32_t)id->whole);
+        decoder_list_uses(answer, (int32_t)id->whole);
     }
-    if (admin_text(call, "subject").len > 0) {
-        decoder_write_subject(&answer, admin_text(call, "subject"));
+    if (subject.len > 0) {
+        decoder_list_subject(answer, subject);
     }
-    map_fini(&answer.written_ids);
-    admin_done(call);
+    call->own = answer;
+    admin_rows(call, decoder_write_next, decoder_end);
 }

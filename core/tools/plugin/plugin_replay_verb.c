@@ -253,6 +253,7 @@ static void replay_topic(struct replay_job *job, int64_t last)
                                   job->lookup_schemas, &job->arena);
     }
     err = err ? err : replay_read(job, &cli->why);
+    err = err ? err : schema_lookup_check(&job->schemas, &cli->why);
     emits_flush(&job->emits);
     if (!client_stop && !cli_check(cli, err)) {
         return;

@@ -34,7 +34,7 @@ EXPECTED = {
     "views adults": ("born", "dddddddd dd ddd"),
     "README sum": ("total", "!1111!!! !! !!!"),
     "pipelines split": ("items", "!!!!!!!! !! !!!"),
-    "pipelines enrich": ("customer", "111!!!!! 11 !!!"),
+    "pipelines enrich": ("customer", "111!!!11 11 !!!"),
     "pipelines count": ("page", "00000!!! !! !!!"),
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
@@ -111,7 +111,9 @@ def test_an_example_is_right_for_any_json(tmp_path, name):
              *(f"--option={option}" for option in options)], cwd=tmp_path,
             input=lines, text=True, capture_output=True,
             timeout=100, check=False)
-        assert re.fullmatch(r"(.* tm.lookup returns nil.*\n)?", done.stderr)
+        assert re.fullmatch(
+            r"(.* (tm.lookup returns nil|only the `schemas`).*\n)?",
+            done.stderr)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
     (checked,) = run("check")

@@ -4,8 +4,11 @@ import uuid
 
 import pytest
 
+import calls
 import formats
+import secure
 from pipelines import Operator
+from records import batch
 from registered import Clients, plain
 from registries import framed, record, serving_registry
 from waiting import until
@@ -223,3 +226,44 @@ def test_one_apply_declares_a_schema_and_its_writer(case):
     assert "warning" not in plan
     assert case.read_avro(case.op.read(case.name + ".out", 1)[0]) == {
         "name": "Ada"}
+
+
+def test_a_worker_gets_the_defaults_of_a_referenced_schema(one, case):
+    one.registry.register("inner", record("Inner", n=("int", 7)))
+    one.registry.register(
+        case.name + ".out-value", record(inner="Inner"),
+        references=[{"name": "Inner", "subject": "inner", "version": 1}])
+    case.apply(ENCODE)
+    case.ask({"inner": {}})
+    assert case.op.read(case.name + ".out", 1)[0]["decoded"] == (
+        '{"inner":{"n":7}}')
+
+
+@pytest.mark.slow
+def test_a_subject_may_exceed_the_buffer_of_a_connection(one, case):
+    for n in range(12):
+        one.registry.register(case.name + ".out-value",
+                              USER | {"name": f"U{n}", "doc": "x" * 800_000})
+    case.apply(ENCODE)
+    case.ask({"name": "Ada"})
+    assert case.op.read(case.name + ".out", 1)[0]["decoded"] == '{"name":"Ada"}'
+
+
+def test_a_remote_replay_needs_only_the_right_to_read(tmp_path):
+    script = tmp_path / "find.lua"
+    script.write_text("""return { api = 2, on_record = function()
+      local name = tm.schema.decode(tm.lookup("users", "k"))
+      tm.emit { value = tm.schema.encode("s", name .. "!") }
+    end }""")
+    with secure.running() as broker:
+        broker.add_user("ann")
+        broker.run("acl", "allow", "User:ann", "read", "--topic", "users")
+        with broker.connect(secure.BOSS) as raw:
+            calls.verb(raw, "registry.request", method="POST",
+                       target="/subjects/s/versions",
+                       body=json.dumps({"schema": '"string"'}))
+            calls.create(raw, "users")
+            calls.append(raw, "users", batch([framed(1, b"\6Ada")],
+                                             key=framed(1, b"\2k")))
+        assert 'AVRO "Ada!"' in broker.remote("ann").run(
+            "plugin", "replay", script, "--topic", "users")[1]
