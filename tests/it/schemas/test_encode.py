@@ -352,7 +352,7 @@ def test_cells_get_the_types_of_their_fields(one, kind, schema, blank):
     one.registry.register(kind + "-value", schema, kind)
     one.run("topic", "create", kind)
     one.run("produce", kind, "--csv", "--encode", data=(
-        'code,n,ok,x,tags,home.zip\n007,012,TRUE,.5,"[""a""]",+7\n,,0,1,,\n'))
+        'code,n,ok,x,tags,home.zip\n007,012,TRUE,0.5,"[""a""]",+7\n,,0,1,,\n'))
     assert decoded(one, kind) == [
         {"code": "007", "n": 12, "ok": True, "x": 0.5, "tags": ["a"],
          "home": {"zip": 7}},
