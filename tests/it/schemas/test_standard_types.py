@@ -12,7 +12,8 @@ from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.schema_registry.common.protobuf import decimal_to_protobuf
 from confluent_kafka.schema_registry.confluent import meta_pb2
-from confluent_kafka.schema_registry.confluent.type import decimal_pb2, variant_pb2
+from confluent_kafka.schema_registry.confluent.type import (
+    decimal_pb2, variant_pb2)
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
@@ -31,7 +32,8 @@ FILES = [meta_pb2.DESCRIPTOR, variant_pb2.DESCRIPTOR, *(
     for module in pkgutil.iter_modules(google.type.__path__))]
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 28, "scale": 2}
 BIG = "12345678901234567890.0"
-TOTALS = ["-20.00", "12.50", "993.60", "1000.00", "1998.52", BIG + "1", BIG + "2"]
+TOTALS = ["-20.00", "12.50", "993.60", "1000.00", "1998.52",
+          BIG + "1", BIG + "2"]
 PRICE = """syntax = "proto3"; import "confluent/type/decimal.proto";
     message Price { confluent.type.Decimal d = 1; }"""
 
@@ -43,7 +45,8 @@ def message_class(name, **types):
         name=f"{name}.proto", syntax="proto3",
         dependency=[it.name for it in [*FILES, decimal_pb2.DESCRIPTOR]])
     fields = file.message_type.add(name=name).field
-    enums = {it.full_name for of in FILES for it in of.enum_types_by_name.values()}
+    enums = {it.full_name for of in FILES
+             for it in of.enum_types_by_name.values()}
     for number, (field, kind) in enumerate(types.items(), 1):
         fields.add(name=field, number=number, type_name="." + kind,
                    label="LABEL_OPTIONAL",
@@ -64,7 +67,8 @@ def send(one, topic, values, serializer=None):
 
 
 def decoded(one, topic):
-    return [json.loads(row.get("decoded", "null")) for row in one.consume(topic)]
+    return [json.loads(row.get("decoded", "null"))
+            for row in one.consume(topic)]
 
 
 @pytest.fixture(scope="module")
@@ -80,17 +84,19 @@ def one(tmp_path_factory):
              "items": [{"price": Decimal(it)}]} for it in TOTALS],
             AvroSerializer(made.client, json.dumps(schema)))
         sale = message_class("Sale", total="confluent.type.Decimal",
-                             rate="google.type.Decimal", paid="google.type.Money")
+                             rate="google.type.Decimal",
+                             paid="google.type.Money")
         send(made, "proto", [
             sale(total=decimal_to_protobuf(Decimal(it), 2), rate={"value": it},
                  paid={"currency_code": "EUR" if it == "12.50" else "USD"})
             for it in TOTALS], ProtobufSerializer(sale, made.client))
-        send(made, "json", [json.dumps({"total": it}).encode() for it in TOTALS])
+        send(made, "json",
+             [json.dumps({"total": it}).encode() for it in TOTALS])
         yield made
 
 
 def fill(luck, message):
-    """Sets every field, in random order so that each member of a oneof wins."""
+    """Sets every field, in random order because of oneofs."""
     fields = list(message.DESCRIPTOR.fields)
     for field in luck.sample(fields, len(fields)):
         value = getattr(message, field.name)
@@ -109,7 +115,8 @@ def fill(luck, message):
 
 def test_every_standard_type_is_decoded_from_a_descriptor_and_from_text(one):
     types = {it.name.lower(): it.full_name for file in FILES for it in [
-        *file.message_types_by_name.values(), *file.enum_types_by_name.values()]}
+        *file.message_types_by_name.values(),
+        *file.enum_types_by_name.values()]}
     kind, luck = message_class("Standard", **types), random.Random(1)
     values = [kind(), *(fill(luck, kind()) for _ in range(60))]
     assert len({it.month for it in values}) == 13
@@ -120,27 +127,34 @@ def test_every_standard_type_is_decoded_from_a_descriptor_and_from_text(one):
     assert decoded(one, "compiled") == wanted
 
     imports = "".join(f'import "{file.name}";' for file in FILES)
-    fields = "".join(f"{types[name]} {name} = {n};" for n, name in enumerate(types, 1))
+    fields = "".join(f"{types[name]} {name} = {n};"
+                     for n, name in enumerate(types, 1))
     schema_id = one.registry.register(
-        "text", f'syntax = "proto3"; {imports} message T {{ {fields} }}', "PROTOBUF")
+        "text", f'syntax = "proto3"; {imports} message T {{ {fields} }}',
+        "PROTOBUF")
     send(one, "text", [framed(schema_id, data[5:]) for data in sent])
     assert decoded(one, "text") == wanted
 
-    one.run("produce", "compiled", "--encode", data="\n".join(map(json.dumps, wanted)))
-    assert [kind.FromString(data[6:]) for _, data in read(one, "compiled")] == values * 2
+    one.run("produce", "compiled", "--encode",
+            data="\n".join(map(json.dumps, wanted)))
+    assert [kind.FromString(data[6:])
+            for _, data in read(one, "compiled")] == values * 2
 
 
 def test_a_protobuf_decimal_is_text(one):
-    kind, luck = message_class("Price", d="confluent.type.Decimal"), random.Random(1)
+    kind = message_class("Price", d="confluent.type.Decimal")
+    luck = random.Random(1)
     pairs = [(0, -3), (0, 2), (-2**1023, -300), (-2**1023, 300), *(
-        (formats.make_integer(luck, 100), luck.randint(-5, 35)) for _ in range(99))]
-    cases = {kind(d={"value": n.to_bytes(128 if abs(scale) == 300 else 13, signed=True),
+        (formats.make_integer(luck, 100), luck.randint(-5, 35))
+        for _ in range(99))]
+    cases = {kind(d={"value": n.to_bytes(128, signed=True),
                      "scale": scale}).SerializeToString():
              f"{Decimal(f'{n}e{-scale}'):f}" for n, scale in pairs}
     cases |= {b"\n\0": "0", b"\n\2\x18\1\n\3\n\1\7": "0.7"}  # empty; merged
     for data, scale in (b"\1" * 129, 0), (b"\1", 301), (b"\1", -2**31):
         cases[kind(d={"value": data, "scale": scale}).SerializeToString()] = {
-            "value": base64.b64encode(data).decode(), "precision": 0, "scale": scale}
+            "value": base64.b64encode(data).decode(), "precision": 0,
+            "scale": scale}
     schema_id = one.registry.register("price", PRICE, "PROTOBUF")
     send(one, "price", [framed(schema_id, b"\0" + data) for data in cases])
     assert [it["d"] for it in decoded(one, "price")] == [*cases.values()]
@@ -150,7 +164,8 @@ def test_a_reference_replaces_a_standard_file(one):
     one.registry.register("mine", """syntax = "proto3"; package confluent.type;
         message Decimal { string digits = 1; }""", "PROTOBUF")
     schema_id = one.registry.register("own", PRICE, "PROTOBUF", references=[
-        {"name": "confluent/type/decimal.proto", "subject": "mine", "version": 1}])
+        {"name": "confluent/type/decimal.proto", "subject": "mine",
+         "version": 1}])
     send(one, "own", [framed(schema_id, b"\0\n\3\n\0017")])
     assert decoded(one, "own") == [{"d": {"digits": "7"}}]
 
@@ -168,7 +183,8 @@ def test_only_bytes_at_the_top_have_no_length(one):
 def test_views_compare_decimals_as_numbers_and_strings_as_text(one):
     tests = {"{ min = 1000 }": [3, 4, 5, 6], '{ min = "1000" }': [3, 4, 5, 6],
              '{ min = "200", max = "1000" }': [2, 3], "{ max = -3.5 }": [0],
-             f'{{ min = "{BIG}2" }}': [6], '{ 12.5, "1000", "993.60" }': [1, 2, 3],
+             f'{{ min = "{BIG}2" }}': [6],
+             '{ 12.5, "1000", "993.60" }': [1, 2, 3],
              '{ prefix = "99" }': [2], '{ min = "1,000" }': [],
              "{ exists = false }": []}
     cases = [(topic, "total", *test) for topic in ("avro", "proto")
@@ -176,18 +192,23 @@ def test_views_compare_decimals_as_numbers_and_strings_as_text(one):
         ("avro", "items.0.price", "{ max = 999 }", [0, 1, 2]),
         ("proto", "rate.value", "{ max = 999 }", [0, 1, 2]),
         ("proto", "paid.currency_code", '"EUR"', [1]),
-        ("avro", "code", '{ min = "2" }', [2]), ("avro", "code", "{ min = 2 }", []),
-        ("avro", "code", '"12.5"', []), ("json", "total", '{ min = "2" }', [2])]
+        ("avro", "code", '{ min = "2" }', [2]),
+        ("avro", "code", "{ min = 2 }", []),
+        ("avro", "code", '"12.5"', []),
+        ("json", "total", '{ min = "2" }', [2])]
     views = "".join(
-        f'v{n} = {{ from = "{topic}", where = {{ ["value.{path}"] = {test} }} }},'
+        f'v{n} = {{ from = "{topic}", '
+        f'where = {{ ["value.{path}"] = {test} }} }},'
         for n, (topic, path, test, _) in enumerate(cases))
     assert "4 of" in one.op.apply(
-        f"topics = {{ avro = {{}}, proto = {{}}, json = {{}} }} views = {{ {views} }}")
+        "topics = { avro = {}, proto = {}, json = {} } "
+        f"views = {{ {views} }}")
     for n, case in enumerate(cases):
         assert [row["offset"] for row in one.consume(f"v{n}")] == case[-1], case
 
 
-@pytest.mark.parametrize("source,field", [("avro", "code"), ("proto", "paid.currency_code")])
+@pytest.mark.parametrize("source,field", [
+    ("avro", "code"), ("proto", "paid.currency_code")])
 def test_a_decimal_stays_a_number_behind_a_mask(one, source, field):
     topic = f"masked_{source}"
     send(one, topic, [data for _, data in read(one, source)])
@@ -237,12 +258,14 @@ def test_sql_warns_of_a_decimal_as_text(one, query):
 
 
 @pytest.mark.parametrize("query", [
-    "select max(cast(TOTAL as real)), min(TOTAL + 0), max(abs(TOTAL)) from SALES",
+    "select max(cast(TOTAL as real)), min(TOTAL + 0) from SALES",
+    "select max(abs(TOTAL)), min(round(TOTAL)) from SALES",
     "select sum(TOTAL) > 5, avg(TOTAL) > 5, count(TOTAL) > 5 from SALES",
-    "select max(decoded ->> 'code'), max(decoded ->> '$.tax.total') from SALES",
+    "select max(decoded ->> 'code') from SALES",
+    "select max(decoded ->> '$.tax.total') from SALES",
     "select TOTAL, count(*) from SALES group by TOTAL order by 2 limit 5, 1",
     "select TOTAL as t from SALES order by t + 0, 1 * t",
-    "select cast(t as real) as t from (select TOTAL as t from SALES) order by t",
+    "select cast(t as real) t from (select TOTAL t from SALES) order by t",
     "select rank() over (partition by TOTAL order by offset) from SALES",
     "select 1 from SALES and TOTAL = '12.50' and TOTAL is not null",
     "select 1 from SALES and TOTAL > cast(1000 as real) and TOTAL > offset",
