@@ -33,10 +33,7 @@ static struct column_number column_read_number(const struct csv_column *column)
     csv_skip(&rest, "-", has_plus ? 0 : 1);
     number.digits = rest;
     whole = csv_skip(&rest, digits, SIZE_MAX);
-    if (whole == 0) {
-        return number;
-    }
-    zeros = csv_skip(&number.digits, "0", whole - 1);
+    zeros = csv_skip(&number.digits, "0", MAX(whole, 1u) - 1);
     if (csv_skip(&rest, column->separator == ',' ? "." : ".,", 1) > 0) {
         size_t fraction;
 
@@ -45,7 +42,7 @@ static struct column_number column_read_number(const struct csv_column *column)
         if (fraction == 0) {
             return number;
         }
-        number.may_be_thousands = fraction == 3 && whole <= 3 &&
+        number.may_be_thousands = fraction == 3 && whole > 0 && whole <= 3 &&
                                   rest.len == 0 && number.digits.ptr[0] != '0';
     }
     number.is_code = zeros > 0 || (number.mark == 0 &&
@@ -56,7 +53,7 @@ static struct column_number column_read_number(const struct csv_column *column)
             return number;
         }
     }
-    number.is_valid = rest.len == 0;
+    number.is_valid = rest.len == 0 && (whole > 0 || number.mark != 0);
     return number;
 }
 
@@ -109,7 +106,7 @@ static const char *column_to_number(const struct csv_column *column,
                                     struct arena *arena, struct str *out)
 {
     struct column_number number = column_read_number(column);
-    size_t sign = column->cell.ptr[0] == '-' ? 1 : 0;
+    size_t count = 0;
     int64_t whole;
     char *text;
 
@@ -127,13 +124,18 @@ static const char *column_to_number(const struct csv_column *column,
     if (number.may_be_thousands && number.mark != column_decimal_mark(column)) {
         return "could have a decimal mark or a thousands separator";
     }
-    text = arena_raw(arena, sign + number.digits.len);
-    text[0] = '-';
+    text = arena_raw(arena, number.digits.len + 2);
+    if (column->cell.ptr[0] == '-') {
+        text[count++] = '-';
+    }
+    if (number.digits.ptr[0] == number.mark) {
+        text[count++] = '0';
+    }
     for (size_t i = 0; i < number.digits.len; i++) {
-        text[sign + i] =
+        text[count++] =
             (char)(number.digits.ptr[i] == ',' ? '.' : number.digits.ptr[i]);
     }
-    *out = str_sub(text, sign + number.digits.len);
+    *out = str_sub(text, count);
     return NULL;
 }
 

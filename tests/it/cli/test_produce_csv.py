@@ -65,6 +65,12 @@ def test_a_file_gives_the_same_records_however_it_is_saved(site, how):
     assert [row["key"] for row in rows] == ["12345", "007"]
 
 
+def test_numbers_keep_their_digits(site):
+    rows = produce(site, "a;b;c;d\n-.125;+1,50;1.0E+400;0.1234567890123456789")
+    assert rows[0]["value"] == (
+        '{"a":-0.125,"b":1.50,"c":1.0E+400,"d":0.1234567890123456789}')
+
+
 def test_one_code_keeps_its_whole_column_as_text(site):
     codes = ["-01", "+4930123", "12E3", "9007199254740993", "5"]
     rows = produce(site, "a,b,c,d,No.\n1,1,1,1,1\n" + ",".join(codes),
