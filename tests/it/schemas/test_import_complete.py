@@ -20,6 +20,15 @@ def run(site, source, *flags, code=0):
         return site.run("schema", "import", url, *flags, code=code)
 
 
+def run_long(site, source, code):
+    """Standard error of an import that may take minutes."""
+    with mock(source) as url:
+        process = site.spawn("schema", "import", url)
+        told = process.communicate(timeout=1000)[1]
+    assert process.returncode == code, told
+    return told
+
+
 def counts(site, source, code=0):
     """The row of --json, and standard error."""
     out, told = run(site, source, "--json", code=code)
@@ -76,19 +85,18 @@ def test_pages_are_read_and_wide_gaps_cost_few_requests(site):
 @pytest.mark.timeout(1100)
 def test_ten_thousand_subjects(site):
     source = Apicurio([*range(1, 1001), *range(2001, 11_001)])
-    with mock(source) as url, site.spawn("schema", "import", url) as process:
-        told = process.communicate()[1]
-    assert process.returncode == 0 and "warning" not in told, told
+    assert "warning" not in run_long(site, source, code=0)
     assert_same(site, source)
     assert source.requests < 90_000
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(1100)
 def test_the_search_ends_if_every_id_exists(site):
     source = Apicurio([1])
     source.before = lambda path: (
         403 if path.startswith("/schemas") and len(path) < 20 else None)
-    assert "too many ids" in run(site, source, code=1)[1]
+    assert "too many ids" in run_long(site, source, code=1)
 
 
 def test_a_round_list_that_cannot_be_verified_is_reported(site):
