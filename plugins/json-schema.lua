@@ -71,7 +71,8 @@ local plugin = {
     -- Data must not cause failures: they would get the plugin disabled.
     local is_read, value, reason = pcall(read_json, record)
     if reason and reason:find "Avro" then
-      return tm.reject("the value is " .. reason .. '; the plugin "schema" checks those')
+      return tm.reject(
+        "the value is " .. reason .. '; the plugin "schema" checks those')
     end
     if is_read and value == nil and not SKIPS_PREFIX and record:u8(1) == 0 then
       is_read, value = pcall(tm.json.decode, json_text(record))

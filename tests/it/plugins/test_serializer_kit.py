@@ -47,7 +47,7 @@ def test_new_makes_a_serializer_for_a_view(kit):
         return [(row["verdict"], row["value"], row["reason"])
                 for row in kit.rows("run", *args, given=lines, **how)]
 
-    small = ("drop", None, "plugins/mine.lua:40: the order is too small")
+    small = ("drop", None, "plugins/mine.lua:41: the order is too small")
     assert results("mine") == [small] * 3
     assert results("mine", "--role", "audit")[1][0] == "keep"
     assert results("--topic", "large") == [

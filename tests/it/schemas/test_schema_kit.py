@@ -18,7 +18,8 @@ schemas = {{
   ["avro-value"] = {{ schema = '{json.dumps(ORDER)}' }},
   ["proto-value"] = {{ schema = include "order.proto" }},
   ["names-key"] = {{ schema = '"int"' }},
-  ["names-value"] = {{ schema = '{json.dumps(record("User", name="string"))}' }} }}"""
+  ["names-value"] = {{
+    schema = '{json.dumps(record("User", name="string"))}' }} }}"""
 PROTO = """syntax = "proto3";
 message Order { int32 id = 1; string country = 2; int64 total = 3; }"""
 LINES = """{"id":1,"country":"DE","total":500}
@@ -89,7 +90,8 @@ def outcome(row):
     """A row of `plugin run --json` without the value and the present time."""
     return {key: [*map(outcome, value)] if key == "emits" else value
             for key, value in row.items()
-            if not key.startswith(("value", "decoded", "stored", "time", "due"))}
+            if not key.startswith(
+                ("value", "decoded", "stored", "time", "due"))}
 
 
 @pytest.mark.parametrize("plugin", [

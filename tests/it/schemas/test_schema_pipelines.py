@@ -106,7 +106,8 @@ def test_keys_are_found_by_their_value_in_each_format(case, tmp_path):
         case.user = users[n % 4]
         case.put(key, str(n))
         case.ask(asked)
-    assert "warning" not in case.apply(FIND + " assert(user or record.offset > 8)")
+    assert "warning" not in case.apply(
+        FIND + " assert(user or record.offset > 8)")
     assert case.find("none", {"shop": "a"}, {"id": "p"}) == ["-", "-", "4"]
     assert case.op.values(case.name + ".out") == case.replay() == [
         *"012345678--4"]
@@ -197,7 +198,8 @@ def test_the_plan_warns_of_a_string_for_a_key_with_two_fields(case):
 
 def test_json_for_an_avro_topic_is_announced_before_any_record(case):
     plan = case.apply("tm.emit { value = { name = 'x' } }", CHECKED)
-    assert case.named('JSON: emit value = tm.schema.encode("T.out-value"') in plan
+    assert case.named(
+        'JSON: emit value = tm.schema.encode("T.out-value"') in plan
     case.ask(1)
     until(lambda: "tm.schema.encode" in str(case.op.status(case.name)))
 
