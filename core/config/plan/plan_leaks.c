@@ -44,7 +44,7 @@ static const struct mask_names *leaks_find_names(struct leaks *leaks,
 
     if (names == NULL) {
         const struct decoder decoder = {.registry =
-                                            leaks->feed->look->state.registry};
+                                            leaks->feed->look->registry};
         const struct mask_rule rule = {.path = field};
         struct str *copies;
 

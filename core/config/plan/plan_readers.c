@@ -294,7 +294,7 @@ void plan_look_at_readers(const struct plan_look *look, struct plan *plan)
         const char *dash = strrchr(item->subject.ptr, '-');
         struct readers r = {.settings = look->settings,
                             .state = &look->state,
-                            .after = look->state.registry,
+                            .after = look->registry,
                             .item = item,
                             .arena = &plan->arena};
 

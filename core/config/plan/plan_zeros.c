@@ -113,7 +113,7 @@ void plan_zeros_look(const struct plan_look *look, struct plan_item *item,
         struct str subject = arena_printf(arena, "%.*s-value", STR_ARG(topic));
 
         plan_zeros_tell(&rules.items[i],
-                        plan_zeros_find(look->state.registry, subject,
+                        plan_zeros_find(look->registry, subject,
                                         &rules.items[i].rule, arena),
                         &item->masking, arena);
     }

@@ -6,13 +6,12 @@
 #include "plugin/format/mask_names.h"
 
 #include "base/array.h"
-#include "base/map.h"
 #include "plugin/format/avro_mask_core.h"
 #include "plugin/format/protobuf_mask_core.h"
 #include "plugin/format/schema_cache.h"
 #include <ctype.h>
 
-enum { NAMES_PATHS_MAX = 4096 };
+enum { NAMES_PATHS_MAX = 4096, NAMES_VISITS_MAX = 100000 };
 
 /* What a version's message may be to the target's. The closest ones count. */
 enum names_likeness { NAMES_SAME, NAMES_MOVED, NAMES_RENAMED, NAMES_OTHER };
@@ -22,9 +21,16 @@ struct names_list {
     size_t count;
 };
 
+/* The findings about one step in all versions. */
+struct names_cover {
+    struct map keys; /* a set */
+    bool is_oneof;
+    struct arena_cleanup cleanup;
+};
+
 struct names_step {
     struct names_list names; /* the path's own name, then the target's */
-    struct map keys;         /* a set */
+    struct names_cover *cover;
     struct map links; /* Avro: by name, a names_list of its direct aliases */
 };
 
@@ -32,6 +38,9 @@ struct names_step {
 struct names_visit {
     const void *type;
     size_t level;
+    /* A bit for each of these steps that is a Protobuf field. Other routes lead
+     * to unrelated messages, whose numbers link nothing. */
+    uint64_t route;
 };
 
 struct names_search {
@@ -43,7 +52,9 @@ struct names_search {
     struct str message;     /* of the target */
     struct map messages;    /* the set of the full names in the target's file */
     struct map short_names; /* of these messages */
-    struct map fields;      /* of the target's message: their names, by key */
+    struct map fields; /* of the target's message: their names, by number */
+    uint64_t messages_hash;
+    bool has_compared_fields; /* so the covers hold only for this target */
     struct names_visit *todo;
     size_t todo_count;
     size_t todo_capacity;
@@ -59,12 +70,14 @@ static void names_add(struct names_search *s, struct names_list *list,
         arena_str(&s->arena, name);
 }
 
-static void names_visit(struct names_search *s, const void *type, size_t level)
+static void names_visit(struct names_search *s, const void *type, size_t level,
+                        uint64_t route)
 {
-    struct names_visit visit = {type, level};
+    struct names_visit visit = {type, level, route};
+    const uint64_t key[] = {(uintptr_t)type, level, route};
 
     if (type != NULL && level <= s->goal && level < s->depth &&
-        map_put(&s->visited, str_sub(&visit, sizeof(visit)), s) == NULL) {
+        map_put(&s->visited, str_sub(key, sizeof(key)), s) == NULL) {
         *ARRAY_PUSH(&s->arena, s->todo, s->todo_count, s->todo_capacity) =
             visit;
     }
@@ -72,10 +85,10 @@ static void names_visit(struct names_search *s, const void *type, size_t level)
 
 /* The key of a map may contain dots, and so take several steps. */
 static void names_visit_map(struct names_search *s, const void *item,
-                            size_t level)
+                            size_t level, uint64_t route)
 {
     while (++level < s->depth) {
-        names_visit(s, item, level);
+        names_visit(s, item, level, route);
     }
 }
 
@@ -127,7 +140,7 @@ static void names_follow_links(struct names_search *s, struct names_step *step)
         const struct names_list *next =
             map_remove(&step->links, queue.items[i]);
 
-        (void)map_put(&step->keys, queue.items[i], s);
+        (void)map_put(&step->cover->keys, queue.items[i], s);
         for (size_t j = 0; next != NULL && j < next->count; j++) {
             names_add(s, &queue, next->items[j]);
         }
@@ -138,12 +151,12 @@ static void names_walk_avro(struct names_search *s,
                             const struct avro_type *type, size_t level)
 {
     if (type->kind == AVRO_ARRAY) {
-        names_visit(s, type->item, level);
+        names_visit(s, type->item, level, 0);
     } else if (type->kind == AVRO_MAP) {
-        names_visit_map(s, type->item, level);
+        names_visit_map(s, type->item, level, 0);
     }
     for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
-        names_visit(s, type->members[i].type, level);
+        names_visit(s, type->members[i].type, level, 0);
     }
     for (size_t i = 0; type->kind == AVRO_RECORD && i < type->count; i++) {
         const struct avro_member *field = &type->members[i];
@@ -152,17 +165,18 @@ static void names_walk_avro(struct names_search *s,
             names_link(s, field->name, field->aliases[j]);
             names_link(s, field->aliases[j], field->name);
         }
-        if (map_find(&s->steps[level].keys, field->name) != NULL) {
+        if (level < s->goal &&
+            map_find(&s->steps[level].cover->keys, field->name) != NULL) {
             names_take(s, level, field->name,
                        avro_mask_name_zero(field->type, s->rule));
-            names_visit(s, field->type, level + 1);
+            names_visit(s, field->type, level + 1, 0);
         }
     }
 }
 
 /* --- Protobuf --- */
 
-static struct str names_key(const struct protobuf_field *field)
+static struct str names_number(const struct protobuf_field *field)
 {
     return str_sub(&field->number, sizeof(field->number));
 }
@@ -184,27 +198,37 @@ static bool names_is_camel_case(struct str name, struct str camel)
 }
 
 static void names_walk_protobuf(struct names_search *s,
-                                const struct protobuf_type *type, size_t level)
+                                const struct protobuf_type *type, size_t level,
+                                uint64_t route)
 {
     struct names_step *step = &s->steps[level];
     struct str name = step->names.items[0];
 
     if (type->is_map_entry) {
-        names_visit_map(s, type->fields[1].type, level);
+        names_visit_map(s, type->fields[1].type, level, route);
         return;
+    }
+    /* In "oneof.member", the first name is not a step in the value. */
+    if (step->cover->is_oneof && level + 1 < s->depth) {
+        names_take(s, level, STR_NULL, STR_NULL);
+        names_visit(s, type, level + 1, route);
     }
     for (size_t i = 0; !type->is_enum && i < type->count; i++) {
         const struct protobuf_field *field = &type->fields[i];
-        struct str key = names_key(field);
+        const uint64_t place[] = {route, field->number};
+        struct str key = str_sub(place, sizeof(place));
 
-        if (level < s->goal && map_find(&step->keys, key) != NULL) {
+        step->cover->is_oneof |= str_eq(field->oneof, name);
+        if (level < s->goal && map_find(&step->cover->keys, key) != NULL) {
             names_take(s, level, field->name,
                        protobuf_mask_name_zero(field, s->rule));
-            names_visit(s, field->type, level + 1);
-        } else if (str_eq(field->name, name) || str_eq(field->oneof, name) ||
+            names_visit(s, field->type, level + 1,
+                        route | (uint64_t)1 << level % 64);
+        } else if (str_eq(field->name, name) ||
+                   (str_eq(field->oneof, name) && level + 1 == s->depth) ||
                    str_eq(field->json_name, name) ||
                    names_is_camel_case(field->name, name)) {
-            (void)map_put(&step->keys, key, s);
+            (void)map_put(&step->cover->keys, key, s);
         }
     }
 }
@@ -229,13 +253,14 @@ static void names_list_messages(struct names_search *s,
             s->message = arena_str(&s->arena, type->name);
         }
         (void)map_put(&s->messages, type->name, s);
+        s->messages_hash += map_hash(type->name);
         (void)map_put(&s->short_names, names_shorten(type->name), s);
         for (size_t j = 0; str_eq(type->name, s->message) && j < type->count;
              j++) {
             struct str *name = ARENA_NEW(&s->arena, struct str);
 
             *name = arena_str(&s->arena, type->fields[j].name);
-            (void)map_put(&s->fields, names_key(&type->fields[j]), name);
+            (void)map_put(&s->fields, names_number(&type->fields[j]), name);
         }
         names_list_messages(s, &type->nested);
     }
@@ -251,7 +276,7 @@ static bool names_may_be_renamed(const struct names_search *s,
 
     for (size_t i = 0; i < type->count; i++) {
         const struct str *name =
-            map_find(&s->fields, names_key(&type->fields[i]));
+            map_find(&s->fields, names_number(&type->fields[i]));
 
         shared += name != NULL;
         same += name != NULL && str_eq(*name, type->fields[i].name);
@@ -260,7 +285,7 @@ static bool names_may_be_renamed(const struct names_search *s,
            map_find(&s->short_names, names_shorten(type->name)) == NULL;
 }
 
-static enum names_likeness names_compare(const struct names_search *s,
+static enum names_likeness names_compare(struct names_search *s,
                                          const struct protobuf_type *type)
 {
     if (map_find(&s->messages, type->name) != NULL) {
@@ -269,6 +294,7 @@ static enum names_likeness names_compare(const struct names_search *s,
     if (str_eq(names_shorten(type->name), names_shorten(s->message))) {
         return NAMES_MOVED;
     }
+    s->has_compared_fields = true;
     return names_may_be_renamed(s, type) ? NAMES_RENAMED : NAMES_OTHER;
 }
 
@@ -278,13 +304,20 @@ static void names_visit_messages(struct names_search *s,
 {
     for (size_t i = 0; i < scope->count; i++) {
         if (names_compare(s, scope->messages[i]) == wanted) {
-            names_visit(s, scope->messages[i], 0);
+            names_visit(s, scope->messages[i], 0, 0);
         }
         names_visit_messages(s, &scope->messages[i]->nested, wanted);
     }
 }
 
 /* --- both --- */
+
+static enum err names_refuse(struct why *why)
+{
+    return why_set(why, ERR_INVALID,
+                   "a path has too many meanings in the schema: hide a field "
+                   "nearer to the top");
+}
 
 static enum err names_walk(struct names_search *s,
                            const struct registry_schema *schema,
@@ -299,25 +332,23 @@ static enum err names_walk(struct names_search *s,
                        schema->id, loaded->fault);
     }
     if (schema->type == REGISTRY_AVRO) {
-        names_visit(s, loaded->avro, 0);
-    } else if (schema == s->target->schema && s->goal == 0) {
-        names_list_messages(s, &loaded->protobuf);
+        names_visit(s, loaded->avro, 0, 0);
     }
     for (enum names_likeness i = 0; i < NAMES_OTHER && s->todo_count == 0;
          i++) {
         names_visit_messages(s, &loaded->protobuf, i);
     }
-    while (s->todo_count > 0) {
+    while (s->todo_count > 0 && map_count(&s->visited) < NAMES_VISITS_MAX) {
         struct names_visit at = s->todo[--s->todo_count];
 
         if (schema->type == REGISTRY_AVRO) {
             names_walk_avro(s, at.type, at.level);
         } else {
-            names_walk_protobuf(s, at.type, at.level);
+            names_walk_protobuf(s, at.type, at.level, at.route);
         }
     }
     map_fini(&s->visited);
-    return ERR_NONE;
+    return s->todo_count > 0 ? names_refuse(why) : ERR_NONE;
 }
 
 static enum err names_walk_subject(struct names_search *s, struct str subject,
@@ -362,6 +393,67 @@ static enum err names_collect(struct names_search *s, struct why *why)
     return err;
 }
 
+/* All that the covers depend on. */
+static struct str names_describe(struct names_search *s)
+{
+    const struct registry *registry = s->target->registry;
+    const struct registry_version first = {.schema_id = s->target->schema->id};
+    int32_t place = registry_seek(registry, REGISTRY_USES, &first);
+    const struct registry_version *use;
+    uint64_t subjects = 0;
+    struct writer key;
+
+    while ((use = registry_at(registry, REGISTRY_USES, place++)) != NULL &&
+           use->schema_id == first.schema_id) {
+        subjects += map_hash(use->subject);
+    }
+    writer_init(&key, &s->arena, 1);
+    writer_i64(&key, registry->revision);
+    writer_i64(&key, subjects == 0 ? first.schema_id : (int64_t)subjects);
+    writer_i64(&key, (int64_t)s->messages_hash);
+    writer_bytes(&key, true, true, s->message);
+    writer_bytes(&key, true, true, s->rule->path);
+    return writer_output(&key);
+}
+
+static void names_free_cover(struct arena_cleanup *cleanup)
+{
+    map_fini(&container_of(cleanup, struct names_cover, cleanup)->keys);
+}
+
+/* The versions of a subject share their covers. Otherwise a reader of all
+ * versions would take quadratic time. */
+static enum err names_cover_steps(struct names_search *s, struct arena *arena,
+                                  struct why *why)
+{
+    const struct loaded_schema *loaded =
+        schema_cache_load_detailed(s->target->registry, s->target->schema);
+    struct map *shared = s->target->shared;
+    struct names_cover *known;
+    struct names_cover *covers;
+    enum err err = ERR_NONE;
+    struct str key;
+
+    if (loaded->fault == NULL) {
+        names_list_messages(s, &loaded->protobuf);
+    }
+    key = names_describe(s);
+    known = shared == NULL ? NULL : map_find(shared, key);
+    covers = known ? known : arena_array(arena, s->depth, sizeof(*covers));
+    for (; !err && s->goal < s->depth; s->goal++) {
+        s->steps[s->goal].cover = &covers[s->goal];
+        if (known == NULL) {
+            covers[s->goal].cleanup.run = names_free_cover;
+            arena_on_reset(arena, &covers[s->goal].cleanup);
+            err = names_collect(s, why);
+        }
+    }
+    if (!err && shared != NULL && !s->has_compared_fields) {
+        (void)map_put(shared, key, covers);
+    }
+    return err;
+}
+
 /* Makes a path of each combination of the steps' names. */
 static enum err names_combine(struct names_search *s, struct arena *arena,
                               struct why *why)
@@ -372,10 +464,7 @@ static enum err names_combine(struct names_search *s, struct arena *arena,
     for (size_t level = 0; level < s->depth; level++) {
         count *= s->steps[level].names.count;
         if (count > NAMES_PATHS_MAX) {
-            return why_set(why, ERR_INVALID,
-                           "a path has more than %d spellings: hide a field "
-                           "nearer to the top",
-                           NAMES_PATHS_MAX);
+            return names_refuse(why);
         }
     }
     s->found.paths = paths = arena_array(arena, count, sizeof(*paths));
@@ -388,8 +477,8 @@ static enum err names_combine(struct names_search *s, struct arena *arena,
             const struct names_list *names = &s->steps[level].names;
             struct str name = names->items[left % names->count];
 
-            writer_raw(&path, ".", level > 0);
             writer_raw(&path, name.ptr, name.len);
+            writer_raw(&path, ".", !str_is_null(name) && level + 1 < s->depth);
             left /= names->count;
         }
         paths[i] = writer_output(&path);
@@ -409,15 +498,12 @@ enum err mask_names_find(const struct mask_target *target,
     while (!err && !str_is_null(path)) {
         names_add(&s, &s.steps[s.depth++].names, format_path_next(&path));
     }
-    for (; !err && s.goal < s.depth; s.goal++) {
-        err = names_collect(&s, why);
-    }
+    err = err ? err : names_cover_steps(&s, arena, why);
     err = err ? err : names_walk(&s, target->schema, why);
     err = err ? err : names_combine(&s, arena, why);
     *out = s.found;
     out->zero = arena_str(arena, out->zero);
     for (size_t i = 0; i < s.depth; i++) {
-        map_fini(&s.steps[i].keys);
         map_fini(&s.steps[i].links);
     }
     map_fini(&s.messages);

@@ -6,6 +6,7 @@
 #ifndef FORMAT_MASK_NAMES_H
 #define FORMAT_MASK_NAMES_H
 
+#include "base/map.h"
 #include "metadata/model/registry_core.h"
 #include "plugin/format/mask_core.h"
 
@@ -14,6 +15,8 @@ struct mask_target {
     const struct registry *registry;
     const struct registry_schema *schema; /* Avro or Protobuf */
     struct str message; /* Protobuf's full name; null: the first message */
+    /* NULL, or findings that calls with the same arena share. */
+    struct map *shared;
 };
 
 struct mask_names {

@@ -31,6 +31,7 @@ struct masker_value {
 void masker_fini(struct masker *masker)
 {
     map_fini(&masker->known);
+    map_fini(&masker->shared);
     arena_reset(&masker->arena);
     masker->keys_bytes = 0;
 }
@@ -164,6 +165,7 @@ static enum err masker_open(struct masker *masker, const struct masker_job *job,
             MASKER_BYTES_MAX) {
             masker_fini(masker);
         }
+        value->target.shared = &masker->shared;
         *out = masker_translate(job, *target, &masker->arena);
         (void)map_put(&masker->known, key, *out);
         masker->keys_bytes += key.len;

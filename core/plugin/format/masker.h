@@ -11,6 +11,7 @@
  * Zero is valid; ends with masker_fini(). */
 struct masker {
     struct map known;
+    struct map shared; /* for mask_names_find() */
     size_t keys_bytes;
     struct arena arena;
 };

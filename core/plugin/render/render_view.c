@@ -1,6 +1,7 @@
 /* render_view.c - see render_view.h. */
 #include "plugin/render/render_view.h"
 
+#include "metadata/state/image.h"
 #include "storage/log/log_txn.h"
 #include "storage/producer/aborted_set_core.h"
 #include "base/trace.h"
@@ -66,12 +67,23 @@ static bool view_find_plugins(const struct plugin_manager *manager,
     return *out != NULL && plugin_set_fits(*out, topic);
 }
 
-bool render_view_prepare(struct render_view *render,
+bool render_view_decodes(const struct image *image, const struct topic *topic)
+{
+    struct str name = topic_name_without_dlq(topic->name);
+    const struct topic *origin =
+        str_is_null(name) ? NULL
+                          : image_resolve(image, image_find_topic(image, name));
+
+    return topic->settings.decode &&
+           (origin == NULL || origin->settings.decode);
+}
+
+bool render_view_prepare(struct render_view *render, const struct image *image,
                          const struct plugin_manager *manager,
                          const struct topic *source)
 {
     render->errors = plugin_manager_options(manager)->errors;
-    render->reader.decoder.is_off = !source->settings.decode;
+    render->reader.decoder.is_off = !render_view_decodes(image, source);
     return render_has_memory(render->arena->budget) &&
            (render->view == source ||
             (view_read_topic(render->view) != NULL &&

@@ -18,6 +18,8 @@
 #include "storage/log/log.h"
 #include "plugin/render/render_queue.h"
 
+struct image;
+
 enum { RENDER_VIEW_TRIES = 3 }; /* for a record that overruns */
 
 struct render_view {
@@ -62,6 +64,7 @@ MUST_USE enum err render_view_pin(struct log *log, int64_t offset,
 /* Any loop. Sets the plugins and `errors` for render->view. False: they are
  * being loaded, or memory is short. render_view_release() always follows. */
 MUST_USE bool render_view_prepare(struct render_view *render,
+                                  const struct image *image,
                                   const struct plugin_manager *manager,
                                   const struct topic *source);
 void render_view_release(const struct render_view *render);
@@ -73,5 +76,9 @@ bool render_view_leaves_out(const struct batch_header *header,
  * no Lua state if neither the view nor its source has plugins.
  * Errors (in render->err): ERR_DAMAGED, ERR_DISK. */
 void render_view_run(struct render_view *render);
+
+/* Whether the ids in the topic are those of this cluster's registry. Dead
+ * letters follow their topic, or a mask would use an unrelated schema. */
+bool render_view_decodes(const struct image *image, const struct topic *topic);
 
 #endif

@@ -2,6 +2,7 @@
 #include "server/api/api.h"
 
 #include "metadata/model/mirror_core.h"
+#include "plugin/render/render_view.h"
 #include "server/api/authorize.h"
 #include "server/api/session.h"
 
@@ -50,7 +51,8 @@ struct decoder api_decoder(const struct image *image, struct str name,
     topic = image_find_topic(image, name);
     topic = topic == NULL ? NULL : image_resolve(image, topic);
     return (struct decoder){.registry = held->registry,
-                            .is_off = topic != NULL && !topic->settings.decode};
+                            .is_off = topic != NULL &&
+                                      !render_view_decodes(image, topic)};
 }
 
 struct plugin_context api_plugin_context(const struct api_request *r,

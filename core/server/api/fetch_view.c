@@ -337,8 +337,9 @@ static bool fetch_view_start(struct fetch_item *item)
         return false;
     }
     *render = fetch_view_describe(item);
-    if (!render_view_prepare(render, route_plugins(f->r->api->options.route),
-                             source)) {
+    if (!render_view_prepare(render,
+                             controller_image(f->r->api->options.controller),
+                             route_plugins(f->r->api->options.route), source)) {
         render_view_release(render);
         fetch_view_halt(item);
         return false;

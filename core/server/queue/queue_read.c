@@ -479,7 +479,9 @@ static bool read_submit(struct read_run *run, const struct queue_source *source,
     if (router != NULL) {
         run->queue.router = plugin_manager_find_router(manager, router);
     }
-    if (!render_view_prepare(render, manager, source->topic) ||
+    if (!render_view_prepare(render,
+                             controller_image(read->options->controller),
+                             manager, source->topic) ||
         (router != NULL && run->queue.router == NULL)) {
         read->waits_for = "its plugins to load, or free memory";
         read_release(run);

@@ -170,7 +170,8 @@ def test_an_alias_in_a_reference(one, topic):
     assert shown(one, topic) == [{"pay": {"pan": "***", "note": "n"}}]
 
 
-@pytest.mark.parametrize("path", ["e_mail", "eMail", "contact", "to", "way"])
+@pytest.mark.parametrize("path", ["e_mail", "eMail", "contact", "to", "way",
+                                  "way.x"])
 def test_a_path_follows_protobuf_numbers(one, topic, path):
     other = "message Other { string id = 1; }"
     heads = [proto(one, topic, text) for text in (
@@ -298,6 +299,35 @@ def test_a_topic_without_decoding_withholds(one, topic):
     first, second = one.consume(topic)
     assert first["value"] is None and "tidemark.decode=false" in str(first)
     assert value_of(second) == wanted
+
+
+def test_dead_letters_with_foreign_ids_are_withheld(one, topic):
+    one.op.apply(f"""topics = {{ {topic} = {{
+        config = {{ ["tidemark.decode"] = false }},
+        serializers = {{ {{ "once", on_error = "dead_letter" }} }} }},
+      ["{topic}.dlq"] = {{ serializers = {{ {redact("iban")} }} }} }}""")
+    send(one, topic, one.pay)
+    assert [row["value"] for row in one.consume(f"{topic}.dlq")] == [None]
+
+
+@pytest.mark.slow
+def test_many_versions_and_large_values(one, topic):
+    one.declare(topic, redact("f0", "list.a", "m.a"))
+    more = {f"n{i}": "null" for i in range(50)}
+    send(one, topic, *(
+        avro(one, topic, aliased(record("V", **{f"f{i + 1}": "string"}, **more),
+                                 **{f"f{i + 1}": f"f{i}"}),
+             dict.fromkeys(more) | {f"f{i + 1}": "secret"}) for i in range(300)))
+    send(one, topic, avro(one, topic, record(
+        "L", list=array(record("I", a="string"))),
+        {"list": [{"a": "secret"}] * 140_000}))
+    send(one, topic, proto(
+        one, topic, "message M { repeated M m = 1; string a = 2; }")
+        + field(1, field(2, b"secret")) * 100_000)
+    rows = one.consume(topic)
+    assert all("decoded" in row for row in rows), one.broker.log()[-500:]
+    assert [row["decoded"].count("***") for row in rows] == [
+        *[1] * 300, 140_000, 100_000]
 
 
 def test_rewrite_inserts_no_number(one, topic):

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.ours
 PLUGIN = """return { api = 1, on_produce = function(record)
   local value, why = tm.json.rewrite(record.value, tm.json.decode(record.key))
   return value or why end }"""
-SEEDS = [1, *(pytest.param(n, marks=pytest.mark.slow) for n in range(2, 12))]
+SEEDS = [11, *(pytest.param(n, marks=pytest.mark.slow) for n in range(1, 11))]
 NAMES, KEYS = ["a", "b", "ab", "c"], ["a", "b", "a.b", "A", ""]
 SERIAL = itertools.count()
 ZEROS = {"null": None, "boolean": False, "long": 0, "float": 0, "double": 0,
@@ -56,7 +56,7 @@ def secrets(data):
 
 def make_rules(luck):
     return {".".join(luck.choices(NAMES, k=luck.choice([1, 2, 2, 3, 3, 4]))):
-            luck.choice(["***", "é\n" * 50, None])
+            luck.choice(["***", 'é"' * 50, None])
             for _ in range(luck.randint(1, 8))}
 
 
