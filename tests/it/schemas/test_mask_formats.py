@@ -163,8 +163,9 @@ def test_a_path_follows_aliases_through_all_versions(one, topic):
 
 
 def test_an_alias_in_a_reference(one, topic):
-    number = one.registry.register(topic, record("Order", pay="Pay"), references=[
-        {"name": "Pay", "subject": "pay-value", "version": 1}])
+    number = one.registry.register(
+        topic, record("Order", pay="Pay"),
+        references=[{"name": "Pay", "subject": "pay-value", "version": 1}])
     one.declare(topic, redact("pay.card"))
     send(one, topic, framed(number, one.pay[5:]))
     assert shown(one, topic) == [{"pay": {"pan": "***", "note": "n"}}]
@@ -235,7 +236,8 @@ def test_odd_protobuf(one, topic):
 
 def test_standard_types(one, topic, tmp_path):
     text = """import "google/protobuf/struct.proto";
-      import "google/protobuf/wrappers.proto"; import "google/protobuf/any.proto";
+      import "google/protobuf/wrappers.proto";
+      import "google/protobuf/any.proto";
       message M { google.protobuf.Struct meta = 1; google.protobuf.Any any = 2;
         google.protobuf.StringValue name = 3; google.protobuf.Int32Value n = 4;
         google.protobuf.Any whole = 5; }"""
@@ -295,7 +297,8 @@ def test_a_topic_without_decoding_withholds(one, topic):
     send(one, topic, card, card[:5] + b'{"card":1}')
     wanted = card[:5] + b'{"card":"***"}'
     assert values(one, topic) == [card[:5] + b"\6***", wanted]
-    one.declare(topic, redact("card"), "config = { ['tidemark.decode'] = false }")
+    one.declare(topic, redact("card"),
+                "config = { ['tidemark.decode'] = false }")
     first, second = one.consume(topic)
     assert first["value"] is None and "tidemark.decode=false" in str(first)
     assert value_of(second) == wanted
@@ -317,7 +320,8 @@ def test_many_versions_and_large_values(one, topic):
     send(one, topic, *(
         avro(one, topic, aliased(record("V", **{f"f{i + 1}": "string"}, **more),
                                  **{f"f{i + 1}": f"f{i}"}),
-             dict.fromkeys(more) | {f"f{i + 1}": "secret"}) for i in range(300)))
+             dict.fromkeys(more) | {f"f{i + 1}": "secret"})
+        for i in range(300)))
     send(one, topic, avro(one, topic, record(
         "L", list=array(record("I", a="string"))),
         {"list": [{"a": "secret"}] * 140_000}))
@@ -343,7 +347,8 @@ def test_views_pipelines_lookups_sql_and_the_console(one):
     one.op.apply(f"""topics = {{ out = {{}} }}
       views = {{ v = {{ from = "readers", select = {{ "pan", "note" }},
                         serializers = {{ {redact("note")} }} }},
-        guess = {{ from = "readers", where = {{ ["value.pan"] = "{CARD}" }} }} }}
+        guess = {{ from = "readers",
+                  where = {{ ["value.pan"] = "{CARD}" }} }} }}
       pipelines = {{ p = {{ from = "readers", to = "out", processor = "both",
                             lookup = {{ "readers" }} }} }}""")
     assert values(one, "v") == [b'{"pan":"***","note":"***"}']
@@ -375,7 +380,8 @@ def test_the_plan_names_zeros_and_other_names(one, topic):
         return f"""schemas = {{ ["{topic}-value"] = {{
             type = "avro", schema = include "s.avsc" }} }}
           topics = {{ {topic} = {{ serializers = {{
-            {redact("card", "age", "tip", more='remove = { "pin" }')} }} }} }}"""
+            {redact("card", "age", "tip", more='remove = { "pin" }')}
+          }} }} }}"""
 
     same = {"age": "int", "pin": "string"}
     told = plan(one, config(record(topic, card="string", tip=["null", "int"],
@@ -403,7 +409,8 @@ def test_the_plan_tries_the_schemas_of_the_records(one, topic):
 
 
 def test_the_plan_finds_a_leak_under_another_name(one, topic):
-    one.declare(topic, redact("card", more='except = { "User:tidemark.pipeline.q" }'))
+    one.declare(topic, redact(
+        "card", more='except = { "User:tidemark.pipeline.q" }'))
     send(one, topic, one.pay)
     for processor, leaks in ("copy", False), ("flat", True):
         told = plan(one, f"""
