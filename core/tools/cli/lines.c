@@ -92,7 +92,7 @@ enum err lines_read(struct lines *lines, struct why *why)
         memcmp(raw, lines_not_a_mark, 4) == 0) {
         lines->text.form = TEXT_UTF8;
     }
-    if (lines->is_csv && lines->bytes == NULL && count > 0) {
+    if (lines->is_csv && lines->capacity == 0 && count > 0) {
         lines->text.form = csv_guess_form(str_sub(raw, (size_t)count));
     }
     lines_make_room(lines, TEXT_ROOM(sizeof(raw)));

@@ -185,8 +185,8 @@ void csv_input_end(struct csv_input *csv)
     if (!str_is_null(csv->table.western_cell) && !csv->is_surveying) {
         fprintf(stderr,
                 "note: the input is not UTF-8, so it was read as Windows-1252; "
-                "if \"%.*s\" is wrong, save it as \"CSV UTF-8\"\n",
-                CSV_SHOWN(csv->table.western_cell));
+                "if \"%.60s\" is wrong, save it as \"CSV UTF-8\"\n",
+                csv->table.western_cell.ptr);
     }
     csv_record_fini(&csv->record);
     csv_table_fini(&csv->table);
