@@ -298,64 +298,15 @@ enum err plugin_files_find(struct disk *disk,
     return files_not_found(disk, folders, folder_count, name, arena, why);
 }
 
-/* Moves from a table over `.name` or `["name"]`, and returns that name. Null:
- * neither follows. */
-static struct str files_next_member(struct lexer *lexer)
-{
-    struct str name;
-
-    lexer_next(lexer);
-    if (lexer_is_sign(lexer, '.')) {
-        lexer_next(lexer);
-        return lexer->kind == LEXER_NAME ? lexer->text : STR_NULL;
-    }
-    if (!lexer_is_sign(lexer, '[')) {
-        return STR_NULL;
-    }
-    lexer_next(lexer);
-    name = lexer->kind == LEXER_TEXT ? lexer->text : STR_NULL;
-    lexer_next(lexer);
-    return lexer_is_sign(lexer, ']') ? name : STR_NULL;
-}
-
-/* at: the word `tm`. */
-static bool files_is_format(struct lexer at)
-{
-    struct str name = files_next_member(&at);
-
-    if (!str_eq(name, STR_LIT("msgpack"))) {
-        return str_eq(name, STR_LIT("protobuf")) ||
-               str_eq(name, STR_LIT("avro"));
-    }
-    name = files_next_member(&at);
-    return str_eq(name, STR_LIT("timestamp")) ||
-           str_eq(name, STR_LIT("extension"));
-}
-
-static bool files_is_schema(struct lexer at)
-{
-    return str_eq(files_next_member(&at), STR_LIT("schema"));
-}
-
-static bool files_names(struct str source, bool (*is_wanted)(struct lexer at))
-{
-    struct lexer lexer;
-
-    lexer_init(&lexer, source);
-    for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
-        if (lexer_is_word(&lexer, "tm") && is_wanted(lexer)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool plugin_files_names_formats(struct str source)
 {
-    return files_names(source, files_is_format);
+    return lexer_has_path(source, "tm.protobuf") ||
+           lexer_has_path(source, "tm.avro") ||
+           lexer_has_path(source, "tm.msgpack.timestamp") ||
+           lexer_has_path(source, "tm.msgpack.extension");
 }
 
 bool plugin_files_names_schemas(struct str source)
 {
-    return files_names(source, files_is_schema);
+    return lexer_has_path(source, "tm.schema");
 }

@@ -130,35 +130,23 @@ int traits_read_api(struct str source)
     return api;
 }
 
-static bool traits_names_forward(struct str source)
-{
-    struct lexer at;
-
-    lexer_init(&at, source);
-    for (lexer_next(&at); at.kind != LEXER_END; lexer_next(&at)) {
-        struct lexer ahead = at;
-
-        if (lexer_is_word(&at, "tm") && traits_next_is(&ahead, ".[")) {
-            lexer_next(&ahead);
-            if (str_eq(ahead.text, STR_LIT("forward"))) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 const char *traits_find_new_api(const struct plugin_source_file *files,
                                 int32_t count)
 {
-    bool forwards = false;
+    static const char *const functions[] = {"tm.forward", "tm.schema.decode",
+                                            "tm.schema.encode"};
+    const char *used = NULL;
     int api = 0;
 
     for (int32_t i = 0; i < count; i++) {
         api = api != 0 ? api : traits_read_api(files[i].text);
-        forwards |= traits_names_forward(files[i].text);
+        for (size_t f = 0; f < ARRAY_COUNT(functions); f++) {
+            if (lexer_has_path(files[i].text, functions[f])) {
+                used = functions[f];
+            }
+        }
     }
-    return api == 2 ? "api = 2" : forwards ? "tm.forward" : NULL;
+    return api == 2 ? "api = 2" : used;
 }
 
 static struct traits traits_of_redact(bool is_named)

@@ -185,3 +185,51 @@ bool lexer_is_grouped(struct str number)
     }
     return groups > 0 && digits == 3 && number.ptr[0] != '0';
 }
+
+/* Moves from a table over `.name` or `["name"]`, and returns that name. Null:
+ * neither follows. */
+static struct str lexer_next_member(struct lexer *lexer)
+{
+    struct str name;
+
+    lexer_next(lexer);
+    if (lexer_is_sign(lexer, '.')) {
+        lexer_next(lexer);
+        return lexer->kind == LEXER_NAME ? lexer->text : STR_NULL;
+    }
+    if (!lexer_is_sign(lexer, '[')) {
+        return STR_NULL;
+    }
+    lexer_next(lexer);
+    name = lexer->kind == LEXER_TEXT ? lexer->text : STR_NULL;
+    lexer_next(lexer);
+    return lexer_is_sign(lexer, ']') ? name : STR_NULL;
+}
+
+static bool lexer_is_path(struct lexer at, const char *path)
+{
+    for (struct str name = at.text;; name = lexer_next_member(&at)) {
+        size_t bytes = strcspn(path, ".");
+
+        if (!str_eq(name, str_sub(path, bytes))) {
+            return false;
+        }
+        if (path[bytes] == '\0') {
+            return true;
+        }
+        path += bytes + 1;
+    }
+}
+
+bool lexer_has_path(struct str source, const char *path)
+{
+    struct lexer at;
+
+    lexer_init(&at, source);
+    for (lexer_next(&at); at.kind != LEXER_END; lexer_next(&at)) {
+        if (at.kind == LEXER_NAME && lexer_is_path(at, path)) {
+            return true;
+        }
+    }
+    return false;
+}

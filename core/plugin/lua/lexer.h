@@ -33,6 +33,9 @@ void lexer_init(struct lexer *lexer, struct str source);
 /* Moves to the next token; LEXER_END at the end, again and again. */
 void lexer_next(struct lexer *lexer);
 
+/* Whether the code names a path such as "tm.avro", with dots or brackets. */
+bool lexer_has_path(struct str source, const char *path);
+
 /* Whether a number has a dot between groups of three digits: "10.000" is ten
  * for Lua, and ten thousand for many people. */
 bool lexer_is_grouped(struct str number);

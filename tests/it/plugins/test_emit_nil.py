@@ -91,9 +91,11 @@ def test_a_worker_reports_it_until_the_script_changes(tmp_path, start_broker):
 
 def test_the_new_api_waits_for_the_upgrade(tmp_path, start_broker):
     site = Site(tmp_path, two=script("", 2), copy=script("tm.forward()"),
+                read=script("tm.schema.decode(record.value)"),
+                write=script("tm.schema['encode']('s', 1)"),
                 data=script("tm.emit { value = { api = 2 } }"))
     site.start(start_broker, "", **{"cluster.max_feature_level": 9})
-    for name in "two", "copy":
+    for name in "two", "copy", "read", "write":
         assert f"{name} needs feature level 10" in str(
             site.plan(CONFIG % repr(name), code=1))
     site.plugin("other", "return { api = 2, on_produce = function() end }")
