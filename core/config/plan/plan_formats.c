@@ -69,6 +69,7 @@ struct target_format plan_formats_of(const struct plan_look *look,
 
     /* Even if no plugin refuses JSON, the topic's consumers cannot read it. */
     format.needs_id = schema != NULL && schema->type != REGISTRY_JSON;
+    format.newest = schema;
     formats_add_serializers(&format, look, arena);
     return format;
 }
@@ -90,13 +91,24 @@ static bool formats_is_version(const struct target_format *format, int32_t id)
     return false;
 }
 
+/* Consumers can read another subject's schema, but not another format. */
+static bool formats_accepts(const struct target_format *format, int32_t id)
+{
+    const struct registry_schema *schema =
+        registry_find_schema(format->registry, id);
+
+    return formats_is_version(format, id) ||
+           (!format->needs_version &&
+            (schema == NULL || format->newest == NULL ||
+             schema->type == format->newest->type));
+}
+
 void plan_formats_count(struct target_format *format, struct str value)
 {
     if (format->needs_id && !str_is_null(value)) {
         format->values++;
         format->misfits += !registry_has_prefix(value) ||
-                           (format->needs_version &&
-                            !formats_is_version(format, registry_id(value)));
+                           !formats_accepts(format, registry_id(value));
     }
 }
 

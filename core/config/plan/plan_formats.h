@@ -9,9 +9,10 @@ struct target_format {
     const struct registry *registry;
     struct str topic;
     struct str subject;
-    bool needs_id;      /* of any schema */
-    bool needs_version; /* of the subject */
-    int32_t values;     /* of the trial */
+    const struct registry_schema *newest; /* of the subject; may be NULL */
+    bool needs_id;                        /* of any schema */
+    bool needs_version;                   /* of the subject */
+    int32_t values;                       /* of the trial */
     int32_t misfits;
 };
 

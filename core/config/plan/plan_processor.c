@@ -430,6 +430,13 @@ static void probe_run(struct probe *probe, const struct look_inputs *inputs,
 
     for (int32_t i = 0; i < probe->pipeline->lookups_count; i++) {
         probe_load_lookup(probe, i, inputs->lookups[i]);
+        if (probe->lookups[i].rows->half_deleted > 0) {
+            plan_warn(probe->arena, item,
+                      arena_printf(probe->arena,
+                                   LOOKUP_HALF_DELETED
+                                   "; " LOOKUP_HALF_DELETED_REMEDY,
+                                   STR_ARG(probe->pipeline->lookups[i])));
+        }
     }
     sample = plan_sample_begin(probe->feed.look, inputs->source);
     probe->state = store_new();

@@ -8,15 +8,12 @@
 #include "base/mem.h"
 #include "base/registry.h"
 #include "metadata/model/registry_core.h"
-#include "plugin/lua/watchdog.h"
-#include "plugin/tm/store_core.h"
 
 enum {
     TABLE_ROOM_BYTES = 2048, /* most keys need no malloc */
-    /* Of tombstones, while all keys have one id and so nothing needs them. */
-    TABLE_SPARE_BYTES_MAX = 64 << 20,
-    /* A mark is a record's timestamp and partition, and then its key. */
-    TABLE_MARK_BYTES = sizeof(int64_t) + sizeof(int32_t),
+    /* Tombstones may take this much without counting as memory. Beyond it, they
+     * are kept only if the keys have several ids. */
+    TABLE_SPARE_BYTES = 64 << 20,
 };
 
 struct lookup_table *lookup_table_new(struct decoder decoder)
@@ -24,35 +21,30 @@ struct lookup_table *lookup_table_new(struct decoder decoder)
     struct lookup_table *table = MEM_NEW(struct lookup_table);
 
     table->decoder = decoder;
-    table->rows = store_new();
-    table->newest = store_new();
-    table->deleted = store_new();
     return table;
 }
 
 void lookup_table_free(struct lookup_table *table)
 {
     if (table != NULL) {
-        store_free(table->rows);
-        store_free(table->newest);
-        store_free(table->deleted);
-        mem_free(table->only_field);
+        row_index_fini(&table->rows);
+        row_index_fini(&table->tombstones);
+        for (int32_t i = 0; i < table->only_fields_count; i++) {
+            mem_free(table->only_fields[i]);
+        }
         mem_free(table);
     }
 }
 
 void lookup_table_settle(struct lookup_table *table)
 {
-    if (store_count(table->deleted) > 0) {
-        store_free(table->deleted);
-        table->deleted = store_new();
-    }
+    row_index_fini(&table->tombstones);
 }
 
 size_t lookup_table_bytes(const struct lookup_table *table)
 {
-    return store_bytes(table->rows) + store_bytes(table->newest) +
-           store_bytes(table->deleted);
+    return table->rows.bytes + table->tombstones.bytes -
+           MIN(table->tombstones.bytes, (size_t)TABLE_SPARE_BYTES);
 }
 
 struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
@@ -74,50 +66,9 @@ struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
                : key_name_of(json, arena);
 }
 
-static void table_put(struct store *store, struct str key, struct str value)
-{
-    store_load(store, &(struct store_entry){
-                          .key = key, .value = value, .due_ms = STORE_NEVER});
-}
-
-static void table_put_mark(struct lookup_table *table, struct str name,
-                           const struct lookup_row *row, struct arena *arena)
-{
-    bool is_deleted = str_is_null(row->value);
-    size_t bytes = TABLE_MARK_BYTES + row->key.len;
-    uint8_t *mark = arena_raw(arena, bytes);
-
-    bytes_put_i64(mark, row->timestamp_ms);
-    bytes_put_i32(mark + sizeof(int64_t), row->partition);
-    memcpy(mark + TABLE_MARK_BYTES, row->key.ptr, row->key.len);
-    table_put(is_deleted ? table->newest : table->deleted, name, STR_NULL);
-    table_put(is_deleted ? table->deleted : table->newest, name,
-              str_sub(mark, bytes));
-}
-
-/* The newest record of a name, without its value. False: there is none. */
-static bool table_get_mark(const struct lookup_table *table, struct str name,
-                           struct lookup_row *out)
-{
-    struct store_entry entry;
-    const uint8_t *mark;
-
-    if (!store_get(table->newest, name, &entry) &&
-        !store_get(table->deleted, name, &entry)) {
-        return false;
-    }
-    mark = (const uint8_t *)entry.value.ptr;
-    *out =
-        (struct lookup_row){.key = str_sub(mark + TABLE_MARK_BYTES,
-                                           entry.value.len - TABLE_MARK_BYTES),
-                            .partition = bytes_get_i32(mark + sizeof(int64_t)),
-                            .timestamp_ms = bytes_get_i64(mark)};
-    return true;
-}
-
 /* For two records with one name. `row` was read after `known`. */
-static bool table_is_newer(const struct lookup_row *row,
-                           const struct lookup_row *known)
+static bool table_is_newer(const struct row_node *row,
+                           const struct row_node *known)
 {
     if (row->partition == known->partition) {
         return true;
@@ -125,7 +76,7 @@ static bool table_is_newer(const struct lookup_row *row,
     /* The bytes begin with the id, and a higher id is usually the later one. */
     return row->timestamp_ms != known->timestamp_ms
                ? row->timestamp_ms > known->timestamp_ms
-               : str_cmp(row->key, known->key) > 0;
+               : str_cmp(row_index_key(row), row_index_key(known)) > 0;
 }
 
 static bool table_share_subject(const struct registry *registry, int32_t id,
@@ -166,48 +117,104 @@ static bool table_are_versions(const struct lookup_table *table, struct str a,
                registry_id(a), registry_id(b));
 }
 
-static void table_add_name(struct lookup_table *table, struct str name,
-                           const struct lookup_row *row, struct arena *arena)
+/* A tombstone spares a row with a higher id. That is how people move a key to a
+ * new schema: they write it again, and then delete its old form. */
+static void table_replace(const struct lookup_table *table,
+                          struct row_node *older, const struct row_node *newer)
 {
-    struct lookup_row known;
-    bool is_newer = true;
+    struct str old_key = row_index_key(older);
+    struct str new_key = row_index_key(newer);
+    int32_t old_id = registry_has_prefix(old_key) ? registry_id(old_key) : 0;
+    int32_t new_id = registry_has_prefix(new_key) ? registry_id(new_key) : 0;
 
-    if (table_get_mark(table, name, &known) && !str_eq(known.key, row->key)) {
-        is_newer = table_is_newer(row, &known);
-        if (table_are_versions(table, row->key, known.key)) {
-            table->has_several_ids = true;
-            table_put(table->rows, is_newer ? known.key : row->key, STR_NULL);
-        }
-    }
-    if (is_newer) {
-        table_put_mark(table, name, row, arena);
+    if (!newer->is_tombstone || new_id >= old_id) {
+        older->is_hidden = true;
+        older->is_outdated |= table_are_versions(table, new_key, old_key);
     }
 }
 
-static void table_add_plain(struct lookup_table *table,
-                            const struct lookup_row *row)
+static void table_add_name(struct lookup_table *table, struct row_node *node,
+                           struct str name)
 {
-    struct arena arena = {0};
-    struct key_name name = key_name_of(row->key, &arena);
+    struct row_node *known[2 * ROW_NAMESAKES_MAX];
+    size_t count = row_index_list(&table->rows, name, known);
 
-    if (name.is_record) {
-        table_add_name(table, name.text, row, &arena);
+    count += row_index_list(&table->tombstones, name, known + count);
+    for (size_t i = 0; i < count; i++) {
+        if (!known[i]->is_hidden && !table_is_newer(node, known[i])) {
+            table_replace(table, node, known[i]);
+        }
     }
-    arena_reset(&arena);
+    for (size_t i = 0; i < count && !node->is_hidden; i++) {
+        if (table_is_newer(node, known[i])) {
+            table_replace(table, known[i], node);
+        }
+    }
+    row_index_name(node->is_tombstone ? &table->tombstones : &table->rows, node,
+                   name);
+}
+
+struct table_match {
+    const struct row_node *newest; /* NULL: the name has no value */
+    bool is_half_deleted;
+};
+
+static struct table_match table_search(const struct lookup_table *table,
+                                       struct str name)
+{
+    struct row_node *rows[ROW_NAMESAKES_MAX];
+    size_t count =
+        str_is_null(name) ? 0 : row_index_list(&table->rows, name, rows);
+    struct table_match match = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        if (!rows[i]->is_hidden) {
+            return (struct table_match){.newest = rows[i]};
+        }
+        match.is_half_deleted |= rows[i]->is_outdated;
+    }
+    return match;
 }
 
 static void table_note_key(struct lookup_table *table, struct str key,
                            const struct key_name *name)
 {
-    bool is_wide = name->is_record && str_is_null(name->only_field);
+    bool is_new_field = !str_is_null(name->only_field);
+    bool is_wide = name->is_record && !is_new_field;
 
     table->has_wide_keys |= is_wide;
     table->has_other_keys |= !is_wide;
-    if (table->only_field == NULL) {
-        table->only_field = str_dup(name->only_field);
+    for (int32_t i = 0; is_new_field && i < table->only_fields_count; i++) {
+        is_new_field = !str_eq(str_of(table->only_fields[i]), name->only_field);
+    }
+    if (is_new_field && table->only_fields_count < LOOKUP_ONLY_FIELDS_MAX) {
+        table->only_fields[table->only_fields_count++] =
+            str_dup(name->only_field);
     }
     if (!str_is_null(name->text) && table->only_id != registry_id(key)) {
         table->only_id = table->only_id == 0 ? registry_id(key) : -1;
+    }
+}
+
+/* name: may be null. */
+static void table_put(struct lookup_table *table, const struct lookup_row *row,
+                      struct str name)
+{
+    bool is_tombstone = str_is_null(row->value);
+    struct row_node *node;
+
+    row_index_remove(&table->rows, row->key);
+    row_index_remove(&table->tombstones, row->key);
+    if (is_tombstone && str_is_null(name)) {
+        return;
+    }
+    node = row_index_add(is_tombstone ? &table->tombstones : &table->rows,
+                         row->key, row->value);
+    node->timestamp_ms = row->timestamp_ms;
+    node->partition = row->partition;
+    node->is_tombstone = is_tombstone;
+    if (!str_is_null(name)) {
+        table_add_name(table, node, name);
     }
 }
 
@@ -223,54 +230,62 @@ void lookup_table_load(struct lookup_table *table, const struct lookup_row *row)
     arena_lend(&arena, room, sizeof(room));
     name = lookup_table_name(&table->decoder, row->key, &arena);
     table_note_key(table, row->key, &name);
-    table_put(table->rows, row->key, row->value);
-    if (!str_is_null(name.text)) {
-        table_add_name(table, name.text, row, &arena);
-    } else if (table->names_plain_json) {
-        table_add_plain(table, row);
+    if (row->key.len > 0 && row->key.ptr[0] == '{') {
+        name = key_name_of(row->key, &arena);
     }
-    if (table->only_id >= 0 &&
-        store_bytes(table->deleted) > TABLE_SPARE_BYTES_MAX) {
+    table->half_deleted -= table_search(table, name.text).is_half_deleted;
+    table_put(table, row, name.text);
+    table->half_deleted += table_search(table, name.text).is_half_deleted;
+    if (table->only_id >= 0 && table->tombstones.bytes > TABLE_SPARE_BYTES) {
         lookup_table_settle(table);
     }
     arena_reset(&arena);
 }
 
-/* The row's time is not known any more, so it counts as the oldest. */
-static void table_add_earlier(void *table, const struct store_entry *entry)
+static struct str table_value(const struct row_node *node)
 {
-    table_add_plain(
-        table, &(struct lookup_row){entry->key, entry->value, -1, INT64_MIN});
+    return node == NULL || node->is_outdated
+               ? STR_NULL
+               : str_sub(node->bytes + node->key_bytes, node->value_bytes);
 }
 
 struct str lookup_table_get(const struct lookup_table *table, struct str key)
 {
-    struct store_entry row;
-
-    return store_get(table->rows, key, &row) ? row.value : STR_NULL;
+    return table_value(row_index_get(&table->rows, key));
 }
 
-struct str lookup_table_find(struct lookup_table *table, struct key_name name,
-                             struct arena *arena)
+/* The newest row whose key is a record with only this value; or NULL. */
+static const struct row_node *
+table_search_wrapped(const struct lookup_table *table, struct str name,
+                     struct arena *arena)
 {
-    struct lookup_row newest;
+    const struct row_node *newest = NULL;
+
+    for (int32_t i = 0; i < table->only_fields_count; i++) {
+        struct str field = str_of(table->only_fields[i]);
+        const struct row_node *node =
+            table_search(table, key_name_wrap(field, name, arena)).newest;
+
+        if (node != NULL &&
+            (newest == NULL || node->timestamp_ms >= newest->timestamp_ms)) {
+            newest = node;
+        }
+    }
+    return newest;
+}
+
+struct str lookup_table_find(const struct lookup_table *table,
+                             struct key_name name, struct arena *arena)
+{
+    const struct row_node *node;
 
     if (str_is_null(name.text)) {
         return STR_NULL;
     }
-    /* A script that finds JSON keys by their bytes needs no memory for this. */
-    if (name.is_record && !table->names_plain_json) {
-        table->names_plain_json = true;
-        watchdog_pause();
-        store_each(table->rows, table_add_earlier, table);
-        watchdog_resume();
+    node = table_search(table, name.text).newest;
+    if (node == NULL && !name.is_record) {
+        node = table_search_wrapped(table, name.text, arena);
     }
-    if (table_get_mark(table, name.text, &newest) ||
-        (!name.is_record && table->only_field != NULL &&
-         table_get_mark(
-             table, key_name_wrap(str_of(table->only_field), name.text, arena),
-             &newest))) {
-        return lookup_table_get(table, newest.key);
-    }
-    return lookup_table_get(table, name.text);
+    return node != NULL ? table_value(node)
+                        : lookup_table_get(table, name.text);
 }

@@ -5,20 +5,28 @@
 
 #include "plugin/format/decoder.h"
 #include "plugin/tm/key_name_core.h"
+#include "plugin/tm/row_index_core.h"
 
-struct store;
+enum { LOOKUP_ONLY_FIELDS_MAX = 8 };
+
+/* The warning about `half_deleted`, with the topic's name, and its remedy. */
+#define LOOKUP_HALF_DELETED                                                    \
+    "the lookup \"%.*s\" has deleted keys that will return after compaction, " \
+    "because they still have a value under another schema id"
+#define LOOKUP_HALF_DELETED_REMEDY                                             \
+    "write their tombstones with each version of the key's schema"
 
 struct lookup_table {
     struct decoder decoder; /* of its topic; set it before the first row */
-    bool has_several_ids;   /* out: one key was written with several ids */
-    bool has_wide_keys;     /* out: a registered key has several fields */
-    bool has_other_keys;    /* out: a key is not such a record */
-    struct store *rows;     /* private from here on: by the key's bytes */
-    struct store *newest;   /* by the key's name: its newest record */
-    struct store *deleted;  /* the same, if that record is a tombstone */
-    char *only_field;       /* of keys that are records with one field */
-    int32_t only_id;        /* of all keys so far; 0: none, -1: several */
-    bool names_plain_json;
+    int64_t half_deleted;  /* out: deleted keys with a value under another id */
+    bool has_wide_keys;    /* out: a registered key has several fields */
+    bool has_other_keys;   /* out: a key is not such a record */
+    struct row_index rows; /* private from here on */
+    struct row_index tombstones;
+    /* Of keys that are records with one field. */
+    char *only_fields[LOOKUP_ONLY_FIELDS_MAX];
+    int32_t only_fields_count;
+    int32_t only_id; /* of all keys so far; 0: none, -1: several */
 };
 
 struct lookup_row {
@@ -44,7 +52,7 @@ struct key_name lookup_table_name(const struct decoder *decoder, struct str key,
                                   struct arena *arena);
 /* These give the value, which is valid until the next row; or null. */
 struct str lookup_table_get(const struct lookup_table *table, struct str key);
-struct str lookup_table_find(struct lookup_table *table, struct key_name name,
-                             struct arena *arena);
+struct str lookup_table_find(const struct lookup_table *table,
+                             struct key_name name, struct arena *arena);
 
 #endif

@@ -354,22 +354,6 @@ bool store_first_due(const struct store *store, struct store_entry *out)
     return first != NULL;
 }
 
-void store_each(const struct store *store,
-                void (*visit)(void *arg, const struct store_entry *entry),
-                void *arg)
-{
-    for (size_t i = 0; i < store->buckets_count; i++) {
-        for (const struct store_node *node = store->buckets[i]; node != NULL;
-             node = node->next) {
-            struct store_entry entry = store_entry_of(node);
-
-            if (!node->is_deleted) {
-                visit(arg, &entry);
-            }
-        }
-    }
-}
-
 size_t store_count(const struct store *store)
 {
     return store->count;

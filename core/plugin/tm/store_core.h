@@ -1,5 +1,5 @@
-/* store_core.h - keys and values in memory: the state of a pipeline, or one of
- * its lookup topics. Pure; one thread. */
+/* store_core.h - keys and values in memory: the state of a pipeline. Pure; one
+ * thread. */
 #ifndef TM_STORE_CORE_H
 #define TM_STORE_CORE_H
 
@@ -44,11 +44,6 @@ void store_rollback(struct store *store);
  * the next change. False: no entry has a time. */
 MUST_USE bool store_first_due(const struct store *store,
                               struct store_entry *out);
-
-/* Visits the present entries in no order. visit must not change the store. */
-void store_each(const struct store *store,
-                void (*visit)(void *arg, const struct store_entry *entry),
-                void *arg);
 
 size_t store_count(const struct store *store);
 /* The memory of the entries with their overhead. It depends only on the present

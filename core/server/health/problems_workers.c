@@ -2,22 +2,36 @@
 #include "server/health/problems.h"
 
 #include "metadata/model/pipeline_host_core.h"
+#include "plugin/tm/lookup_table.h"
 #include "server/workers/mirror_problems.h"
 #include "server/workers/workers.h"
 
-static void problems_add_nil_field(struct problems *problems, struct str name,
-                                   const struct why *warning)
+static void problems_add_warnings(struct problems *problems, struct str name,
+                                  const struct worker_status *worker)
 {
-    struct problem problem = {
-        .kind = PROBLEM_PIPELINE,
-        .cause = "nil_field",
-        .text = arena_printf(problems->arena, "pipeline \"%.*s\": %s",
-                             STR_ARG(name), warning->text),
-        .remedy =
-            STR_LIT("correct the script and run `tidemark apply`; check "
-                    "the targets for data that their readers must not see")};
+    const struct {
+        const char *cause;
+        const char *text;
+        const char *remedy;
+    } all[] = {
+        {"nil_field", worker->warning.text,
+         "correct the script and run `tidemark apply`; check the targets for "
+         "data that their readers must not see"},
+        {"half_deleted", worker->half_deleted.text, LOOKUP_HALF_DELETED_REMEDY},
+    };
 
-    problems_add(problems, &problem);
+    for (size_t i = 0; i < ARRAY_COUNT(all); i++) {
+        if (all[i].text[0] != '\0') {
+            struct problem problem = {
+                .kind = PROBLEM_PIPELINE,
+                .cause = all[i].cause,
+                .text = arena_printf(problems->arena, "pipeline \"%.*s\": %s",
+                                     STR_ARG(name), all[i].text),
+                .remedy = str_of(all[i].remedy)};
+
+            problems_add(problems, &problem);
+        }
+    }
 }
 
 /* During an upgrade, or with several brokers down, this broker can run more
@@ -67,8 +81,8 @@ void problems_find_pipelines(struct problems *problems)
             workers_find(problems->options->workers, name);
         struct problem problem = {.kind = PROBLEM_PIPELINE};
 
-        if (worker != NULL && worker->warning.text[0] != '\0') {
-            problems_add_nil_field(problems, name, &worker->warning);
+        if (worker != NULL) {
+            problems_add_warnings(problems, name, worker);
         }
         if (worker == NULL || worker->state != WORKER_FAILING) {
             continue;

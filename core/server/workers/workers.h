@@ -80,11 +80,12 @@ enum worker_counter {
 
 struct worker_status {
     enum worker_state state;
-    int64_t since_ms;       /* wall time of the last change of state */
-    int pid;                /* 0: no process runs */
-    struct why error;       /* with its remedy; empty unless it is failing */
-    struct why warning;     /* about the present script; may be empty */
-    enum mismatch mismatch; /* if set, mismatch_remedy() has the remedy */
+    int64_t since_ms;        /* wall time of the last change of state */
+    int pid;                 /* 0: no process runs */
+    struct why error;        /* with its remedy; empty unless it is failing */
+    struct why half_deleted; /* about a lookup; may be empty */
+    struct why warning;      /* about the present script; may be empty */
+    enum mismatch mismatch;  /* if set, mismatch_remedy() has the remedy */
     int64_t counters[WORKER_COUNTERS];
     int64_t emitted[PIPELINE_TARGETS_MAX]; /* in the order of the targets */
     int64_t state_keys;

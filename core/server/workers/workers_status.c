@@ -5,6 +5,7 @@
 #include "base/members.h"
 #include "base/trace.h"
 #include "plugin/attach/plugin_errors.h"
+#include "plugin/tm/lookup_table.h"
 
 #include <stdlib.h>
 
@@ -226,6 +227,20 @@ static void workers_status_warning(struct workers_entry *entry,
                   STR_ARG(row->first->text));
 }
 
+static void workers_status_half_deleted(struct workers_entry *entry,
+                                        const struct jsontree *row)
+{
+    struct why *warning = &entry->status.half_deleted;
+
+    warning->text[0] = '\0';
+    if (row->first->text.len > 0) {
+        (void)why_set(warning, ERR_INVALID, LOOKUP_HALF_DELETED,
+                      STR_ARG(row->first->text));
+        trace(TRACE_WARN, "pipeline \"%s\": %s; " LOOKUP_HALF_DELETED_REMEDY,
+              entry->name, warning->text);
+    }
+}
+
 static void workers_status_log(struct workers_entry *entry,
                                const struct jsontree *row)
 {
@@ -267,6 +282,7 @@ static void workers_status_row(struct worker_process *process, struct str line)
         {"failure", workers_status_failure},
         {"script_error", workers_status_script_error},
         {"warning", workers_status_warning},
+        {"half_deleted", workers_status_half_deleted},
         {"log", workers_status_log},
         {"metrics", workers_status_metrics},
     };

@@ -49,8 +49,9 @@ struct worker_report {
     int32_t errors;      /* that it stands for */
     bool has_called_script;
     bool has_warned;
-    int64_t next_ms;  /* for errors and metrics */
-    int64_t alive_ms; /* when it last said that it is alive */
+    struct str half_deleted; /* the lookup that was last reported as such */
+    int64_t next_ms;         /* for errors and metrics */
+    int64_t alive_ms;        /* when it last said that it is alive */
 };
 
 struct worker {
@@ -191,6 +192,8 @@ void worker_report_event(const char *name);
 void worker_report_log(void *arg, enum trace_level level, struct str text);
 /* Sends the first warning about the script, for `doctor`. text: may be null. */
 void worker_report_warning(struct worker *worker, struct str text);
+/* Tells `doctor` which lookup has half-deleted keys, if that has changed. */
+void worker_report_lookups(struct worker *worker);
 /* Notes a failed call of the script. */
 void worker_report_error(struct worker *worker, struct worker_place place,
                          struct str key, struct str reason);

@@ -83,6 +83,23 @@ void worker_report_warning(struct worker *worker, struct str text)
     worker_report_send(&row);
 }
 
+void worker_report_lookups(struct worker *worker)
+{
+    struct str topic = STR_LIT("");
+    struct memtext row;
+
+    for (int32_t i = 0; i < worker->lookups_count; i++) {
+        if (worker->lookups[i].rows->half_deleted > 0) {
+            topic = worker->lookups[i].receiver.topic;
+        }
+    }
+    if (!str_eq(topic, worker->report.half_deleted)) {
+        worker->report.half_deleted = topic;
+        JSON_ROW(memtext_open(&row), JSON_TEXT("half_deleted", topic));
+        worker_report_send(&row);
+    }
+}
+
 void worker_report_error(struct worker *worker, struct worker_place place,
                          struct str key, struct str reason)
 {

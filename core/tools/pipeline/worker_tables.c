@@ -55,23 +55,10 @@ static void worker_table_log_withheld(struct worker_table *table,
     arena_reset(&arena);
 }
 
-static void worker_table_log_ids(const struct worker_table *table)
-{
-    char *text = mem_printf(
-        "the lookup \"%.*s\" has one key with several schema ids. Its newest "
-        "record counts, but compaction keeps one for each id; to delete such a "
-        "key for good, write a tombstone with each id",
-        STR_ARG(table->receiver.topic));
-
-    worker_report_log(NULL, TRACE_WARN, str_of(text));
-    mem_free(text);
-}
-
 /* A withheld value removes its key, because the earlier value is outdated. */
 static bool worker_take_row(void *arg, const struct receiver_record *record)
 {
     struct worker_table *table = arg;
-    bool had_several_ids = table->rows->has_several_ids;
 
     if (!table->has_logged_withheld && withheld_is_evident(record->record)) {
         worker_table_log_withheld(table, record);
@@ -80,9 +67,6 @@ static bool worker_take_row(void *arg, const struct receiver_record *record)
                                                         record->record->value,
                                                         record->partition,
                                                         record->timestamp_ms});
-    if (table->rows->has_several_ids && !had_several_ids) {
-        worker_table_log_ids(table);
-    }
     return worker_table_has_room(table);
 }
 
@@ -189,6 +173,9 @@ enum err worker_read_lookups(struct worker *worker)
             table->receiver.partitions[p].asked_ms = 0;
         }
         err = err ? err : worker_table_read(table);
+    }
+    if (!err) {
+        worker_report_lookups(worker);
     }
     return err;
 }

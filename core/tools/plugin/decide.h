@@ -103,4 +103,10 @@ MUST_USE enum err decide_add(struct decide *decide,
 MUST_USE enum err decide_flush(struct decide *decide, struct why *why);
 void decide_free(struct decide *decide);
 
+/* The topic that stores the records: for a view, its source. */
+static inline struct str decide_source(const struct decide *decide)
+{
+    return decide->view != NULL ? decide->view->from : decide->context.topic;
+}
+
 #endif

@@ -2,8 +2,7 @@
  *
  * These are the plugin of the operand, or else all that the config declares for
  * a topic, a view or a group. A declared plugin has its options and settings,
- * and
- * --option replaces single options. */
+ * and --option replaces single options. */
 #ifndef CLI_PLUGIN_KIT_CHAIN_H
 #define CLI_PLUGIN_KIT_CHAIN_H
 

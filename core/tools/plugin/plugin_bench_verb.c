@@ -93,7 +93,7 @@ static enum err bench_round(struct bench_job *job, int fd, struct why *why)
     }
     if (job->round == 0 && args_has(job->cli.args, "encode") &&
         record_encoder_open(&job->encoder, &job->decide.context.decoder,
-                            job->decide.context.topic, &input,
+                            decide_source(&job->decide), &input,
                             job->cli.args->arena, why)) {
         return ERR_NOT_FOUND;
     }

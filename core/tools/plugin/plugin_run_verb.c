@@ -239,7 +239,7 @@ static enum err run_lines(struct run_job *job, struct why *why)
 
     if (args_has(job->cli.args, "encode") &&
         record_encoder_open(&job->encoder, &job->decide.context.decoder,
-                            job->decide.context.topic, &job->input,
+                            decide_source(&job->decide), &job->input,
                             job->cli.args->arena, why)) {
         return ERR_NOT_FOUND;
     }

@@ -115,6 +115,30 @@ def test_shipped_plugins_and_templates_ignore_the_format(kit, tmp_path, plugin):
     assert plain == avro == proto
 
 
+@pytest.mark.parametrize("topic", ["avro", "proto"])
+def test_sample_and_delay_keep_registered_values(kit, tmp_path, topic):
+    (tmp_path / "plugins/delay_test.lua").write_text(f"""
+      t.test("bytes", function()
+        local p, key = t.plugin(), tm.schema.encode("names-key", 0)
+        local value = tm.schema.encode("{topic}-value",
+                                       {{ id = 0, country = "", total = 200 }})
+        p:process(t.record {{ key = key, value = value }})
+        local late = p:advance(1 << 50)[1]
+        t.eq({{ late.key, late.value }}, {{ key, value }})
+      end)""")
+    kit("test delay")
+    (tmp_path / "config.lua").write_text(CONFIG + f"""
+      views = {{ half = {{ from = "{topic}",
+        serializers = {{ {{ "sample", percent = 50 }} }} }} }}""")
+    plain, encoded = (
+        [json.loads(line) for line in kit(
+            f"run --json --topic half {more}", LINES * 9).stdout.splitlines()]
+        for more in ["", "--encode"])
+    assert [*map(outcome, plain)] == [*map(outcome, encoded)]
+    assert {(row["verdict"], "decoded" in row) for row in encoded} == {
+        ("keep", True), ("drop", False)}
+
+
 def test_json_schema_names_the_plugin_for_other_formats(kit):
     assert 'the plugin "schema" checks those' in kit(
         'run json-schema --option schema={"type":"object"} --topic proto '

@@ -1,5 +1,6 @@
 """Pipelines, their lookups and their plans with registered keys and values."""
 import json
+import subprocess
 import uuid
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 import calls
 import formats
 import secure
+from clients import PROGRAM
 from pipelines import Operator
 from records import batch
 from registered import Clients, plain
@@ -133,7 +135,41 @@ def test_the_newest_record_wins_across_ids_and_partitions(one, case):
     for serializer in old, third:
         assert case.find(*((serializer, {"id": k}) for k in "abcde")) == wanted
     assert case.replay() == wanted * 3
-    until(lambda: "write a tombstone with each id" in one.broker.log())
+
+    def is_reported():
+        return "will return after compaction" in subprocess.run(
+            [PROGRAM, "doctor", "--data", case.op.data], capture_output=True,
+            text=True, timeout=120, check=False).stdout
+
+    until(is_reported)
+    assert "will return after compaction" in one.broker.log()
+    assert "will return after compaction" in case.apply(FIND + ";")
+    until(is_reported)
+    for key, partition in zip("abcd", [1, 0, 1, 0], strict=True):
+        case.put((old, {"id": key}), None, partition=partition)
+    assert case.find(*"abcde") == wanted
+    until(lambda: not is_reported())
+    assert "warning" not in case.apply(FIND)
+    assert case.find(*((new, {"id": k}) for k in "abcde")) == wanted
+
+
+def test_the_only_field_of_a_key_may_be_renamed(case):
+    case.apply(FIND)
+    for field in "id", "number":
+        for key in "both", field:
+            case.put((case.avro(record("K", **{field: "string"})),
+                      {field: key}), field)
+    assert case.find("id", "number", "both") == ["id", "number", "number"]
+
+
+def test_the_last_spelling_of_a_json_key_counts(case):
+    case.apply(FIND)
+    keys = ['{"a":1' + " " * (n * 7 % 40) + "}" for n in range(40)]
+    for n, key in enumerate(keys):
+        case.put(key, str(n), partition=0)
+    assert case.find({"a": 1}, keys[0]) == ["39", "0"]
+    case.put(keys[0], None, partition=0)
+    assert case.find({"a": 1}, keys[0], keys[1]) == ["-", "-", "1"]
 
 
 def test_keys_of_different_types_stay_apart(one, case):
@@ -145,10 +181,12 @@ def test_keys_of_different_types_stay_apart(one, case):
     assert case.find(*keys) == ["Ada", "desk"]
 
 
-def test_the_names_of_keys_count_as_memory(case):
+def test_a_decoded_key_takes_no_more_memory_than_its_bytes(case):
     case.apply(FIND)
     case.put((case.avro("string"), "k" * 5000), "Ada")
-    until(lambda: case.op.status(case.name)["memory_bytes"] > 15000)
+    assert case.find("k" * 5000) == ["Ada"]
+    key, value, overhead = 5007, 9, 96
+    case.op.status(case.name, memory_bytes=key + value + overhead)
 
 
 @pytest.mark.parametrize("more,wanted", [
@@ -219,6 +257,13 @@ def test_the_trial_finds_output_without_the_targets_id(case):
     case.apply(None, CHECKED)
     assert "2 of 2 values lack its id: add a processor" in case.apply(
         None, "pipelines.copy = { from = 'T.in', to = 'T.out', paused = true }")
+
+
+def test_the_trial_finds_protobuf_for_an_avro_topic(case, tmp_path):
+    case.apply()
+    case.send(case.name + ".in", None,
+              (case.protobuf(tmp_path, "string name = 1;"), {"name": "Ada"}))
+    assert "1 of 1 values lack its id" in case.apply("tm.forward()", OUT)
 
 
 def test_one_apply_declares_a_schema_and_its_writer(case):
