@@ -62,10 +62,12 @@ static bool record_is_json(struct str text, struct jsonscan_value *value)
 
 static enum err record_write(struct record_encoder *encoder,
                              const struct record_subject *subject,
-                             struct str json, struct str *out, struct why *why)
+                             int32_t version, struct str json, struct str *out,
+                             struct why *why)
 {
     const struct encoder_options options = {
         .subject = subject->name,
+        .version = version,
         .message = subject == &encoder->value ? encoder->message : STR_NULL,
         .is_text = encoder->is_text,
         .prepare = validator_prepare,
@@ -79,7 +81,8 @@ static enum err record_write(struct record_encoder *encoder,
 }
 
 /* The key 42 is a number if the schema allows that, and otherwise text. */
-static enum err record_write_key(struct record_encoder *encoder, struct str key,
+static enum err record_write_key(struct record_encoder *encoder,
+                                 int32_t version, struct str key,
                                  struct str *out, struct why *why)
 {
     struct jsonscan_value value;
@@ -94,15 +97,15 @@ static enum err record_write_key(struct record_encoder *encoder, struct str key,
                        "it is binary; give it as text or JSON");
     }
     if (is_json) {
-        err = record_write(encoder, &encoder->key, key, out, why);
+        err = record_write(encoder, &encoder->key, version, key, out, why);
         if (!err || value.kind >= JSONSCAN_TEXT) {
             return err;
         }
     }
     bare = jsonwrite_bare(memtext_open(&quoted));
     JSON_ADD(&bare, JSON_TEXT(NULL, key));
-    err = record_write(encoder, &encoder->key, memtext_get(&quoted), out,
-                       is_json ? &ignored : why);
+    err = record_write(encoder, &encoder->key, version, memtext_get(&quoted),
+                       out, is_json ? &ignored : why);
     memtext_free(&quoted);
     return err;
 }
@@ -111,19 +114,24 @@ enum err record_encoder_apply(struct record_encoder *encoder,
                               struct batch_record *record, struct why *why)
 {
     struct jsonscan_value value;
+    struct str key = record->key;
 
     arena_reset(&encoder->arena);
-    if (encoder->key.newest != NULL && !str_is_null(record->key) &&
-        record_write_key(encoder, record->key, &record->key, why)) {
-        return why_wrap(why, ERR_INVALID, "the key");
+    if (encoder->key.newest != NULL && !str_is_null(key) &&
+        record_write_key(encoder, encoder->key_version, key, &record->key,
+                         why)) {
+        if (record_write_key(encoder, 0, key, &record->key, why)) {
+            return why_wrap(why, ERR_INVALID, "the key");
+        }
+        encoder->has_other_keys = true;
     }
     if (str_is_null(record->value) || (record_is_json(record->value, &value) &&
                                        value.kind == JSONSCAN_NULL)) {
         record->value = STR_NULL;
         return ERR_NONE;
     }
-    return record_write(encoder, &encoder->value, record->value, &record->value,
-                        why);
+    return record_write(encoder, &encoder->value, 0, record->value,
+                        &record->value, why);
 }
 
 void record_encoder_fini(struct record_encoder *encoder)

@@ -22,6 +22,8 @@ struct record_subject record_encoder_find(const struct decoder *decoder,
 struct record_encoder {
     struct str message;          /* of a Protobuf value; null: the default */
     bool is_text;                /* all scalars come as strings, as from CSV */
+    int32_t key_version;         /* is tried first; 0: none */
+    bool has_other_keys;         /* out: some keys fit only another version */
     struct record_subject value; /* out; both hold a reference */
     struct record_subject key;
     struct arena arena; /* private from here on */

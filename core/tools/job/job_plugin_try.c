@@ -8,7 +8,7 @@
 #include "tools/plugin/decide_processor.h"
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_sent.h"
-#include "tools/plugin/latest.h"
+#include "tools/client/latest.h"
 #include "tools/plugin/shown.h"
 #include "tools/plugin/tryout.h"
 #include "tools/client/client_topic.h"

@@ -11,7 +11,7 @@
 #include "tools/plugin/emits.h"
 #include "tools/plugin/kit_assignor.h"
 #include "tools/plugin/kit_chain.h"
-#include "tools/plugin/latest.h"
+#include "tools/client/latest.h"
 #include "tools/plugin/plugin_verb.h"
 #include "tools/plugin/replay_lookups.h"
 #include "tools/plugin/verdicts.h"

@@ -6,7 +6,7 @@
 #include "plugin/tm/sites.h"
 #include "tools/cli/cli_schemas.h"
 #include "tools/client/client_topic.h"
-#include "tools/plugin/latest.h"
+#include "tools/client/latest.h"
 #include "tools/plugin/option_json.h"
 
 enum { LOOKUPS_WAIT_MS = 500 };

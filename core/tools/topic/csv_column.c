@@ -11,6 +11,8 @@ enum { COLUMN_DIGITS_MAX = 15 };
 /* Spreadsheets count days from 1900. These are their years 2000 to 2050, which
  * as Avro's dates would be 70 years later. */
 enum { COLUMN_SERIAL_MIN = 36526, COLUMN_SERIAL_MAX = 55153 };
+/* Dates without hyphens, which would count as days or milliseconds. */
+enum { COLUMN_COMPACT_MIN = 19000101, COLUMN_COMPACT_MAX = 21001231 };
 
 /* How a cell spells a number. */
 struct column_number {
@@ -66,7 +68,11 @@ static bool column_says(const struct csv_column *column, const char *word)
 void csv_column_survey(struct csv_column *column)
 {
     struct column_number number = column_read_number(column);
+    struct str rest = column->cell;
 
+    /* "1,234.5" must not turn the other numbers of its column into text. */
+    csv_skip(&rest, "-", rest.len > 1 ? 1 : 0);
+    csv_skip(&rest, "0123456789.,' \u00a0\u202f", SIZE_MAX);
     if (number.is_valid) {
         column->counts[CSV_NUMBER]++;
         column->is_text |= number.is_code;
@@ -76,7 +82,7 @@ void csv_column_survey(struct csv_column *column)
         }
     } else if (column_says(column, "true") || column_says(column, "false")) {
         column->counts[CSV_BOOL]++;
-    } else if (column->cell.len > 0) {
+    } else if (rest.len > 0) {
         column->counts[CSV_TEXT]++;
     }
 }
@@ -115,8 +121,10 @@ static const char *column_to_number(const struct csv_column *column,
         return field->is_time ? NULL : "is not a number";
     }
     if (field->is_date && str_to_i64(column->cell, &whole) &&
-        whole >= COLUMN_SERIAL_MIN && whole <= COLUMN_SERIAL_MAX) {
-        return "looks like a spreadsheet's serial number, not like 2026-11-25";
+        ((whole >= COLUMN_SERIAL_MIN && whole <= COLUMN_SERIAL_MAX) ||
+         (whole >= COLUMN_COMPACT_MIN && whole <= COLUMN_COMPACT_MAX))) {
+        return "looks like a spreadsheet's serial number or YYYYMMDD, not like "
+               "2026-11-25";
     }
     if (number.is_code && field->type == CSV_UNTYPED) {
         return "would lose characters as a number";

@@ -14,10 +14,11 @@ struct produce_job {
     struct record_encoder encoder;
     const char *source;    /* of the lines; NULL: values are given instead */
     bool sends_plain_json; /* and produce_warn_of_format() has not run yet */
-    int64_t refused;       /* by the topic, with --csv or --encode */
-    int64_t from_line;     /* earlier lines are left out */
-    int64_t added;         /* records */
-    int64_t written_line;  /* this line and all before it are acknowledged */
+    bool has_matched_keys;
+    int64_t refused;      /* by the topic, with --csv or --encode */
+    int64_t from_line;    /* earlier lines are left out */
+    int64_t added;        /* records */
+    int64_t written_line; /* this line and all before it are acknowledged */
     int64_t shown_ms;
     int64_t begun_ms;  /* since 1970 */
     int64_t oldest_ms; /* that, or an earlier timestamp of a record */
@@ -32,6 +33,10 @@ MUST_USE enum err produce_find_schemas(struct produce_job *job,
                                        struct why *why);
 /* Warns once if plain JSON was sent to a topic that has another format. */
 void produce_warn_of_format(struct produce_job *job, bool has_failed);
+
+/* produce_keys.c: chooses the version of TOPIC-key that the topic's latest keys
+ * have. It warns if new keys would still differ from them. */
+void produce_match_keys(struct produce_job *job);
 
 /* produce_report.c: prints the notes, the warnings and the result. */
 void produce_report(const struct produce_job *job, bool has_failed);

@@ -43,20 +43,31 @@ static void produce_note_blanks(const struct input *input)
     }
 }
 
-static void produce_print_line(const char *topic, int64_t stored,
-                               const struct sender_report *report)
+/* Scripts parse the line on standard output, so these go to standard error. */
+static void produce_warn_of_plugins(const struct produce_job *job,
+                                    const char *topic)
 {
-    printf("%" PRId64 " record%s to topic \"%s\"", stored,
-           stored == 1 ? "" : "s", topic);
+    const struct sender_report *report = sender_report(job->sender);
+
     if (report->dead_letters > 0) {
-        printf(", %" PRId64 " dead letter%s to \"%s.dlq\"",
-               report->dead_letters, report->dead_letters == 1 ? "" : "s",
-               topic);
+        fprintf(stderr,
+                "warning: %" PRId64 " dead letter%s to \"%s.dlq\"; %s %" PRId64
+                ": ",
+                report->dead_letters, report->dead_letters == 1 ? "" : "s",
+                topic, job->source == NULL ? "value" : "line",
+                MAX(report->line, 1));
+        print_field(stderr, str_of(report->reason.text));
+        fprintf(stderr, "; see `tidemark dlq show %s`\n", topic);
     }
     if (report->dropped > 0) {
-        printf(", %" PRId64 " dropped by a plugin", report->dropped);
+        fprintf(stderr, "note: %" PRId64 " dropped by a plugin\n",
+                report->dropped);
     }
-    putchar('\n');
+    if (report->is_incomplete) {
+        fprintf(stderr, "note: an answer of the broker was lost, so the count "
+                        "of records may include dead letters or dropped "
+                        "records; see `tidemark plugin stats`\n");
+    }
 }
 
 static void produce_print_json(const struct produce_job *job, int64_t stored)
@@ -102,21 +113,17 @@ void produce_report(const struct produce_job *job, bool has_failed)
     if (!has_failed) {
         produce_warn_of_age(job, str_of(topic));
     }
-    if (report->dead_letters > 0) {
-        fprintf(stderr, "warning: %s %" PRId64 " became %s dead letter: ",
-                job->source == NULL ? "value" : "line", MAX(report->line, 1),
-                report->dead_letters == 1 ? "a" : "the first");
-        print_field(stderr, str_of(report->reason.text));
-        fprintf(stderr, "; see `tidemark dlq show %s`\n", topic);
+    if (job->encoder.has_other_keys) {
+        fprintf(stderr,
+                "warning: the topic's latest keys have version %d of %s; some "
+                "new keys do not fit it, and got another schema id\n",
+                job->encoder.key_version, job->encoder.key.name.ptr);
     }
-    if (report->is_incomplete) {
-        fprintf(stderr, "note: an answer of the broker was lost, so the count "
-                        "of records may include dead letters or dropped "
-                        "records; see `tidemark plugin stats`\n");
-    }
+    produce_warn_of_plugins(job, topic);
     if (args_has(args, "json")) {
         produce_print_json(job, stored);
     } else {
-        produce_print_line(topic, stored, report);
+        printf("%" PRId64 " record%s to topic \"%s\"\n", stored,
+               stored == 1 ? "" : "s", topic);
     }
 }

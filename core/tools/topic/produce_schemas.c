@@ -60,13 +60,6 @@ static enum err produce_open_encoder(struct produce_job *job, struct why *why)
         job->csv.record.key.field =
             produce_load_field(&encoder->key, STR_NULL, args->arena);
     }
-    if (!err && encoder->key.versions > 1) {
-        fprintf(stderr,
-                "warning: %s has %d versions, and keys get the id of the "
-                "newest one that fits; for partitions and compaction, they "
-                "differ from keys with another id\n",
-                encoder->key.name.ptr, encoder->key.versions);
-    }
     return err;
 }
 
@@ -108,8 +101,10 @@ void produce_warn_of_format(struct produce_job *job, bool has_failed)
         has_failed || job->refused + report->dead_letters + report->dropped > 0;
     struct why why;
 
-    /* A serializer that changes the records may be encoding them. */
+    /* A serializer that changes the records may be encoding them. With
+     * --acks 0, the broker does not report that. */
     if (job->sends_plain_json && !report->is_changed &&
+        !str_eq(str_of(args_value(job->cli.args, "acks")), STR_LIT("0")) &&
         produce_check_format(job, is_refused, &why)) {
         fprintf(stderr, "warning: %s\n", why.text);
     }

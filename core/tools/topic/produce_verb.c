@@ -15,6 +15,7 @@
  * - A record that is too large, or with --csv or --encode one that the topic
  *   refuses: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
+#include "base/registry.h"
 #include "base/streams.h"
 #include "tools/cli/cli_private.h"
 #include "tools/cli/print.h"
@@ -49,6 +50,17 @@ static void produce_progress(struct produce_job *job, bool last)
     arena_reset(&arena);
 }
 
+static enum err produce_encode(struct produce_job *job,
+                               struct batch_record *record, struct why *why)
+{
+    if (!job->has_matched_keys && !str_is_null(record->key) &&
+        !registry_has_prefix(record->key)) {
+        job->has_matched_keys = true;
+        produce_match_keys(job);
+    }
+    return record_encoder_apply(&job->encoder, record, why);
+}
+
 /* Hands a record to the sender. */
 static enum err produce_add(void *arg, const struct sender_record *record,
                             struct why *why)
@@ -57,7 +69,7 @@ static enum err produce_add(void *arg, const struct sender_record *record,
     struct sender_record out = *record;
     struct str value = record->record.value;
     enum err err = job->input.encodes_values
-                       ? record_encoder_apply(&job->encoder, &out.record, why)
+                       ? produce_encode(job, &out.record, why)
                        : ERR_NONE;
 
     if (err && input_is_envelope(value)) {

@@ -82,6 +82,8 @@ def test_one_code_keeps_its_whole_column_as_text(site):
 @pytest.mark.parametrize("content, message", [
     ('a,b\n1,"x\ny"\n2,x\nn/a,x', 'line 5: column "a": "n/a" is not a number;'
      " correct it, or keep the column as text with --text a"),
+    ('a\n5\n"1,234.5"\n"-25,000"', 'line 3: column "a": "1,234.5" is not a'),
+    ("a;b\n5;x\n1\xa0234,5;x", "is not a number"),
     ("a\ntrue\nfalse\nmaybe", '"maybe" is not true or false'),
     ("a;b\n1.234;x", "thousands separator"),
     ("a\tb\n1,234\tx", "thousands separator"),

@@ -125,7 +125,8 @@ def test_cells_fill_logical_types(site):
     rows = "day;due\n2026-01-02;12345678901234567890,1\n"
     said = encode(site, "bills", "--csv", data=rows + "1;0,125", code=1)
     assert "line 3" in said and "due" in said and "nothing was" in said
-    for row, fault in ("46024;1", "serial number"), ("1;n/a", '"n/a" is not'):
+    for row, fault in [("46024;1", "serial number"), ("20260102;1", "YYYY"),
+                       ("1;n/a", '"n/a" is not')]:
         assert fault in encode(site, "bills", "--csv", data=rows + row, code=1)
     encode(site, "bills", "--csv", data=rows)
     assert read(site, "bills") == [{
@@ -158,11 +159,37 @@ def test_keys_agree_with_a_real_producer(site, topic, schema, key, typed):
     assert read(site, topic) == [None, {"n": 1}, {"n": 2}, None] * 4
 
 
-def test_several_versions_of_a_key_get_a_warning(site):
+def test_keys_keep_the_version_of_the_stored_keys(site):
     site.registry.register("grown-value", SMALL)
-    for schema, warns in ('"int"', False), ('"long"', True):
+    for schema in '"int"', '"long"':
         site.registry.register("grown-key", schema)
-        assert ("warning" in encode(site, "grown", "--key=1", "null")) == warns
+        assert "warning" not in encode(site, "grown", "--key=1", "null")
+    assert "warning" not in encode(site, "grown", "--csv", "--key-column=n",
+                                   data="n\n1\n")
+    assert len(set(stored(site, "grown", "key"))) == 1
+    assert "do not fit" in encode(site, "grown", "--key", 2**40, "null")
+    assert "3 of the topic's latest 4" in encode(
+        site, "grown", "--key=1", "null")
+
+
+def test_a_guessed_version_of_the_keys_gets_a_warning(site):
+    site.registry.register("guess-value", SMALL)
+    for schema in '"int"', '"long"':
+        site.registry.register("guess-key", schema)
+    assert "warning" not in encode(site, "guess", "null")
+    assert "has 2 versions" in encode(site, "guess", "--key=1", "null")
+
+
+@pytest.mark.parametrize("topic, key, has_subject", [
+    ("plain", "1", True), ("foreign", "\0\0\1\0\0\2", True),
+    ("unnamed", "\0\0\0\0\1\2", False)], ids=["plain", "foreign", "unnamed"])
+def test_keys_in_another_encoding_get_a_warning(site, topic, key, has_subject):
+    site.run("produce", topic, "--records",
+             data=json.dumps({"key": key, "value": None}))
+    site.registry.register(f"{topic}-value", SMALL)
+    if has_subject:
+        site.registry.register(f"{topic}-key", '"int"')
+    assert "different keys" in encode(site, topic, "--key=1", "null")
 
 
 def test_a_misfit_says_which_lines_are_written(site):
@@ -188,6 +215,7 @@ def test_plain_json_for_a_binary_subject_names_encode(site):
     assert encode(site, "strict", '{"n":1}') == '1 record to topic "strict"\n'
     site.declare("converted", '"to-avro"')
     assert site.run("produce", "converted", '{"n":1}')[1] == ""
+    assert site.run("produce", "converted", "--acks=0", '{"n":1}')[1] == ""
     site.run("topic", "alter", "open", "--config", "tidemark.decode=false")
     assert site.run("produce", "open", '{"n":1}')[1] == ""
     assert "tidemark.decode" in encode(site, "open", '{"n":1}', code=1)
@@ -201,10 +229,12 @@ def test_the_result_counts_only_stored_records(site):
                         data="n\n1\n2\n3\n4\n5\n", code=code)
 
     out, said = produce("dead_letter")
-    assert out == '3 records to topic "odd", 2 dead letters to "odd.dlq"\n'
-    assert "line 3 became the first dead letter" in said and "is even" in said
+    assert out == '3 records to topic "odd"\n'
+    assert '2 dead letters to "odd.dlq"; line 3:' in said and "is even" in said
     assert site.rows("produce", "odd", '{"n":0}')[0]["dead_letters"] == 1
-    result = json.loads(produce("drop", "--json")[0])
+    out, said = produce("drop", "--json")
+    assert said == "note: 2 dropped by a plugin\n"
+    result = json.loads(out)
     assert (result["records"], result["dropped"]) == (3, 2)
     assert sum(one["records"] for one in result["partitions"]) == 3
     said = produce("reject", code=1)[1]
@@ -235,12 +265,13 @@ def test_a_remote_user_needs_only_the_right_to_write():
         admin.run("topic", "create", "far", code=0)
         (ann.folder / "s.avsc").write_text(json.dumps(SMALL))
         steps = [("schema", "register", "far-value", "s.avsc"),
-                 ("produce", "far", "--encode", '{"n":1}')]
+                 ("produce", "far", "--encode", "--key=k", '{"n":1}')]
         for step in steps:
             assert "ann" in ann.run(*step, code=1)[2]
         admin.run("acl", "allow", "User:ann", "write", "--topic", "far",
                   code=0)
         for step in steps:
             ann.run(*step, code=0)
+        assert ann.run(*steps[1], code=0)[2] == ""
         assert admin.run("consume", "far", "--to", "end", "--decode")[1] == (
-            '{"n":1}\n')
+            '{"n":1}\n' * 2)

@@ -1,6 +1,6 @@
-/* latest.h - chooses the latest records of a topic, to try a plugin on them. */
-#ifndef CLI_PLUGIN_LATEST_H
-#define CLI_PLUGIN_LATEST_H
+/* latest.h - chooses the latest records of a topic, as a sample. */
+#ifndef CLIENT_LATEST_H
+#define CLIENT_LATEST_H
 
 #include "tools/client/receiver.h"
 

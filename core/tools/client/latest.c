@@ -1,5 +1,5 @@
-/* latest.c - chooses the latest records of a topic, to try a plugin on them. */
-#include "tools/plugin/latest.h"
+/* latest.c - chooses the latest records of a topic, as a sample. */
+#include "tools/client/latest.h"
 
 #include "tools/client/place.h"
 
