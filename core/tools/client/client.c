@@ -325,6 +325,7 @@ enum err client_metadata(struct client *client,
     }
     metadata_request_init(&request);
     request.allow_auto_topic_creation = topics->create;
+    request.include_topic_authorized_operations = topics->with_rights;
     request.topics_count = topics->count;
     request.topics = arena_array(arena, count, sizeof(*request.topics));
     for (size_t i = 0; i < count; i++) {

@@ -58,7 +58,8 @@ MUST_USE enum err client_exchange(struct client *client, int32_t node,
 struct client_topics {
     const struct str *names;
     int32_t count;
-    bool create; /* those that are not there may be made */
+    bool create;      /* those that are not there may be made */
+    bool with_rights; /* fills in topic_authorized_operations */
 };
 
 /* Asks for topics and learns where the brokers are. response: in the arena. */

@@ -4,6 +4,7 @@
  * The registry does not know which version the producers use, but the latest
  * records show it. */
 #include "base/registry.h"
+#include "metadata/model/acl_core.h"
 #include "metadata/model/registry_core.h"
 #include "tools/client/client_topic.h"
 #include "tools/client/latest.h"
@@ -45,7 +46,8 @@ static bool keys_take(void *arg, const struct receiver_record *in)
     return sample->count < KEYS_COUNT_MAX;
 }
 
-/* The sample stays empty if the topic is new, or the user may not read it. */
+/* The sample stays empty if the topic is new, or the user may not read it. It
+ * asks for the rights first, because the broker would log a denied fetch. */
 static void keys_read(const struct cli *cli, struct keys_sample *sample)
 {
     struct receiver receiver = {.client = cli->client,
@@ -53,15 +55,21 @@ static void keys_read(const struct cli *cli, struct keys_sample *sample)
                                 .partition_bytes = KEYS_BYTES_MAX,
                                 .take = keys_take,
                                 .arg = sample};
-    struct metadata_response_topic *topic;
+    const struct client_topics wanted = {
+        .names = &receiver.topic, .count = 1, .with_rights = true};
+    struct metadata_response answer;
     int64_t deadline_ms;
     struct why why;
-    enum err err = client_topic(cli->client, receiver.topic, false,
-                                &sample->arena, &topic, &why);
+    enum err err =
+        client_metadata(cli->client, &wanted, &sample->arena, &answer, &why);
 
-    err = err ? err
-              : latest_place(&receiver, topic, KEYS_COUNT_MAX, true,
-                             &sample->arena, &why);
+    if (err || answer.topics_count != 1 || answer.topics->error_code != 0 ||
+        (answer.topics->topic_authorized_operations & (1 << ACL_READ)) == 0) {
+        return;
+    }
+    client_sort_partitions(answer.topics);
+    err = latest_place(&receiver, answer.topics, KEYS_COUNT_MAX, true,
+                       &sample->arena, &why);
     deadline_ms = client_now_ms() + KEYS_PATIENCE_MS;
     while (!err && !receiver_is_done(&receiver) &&
            client_now_ms() < deadline_ms) {

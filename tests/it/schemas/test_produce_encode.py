@@ -275,3 +275,4 @@ def test_a_remote_user_needs_only_the_right_to_write():
         assert ann.run(*steps[1], code=0)[2] == ""
         assert admin.run("consume", "far", "--to", "end", "--decode")[1] == (
             '{"n":1}\n' * 2)
+        assert "Fetch of User:ann" not in far.broker.log()
