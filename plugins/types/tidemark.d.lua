@@ -289,6 +289,8 @@
 ---@field subjects string[]
 ---As it was registered.
 ---@field text string
+---The full name of a Protobuf value's message.
+---@field message string?
 ---A JSON Schema with all its references.
 ---@field form string?
 

@@ -21,14 +21,27 @@ static void avro_json_scalar(struct json_out *out, struct avro_cursor *cursor,
     json_out_scalar(out, &scalar);
 }
 
+/* Whether the type is a union with more than one branch besides null. */
+static bool avro_json_has_choice(const struct avro_type *type)
+{
+    return type->kind == AVRO_UNION &&
+           (type->count > 2 ||
+            (type->count == 2 && type->members[0].type->kind != AVRO_NULL &&
+             type->members[1].type->kind != AVRO_NULL));
+}
+
 void avro_json_write(struct json_out *out, struct avro_cursor *cursor,
                      const struct avro_type *type)
 {
+    const struct avro_type *declared = type;
     struct json_out_map map = {0};
     struct avro_list list = {0};
 
     type = avro_branch(cursor, type);
     if (type->kind == AVRO_RECORD) {
+        if (avro_json_has_choice(declared)) {
+            json_out_mark_type(out, type->name);
+        }
         writer_u8(&out->writer, '{');
         for (size_t i = 0; i < type->count && !json_out_is_full(out); i++) {
             json_out_name(out, type->members[i].name);

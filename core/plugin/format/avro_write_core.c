@@ -7,6 +7,7 @@
 #include "base/jsonscan.h"
 #include "base/map.h"
 #include "plugin/format/convert_core.h"
+#include "plugin/format/json_origins.h"
 
 /* A cheaper misfit is found again rather than remembered. */
 enum { PUT_REMEMBERED_WORK = 32 * ENCODING_STEP };
@@ -530,6 +531,18 @@ static bool put_named_branch(struct avro_writer *w,
     return !w->e->is_quiet && put_refuse_union(w, type, value);
 }
 
+/* Tries the record that the value was decoded as. */
+static bool put_try_origin(struct avro_writer *w, const struct avro_type *type,
+                           const struct datum *value)
+{
+    for (size_t i = 0; value->type != 0 && i < type->count; i++) {
+        if (json_origins_hash(put_name_at(type, i)) == value->type) {
+            return put_try_branch(w, type, i, value);
+        }
+    }
+    return false;
+}
+
 static bool put_union(struct avro_writer *w, const struct avro_type *type,
                       const struct datum *value)
 {
@@ -539,6 +552,13 @@ static bool put_union(struct avro_writer *w, const struct avro_type *type,
                                : value->kind;
 
     e->work += type->count * RANK_OTHER;
+    if (kind == DATUM_NULL && value->may_be_number &&
+        (put_allows(type, AVRO_DOUBLE) || put_allows(type, AVRO_FLOAT))) {
+        return put_fixed_size(e, value, sizeof(double)); /* refuses it */
+    }
+    if (put_try_origin(w, type, value)) {
+        return true;
+    }
     for (enum put_rank rank = RANK_BEST; rank <= RANK_OTHER; rank++) {
         for (size_t i = 0; i < type->count; i++) {
             const struct avro_type *branch = type->members[i].type;

@@ -228,9 +228,14 @@ bool convert_float(struct encoding *e, const struct datum *value, size_t count,
     } else if (str_eq(word, STR_LIT("Infinity"))) {
         number = is_negative ? -INFINITY : INFINITY;
     } else if (given.kind == DATUM_NULL) {
-        return encoding_refuse(
-            e, "expected %s, got null; write a number, \"NaN\" or \"Infinity\"",
-            name);
+        return given.may_be_number
+                   ? encoding_refuse(e, "this null may be a copy of a NaN or "
+                                        "an infinity; leave it in its decoded "
+                                        "table, or write \"NaN\" or nil")
+                   : encoding_refuse(e,
+                                     "expected %s, got null; write a number, "
+                                     "\"NaN\" or \"Infinity\"",
+                                     name);
     } else if (!str_eq(word, STR_LIT("NaN"))) {
         return encoding_expect(e, name, value);
     }

@@ -23,11 +23,13 @@ struct datum {
     enum datum_kind kind;
     uint32_t count;  /* of the parts */
     struct str name; /* of a member of an object; otherwise null */
+    uint64_t type;   /* that an object was decoded as (json_origins.h), or 0 */
     union {
         int64_t integer; /* also of a bool */
         double number;
         struct str text;     /* may have any bytes */
         struct datum *parts; /* those of an object are sorted by name */
+        bool may_be_number;  /* a null that may have been NaN or infinite */
     };
 };
 

@@ -86,6 +86,7 @@ static enum err decoder_run(const struct registry_schema *schema,
     }
     err = protobuf_open(&reader, &loaded->protobuf, &message);
     if (!err && out != NULL) {
+        json_out_mark_type(out, message.type->name);
         protobuf_json_write(out, &message);
     }
     return err;
@@ -107,12 +108,39 @@ enum err decoder_check(const struct registry_schema *schema, struct str bytes,
                : why_set(why, ERR_INVALID, "not JSON in UTF-8");
 }
 
+/* json: zero, except for its origins. */
+static enum err decoder_print(const struct registry_schema *schema,
+                              struct str bytes, struct arena *arena,
+                              struct str *out, struct json_out *json,
+                              struct why *why)
+{
+    enum err err;
+
+    if (schema->type == REGISTRY_JSON) {
+        err = decoder_check(schema, bytes, why);
+        *out = err ? *out : registry_payload(bytes);
+        return err;
+    }
+    json->bytes_max = MIN(DECODER_BASE_BYTES + DECODER_GROWTH_MAX * bytes.len,
+                          (size_t)DECODER_BYTES_MAX);
+    writer_init(&json->writer, arena, DECODER_FIRST_BYTES);
+    err = decoder_run(schema, bytes, json, why);
+    if (err) {
+        return err;
+    }
+    if (json_out_is_full(json)) {
+        return why_set(why, ERR_TOO_LARGE, "its JSON would be too large");
+    }
+    *out = writer_output(&json->writer);
+    out->len--; /* the comma */
+    json->decimals.json = out->ptr;
+    return ERR_NONE;
+}
+
 enum err decoder_json(const struct registry_schema *schema, struct str bytes,
                       struct arena *arena, struct str *out, struct why *why)
 {
-    struct json_decimals unused;
-
-    return decoder_json_marked(schema, bytes, arena, out, &unused, why);
+    return decoder_print(schema, bytes, arena, out, &(struct json_out){0}, why);
 }
 
 enum err decoder_json_marked(const struct registry_schema *schema,
@@ -120,30 +148,35 @@ enum err decoder_json_marked(const struct registry_schema *schema,
                              struct str *out, struct json_decimals *decimals,
                              struct why *why)
 {
-    struct json_out json = {
-        .bytes_max = MIN(DECODER_BASE_BYTES + DECODER_GROWTH_MAX * bytes.len,
-                         (size_t)DECODER_BYTES_MAX)};
-    enum err err;
+    struct json_out json = {0};
+    enum err err = decoder_print(schema, bytes, arena, out, &json, why);
 
-    *decimals = (struct json_decimals){0};
-    if (schema->type == REGISTRY_JSON) {
-        err = decoder_check(schema, bytes, why);
-        *out = err ? *out : registry_payload(bytes);
-        return err;
+    *decimals = err ? (struct json_decimals){0} : json.decimals;
+    return err;
+}
+
+enum err decoder_json_traced(const struct registry_schema *schema,
+                             struct str bytes, struct arena *arena,
+                             struct str *out, struct json_origins *origins,
+                             struct why *why)
+{
+    struct json_out json = {.origins = origins};
+    enum err err = decoder_print(schema, bytes, arena, out, &json, why);
+
+    if (err && origins != NULL) {
+        *origins = (struct json_origins){0};
     }
-    writer_init(&json.writer, arena, DECODER_FIRST_BYTES);
-    err = decoder_run(schema, bytes, &json, why);
-    if (err) {
-        return err;
-    }
-    if (json_out_is_full(&json)) {
-        return why_set(why, ERR_TOO_LARGE, "its JSON would be too large");
-    }
-    *out = writer_output(&json.writer);
-    out->len--; /* the comma */
-    *decimals = json.decimals;
-    decimals->json = out->ptr;
-    return ERR_NONE;
+    return err;
+}
+
+struct str decoder_message(const struct registry_schema *schema,
+                           struct str bytes)
+{
+    return schema->type == REGISTRY_PROTOBUF
+               ? protobuf_find_message(bytes,
+                                       &schema_cache_load(schema)->protobuf)
+                     .type->name
+               : STR_NULL;
 }
 
 struct str decoder_read(const struct decoder *decoder, struct str bytes,

@@ -7,6 +7,7 @@
 #include "base/err.h"
 
 struct json_decimals;
+struct json_origins;
 struct registry;
 struct registry_schema;
 
@@ -60,6 +61,16 @@ MUST_USE enum err decoder_json_marked(const struct registry_schema *schema,
                                       struct str *out,
                                       struct json_decimals *decimals,
                                       struct why *why);
+/* The same for the origins. origins: an empty list, or NULL. */
+MUST_USE enum err decoder_json_traced(const struct registry_schema *schema,
+                                      struct str bytes, struct arena *arena,
+                                      struct str *out,
+                                      struct json_origins *origins,
+                                      struct why *why);
+/* The full name of the Protobuf message of checked bytes; null for other
+ * formats. It is valid until the thread loads another schema. */
+struct str decoder_message(const struct registry_schema *schema,
+                           struct str bytes);
 
 /* Returns the JSON of an Avro or Protobuf value with a known id, in the arena.
  * Returns all other bytes as they are. */

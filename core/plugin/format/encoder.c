@@ -15,8 +15,108 @@ struct encoder {
     const struct registry *registry;
     const struct encoder_options *options;
     struct encoder_value *value;
+    struct str message; /* null until a Protobuf version is tried */
     struct encoding encoding;
 };
+
+/* The place behind the newest version that the options allow. */
+static int32_t encoder_seek_end(const struct encoder *encoder)
+{
+    const struct encoder_options *options = encoder->options;
+    const struct registry_version last = {
+        .subject = options->subject,
+        .version = options->version == 0 ? INT32_MAX : options->version};
+
+    return registry_seek(encoder->registry, REGISTRY_VERSIONS, &last) +
+           (registry_find(encoder->registry, REGISTRY_VERSIONS, &last) != NULL);
+}
+
+/* Moves `place` back to the next version that the options allow, or gives NULL.
+ */
+static const struct registry_version *
+encoder_next_version(const struct encoder *encoder, int32_t *place)
+{
+    const struct encoder_options *options = encoder->options;
+    const struct registry_version *version;
+
+    while ((version = registry_at(encoder->registry, REGISTRY_VERSIONS,
+                                  --*place)) != NULL &&
+           str_eq(version->subject, options->subject) &&
+           version->version >= options->version) {
+        if (!version->is_deleted) {
+            return version;
+        }
+    }
+    return NULL;
+}
+
+static enum err encoder_prepare(const struct encoder *encoder,
+                                const struct registry_schema *schema)
+{
+    const struct encoder_options *options = encoder->options;
+
+    return options->prepare == NULL
+               ? ERR_NONE
+               : options->prepare(options->arg, encoder->registry, schema,
+                                  encoder->value, encoder->encoding.why);
+}
+
+/* The messages of a Protobuf schema, until another schema is loaded. Other
+ * schemas have none. schema: NULL is accepted. */
+static struct protobuf_scope
+encoder_load_file(const struct encoder *encoder,
+                  const struct registry_schema *schema)
+{
+    const struct loaded_schema *loaded =
+        schema == NULL || schema->type != REGISTRY_PROTOBUF ||
+                encoder_prepare(encoder, schema)
+            ? NULL
+            : schema_cache_load(schema);
+
+    return loaded == NULL || loaded->fault != NULL ? (struct protobuf_scope){0}
+                                                   : loaded->protobuf;
+}
+
+/* Chooses one message for all versions: the origin, if any version has it, or
+ * else as encoder_default_message(). */
+static struct str encoder_choose_message(const struct encoder *encoder,
+                                         const struct registry_schema *newest,
+                                         uint64_t origin, struct arena *arena)
+{
+    int32_t place = encoder_seek_end(encoder);
+    const struct registry_version *version;
+    struct str chosen = STR_NULL;
+
+    while ((version = encoder_next_version(encoder, &place)) != NULL) {
+        struct protobuf_scope file = encoder_load_file(
+            encoder,
+            registry_find_schema(encoder->registry, version->schema_id));
+        const struct protobuf_type *own =
+            protobuf_write_find_origin(&file, origin);
+
+        if (own != NULL) {
+            return arena_str(arena, own->name);
+        }
+        if (file.count > 0 && !str_eq(file.messages[0]->name, chosen)) {
+            struct str first = arena_str(arena, file.messages[0]->name);
+
+            file = encoder_load_file(encoder, newest);
+            chosen = protobuf_write_find(&file, first) != NULL ? first : chosen;
+        }
+    }
+    return chosen;
+}
+
+struct str encoder_default_message(const struct registry *registry,
+                                   struct str subject,
+                                   const struct registry_schema *newest,
+                                   struct arena *arena)
+{
+    const struct encoder_options options = {.subject = subject};
+    const struct encoder encoder = {.registry = registry, .options = &options};
+
+    return encoder_choose_message(&encoder, newest, 0, arena);
+}
 
 /* Checks that readers can decode the output. */
 static enum err encoder_read_back(const struct encoding *e,
@@ -61,8 +161,11 @@ static bool encoder_try_binary(struct encoder *encoder,
     }
     fits = schema->type == REGISTRY_AVRO
                ? avro_write(e, loaded->avro, value->datum)
-               : protobuf_write(e, &loaded->protobuf, encoder->options->message,
+               : protobuf_write(e, &loaded->protobuf, encoder->message,
                                 value->datum);
+    if (e->fatal == ERR_INVALID) {
+        e->fatal = ERR_NONE; /* an older union may leave no doubt */
+    }
     if (fits && e->work - work > ENCODER_SMALL_WORK &&
         encoder_read_back(e, schema)) {
         e->fatal = why_wrap(e->why, ERR_TOO_LARGE,
@@ -75,17 +178,18 @@ static bool encoder_try_binary(struct encoder *encoder,
 static bool encoder_try(struct encoder *encoder,
                         const struct registry_schema *schema)
 {
-    const struct encoder_options *options = encoder->options;
     struct encoder_value *value = encoder->value;
     struct encoding *e = &encoder->encoding;
-    enum err err = options->prepare == NULL
-                       ? ERR_NONE
-                       : options->prepare(options->arg, encoder->registry,
-                                          schema, value, e->why);
+    enum err err = encoder_prepare(encoder, schema);
 
     if (err) {
         e->fatal = err == ERR_INVALID ? ERR_NONE : err;
         return false;
+    }
+    if (schema->type == REGISTRY_PROTOBUF && str_is_null(encoder->message)) {
+        encoder->message = encoder_choose_message(
+            encoder, schema, value->datum == NULL ? 0 : value->datum->type,
+            e->writer.arena);
     }
     e->writer.at = e->writer.start;
     writer_u8(&e->writer, 0);
@@ -95,25 +199,6 @@ static bool encoder_try(struct encoder *encoder,
     }
     writer_raw(&e->writer, value->json.ptr, value->json.len);
     return encoding_spend(e, value->json.len) && !encoder_read_back(e, schema);
-}
-
-/* Moves `place` back to the next version that the options allow, or gives NULL.
- */
-static const struct registry_version *
-encoder_next_version(const struct encoder *encoder, int32_t *place)
-{
-    const struct encoder_options *options = encoder->options;
-    const struct registry_version *version;
-
-    while ((version = registry_at(encoder->registry, REGISTRY_VERSIONS,
-                                  --*place)) != NULL &&
-           str_eq(version->subject, options->subject) &&
-           version->version >= options->version) {
-        if (!version->is_deleted) {
-            return version;
-        }
-    }
-    return NULL;
 }
 
 static enum err encoder_refuse_subject(const struct encoder_options *options,
@@ -135,16 +220,12 @@ static enum err encoder_refuse_subject(const struct encoder_options *options,
 static enum err encoder_try_versions(struct encoder *encoder, struct why *why)
 {
     const struct encoder_options *options = encoder->options;
-    const struct registry_version last = {
-        .subject = options->subject,
-        .version = options->version == 0 ? INT32_MAX : options->version};
-    int32_t place =
-        registry_seek(encoder->registry, REGISTRY_VERSIONS, &last) +
-        (registry_find(encoder->registry, REGISTRY_VERSIONS, &last) != NULL);
+    int32_t place = encoder_seek_end(encoder);
     struct encoding *e = &encoder->encoding;
     const struct registry_version *version;
     enum err err = ERR_NONE;
 
+    encoder->message = options->message;
     while (!e->fatal &&
            (version = encoder_next_version(encoder, &place)) != NULL) {
         const struct registry_schema *schema =

@@ -17,7 +17,7 @@ struct encoder_value {
 struct encoder_options {
     struct str subject;
     int32_t version;    /* 0: the newest live version that the value fits */
-    struct str message; /* of Protobuf; null: the first one of the file */
+    struct str message; /* of Protobuf; null: the datum's, or the default */
     /* The strings are cells of CSV, and stand for whatever type their field
      * has. An empty cell is null, else an empty string, else the default. Only
      * for Avro and Protobuf. */
@@ -39,5 +39,12 @@ MUST_USE enum err encoder_write(const struct decoder *schemas,
                                 struct encoder_value *value,
                                 struct arena *arena, struct str *out,
                                 struct why *why);
+/* The first message of the oldest live version, so that a registration cannot
+ * change it. A version counts only if the newest schema still has that message.
+ * In the arena; null if there is none. */
+struct str encoder_default_message(const struct registry *registry,
+                                   struct str subject,
+                                   const struct registry_schema *newest,
+                                   struct arena *arena);
 
 #endif

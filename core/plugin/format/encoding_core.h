@@ -27,7 +27,7 @@ struct encoding {
     struct writer writer;
     bool is_text;   /* see struct encoder_options */
     bool is_quiet;  /* a misfit needs no reason */
-    enum err fatal; /* no other branch or version may be tried */
+    enum err fatal; /* ends the search for a branch */
     /* Bounds the time. It also exceeds the size of the names and defaults that
      * the decoder would add to the output. */
     size_t work;

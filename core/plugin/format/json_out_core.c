@@ -120,6 +120,22 @@ static void out_float(struct json_out *out, const struct format_scalar *scalar)
                      : STR_LIT(".0,"));
 }
 
+static struct json_origin *out_add_origin(struct json_out *out)
+{
+    struct json_origin *origin = ARRAY_PUSH_LEAN(
+        out->writer.arena, out->origins->items, out->origins->count);
+
+    origin->offset = writer_total(&out->writer);
+    return origin;
+}
+
+void json_out_mark_type(struct json_out *out, struct str name)
+{
+    if (out->origins != NULL) {
+        out_add_origin(out)->type = json_origins_hash(name);
+    }
+}
+
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)
 {
     enum format_kind kind = scalar->kind;
@@ -135,6 +151,10 @@ void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)
     } else if (kind == FORMAT_FLOAT && isfinite(scalar->number)) {
         out_float(out, scalar);
     } else {
+        if (kind == FORMAT_FLOAT && out->origins != NULL) {
+            out_add_origin(out)->number = scalar->number;
+            out->origins->has_numbers = true;
+        }
         out_raw(out, STR_LIT("null,"));
     }
 }

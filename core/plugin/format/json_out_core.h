@@ -7,6 +7,7 @@
 
 #include "plugin/format/format_core.h"
 #include "plugin/format/json_decimals.h"
+#include "plugin/format/json_origins.h"
 #include "wire/writer.h"
 
 struct json_out {
@@ -14,6 +15,7 @@ struct json_out {
     size_t bytes_max;
     size_t unwritten_bytes; /* other work, which counts towards that limit */
     struct json_decimals decimals;
+    struct json_origins *origins; /* NULL: they are not needed */
 };
 
 /* The keys of an open map. Start with zero. */
@@ -32,6 +34,8 @@ static inline bool json_out_is_full(const struct json_out *out)
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar);
 /* Notes that the next value, a string, is a decimal. */
 void json_out_mark_decimal(struct json_out *out);
+/* Notes the type of the next value, an object. */
+void json_out_mark_type(struct json_out *out, struct str name);
 void json_out_base64(struct json_out *out, struct str bytes);
 void json_out_name(struct json_out *out, struct str name);
 void json_out_close(struct json_out *out, char bracket);

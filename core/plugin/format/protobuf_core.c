@@ -587,22 +587,29 @@ static enum err protobuf_check(const struct protobuf_reader *reader,
     return walk.err;
 }
 
+struct protobuf_found protobuf_find_message(struct str value,
+                                            const struct protobuf_scope *file)
+{
+    enum { TAG_MIN = 8 };
+    struct str payload = registry_payload(value);
+    struct protobuf_found out = {.shape = PROTOBUF_FOUND_MESSAGE,
+                                 .entry.bytes = payload};
+
+    out.type = protobuf_take_message(&out.entry.bytes, file);
+    /* kafkajs writes no indexes, and means the first message. */
+    if (out.type == NULL && file->count > 0 &&
+        (payload.len == 0 || (uint8_t)payload.ptr[0] >= TAG_MIN)) {
+        out.type = file->messages[0];
+        out.entry.bytes = payload;
+    }
+    return out;
+}
+
 enum err protobuf_open(const struct protobuf_reader *reader,
                        const struct protobuf_scope *file,
                        struct protobuf_found *out)
 {
-    enum { TAG_MIN = 8 };
-    struct str payload = registry_payload(reader->value);
-
-    *out = (struct protobuf_found){.shape = PROTOBUF_FOUND_MESSAGE,
-                                   .entry.bytes = payload};
-    out->type = protobuf_take_message(&out->entry.bytes, file);
-    /* kafkajs writes no indexes, and means the first message. */
-    if (out->type == NULL && file->count > 0 &&
-        (payload.len == 0 || (uint8_t)payload.ptr[0] >= TAG_MIN)) {
-        out->type = file->messages[0];
-        out->entry.bytes = payload;
-    }
+    *out = protobuf_find_message(reader->value, file);
     if (out->type != NULL && out->type->is_map_entry) {
         return why_set(
             reader->why, ERR_INVALID,

@@ -51,6 +51,9 @@ MUST_USE enum err protobuf_find(const struct protobuf_reader *reader,
                                 const struct protobuf_type *type,
                                 struct str path, struct protobuf_found *out);
 
+/* The message that a registry's prefix names. Its type may be NULL. */
+struct protobuf_found protobuf_find_message(struct str value,
+                                            const struct protobuf_scope *file);
 /* Checks all of the reader's value, whose registry's prefix names a message of
  * the file. Gives that message. Errors: ERR_INVALID. */
 MUST_USE enum err protobuf_open(const struct protobuf_reader *reader,

@@ -2,6 +2,7 @@
 #include "plugin/format/protobuf_write_core.h"
 
 #include "plugin/format/convert_core.h"
+#include "plugin/format/json_origins.h"
 #include "plugin/format/protobuf_core.h"
 #include "plugin/format/protobuf_standard_core.h"
 
@@ -290,7 +291,8 @@ static bool emit_is_unset(const struct encoding *e,
         return (field->kind != PROTOBUF_DOUBLE &&
                 field->kind != PROTOBUF_FLOAT) ||
                field->is_repeated ||
-               (field->has_presence && str_is_null(field->initial));
+               (field->has_presence && str_is_null(field->initial) &&
+                !value->may_be_number);
     }
     return !field->is_required && encoding_is_blank(e, value);
 }
@@ -421,6 +423,21 @@ protobuf_write_find(const struct protobuf_scope *file, struct str name)
                                                      : search.exact;
 }
 
+const struct protobuf_type *
+protobuf_write_find_origin(const struct protobuf_scope *scope, uint64_t origin)
+{
+    const struct protobuf_type *found = NULL;
+
+    for (size_t i = 0; origin != 0 && i < scope->count && found == NULL; i++) {
+        const struct protobuf_type *type = scope->messages[i];
+
+        found = json_origins_hash(type->name) == origin
+                    ? type
+                    : protobuf_write_find_origin(&type->nested, origin);
+    }
+    return found;
+}
+
 /* count: of the indexes that follow those of this message. */
 static void emit_indexes(struct writer *writer,
                          const struct protobuf_type *type, int count)
@@ -454,7 +471,7 @@ bool protobuf_write(struct encoding *e, const struct protobuf_scope *file,
     if (emit_message(e, type, value)) {
         return true;
     }
-    if (!e->is_quiet && str_is_null(name) && file->count > 1) {
+    if (!e->is_quiet && file->count > 1) {
         const struct why reason = *e->why;
 
         encoding_refuse(

@@ -14,5 +14,8 @@ bool protobuf_write(struct encoding *e, const struct protobuf_scope *file,
 /* The message with such a name; NULL if there is not exactly one. */
 const struct protobuf_type *
 protobuf_write_find(const struct protobuf_scope *file, struct str name);
+/* The same for a hash of json_origins.h. */
+const struct protobuf_type *
+protobuf_write_find_origin(const struct protobuf_scope *scope, uint64_t origin);
 
 #endif

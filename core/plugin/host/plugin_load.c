@@ -438,6 +438,19 @@ static void load_check_kind(lua_State *lua, const struct plugin_load *load)
     }
 }
 
+static bool load_mentions(const struct plugin_spec *spec, const char *word)
+{
+    for (int32_t i = 0; i < spec->files_count; i++) {
+        struct str text = spec->files[i].text;
+
+        if (text.len > 0 &&
+            memmem(text.ptr, text.len, word, strlen(word)) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void plugin_load_run(lua_State *lua, struct plugin_load *load)
 {
     const struct plugin_spec *spec = load->spec;
@@ -467,6 +480,8 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     load->host->spellings.is_off =
         load->manifest.kind_id != PLUGIN_SERIALIZER &&
         load->manifest.kind_id != PLUGIN_PROCESSOR;
+    load->host->schemas.never_encodes =
+        !load_mentions(spec, "schema") || !load_mentions(spec, "encode");
     if (load_lacks_options(load)) {
         load_finish(lua, table);
         return;

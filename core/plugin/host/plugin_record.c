@@ -12,6 +12,7 @@
 #include "plugin/lua/complaint.h"
 #include "plugin/tm/asked.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/origins.h"
 #include "plugin/tm/show.h"
 #include "plugin/tm/tm_format.h"
 #include "plugin/tm/tm_json.h"
@@ -280,11 +281,17 @@ static int plugin_record_json_of(lua_State *lua, struct str text)
     const char *path = luaL_optlstring(lua, 2, "", &bytes);
     /* In record:json(path:gsub(...)), a count is in the place of options. */
     bool is_big_text = lua_istable(lua, 3) && tm_json_wants_big_text(lua, 3);
+    const struct tm_schemas *schemas = &tm_host_of(lua)->schemas;
+    /* luajson_decode() also checks the end of the text. */
+    int count =
+        bytes == 0 && !str_is_null(text)
+            ? luajson_decode(lua, text, is_big_text)
+            : luajson_push_at(lua, text, str_sub(path, bytes), is_big_text);
 
-    if (bytes == 0 && !str_is_null(text)) {
-        return luajson_decode(lua, text, is_big_text); /* checks its end, too */
+    if (!str_is_null(schemas->bytes) && text.ptr == schemas->json.ptr) {
+        origins_keep(lua, &schemas->origins, text, str_sub(path, bytes));
     }
-    return luajson_push_at(lua, text, str_sub(path, bytes), is_big_text);
+    return count;
 }
 
 /* Returns the value as it was before a codec's encode(). MAY_LJMP. */

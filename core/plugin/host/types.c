@@ -84,6 +84,7 @@ static const struct plugin_record_field types_schema[] = {
     {"type", "string", "AVRO, PROTOBUF or JSON."},
     {"subjects", "string[]", "Where it is a live version."},
     {"text", "string", "As it was registered."},
+    {"message", "string?", "The full name of a Protobuf value's message."},
     {"form", "string?", "A JSON Schema with all its references."},
     {NULL, NULL, NULL},
 };

@@ -324,9 +324,8 @@ static int luajson_push_failed(lua_State *lua)
     return 2;
 }
 
-/* A member whose name only looks like JSONPath comes first. MAY_LJMP. */
-static bool luajson_find(lua_State *lua, struct str text, struct str path,
-                         struct jsonscan_value *out, bool *failed)
+bool luajson_find(lua_State *lua, struct str text, struct str path,
+                  struct jsonscan_value *out, bool *failed)
 {
     char room[JSON_PATH_BYTES_MAX];
     struct str plain;

@@ -162,20 +162,6 @@ void spelling_compare(lua_State *lua, struct spelling_source *in,
     lua_rawset(lua, -3);
 }
 
-static void spelling_push_copies(lua_State *lua)
-{
-    if (lua_rawgetp(lua, LUA_REGISTRYINDEX, &spelling_copies) == LUA_TNIL) {
-        lua_pop(lua, 1);
-        lua_newtable(lua);
-        lua_createtable(lua, 0, 1);
-        lua_pushliteral(lua, "k");
-        lua_setfield(lua, -2, "__mode");
-        lua_setmetatable(lua, -2);
-        lua_pushvalue(lua, -1);
-        lua_rawsetp(lua, LUA_REGISTRYINDEX, &spelling_copies);
-    }
-}
-
 /* Pushes a copy of the table's notes, and renames the table in them. */
 static struct spelling_copy *
 spelling_push_copy(lua_State *lua, struct notes *notes,
@@ -219,7 +205,7 @@ void spelling_end(lua_State *lua, const struct spelling_source *in,
         return;
     }
     state = spelling_state(lua);
-    spelling_push_copies(lua);
+    tm_push_weak_table(lua, &spelling_copies);
     lua_pushvalue(lua, -2);
     copy = spelling_push_copy(lua, &state->call, in);
     copy->call = state->calls;
@@ -319,7 +305,7 @@ struct spelling_field spelling_enter(lua_State *lua, int index,
     if (!state->has_copies || state->is_off) {
         return member;
     }
-    spelling_push_copies(lua);
+    tm_push_weak_table(lua, &spelling_copies);
     lua_pushvalue(lua, index);
     lua_rawget(lua, -2);
     copy = lua_touserdata(lua, -1);

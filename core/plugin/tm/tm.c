@@ -18,9 +18,24 @@ size_t tm_bytes_max(lua_State *lua)
     return MAX(tm_host_of(lua)->bytes_max, (size_t)TM_BYTES_MAX);
 }
 
+void tm_push_weak_table(lua_State *lua, const void *key)
+{
+    if (lua_rawgetp(lua, LUA_REGISTRYINDEX, key) == LUA_TNIL) {
+        lua_pop(lua, 1);
+        lua_newtable(lua);
+        lua_createtable(lua, 0, 1);
+        lua_pushliteral(lua, "k");
+        lua_setfield(lua, -2, "__mode");
+        lua_setmetatable(lua, -2);
+        lua_pushvalue(lua, -1);
+        lua_rawsetp(lua, LUA_REGISTRYINDEX, key);
+    }
+}
+
 void tm_host_trim(struct tm_host *host)
 {
     spelling_end_call(&host->spellings);
+    host->schemas.number_input = 0;
     host->schemas.decoder = (struct decoder){0};
     if (!str_is_null(host->schemas.bytes)) {
         host->schemas.bytes = STR_NULL;

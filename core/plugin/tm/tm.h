@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/trace.h"
 #include "plugin/format/decoder.h"
+#include "plugin/format/json_origins.h"
 #include "plugin/tm/spelling.h"
 #include <lua.h>
 
@@ -88,11 +89,16 @@ struct tm_schemas {
     uint32_t input;
     struct str bytes;
     struct str json;
+    struct json_origins origins;
     struct arena arena;
     /* The kept results of tm.schema.of(). */
     int64_t revision;
     size_t kept_bytes;
     struct arena encoding; /* of tm.schema.encode() */
+    /* For origins.h. */
+    bool never_encodes;
+    bool has_origins;
+    uint32_t number_input; /* 1 + the last input that had NaN or an infinity */
 };
 
 /* What the functions of tm find of their plugin: vm_of(lua)->host. */
@@ -123,6 +129,8 @@ struct tm_host {
 struct tm_host *tm_host_of(lua_State *lua);
 /* The limit for JSON input, and for the output. */
 size_t tm_bytes_max(lua_State *lua);
+/* Finds or creates a table with weak keys in Lua's registry. MAY_LJMP. */
+void tm_push_weak_table(lua_State *lua, const void *key);
 /* Gives memory back that a rare call needed. */
 void tm_host_trim(struct tm_host *host);
 void tm_host_fini(struct tm_host *host);

@@ -7,6 +7,7 @@
 #include "plugin/tm/asked.h"
 #include "plugin/tm/lookup_table.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/origins.h"
 #include "plugin/tm/tm_call.h"
 #include "plugin/tm/tm_format.h"
 #include "plugin/tm/tm_schema_encode.h"
@@ -107,7 +108,9 @@ struct str tm_schema_read(lua_State *lua, struct str bytes)
     arena_reset(&own->arena);
     own->input = vm->time.inputs;
     own->bytes = own->json = bytes;
-    err = decoder_json(schema, bytes, &own->arena, &own->json, &why);
+    own->origins = (struct json_origins){0};
+    err = decoder_json_traced(schema, bytes, &own->arena, &own->json,
+                              own->never_encodes ? NULL : &own->origins, &why);
     vm_grow_input(vm, err ? arena_used_bytes(&own->arena) : own->json.len);
     return own->json;
 }
@@ -159,15 +162,20 @@ static void schema_push_new(lua_State *lua, const struct registry *registry,
 
 /* Pushes the result of tm.schema.of(), above other values. */
 static void schema_push(lua_State *lua, const struct registry *registry,
-                        const struct registry_schema *schema)
+                        const struct registry_schema *schema,
+                        struct str message)
 {
     struct tm_schemas *own = &tm_host_of(lua)->schemas;
+    lua_Integer key = schema->id;
     bool is_current =
         lua_rawgetp(lua, LUA_REGISTRYINDEX, &schema_kept_key) == LUA_TTABLE &&
         own->revision == registry->revision;
     int kept = lua_gettop(lua);
 
-    if (is_current && lua_rawgeti(lua, kept, schema->id) == LUA_TTABLE) {
+    if (!str_is_null(message)) {
+        key ^= (lua_Integer)json_origins_hash(message);
+    }
+    if (is_current && lua_rawgeti(lua, kept, key) == LUA_TTABLE) {
         return;
     }
     if (!is_current ||
@@ -180,8 +188,12 @@ static void schema_push(lua_State *lua, const struct registry *registry,
     }
     own->kept_bytes += SCHEMA_TABLE_BYTES;
     schema_push_new(lua, registry, schema);
+    if (!str_is_null(message)) {
+        schema_push_text(lua, message);
+        lua_setfield(lua, -2, "message");
+    }
     lua_pushvalue(lua, -1);
-    lua_rawseti(lua, kept, schema->id);
+    lua_rawseti(lua, kept, key);
 }
 
 static int tm_schema_of(lua_State *lua)
@@ -190,6 +202,7 @@ static int tm_schema_of(lua_State *lua)
     const struct registry *registry =
         decoder_resolve(&tm_host_of(lua)->schemas.decoder, bytes).registry;
     const struct registry_schema *schema;
+    struct str message = STR_NULL;
     struct why why;
 
     if (!registry_has_prefix(bytes)) {
@@ -211,8 +224,9 @@ static int tm_schema_of(lua_State *lua)
                      schema->id);
             return tm_format_fail(lua, &why);
         }
+        message = decoder_message(schema, bytes);
     }
-    schema_push(lua, registry, schema);
+    schema_push(lua, registry, schema, message);
     return 1;
 }
 
@@ -233,7 +247,8 @@ static const struct decoder *schema_find_decoder(lua_State *lua,
 
 /* The JSON of bytes with a prefix, by the schema of their id. */
 static enum err schema_to_json(lua_State *lua, struct str bytes,
-                               struct str *out, struct why *why)
+                               struct str *out, struct json_origins *origins,
+                               struct why *why)
 {
     struct arena *scratch = &tm_host_of(lua)->scratch;
     struct decoder known =
@@ -251,7 +266,9 @@ static enum err schema_to_json(lua_State *lua, struct str bytes,
     schema_load(lua, schema);
     arena_reset(scratch);
     tm_host_of(lua)->has_read_prefixed |= schema->type == REGISTRY_JSON;
-    err = decoder_json(schema, bytes, scratch, out, why);
+    err = decoder_json_traced(
+        schema, bytes, scratch, out,
+        tm_host_of(lua)->schemas.never_encodes ? NULL : origins, why);
     vm_grow_input(vm_of(lua), arena_used_bytes(scratch));
     return err ? why_wrap(why, err, "cannot decode it with schema id %d",
                           schema->id)
@@ -262,20 +279,25 @@ static int tm_schema_decode(lua_State *lua)
 {
     struct str bytes = tm_format_optional(lua, 1);
     bool is_big_text = tm_json_wants_big_text(lua, 2);
+    struct json_origins origins = {0};
     struct str json = bytes;
     struct why why;
+    int count;
 
     if (str_is_null(bytes)) {
         lua_pushnil(lua);
         return 1;
     }
-    if (registry_has_prefix(bytes) && schema_to_json(lua, bytes, &json, &why)) {
+    if (registry_has_prefix(bytes) &&
+        schema_to_json(lua, bytes, &json, &origins, &why)) {
         json = tm_json_payload(lua, bytes); /* JSON needs no schema */
         if (!tm_json_is_valid(json)) {
             return tm_format_fail(lua, &why);
         }
     }
-    return luajson_decode(lua, json, is_big_text);
+    count = luajson_decode(lua, json, is_big_text);
+    origins_keep(lua, &origins, json, STR_LIT(""));
+    return count;
 }
 
 static const struct tm_function functions[] = {

@@ -9,6 +9,7 @@
 #include "plugin/format/schema_cache.h"
 #include "plugin/lua/vm.h"
 #include "plugin/tm/luajson.h"
+#include "plugin/tm/origins.h"
 #include <lauxlib.h>
 
 enum { ARGUMENT_SUBJECT = 1, ARGUMENT_VALUE, ARGUMENT_OPTIONS };
@@ -103,6 +104,7 @@ static void encode_take_table(struct encode_call *call,
     if (out->count == 0 && luajson_is_array(lua, table, &(lua_Integer){0})) {
         out->kind = DATUM_ARRAY;
     }
+    origins_restore(lua, out);
 }
 
 static void encode_take(struct encode_call *call,
@@ -135,7 +137,9 @@ static void encode_take(struct encode_call *call,
         out->integer = lua_toboolean(lua, -1);
     } else if (type == LUA_TTABLE) {
         encode_take_table(call, field, out);
-    } else if (type != LUA_TLIGHTUSERDATA) { /* tm.NULL */
+    } else if (type == LUA_TLIGHTUSERDATA) { /* tm.NULL */
+        out->may_be_number = origins_has_read_number(lua);
+    } else {
         spelling_refuse(lua, field, "a %s cannot be encoded",
                         lua_typename(lua, type));
     }

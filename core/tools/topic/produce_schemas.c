@@ -1,4 +1,5 @@
 /* produce_schemas.c - the schemas of the topic that `produce` writes to. */
+#include "plugin/format/encoder.h"
 #include "plugin/format/protobuf_write_core.h"
 #include "tools/cli/cli_schemas.h"
 #include "tools/topic/produce_job.h"
@@ -30,6 +31,32 @@ static struct csv_field produce_load_field(const struct record_subject *subject,
                      protobuf_write_find(&loaded->protobuf, message));
 }
 
+static struct str produce_default_message(const struct record_subject *subject,
+                                          struct arena *arena)
+{
+    return encoder_default_message(subject->registry, subject->name,
+                                   subject->newest, arena);
+}
+
+static void produce_load_fields(struct produce_job *job)
+{
+    const struct record_encoder *encoder = &job->encoder;
+    struct arena *arena = job->cli.args->arena;
+    struct str key = produce_default_message(&encoder->key, arena);
+    struct str value = str_is_null(encoder->message)
+                           ? produce_default_message(&encoder->value, arena)
+                           : encoder->message;
+
+    /* Older versions may have filled the cache. Then the first round empties
+     * it, and the second one finds room for both schemas. */
+    for (int round = 0; round < 2; round++) {
+        job->csv.record.value.field =
+            produce_load_field(&encoder->value, value, arena);
+        job->csv.record.key.field =
+            produce_load_field(&encoder->key, key, arena);
+    }
+}
+
 static enum err produce_open_encoder(struct produce_job *job, struct why *why)
 {
     const struct args *args = job->cli.args;
@@ -55,10 +82,7 @@ static enum err produce_open_encoder(struct produce_job *job, struct why *why)
     }
     schema_lookup_fini(&lookup);
     if (!err && encoder->is_text) {
-        job->csv.record.value.field =
-            produce_load_field(&encoder->value, encoder->message, args->arena);
-        job->csv.record.key.field =
-            produce_load_field(&encoder->key, STR_NULL, args->arena);
+        produce_load_fields(job);
     }
     return err;
 }

@@ -31,16 +31,24 @@ from serving import read, value_of
 
 pytestmark = pytest.mark.ours
 
-# The key has the subject and the options. "@NAME" is a value that JSON lacks.
+# The key has subject, options and steps. "@NAME" is a value that JSON lacks.
 ENCODE = r"""
 local loop = {}
 loop[1] = loop
 local LUA = { nan = 0 / 0, inf = -1 / 0, sum = 0.1 + 0.2, big = 2.0 ^ 53,
   latin = "caf\xe9", key = { ["caf\xe9"] = 1 }, holes = { 1, nil, 3, x = 1 },
   sparse = { [5] = 1 }, call = { f = print }, loop = loop }
+local STEPS = {
+  decode = function(_, record) return tm.schema.decode(record.value) end,
+  part = function(_, record) return record:json "$[1]" end,
+  copy = function(value) return { x = value.x } end,
+  shift = function(value) return table.remove(value, 1) and value end,
+  ask = function(_, record) return tm.schema.of(record.value).message end }
 assert(select(2, pcall(tm.schema.encode, "s", 1)):find "only in hooks")
 return { api = 1, on_produce = function(record)
-  local value, call = LUA[record.value:sub(2)] or record:json(), record:key_json()
+  local value = LUA[record.value:sub(2)] or record:json()
+  local call = record:key_json()
+  if call[3] then value = STEPS[call[3]](value, record) end
   return (select(2, pcall(tm.schema.encode, call[1], value, call[2])))
 end }"""
 HOOK = """return { api = 1, %s = function(record)
@@ -71,12 +79,12 @@ class Subject:
         text = json.dumps(schema) if kind == "AVRO" else schema
         return self.one.registry.register(self.name, text, kind, **more)
 
-    def encode(self, value, **options):
+    def encode(self, value, steps=(), **options):
         """The bytes, or the error's text. Bytes are sent as they are."""
         data = value if isinstance(value, bytes) else json.dumps(value).encode()
         with self.one.connect() as raw:
             part = calls.produce(raw, "t", batch(
-                [data], key=json.dumps([self.name, options]).encode()))
+                [data], key=json.dumps([self.name, options, *steps]).encode()))
             if part["ErrorCode"]:
                 return part["ErrorMessage"]
             stored, = batches(
@@ -100,11 +108,7 @@ def mapping(values):
 # --- both ways through the official libraries ---
 
 @pytest.fixture
-def luck(monkeypatch):
-    """Makes no infinities, because they are decoded as null."""
-    monkeypatch.setattr(formats, "make_float", lambda luck: struct.unpack(
-        "f", struct.pack("f", luck.uniform(-9, 9) * 10**luck.randint(-45, 37))
-    )[0])
+def luck():
     return random.Random(1)
 
 
@@ -178,7 +182,7 @@ def random_proto(luck, syntax):
 def test_random_protobuf_keeps_its_meaning(one, tmp_path, luck):
     for text in [*formats.PROTOS.values(),
                  *(random_proto(luck, f"proto{2 + n % 2}") for n in range(6))]:
-        path = formats.compile_proto(tmp_path, text.replace("-inf", "-1"))
+        path = formats.compile_proto(tmp_path, text)
         kind = formats.message_class(path, "a.b.All")
         files = descriptor_pb2.FileDescriptorSet.FromString(path.read_bytes())
         subject = Subject(one, base64.b64encode(
@@ -375,6 +379,59 @@ def test_the_newest_live_version_that_fits_is_used(one):
     subject.check({"a": 1}, "has no version 2", version=2)
     subject.name += "x"
     subject.check({"a": 1}, "has no schema")
+
+
+def test_a_registration_does_not_change_the_message(one):
+    def proto(names):
+        return 'syntax = "proto3"; package p;' + "".join(
+            f"message {name} {{ int32 x = 1; }}" for name in names)
+
+    subject = Subject(one, proto("AB"), "PROTOBUF")
+    name = Subject(one, "string")
+    a, b = framed(subject.id, b"\0\x08\1"), framed(subject.id, b"\2\2\x08\1")
+    name.check(a, b"\6p.A", steps=["ask"])
+    name.check(b, b"\6p.B", steps=["ask"])
+    assert subject.encode(b) == subject.encode(b, ["decode"]) == b
+    assert subject.encode(b, message="A") == a
+    Subject(one, proto("CD"), "PROTOBUF").check(b, b"\0\x08\1")
+    subject.id = subject.add(proto("NAB"), "PROTOBUF")
+    subject.check({"x": 1}, b"\2\2\x08\1")
+    renamed = subject.add(proto("Z"), "PROTOBUF")
+    subject.check(b, b"\2\4\x08\1")
+    assert subject.encode({}) == framed(renamed, b"\0")
+
+
+def test_csv_gets_the_same_message_as_scripts(one):
+    for first in ("", "message New { int32 n = 1; }"):
+        one.registry.register("rows-value", f"""syntax = "proto3"; {first}
+            message Row {{ string code = 1; }}""", "PROTOBUF")
+    one.run("topic", "create", "rows")
+    one.run("produce", "rows", "--csv", "--encode", data="code\n007\n")
+    assert read(one, "rows")[0][1][5:] == b"\2\2\n\x03007"
+
+
+def test_a_registration_does_not_change_the_record_of_a_union(one):
+    made, gone = record("Made", x="int"), record("Gone", x="int")
+    subject = Subject(one, array([made]))
+    both = framed(subject.add(array([gone, made])), b"\4\2\2\0\2\0")
+    subject.check([{"x": 1}], b"\2\0\2\0")
+    assert subject.encode(both) == both
+    Subject(one, [made, gone]).check(both, b"\2\2", steps=["part"])
+
+
+@pytest.mark.parametrize("number", [math.nan, -math.inf])
+def test_nan_and_infinity_are_written_back_or_refused(one, number):
+    bits, maybe = struct.pack("d", number), ["null", "double"]
+    for subject, data, step in [
+            (Subject(one, record(x=maybe, y=maybe)), b"\2%b\0", "copy"),
+            (Subject(one, array(maybe)), b"\4\0\2%b\0", "shift"),
+            (Subject(one, "message A { optional double x = 1; }", "PROTOBUF"),
+             b"\0\x09%b", "copy")]:
+        value = framed(subject.id, data % bits)
+        assert subject.encode(value) == value
+        assert subject.encode(value, ["decode"]) == value
+        subject.check(value, "may be a copy of a NaN", steps=[step])
+    subject.check({"x": None}, b"\0")
 
 
 def test_nested_unions_take_no_exponential_time(one):

@@ -1,0 +1,177 @@
+/* origins.c - see origins.h.
+ *
+ * A weak table maps a decoded table to its entry. Under the key of each null,
+ * the entry has the number, or false for a real null. */
+#include "plugin/tm/origins.h"
+
+#include "plugin/lua/vm.h"
+#include "plugin/tm/luajson.h"
+#include <lauxlib.h>
+
+enum { ENTRY_TYPE = 0, ENTRY_LENGTH = -1 }; /* its other keys */
+
+static const char origins_key; /* of the weak table, in Lua's registry */
+
+struct origins_walk {
+    const struct json_origins *origins;
+    const char *json;
+    size_t next;
+};
+
+/* Skips the origins before the value. Returns the value's own, or NULL. */
+static const struct json_origin *
+origins_take(struct origins_walk *walk, const struct jsonscan_value *value)
+{
+    size_t offset = (size_t)(value->text.ptr - walk->json);
+
+    while (walk->next < walk->origins->count &&
+           walk->origins->items[walk->next].offset <= offset) {
+        const struct json_origin *origin = &walk->origins->items[walk->next++];
+
+        if (origin->offset == offset) {
+            return origin;
+        }
+    }
+    return NULL;
+}
+
+/* The stack has a table, a key and a value. Moves the last two to the entry. */
+static void origins_set(lua_State *lua)
+{
+    int table = lua_gettop(lua) - 2;
+
+    tm_push_weak_table(lua, &origins_key);
+    lua_pushvalue(lua, table);
+    if (lua_rawget(lua, -2) == LUA_TNIL) {
+        lua_createtable(lua, 0, 2);
+        lua_pushinteger(lua, (lua_Integer)lua_rawlen(lua, table));
+        lua_rawseti(lua, -2, ENTRY_LENGTH);
+        lua_pushvalue(lua, table);
+        lua_pushvalue(lua, -2);
+        lua_rawset(lua, -5);
+    }
+    lua_pushvalue(lua, table + 1);
+    lua_pushvalue(lua, table + 2);
+    lua_rawset(lua, -3);
+    lua_settop(lua, table);
+    tm_host_of(lua)->schemas.has_origins = true;
+}
+
+/* Pushes the number that a null stands for, or false. */
+static void origins_push_number(lua_State *lua,
+                                const struct json_origin *origin)
+{
+    if (origin == NULL) {
+        lua_pushboolean(lua, false);
+        return;
+    }
+    lua_pushnumber(lua, origin->number);
+    tm_host_of(lua)->schemas.number_input = vm_of(lua)->time.inputs + 1;
+}
+
+static void origins_keep_table(lua_State *lua, struct origins_walk *walk,
+                               const struct jsonscan_value *value)
+{
+    struct jsonscan scan = {.at = value->text.ptr,
+                            .end = value->text.ptr + value->text.len};
+    const struct json_origin *own = origins_take(walk, value);
+    bool has_numbers = walk->origins->has_numbers;
+    bool is_object = value->kind == JSONSCAN_OBJECT;
+    struct jsonscan_value name;
+    struct jsonscan_value inner;
+    lua_Integer index = 0;
+
+    luaL_checkstack(lua, 10, "a table");
+    if (own != NULL) {
+        lua_pushinteger(lua, ENTRY_TYPE);
+        lua_pushinteger(lua, (lua_Integer)own->type);
+        origins_set(lua);
+    }
+    while ((has_numbers || walk->next < walk->origins->count) &&
+           jsonscan_next(&scan, is_object ? &name : NULL, &inner)) {
+        vm_check_deadline(lua);
+        if (is_object) {
+            luajson_push_text(lua, &name);
+        } else {
+            lua_pushinteger(lua, ++index);
+        }
+        if (inner.kind == JSONSCAN_NULL && has_numbers) {
+            origins_push_number(lua, origins_take(walk, &inner));
+            origins_set(lua);
+            continue;
+        }
+        if ((inner.kind == JSONSCAN_OBJECT || inner.kind == JSONSCAN_ARRAY) &&
+            lua_rawget(lua, -2) == LUA_TTABLE) {
+            origins_keep_table(lua, walk, &inner);
+        }
+        lua_pop(lua, 1);
+    }
+}
+
+void origins_keep(lua_State *lua, const struct json_origins *origins,
+                  struct str json, struct str path)
+{
+    struct origins_walk walk = {.origins = origins, .json = json.ptr};
+    struct jsonscan_value value;
+    bool failed;
+
+    if (origins->count == 0 ||
+        !(lua_istable(lua, -1) || lua_islightuserdata(lua, -1)) ||
+        !luajson_find(lua, json, path, &value, &failed)) {
+        return;
+    }
+    if (lua_istable(lua, -1)) {
+        origins_keep_table(lua, &walk, &value);
+    } else {
+        origins_push_number(lua, origins_take(&walk, &value));
+        lua_pop(lua, 1);
+    }
+}
+
+/* For a null whose entry is at the top. index: of an item, from 1. */
+static void origins_restore_null(lua_State *lua, struct datum *null,
+                                 lua_Integer index)
+{
+    if (str_is_null(null->name)) {
+        lua_pushinteger(lua, index);
+    } else {
+        lua_pushlstring(lua, null->name.ptr, null->name.len);
+    }
+    if (lua_rawget(lua, -2) == LUA_TNUMBER) {
+        null->kind = DATUM_FLOAT;
+        null->number = lua_tonumber(lua, -1);
+    } else if (!lua_isnil(lua, -1)) {
+        null->may_be_number = false;
+    }
+    lua_pop(lua, 1);
+}
+
+void origins_restore(lua_State *lua, struct datum *datum)
+{
+    int table = lua_gettop(lua);
+    bool is_shifted;
+
+    if (!tm_host_of(lua)->schemas.has_origins) {
+        return;
+    }
+    tm_push_weak_table(lua, &origins_key);
+    lua_pushvalue(lua, table);
+    if (lua_rawget(lua, -2) == LUA_TTABLE) {
+        lua_rawgeti(lua, -1, ENTRY_TYPE);
+        lua_rawgeti(lua, -2, ENTRY_LENGTH);
+        datum->type = (uint64_t)lua_tointeger(lua, -2);
+        is_shifted = (size_t)lua_tointeger(lua, -1) != lua_rawlen(lua, table);
+        lua_pop(lua, 2);
+        for (uint32_t i = 0; i < datum->count && !is_shifted; i++) {
+            if (datum->parts[i].kind == DATUM_NULL) {
+                origins_restore_null(lua, &datum->parts[i], i + 1);
+            }
+        }
+    }
+    lua_settop(lua, table);
+}
+
+bool origins_has_read_number(lua_State *lua)
+{
+    return tm_host_of(lua)->schemas.number_input == vm_of(lua)->time.inputs + 1;
+}
