@@ -440,7 +440,10 @@ insert or replace into schema_versions values (?, ?, ?, ?);
 delete from schema_versions where subject = ? and version = ?;
 
 -- SUBJECT_PUT: subjects put
-insert or replace into subjects values (?, ?, ?);
+insert or replace into subjects (subject, compatibility, mode) values (?, ?, ?);
+
+-- SUBJECT_NORMALIZE: subjects normalize
+update subjects set normalize = ?2 where subject = ?1;
 
 -- SUBJECT_DELETE: subjects delete
 delete from subjects where subject = ?;

@@ -43,3 +43,6 @@ create table backup_holds (
     renewed_index integer not null,
     lease_ms      integer not null
 );
+
+-- Whether each registration counts as one with normalize=true.
+alter table subjects add column normalize text;

@@ -50,7 +50,7 @@ enum err db_load_schema_version(struct db_loader *loader, sqlite3_stmt *row)
 enum err db_load_subject(struct db_loader *loader, sqlite3_stmt *row)
 {
     const struct registry_subject subject = {db_text(row, 0), db_text(row, 1),
-                                             db_text(row, 2)};
+                                             db_text(row, 2), db_text(row, 3)};
 
     registry_put_subject(db_registry(loader), &subject);
     return ERR_NONE;

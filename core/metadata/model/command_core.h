@@ -53,7 +53,7 @@
     COMMAND(32, RAISE_START, raise_start, 9, 0, true)                          \
     COMMAND(33, ALTER_DEFAULTS, alter_defaults, 9, level >= 10, true)          \
     COMMAND(34, REPORT_DEFAULTS, report_defaults, 9, 0, true)                  \
-    COMMAND(35, CHANGE_REGISTRY, change_registry, 9, 0, false)                 \
+    COMMAND(35, CHANGE_REGISTRY, change_registry, 9, level >= 10, false)       \
     COMMAND(36, CHANGE_QUEUES, change_queues, 9, level >= 10, false)           \
     COMMAND(37, NOTE_LOSSES, note_losses, 10, 0, true)                         \
     COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)                     \

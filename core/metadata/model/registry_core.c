@@ -271,15 +271,20 @@ void registry_put_version(struct registry *draft,
 void registry_put_subject(struct registry *draft,
                           const struct registry_subject *subject)
 {
-    struct registry_subject *item =
-        sorted_list_item_new(sizeof(*item) + subject->name.len +
-                             subject->compatibility.len + subject->mode.len);
+    struct registry_subject *item = sorted_list_item_new(
+        sizeof(*item) + subject->name.len + subject->compatibility.len +
+        subject->mode.len + subject->normalize.len);
     struct item_copy copy = {.end = (char *)(item + 1)};
 
     *item = *subject;
     copy_text(&copy, &item->name);
     copy_text(&copy, &item->compatibility);
     copy_text(&copy, &item->mode);
+    item->normalize = STR_NULL;
+    if (subject->normalize.len > 0) { /* older brokers' digests lack it */
+        item->normalize = subject->normalize;
+        copy_text(&copy, &item->normalize);
+    }
     draft_insert(draft, REGISTRY_SUBJECTS, item, copy.hash);
 }
 
@@ -328,7 +333,7 @@ static void change_subject(struct registry *draft,
                            const struct command_change_registry_subject *row)
 {
     const struct registry_subject subject = {row->name, row->compatibility,
-                                             row->mode};
+                                             row->mode, row->normalize};
 
     if (row->is_removed) {
         draft_remove(draft, REGISTRY_SUBJECTS, &subject);

@@ -47,11 +47,12 @@ struct registry_version {
     bool is_deleted; /* softly */
 };
 
-/* A subject exists while it has a version, a level or a mode. */
+/* A subject exists while it has a version or a setting. */
 struct registry_subject {
     struct str name;
     struct str compatibility; /* "BACKWARD"; null: the default applies */
     struct str mode;          /* "READONLY"; null: the default applies */
+    struct str normalize;     /* "true", "false"; null: the default applies */
 };
 
 /* The sorted lists of a registry, with their order. */

@@ -40,6 +40,7 @@ enum {
     STATE_SCHEMA_OF_LOSSES = 10,
     STATE_SCHEMA_OF_EXCUSES = 10, /* of deliveries in queues */
     STATE_SCHEMA_OF_HOLDS = 10,
+    STATE_SCHEMA_OF_NORMALIZE = 10, /* in the config of a subject */
     STATE_SCHEMA_OF_FIRST_PARTITIONERS = 10, /* stored by create_topic */
 
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */

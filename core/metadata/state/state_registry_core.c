@@ -1,4 +1,5 @@
 /* state_registry_core.c - applies a change of the schema registry. */
+#include "metadata/model/feature_core.h"
 #include "metadata/state/state_private.h"
 
 static void state_schema_rows(struct rows *rows,
@@ -42,15 +43,29 @@ static void state_subject_row(struct rows *rows,
         rows_text(rows, row->compatibility);
         rows_text(rows, row->mode);
     }
+    if (row->normalize.len > 0) {
+        rows_add(rows, ROW_SUBJECT_NORMALIZE);
+        rows_text(rows, row->name);
+        rows_text(rows, row->normalize);
+    }
 }
 
 enum err state_change_registry(struct state_step *step,
                                const struct command_change_registry *c)
 {
     const struct registry *after;
-    enum err err =
-        registry_change(step->state->registry, c, &after, &step->result->why);
+    enum err err = ERR_NONE;
 
+    for (int32_t i = 0; i < c->subjects_count; i++) {
+        if (c->subjects[i].normalize.len > 0) {
+            err = feature_require(step->state->schema_version,
+                                  STATE_SCHEMA_OF_NORMALIZE, &step->result->why,
+                                  "normalize needs");
+        }
+    }
+    err = err ? err
+              : registry_change(step->state->registry, c, &after,
+                                &step->result->why);
     if (err) {
         return err;
     }

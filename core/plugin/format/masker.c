@@ -53,6 +53,23 @@ static enum err masker_find_schema(const struct masker_job *job,
             : "the registry has no Avro or Protobuf schema with its id");
 }
 
+/* Whether the type's indexes can mean another message. Clients that share an id
+ * may count any number of the maps before a nested message. */
+static bool masker_is_ambiguous(const struct protobuf_type *type)
+{
+    for (; type->parent != NULL; type = type->parent) {
+        const struct protobuf_scope *all = &type->parent->nested;
+        const struct protobuf_type *last = all->messages[all->count - 1];
+        size_t declared = last->normalized_index + !last->is_map_entry;
+
+        if (declared > 1 && declared < all->count && type->index > 0 &&
+            type != last) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* out: has its schema. */
 static enum err masker_check(const struct masker_job *job,
                              struct masker_value *out, struct why *why)
@@ -81,6 +98,12 @@ static enum err masker_check(const struct masker_job *job,
             : protobuf_open(&reader, &loaded->protobuf, &out->message)) {
         return why_set(why, ERR_NOT_FOUND, "it does not fit schema id %d",
                        schema->id);
+    }
+    if (out->avro == NULL && masker_is_ambiguous(out->message.type)) {
+        return why_set(why, ERR_NOT_FOUND,
+                       "clients number the messages beside a map differently: "
+                       "declare %.*s at the top level",
+                       STR_ARG(out->message.type->name));
     }
     out->target.message = out->avro ? STR_NULL : out->message.type->name;
     return ERR_NONE;

@@ -611,10 +611,9 @@ enum err protobuf_open(const struct protobuf_reader *reader,
 {
     *out = protobuf_find_message(reader->value, file);
     if (out->type != NULL && out->type->is_map_entry) {
-        return why_set(
-            reader->why, ERR_INVALID,
-            "the indexes at byte 6 name a map of the Protobuf "
-            "schema; declare nested messages before maps, or at the top level");
+        return why_set(reader->why, ERR_INVALID,
+                       "the indexes at byte 6 name a map of the Protobuf "
+                       "schema; declare the record's type at the top level");
     }
     if (out->type == NULL) {
         return why_set(reader->why, ERR_INVALID,

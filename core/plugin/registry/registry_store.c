@@ -191,6 +191,7 @@ static int store_subject(lua_State *lua)
     if (subject != NULL) {
         set_text(lua, "compatibility", subject->compatibility);
         set_text(lua, "mode", subject->mode);
+        set_text(lua, "normalize", subject->normalize);
     }
     return 1;
 }
@@ -322,6 +323,7 @@ static int store_put_subject(lua_State *lua)
             .name = get_text(lua, "name"),
             .compatibility = get_text(lua, "compatibility"),
             .mode = get_text(lua, "mode"),
+            .normalize = get_text(lua, "normalize"),
             .is_removed = get_flag(lua, "removed")};
     return 0;
 }

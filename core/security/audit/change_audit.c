@@ -307,7 +307,8 @@ static struct str change_or_default(struct str value)
     return str_is_null(value) ? STR_LIT("default") : value;
 }
 
-/* A request changes one subject, and treats all its versions alike. */
+/* A request treats all versions of its subject alike. Only a recursive
+ * DELETE /mode changes several subjects. */
 static struct str change_registry_text(struct arena *arena,
                                        const struct command_change_registry *c)
 {
@@ -326,11 +327,17 @@ static struct str change_registry_text(struct arena *arena,
                          arena, "%s version %d (id %d) of subject \"%.*s\"",
                          verb, v->number, v->schema_id, STR_ARG(v->subject));
     }
+    if (c->subjects_count > 1) {
+        return STR_LIT("remove the modes of all subjects");
+    }
     if (c->subjects_count > 0) {
         return arena_printf(
-            arena, "set subject \"%.*s\" to compatibility %.*s and mode %.*s",
+            arena,
+            "set subject \"%.*s\" to compatibility %.*s and mode %.*s%s%.*s",
             STR_ARG(s->name), STR_ARG(change_or_default(s->compatibility)),
-            STR_ARG(change_or_default(s->mode)));
+            STR_ARG(change_or_default(s->mode)),
+            s->normalize.len > 0 ? ", with normalize " : "",
+            STR_ARG(s->normalize));
     }
     return arena_printf(arena, "reserve the schema ids up to %d", c->last_id);
 }

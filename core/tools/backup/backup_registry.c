@@ -32,6 +32,7 @@ static void backup_list_subjects(const struct registry *from, bool is_removed,
                                                      .compatibility =
                                                          s->compatibility,
                                                      .mode = s->mode,
+                                                     .normalize = s->normalize,
                                                      .is_removed = is_removed};
     }
 }

@@ -290,6 +290,29 @@ def test_unreadable_values_are_withheld_and_counted(one, topic):
             if topic in row.values()] == [len(cases)]
 
 
+def test_a_type_that_clients_number_differently_is_withheld(one, topic,
+                                                            tmp_path):
+    text = """message M { map<int32, int32> m = 1;
+        message A { string card = 1; } message B { string city = 1; } }
+        message N { message A {} message B { string card = 1; } }"""
+    head, card = proto(one, topic, text)[:5], field(1, CARD.encode())
+    warning = "records of type M.A are read as B"
+    assert warning not in one.broker.log()
+    kind = formats.message_class(formats.compile_proto(
+        tmp_path, f'syntax = "proto3"; {text}'), "M.A")
+    with SchemaRegistryClient({"url": one.registry.url}) as client:
+        value = ProtobufSerializer(kind, client)(
+            kind(card=CARD), SerializationContext(topic, "value"))
+    one.declare(topic, redact("card"))
+    clear = [head + b"\4\0\0", head + b"\4\2\2"]
+    send(one, topic, value, *(start + card for start in clear))
+    first, *others = one.consume(topic)
+    assert first["value"] is None and "at the top level" in str(first)
+    assert [value_of(row) for row in others] == [
+        start + field(1, b"***") for start in clear]
+    assert value[:5] == head and warning in one.broker.log()
+
+
 def test_a_topic_without_decoding_withholds(one, topic):
     # These bytes are also JSON: a blank and a number.
     card = avro(one, topic, record("A", card="string"), {"card": CARD})

@@ -92,7 +92,7 @@ def test_the_values_of_options_count_but_not_their_spelling(api, compiled,
 def test_each_place_of_an_option_counts(api, compiled):
     template = PROTO3 + """import "marks.proto";
         import "google/type/money.proto"; option %s;
-        message A { option %s; map<string, B> m = 1 [%s]; message B {}
+        message A { option %s; message B {} map<string, B> m = 1 [%s];
           oneof o { option %s; google.type.Money price = 2; } }
         enum E { option %s; Z = 0 [%s]; }
         service S { option %s; rpc Get (A) returns (A) { option %s; } }"""
@@ -161,6 +161,22 @@ def test_a_file_with_two_ids_keeps_them_and_its_users_match(api, compiled):
     first = add(api, text, references=using(1))
     assert add(api, compiled(text), references=using(2)) == first
     assert add(api, compiled(text), references=using(3)) != first
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("more,status", [("", 200), ("message B {}", 404)])
+def test_forms_with_other_indexes_get_two_ids(api, compiled, order, more,
+                                              status):
+    name = f"M{status + order}"
+    text = f"""{PROTO3} import "marks.proto"; message {name} {{
+        map<int32, A> m = 1 [(marks.personal) = true]; message A {{}} {more} }}
+        """
+    first, second = [text, compiled(text)][::order]
+    number = add(api, first, name)
+    sent = body(second, "PROTOBUF", references=refer("marks.proto"))
+    assert api.request("POST", f"/subjects/{name}", sent)[0] == status
+    assert api.call("POST", f"/subjects/{name}/versions?normalize=true",
+                    sent)["id"] != number
 
 
 def test_a_schema_whose_reference_is_deleted_is_not_reused(api, compiled):

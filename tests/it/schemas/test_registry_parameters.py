@@ -133,9 +133,7 @@ TABLE = [
     ("GET /config/a?defaultToGlobal=true", LEVEL),
     ("GET /config/:.:", LEVEL),
     ("GET /mode/a?defaultToGlobal=true", {"mode": "READWRITE"}),
-    ("PUT /config", {"normalize": True}, {"normalize": True}),
-    ("PUT /config/c", {"normalize": False, "validateFields": False},
-     {"normalize": False}),
+    ("PUT /config/c", {"validateFields": False}, {}),
     ("PUT /config/c", {"compatibility": None, "alias": ""}, {}),
     # Unlike Confluent, we do not ignore a level under a wrong name.
     ("PUT /config/c", {"compatibilityLevel": "NONE"}, 42203),
@@ -287,6 +285,25 @@ def test_normalize_ignores_the_order_of_fields_and_imports(api):
     second = api.call("POST", "/subjects/n/versions", other)
     assert second["version"] == 2
     assert api.call("POST", "/subjects/n?normalize=true", other) == second
+
+
+def test_a_config_normalizes_registrations(api):
+    def add(*order):
+        return api.call("POST", "/subjects/o/versions", proto(
+            *(f"optional int32 f{n} = {n};" for n in order)))["version"]
+
+    on, off = {"normalize": True}, {"normalize": False}
+    assert api.call("PUT", "/config", on) == on
+    assert api.get("/config/o?defaultToGlobal=true") == LEVEL | on
+    assert [add(1, 2, 3), add(3, 2, 1)] == [1, 1]
+    api.call("PUT", "/config/o", off)
+    assert add(3, 2, 1) == 2
+    assert api.get("/config/o") == LEVEL | off
+    api.call("PUT", "/config/o", {"compatibility": "BACKWARD"})
+    assert api.call("DELETE", "/config/o") == LEVEL | off
+    assert add(2, 1, 3) == 2
+    api.call("DELETE", "/config")
+    assert add(2, 1, 3) == 3
 
 
 def test_protobuf_is_served_without_extensions(api):

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.ours
 A, B, C, D = (record(a=("int", i)) for i in range(4))
 FILLED = [[(1, "AVRO", json.dumps(A)), (2, "AVRO", json.dumps(B))],
           [("s", 1, 1, 1), ("s", 2, 2, 0)],
-          [("*", "FULL", None), ("s", None, "READONLY")]]
+          [("*", "FULL", None, "true"), ("s", None, "READONLY", None)]]
 QUERIES = [f"select * from {table} order by 1, 2"
            for table in ("schemas", "schema_versions", "subjects")]
 
@@ -33,7 +33,8 @@ def fill(registry):
         registry.register(subject, schema)
     for target in ("s/versions/1", "gone", "gone?permanent=true"):
         registry.call("DELETE", f"/subjects/{target}")
-    registry.call("PUT", "/config", {"compatibility": "FULL"})
+    registry.call("PUT", "/config",
+                  {"compatibility": "FULL", "normalize": True})
     registry.call("PUT", "/mode/s", {"mode": "READONLY"})
 
 
@@ -51,7 +52,17 @@ def test_the_registry_survives_kill_9(node):
     node.stop()
     node.start()
     assert registry.get("/subjects/s/versions/latest/schema") == B
+    assert registry.get("/config")["normalize"] is True
     assert [registry.register("new", s) for s in (D, C)] == [4, 3]
+
+
+def test_level_9_takes_a_config_without_its_normalize():
+    with Node(**{"cluster.max_feature_level": 9}) as old:
+        registry = AdminRegistry(old.start().data)
+        fill(registry)
+        old.stop()
+        old.start()
+        assert registry.get("/config") == {"compatibilityLevel": "FULL"}
 
 
 def test_any_user_reads_the_tables_and_the_audit_has_the_changes():
@@ -61,15 +72,20 @@ def test_any_user_reads_the_tables_and_the_audit_has_the_changes():
         ann = secure.remote("ann")
         assert [[tuple(row.values()) for row in ann.rows(query)]
                 for query in QUERIES] == FILLED
+        for request in (("PUT", "/mode", {"mode": "IMPORT"}),
+                        ("DELETE", "/mode?recursive=true")):
+            AdminRegistry(secure.data).call(*request)
         rows = [json.loads(line) for line in secure.run(
             "sql", "--json", "select principal, reason from audit "
             "where request = 'change_registry'").splitlines()]
-    assert [row["principal"] for row in rows] == ["User:tester"] * 9
+    assert [row["principal"] for row in rows] == ["User:tester"] * 11
     assert {row["reason"] for row in rows} >= {
+        "remove the modes of all subjects",
         'register version 2 (id 3) of subject "gone"',
         'delete version 1 (id 1) of subject "s"',
         'permanently delete 2 versions of subject "gone"',
-        'set subject "*" to compatibility FULL and mode default'}
+        'set subject "*" to compatibility FULL and mode default, with '
+        "normalize true"}
 
 
 def test_a_backup_has_the_changes_during_its_run(node, tmp_path):

@@ -9,10 +9,13 @@ local versions = require("lib.versions")
 ---@field subject string
 ---@field version integer
 
----@class registry.Candidate: registry.Schema
----@field parsed registry.Parsed
+---@class registry.Reading
+---@field parsed? registry.Parsed
 ---@field imported table<integer, registry.Parsed> the referenced and similar schemas that are parsed so far, by id
 ---@field bytes integer of its text and theirs
+
+---@class registry.Candidate: registry.Schema, registry.Reading
+---@field parsed registry.Parsed
 
 local candidate = {}
 
@@ -58,7 +61,7 @@ local function read_references(given, kind, with_deleted)
     return references, table.concat(identities)
 end
 
----@param new registry.Candidate keeps the referenced schemas
+---@param new registry.Reading keeps the referenced schemas
 ---@param schema registry.Schema
 ---@return registry.Parsed
 local function parse(new, schema)
@@ -99,16 +102,31 @@ end
 ---@param schema registry.Schema
 ---@return registry.Parsed
 function candidate.parse_stored(schema)
-    return parse({ imported = {}, bytes = 0 } --[[@as registry.Candidate]], schema)
+    return parse({ imported = {}, bytes = 0 }, schema)
 end
+
+---@param new registry.Candidate
+---@param old registry.Schema an equal schema
+---@return boolean is_moved, string? confusion see `registry.Format`
+function candidate.compare_indexes(new, old)
+    local compare = assert(formats(new.type)).compare_indexes
+    if compare then
+        return compare(new.parsed, assert(old.form))
+    end
+    return false, nil
+end
+
+---"normalize": see `registry.Format`. "look-up" also accepts moved indexes, unless a record could be misread: the
+---client cannot get an id of its own, and records of top-level types are not affected.
+---@alias registry.Leeway "normalize"|"look-up"
 
 ---Finds the newest stored schema that is equal, but has another fingerprint.
 ---@param new registry.Candidate
 ---@param choose fun(id: integer): any returns nil or false to skip a schema
----@param normalizes boolean? see `registry.Format`
+---@param leeway registry.Leeway?
 ---@return any # the result of `choose`
-function candidate.find_equal(new, choose, normalizes)
-    local format, bytes = assert(formats(new.type)), 0
+function candidate.find_equal(new, choose, leeway)
+    local format, bytes, normalizes = assert(formats(new.type)), 0, leeway ~= nil
     local ids = format.similar and format.similar(new.parsed, normalizes) or {}
     for i = #ids, 1, -1 do
         local chosen = bytes < SEARCH_BYTES_MAX and choose(ids[i])
@@ -116,7 +134,10 @@ function candidate.find_equal(new, choose, normalizes)
         if old then
             new.imported[old.id] = new.imported[old.id] or parse(new, old)
             if format.equals(new.parsed, new.imported[old.id], normalizes) then
-                return chosen
+                local is_moved, confusion = candidate.compare_indexes(new, old)
+                if not is_moved or leeway == "look-up" and not confusion then
+                    return chosen
+                end
             end
             bytes = bytes + math.max(#old.form, SEARCH_BYTES_MAX // SEARCH_SCHEMAS_MAX)
         end

@@ -33,7 +33,7 @@ local function delete_versions(request, list)
     end
 end
 
----Also deletes the subject's level and mode.
+---Also deletes the subject's settings.
 ---@param request registry.Request
 ---@return integer[]
 function delete.subject(request)
@@ -68,8 +68,7 @@ function delete.version(request)
             version.version, name)
     end
     delete_versions(request, { version })
-    local subject = store.subject(name)
-    if is_permanent and not (subject.compatibility or subject.mode) and #versions.all(name, true) == 1 then
+    if is_permanent and not settings.has_any(store.subject(name)) and #versions.all(name, true) == 1 then
         store.put_subject({ name = name, removed = true })
     end
     return version.version

@@ -23,11 +23,14 @@
 ---changes the new schema. `render` gives the text that a client gets; without it, that is the first spelling.
 ---`similar` and `equals` are for a format whose equal schemas can differ in their identity. With `normalizes`, they
 ---also ignore the order of Protobuf's fields and imports, and whether Avro's references are inlined.
+---`compare_indexes` tells whether the form of an equal schema numbers the types of records differently, and describes
+---a type that is then read as another.
 ---@class registry.Format
 ---@field parse fun(text: string, imports: registry.Import[]): registry.Parsed
 ---@field problems fun(reader: registry.Parsed, writer: registry.Parsed, is_reader_new: boolean): string[]
 ---@field similar? fun(schema: registry.Parsed, normalizes?: boolean): integer[] the ids for `equals`, ascending
 ---@field equals? fun(a: registry.Parsed, b: registry.Parsed, normalizes?: boolean): boolean
+---@field compare_indexes? fun(schema: registry.Parsed, form: string): boolean, string?
 ---@field render? fun(text: string, form: string, style?: string): string the style is the parameter `format`
 ---@field inline? fun(schema: registry.Parsed): string a text that needs no references
 

@@ -29,7 +29,8 @@ local store = require("store")
 ---@field is_public? boolean
 ---@field is_used? boolean a field has one of its types
 
-local protobuf = { problems = require("lib.protobuf_problems"), similar = equal.similar, equals = equal.test }
+local protobuf = { problems = require("lib.protobuf_problems"), similar = equal.similar, equals = equal.test,
+    compare_indexes = equal.compare_indexes }
 
 local BASE64_CHUNK_BYTES = 3 << 16 -- tm.base64 returns at most 1 MiB
 local OPTION_FILES = { ["google/protobuf/descriptor.proto"] = true, ["confluent/meta.proto"] = true }
@@ -152,7 +153,7 @@ local function find_ambiguity(schema)
                 by_descriptor[i + (message.maps_before or 0)], declared = message, declared + 1
                 if (by_descriptor[declared] or message) ~= message then
                     return ("%s declares %s and %s after a map, so clients number them differently, and a record of "
-                        .. "one type can be read as the other: declare nested messages before maps"):format(
+                        .. "one type can be read as the other: declare a record's type at the top level"):format(
                         scope.full_name:sub(2), by_descriptor[declared].name, message.name)
                 end
             end

@@ -134,4 +134,36 @@ function equal.test(a, b, ignores_order, known)
     return true
 end
 
+---@type fun(sent: protobuf.Node, stored: protobuf.Node): boolean, string?
+local function compare_scopes(sent, stored)
+    local by_name, is_moved = {}, false
+    for _, message in model.each(stored.nested_type) do
+        by_name[message.name] = not model.option(message, "map_entry") and message
+    end
+    for i, message in model.each(sent.nested_type) do
+        local own, found = by_name[message.name], by_name[stored.nested_type[i].name]
+        if own and found and own ~= found then
+            return true, ("records of type %s are read as %s"):format(message.full_name:sub(2), found.name)
+        elseif own then
+            local has_moved, confusion = compare_scopes(message, own)
+            if confusion then
+                return true, confusion
+            end
+            is_moved = is_moved or has_moved or not found
+        end
+    end
+    return is_moved, nil
+end
+
+---Equal files can have the entries of their maps at different positions, which moves the other nested messages.
+---@param schema protobuf.Schema
+---@param form string of an equal schema
+---@return boolean is_moved, string? confusion
+function equal.compare_indexes(schema, form)
+    if form == schema.form then
+        return false, nil
+    end
+    return compare_scopes(schema.file, descriptor.read("file", table.remove(descriptor.read("set", form).file)))
+end
+
 return equal

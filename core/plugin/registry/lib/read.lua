@@ -17,7 +17,7 @@ local function text_of(schema, style)
     if style == "resolved" and schema.references and format.inline then
         return format.inline(candidate.parse_stored(schema))
     end
-    return format.render and format.render(schema.text, schema.form, style) or schema.text
+    return format.render and format.render(schema.text, schema.form, style) or assert(schema.text)
 end
 
 ---A schema as the API shows it, with its version if one is given.
@@ -60,7 +60,7 @@ end
 ---@return T[]
 local function page(request, list)
     local function count(text)
-        local number = tonumber(text and text:match("^%d+$") or "0")
+        local number = tonumber(text and text:match("^%d+$") or "") or 0
         return number > 0 and math.min(number, #list)
     end
     local offset, limit = count(request.query.offset) or 0, count(request.query.limit) or #list

@@ -41,14 +41,30 @@ end
 ---@param new registry.Candidate
 ---@param subject string
 ---@param with_deleted boolean?
----@param normalizes boolean? see `registry.Format`
+---@param leeway registry.Leeway?
 ---@return registry.Version?
-local function find_version(new, subject, with_deleted, normalizes)
+local function find_version(new, subject, with_deleted, leeway)
     local function choose(id)
         return find_use({ id }, subject, with_deleted)
     end
     return find_use(store.ids(new.fingerprint), subject, with_deleted) or candidate.find_equal(new, choose)
-        or normalizes and candidate.find_equal(new, choose, true) or nil
+        or leeway and candidate.find_equal(new, choose, leeway) or nil
+end
+
+---Shows the version that a schema gets. One fingerprint covers all positions of maps, so this may need a warning.
+---@param request registry.Request
+---@param new registry.Candidate
+---@param version registry.Version
+---@param schema registry.Schema? that of the version, which may not be stored yet
+---@return table
+local function show_match(request, new, version, schema)
+    schema = schema or assert(store.schema(version.id))
+    local _, confusion = candidate.compare_indexes(new, schema)
+    if confusion and not request.is_declared then
+        tm.log.warn("a client of subject \"%s\" counts maps differently than schema id %d, so its %s: declare a "
+            .. "record's type at the top level", request.subject, version.id, confusion)
+    end
+    return read.show(request, version, schema)
 end
 
 ---A client's look-up always normalizes, because an imported schema has the spelling of its old registry.
@@ -57,9 +73,10 @@ end
 function register.look_up(request)
     versions.need_subject(request.subject, request.flags.deleted)
     local new = candidate.read(request.body, true)
-    local version = find_version(new, request.subject, request.flags.deleted, not request.is_declared)
+    local version = find_version(new, request.subject, request.flags.deleted,
+        not request.is_declared and "look-up" or nil)
         or errors.raise(40403, "subject \"%s\" has no version with this schema: register it first", request.subject)
-    return read.show(request, version)
+    return show_match(request, new, version)
 end
 
 ---@param request registry.Request
@@ -123,7 +140,7 @@ local function store_version(request, new, version)
         store.put_version(version)
         store.put_subject(store.subject(version.subject))
     end
-    local shown = read.show(request, version, schema)
+    local shown = show_match(request, new, version, schema)
     shown.warning = request.is_declared and new.parsed.warning or nil
     return shown
 end
@@ -199,9 +216,10 @@ function register.add(request)
     end
     local new = read_strictly(request)
     local is_look_up = settings.mode(subject) == "READONLY" and not request.is_declared
-    local version = find_version(new, subject, false, request.flags.normalize or is_look_up)
+    local normalizes = request.flags.normalize or settings.normalizes(subject) and not request.is_declared
+    local version = find_version(new, subject, false, is_look_up and "look-up" or normalizes and "normalize" or nil)
     if version then
-        return read.show(request, version)
+        return show_match(request, new, version)
     end
     settings.permit(request, "write")
     if settings.mode(subject) == "IMPORT" then

@@ -1,4 +1,4 @@
--- The compatibility level and the mode of a subject, and their routes.
+-- The settings of a subject, and their routes.
 local errors = require("lib.errors")
 local store = require("store")
 local versions = require("lib.versions")
@@ -18,9 +18,10 @@ local LEVEL = { key = "compatibility", shown = "compatibilityLevel", unset = 404
 ---@type registry.Setting
 local MODE = { key = "mode", shown = "mode", unset = 40409, invalid = 42204,
     values = { "READWRITE", "READONLY", "IMPORT" } }
--- The other members of Confluent's config that need no error. They are not stored.
+-- The other members of Confluent's config that need no error. Only `normalize` is stored.
 local OPTIONS = { normalize = true, validateFields = true, validateNewSchemas = true, validateRules = true,
     compatibilityPolicy = true }
+local BOOLEANS = { ["true"] = true, ["false"] = false }
 
 ---@param setting registry.Setting
 ---@param subject string
@@ -41,6 +42,18 @@ function settings.mode(subject)
     return in_effect(MODE, subject)
 end
 
+---@param subject string
+---@return boolean?
+function settings.normalizes(subject)
+    return BOOLEANS[store.subject(subject).normalize or store.subject(store.DEFAULTS).normalize]
+end
+
+---@param subject registry.Subject
+---@return boolean
+function settings.has_any(subject)
+    return (subject.compatibility or subject.mode or subject.normalize) ~= nil
+end
+
 ---Notes the right for a change of the request's subject, and raises if the mode forbids the change.
 ---@param request registry.Request
 ---@param right "write"|"alter"|"delete"
@@ -57,18 +70,18 @@ end
 ---@param subject registry.Subject
 ---@param value string?
 local function put(setting, subject, value)
-    if subject[setting.key] ~= value then
+    if subject[setting.key] ~= value or subject.normalize ~= store.subject(subject.name).normalize then
         subject[setting.key] = value
-        subject.removed = not (subject.compatibility or subject.mode or versions.latest(subject.name, true))
+        subject.removed = not (settings.has_any(subject) or versions.latest(subject.name, true))
         store.put_subject(subject)
     end
 end
 
 ---@param setting registry.Setting
 ---@param request registry.Request
+---@param subject registry.Subject
 ---@param value string?
-local function set(setting, request, value)
-    local subject = store.subject(request.subject)
+local function set(setting, request, subject, value)
     if setting == MODE then
         store.need("alter", subject.name)
     elseif value == settings.level(subject.name) and subject.name ~= store.DEFAULTS then
@@ -98,26 +111,33 @@ local function routes_of(setting)
 
     function routes.GET(request)
         request.subject = request.subject or store.DEFAULTS
-        local value = in_effect(setting, request.subject)
-        if not (store.subject(request.subject)[setting.key] or request.flags.defaultToGlobal
+        local value, own = in_effect(setting, request.subject), store.subject(request.subject)
+        if not (own[setting.key] or setting == LEVEL and own.normalize or request.flags.defaultToGlobal
                 or request.subject == store.DEFAULTS) then
             errors.raise(setting.unset, "subject \"%s\" has no %s of its own; the default is %s", request.subject,
                 setting.key, value)
         end
-        return { [setting.shown] = value }
+        local normalize = own.normalize or request.flags.defaultToGlobal and store.subject(store.DEFAULTS).normalize
+        return { [setting.shown] = value, normalize = BOOLEANS[setting == LEVEL and normalize] }
     end
 
     function routes.PUT(request)
         request.subject = request.subject or store.DEFAULTS
+        local subject = store.subject(request.subject)
+        local normalize = BOOLEANS[setting == LEVEL and tostring(request.body.normalize)]
+        if normalize ~= nil then
+            subject.normalize = tostring(normalize)
+        end
         if setting == LEVEL and has_only_options(request.body) then
             settings.permit(request, "alter")
-            return request.body.normalize == nil and "{}" or { normalize = request.body.normalize }
+            put(LEVEL, subject, subject.compatibility)
+            return normalize == nil and "{}" or { normalize = normalize }
         end
         local given = tostring(request.body[setting.key]):upper()
         for _, value in ipairs(setting.values) do
             if value == given then
-                set(setting, request, value)
-                return { [setting.key] = value }
+                set(setting, request, subject, value)
+                return { [setting.key] = value, normalize = normalize }
             end
         end
         return errors.raise(setting.invalid, "\"%s\" must be one of %s", setting.key,
@@ -126,7 +146,11 @@ local function routes_of(setting)
 
     function routes.DELETE(request)
         local before = routes.GET(request)
-        set(setting, request, nil)
+        local subject = store.subject(request.subject)
+        if setting == LEVEL then
+            subject.normalize = nil
+        end
+        set(setting, request, subject, nil)
         if setting == MODE and request.flags.recursive and request.subject == store.DEFAULTS then
             for _, name in ipairs(store.subjects("")) do
                 put(MODE, store.subject(name), nil)

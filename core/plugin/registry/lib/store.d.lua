@@ -20,6 +20,7 @@
 ---@field name string
 ---@field compatibility string?
 ---@field mode string?
+---@field normalize string? "true" or "false"
 ---@field removed boolean? only for put_subject
 
 ---@class registry.Store
