@@ -68,10 +68,7 @@ static bool leaks_covers(struct leaks *leaks, struct str field,
                                          : NULL;
 
     for (size_t i = 0; names != NULL && i < names->count; i++) {
-        field = names->paths[i];
-        if (at.path.len >= field.len &&
-            memcmp(at.path.ptr, field.ptr, field.len) == 0 &&
-            (at.path.len == field.len || at.path.ptr[field.len] == '.')) {
+        if (mask_covers(names->paths[i], at.path, names->has_struct)) {
             return true;
         }
     }

@@ -20,8 +20,7 @@ struct leaks {
     struct leaks_output *outputs; /* that no mask covers */
     size_t outputs_count;
     struct str value; /* of the current record */
-    struct map
-        names; /* by a mask's field: its struct mask_names in that value */
+    struct map names; /* struct mask_names in that value, by masked field */
     struct masker masker;
     struct arena scratch; /* of that record */
     struct arena arena;

@@ -303,6 +303,7 @@ void plan_policy_warn(const struct plan_look *look, struct plan *plan);
  * or NULL. */
 const struct topic *plan_look_find_stored(const struct plan_look *look,
                                           struct str name);
+struct decoder plan_look_decoder(const struct plan_look *look, struct str name);
 /* Ends with plan_sample_end(). In between, plugins log only errors. */
 struct look_sample plan_sample_begin(const struct plan_look *look,
                                      const struct look_topic *used);

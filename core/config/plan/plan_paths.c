@@ -15,6 +15,7 @@ struct look_path {
     const char *owner; /* "select" */
     struct str name;
     struct where test; /* that a record with the field passes */
+    bool is_unknown;   /* in the schema of the current record */
 };
 
 /* The masks of an item, for the schemas of its records. */
@@ -38,7 +39,9 @@ static void paths_add(struct look_paths *paths, const char *owner,
 
     *copy = *condition;
     *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
-        (struct look_path){owner, copy->field, where_compile(copy, 1, arena)};
+        (struct look_path){.owner = owner,
+                           .name = copy->field,
+                           .test = where_compile(copy, 1, arena)};
 }
 
 static void paths_add_view(struct look_paths *paths,
@@ -144,9 +147,11 @@ static void paths_find_in_schema(struct look_paths *paths,
         plan_zeros_tell(at, names, &masks->item->masking, masks->arena);
         for (size_t j = 0; j < paths->count; j++) {
             struct look_path path = paths->items[j];
+            bool is_same = str_eq(path.name, at->rule.path) &&
+                           str_eq(str_of(path.owner), at->plugin);
 
-            if (!names.is_field || !str_eq(path.name, at->rule.path) ||
-                !str_eq(str_of(path.owner), at->plugin)) {
+            path.is_unknown = is_same ? names.is_unknown : path.is_unknown;
+            if (!is_same || !names.is_field) {
                 paths->items[kept++] = path;
             }
         }
@@ -171,7 +176,8 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
         record.value = decoder_read(decoder, record.value, &arena);
         for (size_t i = 0; i < paths->count; i++) {
             paths->items[kept] = paths->items[i];
-            kept += !where_matches(&paths->items[kept].test, &record, &nobody);
+            kept += paths->items[kept].is_unknown ||
+                    !where_matches(&paths->items[kept].test, &record, &nobody);
         }
         paths->count = kept;
         arena_reset(&arena);

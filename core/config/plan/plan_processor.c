@@ -270,9 +270,7 @@ static void probe_load_lookup(struct probe *probe, int32_t place,
 {
     struct str name = probe->pipeline->lookups[place];
     struct look_feed *feed = &probe->feed;
-    struct decoder decoder = {.registry = feed->look->registry,
-                              .is_off = used != NULL &&
-                                        !used->topic->settings.decode};
+    struct decoder decoder = plan_look_decoder(feed->look, name);
     bool is_partial = false;
 
     probe->loading = lookup_table_new(decoder);
@@ -328,6 +326,7 @@ static bool probe_open(struct probe *probe, struct look_sample *sample,
             probe_count_partitions(sample->look, pipeline->targets[i])};
     }
     sample->context.topic = pipeline->from;
+    sample->context.decoder.topic = STR_NULL; /* as in a worker */
     sample->context.principal = probe->feed.user.name;
     if (!plan_sample_open(
             sample, plugin,

@@ -4,6 +4,7 @@
 
 #include "base/trace.h"
 #include "config/settings/settings_stored.h"
+#include "plugin/render/topic_decoder.h"
 #include "plugin/view/topic_view_core.h"
 
 #include <time.h>
@@ -38,6 +39,15 @@ const struct topic *plan_look_find_stored(const struct plan_look *look,
                                          : topics_resolve(topics, topic);
 }
 
+struct decoder plan_look_decoder(const struct plan_look *look, struct str name)
+{
+    const struct topic *topic = plan_look_find_stored(look, name);
+
+    return topic_decoder_of(
+        (struct topic_catalog){.topics = &look->state.topics},
+        topic == NULL ? name : topic->name, look->registry);
+}
+
 struct look_sample plan_sample_begin(const struct plan_look *look,
                                      const struct look_topic *used)
 {
@@ -51,8 +61,7 @@ struct look_sample plan_sample_begin(const struct plan_look *look,
                     .host = STR_LIT("127.0.0.1"),
                     .listener = STR_LIT("PLAINTEXT"),
                     .is_idempotent = true,
-                    .decoder = {.registry = look->registry,
-                                .is_off = !used->topic->settings.decode}}};
+                    .decoder = plan_look_decoder(look, used->topic->name)}};
 
     for (int32_t i = 0; i < used->topic->partitions_count; i++) {
         sample.records += used->partitions[i].end - used->partitions[i].start;

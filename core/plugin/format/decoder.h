@@ -27,6 +27,8 @@ struct decoder {
      * valid until the next call. */
     struct decoder (*look_up)(void *arg, struct decoder_need need);
     void *arg;
+    /* Masks distrust the subjects of other topics. Null: they trust all. */
+    struct str topic;
 };
 
 /* Returns a decoder without look_up, which serves for these bytes. */

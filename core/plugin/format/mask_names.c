@@ -11,9 +11,13 @@
 #include "plugin/format/schema_cache.h"
 #include <ctype.h>
 
-enum { NAMES_PATHS_MAX = 4096, NAMES_VISITS_MAX = 100000 };
+enum {
+    NAMES_PATHS_MAX = 4096,
+    NAMES_VISITS_MAX = 100000,
+    NAMES_LAYOUT_MIN = 3, /* fewer fields have equal types by chance */
+};
 
-/* What a version's message may be to the target's. The closest ones count. */
+/* How a version's message relates to the target's. The closest kind counts. */
 enum names_likeness { NAMES_SAME, NAMES_MOVED, NAMES_RENAMED, NAMES_OTHER };
 
 struct names_list {
@@ -25,6 +29,7 @@ struct names_list {
 struct names_cover {
     struct map keys; /* a set */
     bool is_oneof;
+    bool is_found; /* as a field, or it may be a key of a map or Struct */
     struct arena_cleanup cleanup;
 };
 
@@ -32,6 +37,12 @@ struct names_step {
     struct names_list names; /* the path's own name, then the target's */
     struct names_cover *cover;
     struct map links; /* Avro: by name, a names_list of its direct aliases */
+};
+
+struct names_field {
+    struct str name;
+    enum protobuf_kind kind;
+    bool is_repeated;
 };
 
 /* A type that the first `level` steps lead to. */
@@ -52,7 +63,7 @@ struct names_search {
     struct str message;     /* of the target */
     struct map messages;    /* the set of the full names in the target's file */
     struct map short_names; /* of these messages */
-    struct map fields; /* of the target's message: their names, by number */
+    struct map fields; /* of the target's message: names_field, by number */
     uint64_t messages_hash;
     bool has_compared_fields; /* so the covers hold only for this target */
     struct names_visit *todo;
@@ -83,10 +94,18 @@ static void names_visit(struct names_search *s, const void *type, size_t level,
     }
 }
 
+static void names_mark_found(struct names_search *s)
+{
+    if (s->goal < s->depth) {
+        s->steps[s->goal].cover->is_found = true;
+    }
+}
+
 /* The key of a map may contain dots, and so take several steps. */
 static void names_visit_map(struct names_search *s, const void *item,
                             size_t level, uint64_t route)
 {
+    names_mark_found(s);
     while (++level < s->depth) {
         names_visit(s, item, level, route);
     }
@@ -161,6 +180,10 @@ static void names_walk_avro(struct names_search *s,
     for (size_t i = 0; type->kind == AVRO_RECORD && i < type->count; i++) {
         const struct avro_member *field = &type->members[i];
 
+        if (level == s->goal &&
+            str_eq(field->name, s->steps[level].names.items[0])) {
+            names_mark_found(s);
+        }
         for (size_t j = 0; level == s->goal && j < field->aliases_count; j++) {
             names_link(s, field->name, field->aliases[j]);
             names_link(s, field->aliases[j], field->name);
@@ -190,9 +213,10 @@ static bool names_is_camel_case(struct str name, struct str camel)
         int c = (unsigned char)name.ptr[i];
 
         c = i > 0 && name.ptr[i - 1] == '_' ? toupper(c) : c;
-        if (c != '_' && (count == camel.len || camel.ptr[count++] != c)) {
+        if (c != '_' && (count == camel.len || camel.ptr[count] != c)) {
             return false;
         }
+        count += c != '_';
     }
     return count == camel.len;
 }
@@ -207,6 +231,10 @@ static void names_walk_protobuf(struct names_search *s,
     if (type->is_map_entry) {
         names_visit_map(s, type->fields[1].type, level, route);
         return;
+    }
+    if (protobuf_mask_is_struct(type)) {
+        names_mark_found(s);
+        s->found.has_struct |= s->goal == s->depth;
     }
     /* In "oneof.member", the first name is not a step in the value. */
     if (step->cover->is_oneof && level + 1 < s->depth) {
@@ -229,6 +257,7 @@ static void names_walk_protobuf(struct names_search *s,
                    str_eq(field->json_name, name) ||
                    names_is_camel_case(field->name, name)) {
             (void)map_put(&step->cover->keys, key, s);
+            step->cover->is_found = true;
         }
     }
 }
@@ -257,31 +286,45 @@ static void names_list_messages(struct names_search *s,
         (void)map_put(&s->short_names, names_shorten(type->name), s);
         for (size_t j = 0; str_eq(type->name, s->message) && j < type->count;
              j++) {
-            struct str *name = ARENA_NEW(&s->arena, struct str);
+            const struct protobuf_field *at = &type->fields[j];
+            struct names_field *copy = ARENA_NEW(&s->arena, struct names_field);
 
-            *name = arena_str(&s->arena, type->fields[j].name);
-            (void)map_put(&s->fields, names_number(&type->fields[j]), name);
+            *copy = (struct names_field){arena_str(&s->arena, at->name),
+                                         at->kind, at->is_repeated};
+            (void)map_put(&s->fields, names_number(at), copy);
         }
         names_list_messages(s, &type->nested);
     }
 }
 
-/* A subject may also hold unrelated messages, whose numbers link nothing. Most
- * fields of a renamed message keep their names. */
+/* A subject may also hold unrelated messages, whose numbers link nothing. A
+ * renamed message keeps most names of its fields, or all their types. Messages
+ * with only one type, such as strings, are too common to count. */
 static bool names_may_be_renamed(const struct names_search *s,
                                  const struct protobuf_type *type)
 {
     size_t same = 0;
     size_t shared = 0;
+    size_t typed = 0;
+    bool is_mixed = false;
+    bool keeps_types;
 
     for (size_t i = 0; i < type->count; i++) {
-        const struct str *name =
-            map_find(&s->fields, names_number(&type->fields[i]));
+        const struct protobuf_field *at = &type->fields[i];
+        const struct names_field *own = map_find(&s->fields, names_number(at));
 
-        shared += name != NULL;
-        same += name != NULL && str_eq(*name, type->fields[i].name);
+        if (own != NULL) {
+            shared++;
+            same += str_eq(own->name, at->name);
+            typed +=
+                own->kind == at->kind && own->is_repeated == at->is_repeated;
+            is_mixed |= at->kind != type->fields[0].kind;
+        }
     }
-    return !type->is_map_entry && shared - same <= MAX(same, (size_t)1) &&
+    keeps_types = is_mixed && typed >= NAMES_LAYOUT_MIN &&
+                  typed == MIN(type->count, map_count(&s->fields));
+    return !type->is_map_entry &&
+           (keeps_types || shared - same <= MAX(same, (size_t)1)) &&
            map_find(&s->short_names, names_shorten(type->name)) == NULL;
 }
 
@@ -502,6 +545,8 @@ enum err mask_names_find(const struct mask_target *target,
     err = err ? err : names_walk(&s, target->schema, why);
     err = err ? err : names_combine(&s, arena, why);
     *out = s.found;
+    out->is_unknown = !err && s.depth > 0 && !out->is_field &&
+                      !s.steps[s.depth - 1].cover->is_found;
     out->zero = arena_str(arena, out->zero);
     for (size_t i = 0; i < s.depth; i++) {
         map_fini(&s.steps[i].links);

@@ -6,6 +6,7 @@
 #include "plugin/format/avro_mask_core.h"
 #include "plugin/format/protobuf_mask_core.h"
 #include "plugin/format/schema_cache.h"
+#include <ctype.h>
 #include <stdlib.h>
 
 enum { MASKER_BYTES_MAX = 4 << 20, MASKER_SPARE_BYTES = 128 };
@@ -15,6 +16,7 @@ struct masker_entry {
     int64_t revision;
     struct str fingerprint; /* the ids of a plan are only provisional */
     const char *fault;
+    bool is_foreign;         /* the id seems to come from another registry */
     struct mask_path *paths; /* sorted */
     size_t count;
     struct mask_names names; /* of the last rule */
@@ -119,6 +121,7 @@ static struct str masker_key(const struct masker_job *job,
     writer_init(&key, arena, MASKER_SPARE_BYTES);
     writer_i32(&key, target->schema->id);
     writer_bytes(&key, true, true, target->message);
+    writer_bytes(&key, true, true, job->decoder->topic);
     for (size_t i = 0; i < job->count; i++) {
         writer_bytes(&key, true, true, job->rules[i].path);
         writer_bool(&key, str_is_null(job->rules[i].text));
@@ -132,11 +135,49 @@ static int masker_compare(const void *a, const void *b)
                    ((const struct mask_path *)b)->path);
 }
 
+/* Whether the subject is OTHER-value or OTHER-key. Copies such as dc1.orders
+ * and orders-retry count as the topic orders. */
+static bool masker_names_other_topic(struct str subject, struct str topic)
+{
+    const char *dash = memrchr(subject.ptr, '-', subject.len);
+    size_t len = dash == NULL ? 0 : (size_t)(dash - subject.ptr);
+    struct str suffix = str_sub(subject.ptr + len, subject.len - len);
+
+    for (size_t at = 0; at + len <= topic.len; at++) {
+        if (memcmp(topic.ptr + at, subject.ptr, len) == 0 &&
+            (at == 0 || ispunct((unsigned char)topic.ptr[at - 1])) &&
+            (at + len == topic.len ||
+             ispunct((unsigned char)topic.ptr[at + len]))) {
+            return false;
+        }
+    }
+    return str_eq(suffix, STR_LIT("-value")) || str_eq(suffix, STR_LIT("-key"));
+}
+
+/* Whether all subjects of the schema belong to other topics. */
+static bool masker_is_of_other_topics(const struct mask_target *target,
+                                      struct str topic)
+{
+    const struct registry_version first = {.schema_id = target->schema->id};
+    int32_t place = registry_seek(target->registry, REGISTRY_USES, &first);
+    const struct registry_version *use;
+    bool is_other = !str_is_null(topic);
+
+    while (is_other &&
+           (use = registry_at(target->registry, REGISTRY_USES, place++)) !=
+               NULL &&
+           use->schema_id == first.schema_id) {
+        is_other = masker_names_other_topic(use->subject, topic);
+    }
+    return is_other;
+}
+
 static struct masker_entry *masker_translate(const struct masker_job *job,
                                              struct mask_target target,
                                              struct arena *arena)
 {
     struct masker_entry *entry = ARENA_NEW(arena, struct masker_entry);
+    bool is_unknown = job->count > 0;
     struct why why;
 
     entry->revision = target.registry->revision;
@@ -152,11 +193,14 @@ static struct masker_entry *masker_translate(const struct masker_job *job,
             entry->fault = arena_str(arena, str_of(why.text)).ptr;
             return entry;
         }
+        is_unknown &= entry->names.is_unknown;
         for (size_t j = 0; j < entry->names.count; j++) {
             *ARRAY_PUSH_LEAN(arena, entry->paths, entry->count) =
                 (struct mask_path){entry->names.paths[j], i};
         }
     }
+    entry->is_foreign =
+        is_unknown && masker_is_of_other_topics(&target, job->decoder->topic);
     if (entry->count > 1) {
         qsort(entry->paths, entry->count, sizeof(*entry->paths),
               masker_compare);
@@ -211,6 +255,13 @@ enum err masker_run(struct masker *masker, const struct masker_job *job,
 
     if (err) {
         return err;
+    }
+    if (entry->is_foreign) {
+        return why_set(why, ERR_INVALID,
+                       "schema id %d may be from another registry: here it "
+                       "belongs to other topics, and has no hidden field. If "
+                       "it is right, register it under %.*s-value",
+                       value.target.schema->id, STR_ARG(job->decoder->topic));
     }
     top = (struct mask_place){.paths = entry->paths, .count = entry->count};
     writer_init(&mask.out, arena, job->value.len + MASKER_SPARE_BYTES);

@@ -53,6 +53,13 @@ static int hide_find_wrapper(const struct protobuf_type *type)
     return -1;
 }
 
+bool protobuf_mask_is_struct(const struct protobuf_type *type)
+{
+    return str_eq(type->name, STR_LIT("google.protobuf.Struct")) ||
+           str_eq(type->name, STR_LIT("google.protobuf.Value")) ||
+           str_eq(type->name, STR_LIT("google.protobuf.ListValue"));
+}
+
 /* The field itself, or that of its wrapper, if it takes the rule's text. */
 static const struct protobuf_field *
 hide_find_text(const struct protobuf_field *field, const struct mask_rule *rule)

@@ -19,4 +19,7 @@ void protobuf_mask_write(struct mask *mask,
 struct str protobuf_mask_name_zero(const struct protobuf_field *field,
                                    const struct mask_rule *rule);
 
+/* Whether the type is Google's Struct, Value or ListValue. */
+bool protobuf_mask_is_struct(const struct protobuf_type *type);
+
 #endif

@@ -1,7 +1,7 @@
 /* render_view.c - see render_view.h. */
 #include "plugin/render/render_view.h"
 
-#include "metadata/state/image.h"
+#include "plugin/render/topic_decoder.h"
 #include "storage/log/log_txn.h"
 #include "storage/producer/aborted_set_core.h"
 #include "base/trace.h"
@@ -67,23 +67,19 @@ static bool view_find_plugins(const struct plugin_manager *manager,
     return *out != NULL && plugin_set_fits(*out, topic);
 }
 
-bool render_view_decodes(const struct image *image, const struct topic *topic)
-{
-    struct str name = topic_name_without_dlq(topic->name);
-    const struct topic *origin =
-        str_is_null(name) ? NULL
-                          : image_resolve(image, image_find_topic(image, name));
-
-    return topic->settings.decode &&
-           (origin == NULL || origin->settings.decode);
-}
-
 bool render_view_prepare(struct render_view *render, const struct image *image,
                          const struct plugin_manager *manager,
                          const struct topic *source)
 {
+    struct decoder *decoder = &render->reader.decoder;
+
     render->errors = plugin_manager_options(manager)->errors;
-    render->reader.decoder.is_off = !render_view_decodes(image, source);
+    *decoder = topic_decoder_of((struct topic_catalog){.image = image},
+                                source->name, decoder->registry);
+    if (!str_is_null(decoder->topic)) { /* the view outlives the image */
+        decoder->topic = topic_is_view(render->view) ? render->view->view_of
+                                                     : render->view->name;
+    }
     return render_has_memory(render->arena->budget) &&
            (render->view == source ||
             (view_read_topic(render->view) != NULL &&

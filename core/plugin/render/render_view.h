@@ -77,8 +77,4 @@ bool render_view_leaves_out(const struct batch_header *header,
  * Errors (in render->err): ERR_DAMAGED, ERR_DISK. */
 void render_view_run(struct render_view *render);
 
-/* Whether the ids in the topic are those of this cluster's registry. Dead
- * letters follow their topic, or a mask would use an unrelated schema. */
-bool render_view_decodes(const struct image *image, const struct topic *topic);
-
 #endif

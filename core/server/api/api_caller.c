@@ -2,7 +2,7 @@
 #include "server/api/api.h"
 
 #include "metadata/model/mirror_core.h"
-#include "plugin/render/render_view.h"
+#include "plugin/render/topic_decoder.h"
 #include "server/api/authorize.h"
 #include "server/api/session.h"
 
@@ -38,8 +38,8 @@ static void api_release_schemas(struct arena_cleanup *cleanup)
 struct decoder api_decoder(const struct image *image, struct str name,
                            struct arena *arena)
 {
-    const struct topic *topic;
     struct api_schemas *held;
+    struct decoder decoder;
 
     if (image->registry == NULL) {
         return (struct decoder){0};
@@ -48,11 +48,10 @@ struct decoder api_decoder(const struct image *image, struct str name,
     held->cleanup.run = api_release_schemas;
     held->registry = registry_ref(image->registry);
     arena_on_reset(arena, &held->cleanup);
-    topic = image_find_topic(image, name);
-    topic = topic == NULL ? NULL : image_resolve(image, topic);
-    return (struct decoder){.registry = held->registry,
-                            .is_off = topic != NULL &&
-                                      !render_view_decodes(image, topic)};
+    decoder = topic_decoder_of((struct topic_catalog){.image = image}, name,
+                               held->registry);
+    decoder.topic = arena_str(arena, decoder.topic);
+    return decoder;
 }
 
 struct plugin_context api_plugin_context(const struct api_request *r,

@@ -3,15 +3,18 @@
 
 #include "base/jsonscan.h"
 #include "base/registry.h"
+#include "plugin/format/mask_core.h"
 
 enum {
     COPIES_BYTES_MIN = 3, /* shorter contents recur by chance */
     COPIES_FIELDS_MAX = 256,
+    COPIES_STRUCT_BYTES = 512, /* that the fields of Structs add to a path */
 };
 
 /* A record, divided into its masked contents and all other texts. */
 struct copies_parts {
     struct str paths;
+    bool has_struct;
     struct arena *arena;
     struct writer shown;
     struct {
@@ -22,11 +25,15 @@ struct copies_parts {
 };
 
 /* Null: the path is not listed. */
-static struct str copies_find_path(struct str paths, struct str path)
+static struct str copies_find_path(const struct copies_parts *parts,
+                                   struct str path)
 {
+    struct str paths = parts->paths;
+
     for (size_t from = 0, at = 0; at <= paths.len; at++) {
         if (at == paths.len || paths.ptr[at] == ',') {
-            if (str_eq(str_sub(paths.ptr + from, at - from), path)) {
+            if (at > from && mask_covers(str_sub(paths.ptr + from, at - from),
+                                         path, parts->has_struct)) {
                 return str_sub(paths.ptr + from, at - from);
             }
             from = at + 1;
@@ -47,14 +54,16 @@ static void copies_walk(struct copies_parts *parts, struct jsonscan_value value,
 {
     struct jsonscan scan = {.at = value.text.ptr,
                             .end = value.text.ptr + value.text.len};
-    struct str listed = copies_find_path(parts->paths, path);
+    struct str listed = copies_find_path(parts, path);
     bool is_object = value.kind == JSONSCAN_OBJECT;
     struct jsonscan_value name = {0}, inner;
 
     if (is_object || value.kind == JSONSCAN_ARRAY) {
         while (jsonscan_next(&scan, is_object ? &name : NULL, &inner)) {
             bool descends =
-                is_object && listed.len == 0 && path.len <= parts->paths.len;
+                is_object && listed.len == 0 &&
+                path.len <= parts->paths.len +
+                                (parts->has_struct ? COPIES_STRUCT_BYTES : 0);
 
             copies_show(parts, listed.len == 0 ? name.text : STR_NULL);
             copies_walk(
@@ -87,6 +96,7 @@ static struct str copies_divide(struct copies_parts *parts,
                           : record->value;
 
     parts->paths = side->paths;
+    parts->has_struct = side->has_struct;
     writer_init(&parts->shown, parts->arena, text.len + 1);
     copies_show(parts, STR_NULL);
     copies_show(parts, record->key);

@@ -134,6 +134,7 @@ static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
 {
     const struct decoder decoder = schema_lookup_decoder(&replay->fix.schemas);
     struct str fields = arena_str(arena, replay->masked_fields);
+    bool has_struct = false;
     struct writer paths;
 
     writer_init(&paths, arena, fields.len);
@@ -147,10 +148,11 @@ static struct dlq_copies_side dlq_mask_side(struct dlq_replay *replay,
             writer_raw(&paths, ",", writer_total(&paths) > 0);
             writer_raw(&paths, names.paths[i].ptr, names.paths[i].len);
         }
+        has_struct |= names.has_struct;
         at += rule.path.len;
     }
     record.value = decoder_read(&decoder, record.value, arena);
-    return (struct dlq_copies_side){record, writer_output(&paths)};
+    return (struct dlq_copies_side){record, writer_output(&paths), has_struct};
 }
 
 /* The topic may mask fields that its letters show. */

@@ -35,7 +35,8 @@ PLUGINS = {
       return { api = 1, options = { note = { type = "string" } },
       init = function(options) NOTE = options.note end,
       on_produce = function(r)
-        local note = tm.json.encode(NOTE or r:json "pan")
+        local note = tm.json.encode(NOTE or r:json "pan"
+          or r:json "meta.fields.email.string_value")
         return tm.json.rewrite(r.value, { note = note })
       end }""",
     "seven": """return { api = 1, on_fetch = function(r)
@@ -43,6 +44,9 @@ PLUGINS = {
     "both": """return { api = 1, on_record = function(r)
       tm.emit { value = r.value .. tm.lookup("readers", r.key) } end }""",
     "copy": """return { api = 1, on_record = function(r)
+      tm.emit { value = r.value } end }""",
+    "first": """return { api = 1, on_record = function(r)
+      if r.offset > 0 then return tm.dead_letter("no") end
       tm.emit { value = r.value } end }""",
     "flat": """return { api = 1, on_record = function(r)
       tm.emit { value = r:json() } end }"""}
@@ -209,6 +213,19 @@ def test_an_unrelated_message_keeps_its_fields(one, topic):
     assert shown(one, topic) == [{"id": "7", "n": 0}]
 
 
+@pytest.mark.parametrize("old,new,wanted", [
+    ("int32", "int32", "***"), ("int32", "bool", "7"),
+    ("string", "string", "7")])
+def test_a_message_that_keeps_only_its_types(one, topic, old, new, wanted):
+    proto(one, topic, f"""message User {{
+      string email = 1; string name = 2; {old} age = 3; }}""")
+    head = proto(one, topic, f"""message Person {{
+      string a = 1; string b = 2; {new} c = 3; bool added = 4; }}""")
+    one.declare(topic, redact("email"))
+    send(one, topic, head + field(1, b"7"))
+    assert shown(one, topic)[0]["a"] == wanted
+
+
 def test_odd_protobuf(one, topic):
     head = proto(one, topic, """message M { optional M m = 1;
       oneof o { string open = 2; int32 pin = 3; string card = 4; }
@@ -327,13 +344,61 @@ def test_a_topic_without_decoding_withholds(one, topic):
     assert value_of(second) == wanted
 
 
+def withheld(one, topic):
+    return [row["value"] is None for row in one.consume(topic)]
+
+
 def test_dead_letters_with_foreign_ids_are_withheld(one, topic):
     one.op.apply(f"""topics = {{ {topic} = {{
         config = {{ ["tidemark.decode"] = false }},
-        serializers = {{ {{ "once", on_error = "dead_letter" }} }} }},
-      ["{topic}.dlq"] = {{ serializers = {{ {redact("iban")} }} }} }}""")
+        serializers = {{ {{ "once", on_error = "dead_letter" }} }} }} }}""")
     send(one, topic, one.pay)
-    assert [row["value"] for row in one.consume(f"{topic}.dlq")] == [None]
+    masked = f'{{ serializers = {{ {redact("card")} }} }}'
+    assert "withhold 1" in plan(one, f"""topics = {{
+      ["{topic}.dlq"] = {masked}, ["{topic}.dlq.dlq"] = {masked} }}""")
+    one.op.run("apply", "--yes")
+    send(one, f"{topic}.dlq.dlq", one.pay)
+    assert withheld(one, f"{topic}.dlq") == [True]
+    assert withheld(one, f"{topic}.dlq.dlq") == [True]
+
+
+def test_an_id_of_an_unrelated_topic_is_withheld(one, topic):
+    def value(subject, name="sku"):
+        schema = record("R" + uuid.uuid4().hex, **{name: "string"})
+        return framed(one.registry.register(subject, schema), b"\2x")
+
+    copy, stock = f"dc1.{topic}", record(topic, sku="string")
+    value("old-value", "iban")
+    one.op.apply(f'topics = {{ ["{copy}"] = {{}} }}')
+    send(one, copy, avro(one, "stock", stock, {"sku": CARD}),
+         proto(one, "bins", "message B { string b = 1; }") + field(1, b"x"),
+         value("t-key"), value(f"{topic}-value"), value("shop.Item"),
+         value(f"{copy}-shop.Item"), value("old-value"))
+    masked = f'serializers = {{ {redact("iban", "a.b")} }}'
+    wanted = [True] * 3 + [False] * 4
+    one.op.apply(f'views = {{ v{topic} = {{ from = "{copy}", {masked} }} }}')
+    assert CARD not in str(one.consume(f"v{topic}"))
+    assert "withhold 3" in plan(
+        one, f'topics = {{ ["{copy}"] = {{ {masked} }} }}')
+    one.op.run("apply", "--yes")
+    assert withheld(one, copy) == wanted
+    assert f"register it under {copy}-value" in str(one.consume(copy))
+    one.registry.register(f"{copy}-value", stock)
+    assert withheld(one, copy) == [False, *wanted[1:]]
+
+
+@pytest.mark.parametrize("decodes", [True, False])
+def test_a_pipeline_passes_on_the_trust_in_ids(one, topic, decodes):
+    masked = f'{{ serializers = {{ {redact("iban")} }} }}'
+    one.op.apply(f"""topics = {{ to{topic} = {masked},
+        ["p{topic}.dlq"] = {{ serializers = {{ {redact("card")} }} }},
+        {topic} = {{
+          config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}
+      pipelines = {{ p{topic} = {{ from = "{topic}", to = "to{topic}",
+        processor = {{ "first", on_error = "dead_letter" }} }} }}""")
+    send(one, topic, one.pay, one.pay)
+    for name in f"to{topic}", f"p{topic}.dlq":
+        assert (one.op.read(name, 1)[0]["value"] is not None) == decodes
 
 
 @pytest.mark.slow
@@ -426,18 +491,39 @@ def test_the_plan_tries_the_schemas_of_the_records(one, topic):
     send(one, topic, one.pay,
          proto(one, "other", "message M { int32 age = 1; }") + b"\10\7")
     told = plan(one, f"""topics = {{ {topic} = {{
-      serializers = {{ {redact("card", "age", "crad")} }} }} }}""")
+      serializers = {{ {redact("card", "age", "crad", "Pay.note")} }}
+    }} }}""")
     assert "changes 2 of the last 2" in told and "makes it 0" in told
-    assert told.count("warning:") == 1 and '"crad", which is in 0' in told
+    assert told.count("warning:") == 2 and '"crad", which is in 0' in told
+    assert '"Pay.note", which is in 0' in told
 
 
-def test_the_plan_finds_a_leak_under_another_name(one, topic):
+def with_struct(one):
+    """Has the secret in meta.email."""
+    return proto(one, "struct", """import "google/protobuf/struct.proto";
+      message S { google.protobuf.Struct meta = 1; string note = 2; }""") + (
+        field(1, field(1, field(1, b"email"),
+                       field(2, field(3, CARD.encode())))) + field(2, b"n"))
+
+
+def test_a_fix_may_not_copy_from_a_struct(one, topic):
+    one.op.apply(f"""topics = {{ {topic} = {{ serializers = {{
+      {{ "once", on_error = "dead_letter" }},
+      {redact("meta.email")} }} }} }}""")
+    send(one, topic, with_struct(one))
+    replay = ["dlq", "replay", topic, "--fix", "fix"]
+    assert "meta.email" in one.op.run(*replay, code=1)
+    one.op.run(*replay, "--option", "note=ok")
+
+
+@pytest.mark.parametrize("path", ["card", "meta.email"])
+def test_the_plan_finds_a_leak_under_another_name(one, topic, path):
     one.declare(topic, redact(
-        "card", more='except = { "User:tidemark.pipeline.q" }'))
-    send(one, topic, one.pay)
+        path, more='except = { "User:tidemark.pipeline.q" }'))
+    send(one, topic, one.pay if path == "card" else with_struct(one))
     for processor, leaks in ("copy", False), ("flat", True):
         told = plan(one, f"""
-          topics = {{ to = {{ serializers = {{ {redact("card")} }} }} }}
+          topics = {{ to = {{ serializers = {{ {redact(path)} }} }} }}
           pipelines = {{ q = {{ from = "{topic}", to = "to",
                                 processor = "{processor}" }} }}""")
-        assert ('into "*" of to' in told) == leaks, told
+        assert ('*" of to' in told) == leaks, told

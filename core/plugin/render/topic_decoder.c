@@ -1,0 +1,88 @@
+/* topic_decoder.c - see topic_decoder.h. */
+#include "plugin/render/topic_decoder.h"
+
+#include "metadata/model/mirror_core.h"
+#include "metadata/model/topics_core.h"
+#include "metadata/state/image.h"
+
+enum { CATALOG_HOPS_MAX = 16 };
+
+static const struct topic *catalog_find(struct topic_catalog catalog,
+                                        struct str name)
+{
+    return name.len == 0           ? NULL
+           : catalog.image != NULL ? image_find_topic(catalog.image, name)
+                                   : topics_find(catalog.topics, name);
+}
+
+static const struct topic *catalog_resolve(struct topic_catalog catalog,
+                                           struct str name)
+{
+    const struct topic *topic = catalog_find(catalog, name);
+
+    return topic != NULL && topic_is_view(topic)
+               ? catalog_find(catalog, topic->view_of)
+               : topic;
+}
+
+static const struct pipelines *catalog_pipelines(struct topic_catalog catalog)
+{
+    return catalog.image != NULL ? catalog.image->pipelines
+                                 : catalog.topics->pipelines;
+}
+
+/* The topic whose dead letters this topic holds, or NULL. */
+static const struct topic *catalog_find_origin(struct topic_catalog catalog,
+                                               const struct topic *topic)
+{
+    struct str name = topic_name_without_dlq(topic->name);
+    const struct pipeline *owner =
+        str_is_null(name)
+            ? NULL
+            : pipelines_find_owner(catalog_pipelines(catalog), topic->name);
+
+    return catalog_resolve(catalog, owner != NULL ? owner->from : name);
+}
+
+/* Whether the topic gets other topics' records, with ids of this registry. The
+ * target of a removed pipeline still has tidemark.committed.only; a mirror
+ * copies that config from another cluster. */
+static bool catalog_takes_copies(struct topic_catalog catalog,
+                                 const struct topic *topic)
+{
+    const struct pipelines *all = catalog_pipelines(catalog);
+    bool takes = (topic->settings.committed_only &&
+                  topic->settings.mirror == MIRROR_NONE) ||
+                 topic->settings.takes_dead_letters ||
+                 pipelines_find_owner(all, topic->name) != NULL;
+
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
+        if (pipeline_writes(all->items[i], topic->name)) {
+            const struct topic *source =
+                catalog_resolve(catalog, all->items[i]->from);
+
+            if (source != NULL && !source->settings.decode) {
+                return false;
+            }
+            takes = true;
+        }
+    }
+    return takes;
+}
+
+struct decoder topic_decoder_of(struct topic_catalog catalog, struct str name,
+                                const struct registry *registry)
+{
+    const struct topic *at = catalog_resolve(catalog, name);
+    struct decoder decoder = {.registry = registry,
+                              .topic = at == NULL ? STR_NULL : at->name};
+
+    for (int i = 0; at != NULL && i < CATALOG_HOPS_MAX; i++) {
+        decoder.is_off |= !at->settings.decode;
+        if (catalog_takes_copies(catalog, at)) {
+            decoder.topic = STR_NULL;
+        }
+        at = catalog_find_origin(catalog, at);
+    }
+    return decoder;
+}
