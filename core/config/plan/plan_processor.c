@@ -326,7 +326,6 @@ static bool probe_open(struct probe *probe, struct look_sample *sample,
             probe_count_partitions(sample->look, pipeline->targets[i])};
     }
     sample->context.topic = pipeline->from;
-    sample->context.decoder.topic = STR_NULL; /* as in a worker */
     sample->context.principal = probe->feed.user.name;
     if (!plan_sample_open(
             sample, plugin,

@@ -23,7 +23,7 @@ struct decoder_need {
 struct decoder {
     const struct registry *registry; /* borrowed */
     bool is_off;                     /* the topic has tidemark.decode=false */
-    /* Outside the broker: gives the two members above for one need. They are
+    /* Outside the broker: gives the other members for one need. They are
      * valid until the next call. */
     struct decoder (*look_up)(void *arg, struct decoder_need need);
     void *arg;

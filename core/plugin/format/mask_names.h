@@ -15,6 +15,7 @@ struct mask_target {
     const struct registry *registry;
     const struct registry_schema *schema; /* Avro or Protobuf */
     struct str message; /* Protobuf's full name; null: the first message */
+    struct str topic;   /* as in struct decoder */
     /* NULL, or findings that calls with the same arena share. */
     struct map *shared;
 };

@@ -44,6 +44,7 @@ static enum err masker_find_schema(const struct masker_job *job,
     struct decoder known = decoder_resolve_versions(job->decoder, job->value);
 
     out->registry = known.registry;
+    out->topic = job->is_of_any_topic ? STR_NULL : known.topic;
     out->schema = decoder_find(&known, job->value);
     if (out->schema != NULL && out->schema->type != REGISTRY_JSON) {
         return ERR_NONE;
@@ -121,7 +122,7 @@ static struct str masker_key(const struct masker_job *job,
     writer_init(&key, arena, MASKER_SPARE_BYTES);
     writer_i32(&key, target->schema->id);
     writer_bytes(&key, true, true, target->message);
-    writer_bytes(&key, true, true, job->decoder->topic);
+    writer_bytes(&key, true, true, target->topic);
     for (size_t i = 0; i < job->count; i++) {
         writer_bytes(&key, true, true, job->rules[i].path);
         writer_bool(&key, str_is_null(job->rules[i].text));
@@ -155,19 +156,18 @@ static bool masker_names_other_topic(struct str subject, struct str topic)
 }
 
 /* Whether all subjects of the schema belong to other topics. */
-static bool masker_is_of_other_topics(const struct mask_target *target,
-                                      struct str topic)
+static bool masker_is_of_other_topics(const struct mask_target *target)
 {
     const struct registry_version first = {.schema_id = target->schema->id};
     int32_t place = registry_seek(target->registry, REGISTRY_USES, &first);
     const struct registry_version *use;
-    bool is_other = !str_is_null(topic);
+    bool is_other = !str_is_null(target->topic);
 
     while (is_other &&
            (use = registry_at(target->registry, REGISTRY_USES, place++)) !=
                NULL &&
            use->schema_id == first.schema_id) {
-        is_other = masker_names_other_topic(use->subject, topic);
+        is_other = masker_names_other_topic(use->subject, target->topic);
     }
     return is_other;
 }
@@ -199,8 +199,7 @@ static struct masker_entry *masker_translate(const struct masker_job *job,
                 (struct mask_path){entry->names.paths[j], i};
         }
     }
-    entry->is_foreign =
-        is_unknown && masker_is_of_other_topics(&target, job->decoder->topic);
+    entry->is_foreign = is_unknown && masker_is_of_other_topics(&target);
     if (entry->count > 1) {
         qsort(entry->paths, entry->count, sizeof(*entry->paths),
               masker_compare);
@@ -261,7 +260,7 @@ enum err masker_run(struct masker *masker, const struct masker_job *job,
                        "schema id %d may be from another registry: here it "
                        "belongs to other topics, and has no hidden field. If "
                        "it is right, register it under %.*s-value",
-                       value.target.schema->id, STR_ARG(job->decoder->topic));
+                       value.target.schema->id, STR_ARG(value.target.topic));
     }
     top = (struct mask_place){.paths = entry->paths, .count = entry->count};
     writer_init(&mask.out, arena, job->value.len + MASKER_SPARE_BYTES);

@@ -21,8 +21,9 @@ struct masker_job {
     struct str value;
     const struct mask_rule *rules;
     size_t count;
-    size_t bytes_max; /* of the result */
-    bool is_hurried;  /* give ERR_BUSY instead of reading schemas */
+    size_t bytes_max;     /* of the result */
+    bool is_of_any_topic; /* a processor also has values from lookups */
+    bool is_hurried;      /* give ERR_BUSY instead of reading schemas */
 };
 
 void masker_fini(struct masker *masker);

@@ -91,6 +91,7 @@ enum err tm_mask_push(lua_State *lua, struct str value, struct why *why)
     struct mask_call call = {.job = {.decoder = &host->schemas.decoder,
                                      .value = value,
                                      .bytes_max = tm_bytes_max(lua),
+                                     .is_of_any_topic = host->call != NULL,
                                      .is_hurried = true},
                              .why = why};
 

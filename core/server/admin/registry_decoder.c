@@ -153,6 +153,8 @@ void registry_decoder(struct admin_call *call)
     ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(registry)),
               JSON_NUMBER("last_id", registry == NULL ? 0 : registry->last_id),
               JSON_BOOL("decodes", !decoder.is_off),
+              JSON_BOOL("checks_subjects",
+                        str_eq(decoder.topic, admin_text(call, "topic"))),
               JSON_BOOL("gives_subjects", true));
     if (id != NULL && id->whole == (int32_t)id->whole) {
         decoder_write_schema(answer, (int32_t)id->whole);

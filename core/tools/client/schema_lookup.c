@@ -38,6 +38,8 @@ static void lookup_take_head(struct schema_lookup *lookup,
     lookup->known->revision = lookup->revision = revision;
     lookup->last_id = jsontree_number(row, "last_id");
     lookup->is_off = jsontree_member(row, "decodes")->whole == 0;
+    lookup->checks_subjects =
+        jsontree_member(row, "checks_subjects")->whole != 0;
     lookup->gives_subjects = jsontree_member(row, "gives_subjects")->whole != 0;
 }
 
@@ -174,7 +176,10 @@ static struct decoder lookup_resolve(void *arg, struct decoder_need need)
         lookup_sync(lookup);
         registry = lookup_find(lookup, need);
     }
-    return (struct decoder){.registry = registry, .is_off = lookup->is_off};
+    return (struct decoder){.registry = registry,
+                            .is_off = lookup->is_off,
+                            .topic = lookup->checks_subjects ? lookup->topic
+                                                             : STR_NULL};
 }
 
 struct decoder schema_lookup_decoder(struct schema_lookup *lookup)

@@ -35,6 +35,7 @@ struct schema_lookup {
     bool is_fresh;
     bool is_synced;
     bool is_off;
+    bool checks_subjects; /* see decoder.topic */
     int64_t revision;
     int64_t last_id;
     bool gives_subjects;    /* an older broker does not */

@@ -184,8 +184,10 @@ def test_the_readers_of_a_renamed_field_are_named(site, kind):
     site.apply()
     for readers in old, "{}":
         warnings = plan(site, readers + schema("town"))[2]
+        # A mask follows the number of a Protobuf field.
+        mask = [] if kind == "protobuf" else ["serializer"]
         assert [each.split()[1] for each in warnings] == [
-            "partitioner", "serializer", "view", "processor", "router"]
+            "partitioner", *mask, "view", "processor", "router"]
         assert all('"to.city", which version 2' in each for each in warnings)
     warnings = plan(site, READERS.replace("FIELD", "town") + schema("town"))[2]
     assert not [each for each in warnings if "to." in each]

@@ -380,6 +380,9 @@ def test_an_id_of_an_unrelated_topic_is_withheld(one, topic):
     assert CARD not in str(one.consume(f"v{topic}"))
     assert "withhold 3" in plan(
         one, f'topics = {{ ["{copy}"] = {{ {masked} }} }}')
+    assert "another registry" in one.op.run(
+        "plugin", "replay", "redact", "--topic", copy, "--option", "mask=iban",
+        "--option", "on=fetch")
     one.op.run("apply", "--yes")
     assert withheld(one, copy) == wanted
     assert f"register it under {copy}-value" in str(one.consume(copy))
@@ -393,7 +396,8 @@ def test_a_pipeline_passes_on_the_trust_in_ids(one, topic, decodes):
     one.op.apply(f"""topics = {{ to{topic} = {masked},
         ["p{topic}.dlq"] = {{ serializers = {{ {redact("card")} }} }},
         {topic} = {{
-          config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}
+          config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}""")
+    one.op.apply(f"""
       pipelines = {{ p{topic} = {{ from = "{topic}", to = "to{topic}",
         processor = {{ "first", on_error = "dead_letter" }} }} }}""")
     send(one, topic, one.pay, one.pay)
