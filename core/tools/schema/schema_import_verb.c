@@ -31,7 +31,7 @@ struct import {
     size_t reserved; /* ids without a version; they also count as failed */
     size_t levels;
     size_t ignored_levels;
-    struct tally removed_levels;
+    struct tally kept_levels;
     struct tally without_metadata;
     bool has_guids;
 };
@@ -344,8 +344,8 @@ static bool import_is_readonly(const struct source_subject *subject)
            str_eq(subject->mode, STR_LIT("READONLY_OVERRIDE"));
 }
 
-/* Lets a subject follow the default, although the source answers NONE for it.
- * Earlier releases stored that answer. */
+/* The source answers NONE for a subject without a level. A NONE in the cluster
+ * stays: an import of an earlier release may have stored it, or else a user. */
 static void import_ignore_level(struct import *im, struct str subject)
 {
     struct str target =
@@ -356,9 +356,8 @@ static void import_ignore_level(struct import *im, struct str subject)
     im->ignored_levels++;
     if (str_eq(jsontree_member(here, "compatibilityLevel")->text,
                STR_LIT("NONE")) &&
-        import_take(im, target,
-                    schema_client_send(&im->cli, "DELETE", target, STR_NULL))) {
-        import_count(&im->removed_levels, subject);
+        !str_eq(im->source.subjects[0].level, STR_LIT("NONE"))) {
+        import_count(&im->kept_levels, subject);
     }
 }
 
@@ -402,7 +401,7 @@ static void import_copy_settings(struct import *im,
 
 static void import_warn(const struct import *im)
 {
-    const struct tally *levels = &im->removed_levels;
+    const struct tally *levels = &im->kept_levels;
     const struct tally *metadata = &im->without_metadata;
 
     if (import_is_readonly(&im->source.subjects[0])) {
@@ -411,40 +410,37 @@ static void import_warn(const struct import *im)
             "add versions after a PUT of READWRITE to /mode");
     }
     if (im->conflicts > 0) {
-        print_warning("if an id belongs to another schema here, the source's "
-                      "records with "
-                      "that id are misread: keep the old registry for their "
-                      "consumers, and "
-                      "set tidemark.decode=false on their topics");
+        print_warning(
+            "if an id belongs to another schema here, the source's records "
+            "with that id are misread: keep the old registry for their "
+            "consumers, and set tidemark.decode=false on their topics");
     }
     if (levels->count > 0) {
         print_warning(
             arena_printf(
                 im->arena,
-                "removed the level NONE from %zu subject%s here, such as "
-                "\"%.*s\", so the "
-                "default applies: if you chose NONE yourself, set it again",
+                "kept the level NONE of %zu subject%s here, such as \"%.*s\", "
+                "so new versions are not checked: if an earlier import set it, "
+                "send DELETE to /config/SUBJECT",
                 levels->count, import_plural(levels->count),
                 STR_ARG(levels->example))
                 .ptr);
     }
     if (metadata->count > 0) {
-        print_warning(
-            arena_printf(
-                im->arena,
-                "the metadata of %zu version%s, such as %s, was not copied: "
-                "records "
-                "stay readable, but clients cannot use its tags and properties",
-                metadata->count, import_plural(metadata->count),
-                metadata->example.ptr)
-                .ptr);
+        print_warning(arena_printf(im->arena,
+                                   "the metadata of %zu version%s, such as %s, "
+                                   "was not copied: records stay readable, but "
+                                   "clients cannot use its tags and properties",
+                                   metadata->count,
+                                   import_plural(metadata->count),
+                                   metadata->example.ptr)
+                          .ptr);
     }
     if (im->has_guids) {
         print_warning(
             "guids were not copied: if your producers put them into headers "
             "(HeaderSchemaIdSerializer, which is not the default), those "
-            "records "
-            "need the old registry");
+            "records need the old registry");
     }
 }
 

@@ -164,7 +164,9 @@ static const char *remote_advise(const struct schema_remote *remote,
     if (last->head.status == 404) {
         return "if the source has changed meanwhile, run the import again";
     }
-    return last->head.status < 400 ? URL_HINT : "see the source's log";
+    return last->head.status < 400 || last->head.status == 405
+               ? URL_HINT
+               : "see the source's log";
 }
 
 static enum remote_result remote_classify(const struct attempt *last)

@@ -10,9 +10,8 @@
 
 struct search_id {
     int64_t id;
-    const struct jsontree
-        *tree;           /* the answer of /schemas/ids/N, if requested */
-    const char *refusal; /* why that answer is empty, or NULL */
+    const struct jsontree *tree; /* /schemas/ids/N; NULL: not requested */
+    const char *refusal;         /* why that answer is empty, or NULL */
     bool exists;
     bool has_version;
 };

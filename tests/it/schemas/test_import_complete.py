@@ -204,6 +204,7 @@ def test_lasting_failures_end_with_their_own_advice(site):
         source.before = {"/config/s1": page}.get
         told = run(site, source, "--timeout", "2s", code=1)[1]
         assert advice in told and "check the URL" not in told
+    assert "give the URL" in run(site, {"/subjects": 405}, code=1)[1]
     assert site.registry.get("/subjects") == []
 
 
@@ -236,9 +237,9 @@ def test_an_earlier_incomplete_import_is_repaired(site):
     row, told = counts(site, source, code=1)
     assert (row["copied"], row["present"], row["failed"]) == (1, 3, 2)
     for text in ("id 4 belongs to another schema", "are misread",
-                 '"user": it refers to', "removed the level NONE from 3"):
+                 '"user": it refers to', "kept the level NONE of 3"):
         assert text in told
-    site.registry.register("s1", record("R1", euros="int"), code=40901)
+    assert site.registry.get("/config/s1") == {"compatibilityLevel": "NONE"}
     site.registry.get("/schemas/ids/6", code=40403)
     assert next_id(site) > 6
 
