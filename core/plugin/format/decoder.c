@@ -108,7 +108,7 @@ enum err decoder_check(const struct registry_schema *schema, struct str bytes,
                : why_set(why, ERR_INVALID, "not JSON in UTF-8");
 }
 
-/* json: zero, except for its origins. */
+/* json: zero, except for its origins and opaque_depth. */
 static enum err decoder_print(const struct registry_schema *schema,
                               struct str bytes, struct arena *arena,
                               struct str *out, struct json_out *json,
@@ -167,6 +167,16 @@ enum err decoder_json_traced(const struct registry_schema *schema,
         *origins = (struct json_origins){0};
     }
     return err;
+}
+
+enum err decoder_json_opaque(const struct registry_schema *schema,
+                             struct str bytes, int opaque_depth,
+                             struct arena *arena, struct str *out,
+                             struct why *why)
+{
+    struct json_out json = {.opaque_depth = opaque_depth};
+
+    return decoder_print(schema, bytes, arena, out, &json, why);
 }
 
 struct str decoder_message(const struct registry_schema *schema,

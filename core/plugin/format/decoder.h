@@ -73,6 +73,12 @@ MUST_USE enum err decoder_json_traced(const struct registry_schema *schema,
  * formats. It is valid until the thread loads another schema. */
 struct str decoder_message(const struct registry_schema *schema,
                            struct str bytes);
+/* As decoder_json(), but a standard type of Protobuf stays Base64 or a number
+ * if its path has opaque_depth steps. With 0, all are decoded. */
+MUST_USE enum err decoder_json_opaque(const struct registry_schema *schema,
+                                      struct str bytes, int opaque_depth,
+                                      struct arena *arena, struct str *out,
+                                      struct why *why);
 
 /* Returns the JSON of an Avro or Protobuf value with a known id, in the arena.
  * Returns all other bytes as they are. */

@@ -159,11 +159,16 @@ void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)
     }
 }
 
+void json_out_mark_enum(struct json_out *out, int32_t number)
+{
+    *ARRAY_PUSH_LEAN(out->writer.arena, out->decimals.marks,
+                     out->decimals.count) =
+        (struct json_mark){(uint32_t)writer_total(&out->writer) + 1, number};
+}
+
 void json_out_mark_decimal(struct json_out *out)
 {
-    *ARRAY_PUSH_LEAN(out->writer.arena, out->decimals.offsets,
-                     out->decimals.count) =
-        (uint32_t)writer_total(&out->writer) + 1;
+    json_out_mark_enum(out, -1);
 }
 
 void json_out_base64(struct json_out *out, struct str bytes)

@@ -16,6 +16,7 @@ struct json_out {
     size_t unwritten_bytes; /* other work, which counts towards that limit */
     struct json_decimals decimals;
     struct json_origins *origins; /* NULL: they are not needed */
+    int opaque_depth;             /* see decoder_json_opaque() */
 };
 
 /* The keys of an open map. Start with zero. */
@@ -36,6 +37,8 @@ void json_out_scalar(struct json_out *out, const struct format_scalar *scalar);
 void json_out_mark_decimal(struct json_out *out);
 /* Notes the type of the next value, an object. */
 void json_out_mark_type(struct json_out *out, struct str name);
+/* Notes the number of the next value, a name of a standard enum. */
+void json_out_mark_enum(struct json_out *out, int32_t number);
 void json_out_base64(struct json_out *out, struct str bytes);
 void json_out_name(struct json_out *out, struct str name);
 void json_out_close(struct json_out *out, char bracket);

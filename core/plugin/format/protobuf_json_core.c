@@ -34,6 +34,7 @@ struct printer {
         size_t since;                        /* earlier items do not count */
     } * oneofs;
     size_t oneofs_capacity;
+    int depth; /* the number of open objects and arrays */
 };
 
 static void print_push(struct printer *p, const struct print_item *item)
@@ -152,6 +153,9 @@ static void print_scalar(struct json_out *out,
         return;
     } else if (protobuf_is_decimal_text(field)) {
         json_out_mark_decimal(out);
+    } else if (protobuf_is_standard(field->type) &&
+               scalar.kind == FORMAT_BYTES) {
+        json_out_mark_enum(out, (int32_t)entry->bits);
     }
     json_out_scalar(out, &scalar);
 }
@@ -166,6 +170,9 @@ static void print_default(struct json_out *out,
                   field, arena_raw(out->writer.arena, field->initial.len));
 
     out->unwritten_bytes += field->initial.len;
+    if (protobuf_is_standard(field->type) && str_is_null(field->initial)) {
+        json_out_mark_enum(out, 0);
+    }
     if (field->kind == PROTOBUF_BYTES || !text_is_utf8(scalar.bytes)) {
         json_out_base64(out, scalar.bytes);
     } else {
@@ -176,10 +183,25 @@ static void print_default(struct json_out *out,
 static void print_message(struct printer *p, const struct protobuf_type *type,
                           struct print_span parts);
 
+/* Returns the field by which values are written at the current depth. */
+static const struct protobuf_field *print_as(const struct printer *p,
+                                             const struct protobuf_field *field)
+{
+    static const struct protobuf_field number = {.kind = PROTOBUF_INT32};
+    static const struct protobuf_field bytes = {.kind = PROTOBUF_BYTES};
+
+    if (p->depth != p->out->opaque_depth ||
+        !protobuf_is_standard(field->type)) {
+        return field;
+    }
+    return field->kind == PROTOBUF_ENUM ? &number : &bytes;
+}
+
 /* Writes the one value that these occurrences of a field make. */
 static void print_value(struct printer *p, const struct protobuf_field *field,
                         struct print_span span)
 {
+    field = print_as(p, field);
     if (field->kind == PROTOBUF_MESSAGE) {
         print_message(p, field->type, span);
     } else if (span.first < span.end) {
@@ -206,7 +228,7 @@ static void print_list(struct printer *p, const struct protobuf_field *field,
         }
         while (!json_out_is_full(p->out) &&
                protobuf_scan_packed(&packed, &number)) {
-            print_scalar(p->out, field, &number);
+            print_scalar(p->out, print_as(p, field), &number);
         }
     }
     json_out_close(p->out, ']');
@@ -293,6 +315,7 @@ static void print_message(struct printer *p, const struct protobuf_type *type,
             continue;
         }
         json_out_name(p->out, field->name);
+        p->depth += 1 + field->is_repeated;
         if (protobuf_is_map(field)) {
             print_map(p, field->type, span);
         } else if (field->is_repeated) {
@@ -300,6 +323,7 @@ static void print_message(struct printer *p, const struct protobuf_type *type,
         } else {
             print_value(p, field, span);
         }
+        p->depth -= 1 + field->is_repeated;
     }
     json_out_close(p->out, '}');
     p->count = first;

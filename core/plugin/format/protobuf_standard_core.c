@@ -137,6 +137,11 @@ protobuf_standard_find(const struct protobuf_field *field)
     return NULL;
 }
 
+bool protobuf_is_standard(const struct protobuf_type *type)
+{
+    return (uintptr_t)type - (uintptr_t)types < sizeof(types);
+}
+
 bool protobuf_is_decimal(const struct protobuf_type *type)
 {
     return type == &types[DECIMAL];

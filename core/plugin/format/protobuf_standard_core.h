@@ -18,6 +18,8 @@ enum { PROTOBUF_DECIMAL_VALUE = 1, PROTOBUF_DECIMAL_SCALE = 3 };
 const struct protobuf_type *
 protobuf_standard_find(const struct protobuf_field *field);
 
+/* type: NULL is accepted. */
+bool protobuf_is_standard(const struct protobuf_type *type);
 /* Whether this is the standard confluent.type.Decimal. A schema's own type of
  * that name is an ordinary message. type: NULL is accepted. */
 bool protobuf_is_decimal(const struct protobuf_type *type);

@@ -325,9 +325,30 @@ static bool plugin_record_refuse_binary(lua_State *lua, struct str bytes)
     return true;
 }
 
+/* Stored sources of by-field have placed records by the Base64 or number of a
+ * standard Protobuf type, and equal values must keep their partition. So this
+ * returns the number of steps in by-field's path, and 0 for other plugins. */
+static int plugin_record_opaque_depth(lua_State *lua, struct str value)
+{
+    struct plugin *plugin = container_of(tm_host_of(lua), struct plugin, host);
+    int depth = 1;
+
+    if (!registry_has_prefix(value) ||
+        !str_eq(plugin_program_manifest(plugin->program)->name,
+                STR_LIT("by-field"))) {
+        return 0;
+    }
+    for (const char *at = luaL_optstring(lua, 2, ""); *at != '\0'; at++) {
+        depth += *at == '.';
+    }
+    return depth;
+}
+
 static int plugin_record_json(lua_State *lua)
 {
-    struct str value = tm_schema_read(lua, plugin_record_plain_value(lua));
+    struct str plain = plugin_record_plain_value(lua);
+    struct str value =
+        tm_schema_read(lua, plain, plugin_record_opaque_depth(lua, plain));
 
     return plugin_record_refuse_binary(lua, value)
                ? 2
@@ -336,7 +357,8 @@ static int plugin_record_json(lua_State *lua)
 
 static int plugin_record_key_json(lua_State *lua)
 {
-    struct str key = tm_schema_read(lua, plugin_record_check(lua)->record.key);
+    struct str key =
+        tm_schema_read(lua, plugin_record_check(lua)->record.key, 0);
 
     return plugin_record_refuse_binary(lua, key)
                ? 2

@@ -31,8 +31,10 @@ int tm_protobuf_read(lua_State *lua, int schema, struct str value);
 int tm_avro_read(lua_State *lua, int schema, struct str value);
 
 /* decoder_read() for the key or value of the current record. The result is
- * valid until the next call. MAY_LJMP. */
-struct str tm_schema_read(lua_State *lua, struct str bytes);
+ * valid until the next call. MAY_LJMP.
+ * opaque_depth: see decoder_json_opaque(); the first call for a record counts.
+ */
+struct str tm_schema_read(lua_State *lua, struct str bytes, int opaque_depth);
 /* Whether readers take the bytes for Avro or Protobuf. MAY_LJMP. */
 bool tm_schema_is_binary(lua_State *lua, struct str bytes);
 

@@ -87,7 +87,7 @@ bool tm_schema_refuse_binary(lua_State *lua, struct str bytes)
     return true;
 }
 
-struct str tm_schema_read(lua_State *lua, struct str bytes)
+struct str tm_schema_read(lua_State *lua, struct str bytes, int opaque_depth)
 {
     struct tm_schemas *own = &tm_host_of(lua)->schemas;
     const struct registry_schema *schema;
@@ -109,8 +109,12 @@ struct str tm_schema_read(lua_State *lua, struct str bytes)
     own->input = vm->time.inputs;
     own->bytes = own->json = bytes;
     own->origins = (struct json_origins){0};
-    err = decoder_json_traced(schema, bytes, &own->arena, &own->json,
-                              own->never_encodes ? NULL : &own->origins, &why);
+    err = opaque_depth > 0
+              ? decoder_json_opaque(schema, bytes, opaque_depth, &own->arena,
+                                    &own->json, &why)
+              : decoder_json_traced(schema, bytes, &own->arena, &own->json,
+                                    own->never_encodes ? NULL : &own->origins,
+                                    &why);
     vm_grow_input(vm, err ? arena_used_bytes(&own->arena) : own->json.len);
     return own->json;
 }

@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "plugin/format/json_decimals.h"
+#include <stdio.h>
 
 /* The conditions of one JSON field; the `end` of its node. */
 struct where_link {
@@ -116,16 +117,39 @@ bool where_matches_key_and_headers(const struct where *where,
     return true;
 }
 
+/* A standard enum matches by its name or by its number. */
+static bool where_marked_passes(const struct where_walk *walk,
+                                const struct where_link *link,
+                                const struct jsonscan_value *value,
+                                const struct json_mark *mark)
+{
+    char digits[sizeof("2147483647")];
+    const struct condition *c = link->condition;
+    bool by_name;
+    bool by_number;
+    struct jsonscan_value number = {.kind = JSONSCAN_NUMBER};
+
+    if (mark->enum_number < 0) {
+        return condition_passes_decimal(&link->for_decimals, value->text,
+                                        walk->reader);
+    }
+    snprintf(digits, sizeof(digits), "%d", mark->enum_number);
+    number.text = str_of(digits);
+    by_name = condition_passes_json(c, value, walk->reader);
+    by_number = condition_passes_json(c, &number, walk->reader);
+    return c->is_exclusive && c->values_count > 0 ? by_name && by_number
+                                                  : by_name || by_number;
+}
+
 static bool where_field_passes(struct where_walk *walk,
                                const struct path_node *node,
                                const struct jsonscan_value *value)
 {
-    bool is_decimal = json_decimals_has(walk->decimals, value);
+    const struct json_mark *mark = json_decimals_find(walk->decimals, value);
 
     for (const struct where_link *at = node->end; at != NULL; at = at->next) {
-        if (is_decimal
-                ? !condition_passes_decimal(&at->for_decimals, value->text,
-                                            walk->reader)
+        if (mark != NULL
+                ? !where_marked_passes(walk, at, value, mark)
                 : !condition_passes_json(at->condition, value, walk->reader)) {
             return false;
         }

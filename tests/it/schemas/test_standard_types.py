@@ -221,6 +221,48 @@ def test_a_decimal_stays_a_number_behind_a_mask(one, source, field):
     assert "as text" in warning(one, "select max(TOTAL) from SALES", topic)
 
 
+def test_a_standard_enum_matches_by_name_and_by_number(one):
+    kind = message_class("Due", m="google.type.Month")
+    send(one, "due", [kind(m=n) for n in range(14)],
+         ProtobufSerializer(kind, one.client))
+    one.op.apply("""topics = { due = {} } views = { some = { from = "due",
+        where = { ["value.m"] = { 0, 2, "MAY", 13 } } } }""")
+    assert [row["offset"] for row in one.consume("some")] == [0, 2, 5, 13]
+    for test, count in (">10", 3), ("!=MAY,6", 12):
+        assert len(one.rows("consume", "due", "--to", "end", "--where",
+                            "value.m" + test)) == count
+    assert warning(one, "select max(decoded ->> 'm') from SALES", "due") == ""
+
+
+@pytest.mark.parametrize("field", ["day", "month", "d", "days.0", "day.year"])
+def test_by_field_keeps_the_partitions_of_undecoded_types(one, field):
+    """Each record has a twin in JSON, with the text that must be hashed."""
+    schema_id = one.registry.register("placed", """syntax = "proto3";
+        import "google/type/date.proto"; import "google/type/month.proto";
+        import "confluent/type/decimal.proto";
+        message P { repeated google.type.Date days = 1;
+          google.type.Date day = 2; google.type.Month month = 3;
+          confluent.type.Decimal d = 4; }""", "PROTOBUF")
+    one.op.apply(f"""topics = {{ ["{field}"] = {{ partitions = 5, partitioner =
+        {{ "by-field", field = "{field}", on_error = "reject" }} }} }}""")
+    values = []
+    for n in range(1, 13):
+        day, d = bytes([8, n]), bytes([10, 1, n])
+        text = base64.b64encode(d if field == "d" else day).decode()
+        values += [
+            framed(schema_id, b"\0\n\2%b\x12\2%b\x18%c\x22\3%b" % (
+                day, day, n, d)),
+            json.dumps({"days": [text], "d": text, "month": n, "day":
+                        text if field == "day" else {"year": n}}).encode()]
+    with one.connect() as raw:
+        calls.append(raw, field, batch(values))
+    places = {row["v"]: row["partition"] for row in one.rows(
+        "sql", "select lower(hex(value)) as v, partition from records "
+        f"where topic = '{field}'")}
+    found = [places[value.hex()] for value in values]
+    assert found[::2] == found[1::2] and len(set(found)) > 1
+
+
 def test_consume_compares_decimals_as_numbers(one):
     command = ["consume", "avro", "--to", "end", "--where"]
     for test, wanted in ("<1000", [0, 1, 2]), ("!=12.5,1000,-20", [2, 4, 5, 6]):
