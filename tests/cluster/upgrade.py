@@ -793,3 +793,17 @@ def test_pipelines_spread_only_when_all_brokers_are_new(new_cluster, tmp_path):
     until("they spread", lambda: used() == {1, 2, 3})
     op.send("src", 4)
     assert sorted(op.values("out", 32)) == sorted("1234" * 8)
+
+
+@only_if(OLD == 9)
+def test_a_range_of_decimals_waits_for_the_last_broker(new_cluster, tmp_path):
+    cluster = new_cluster()
+    cluster[3].program = RELEASED
+    op = Operator(tmp_path, cluster.start()[1].data)
+    config = """topics = { t = {} } views = { v = { from = "t",
+        where = { ["value.n"] = { min = "200", max = "1000" } } } }"""
+    (tmp_path / "config.lua").write_text(config)
+    assert "needs feature level 10" in op.run("plan", code=1)
+    Rolling(cluster).restart(cluster[3], PROGRAM)
+    until("the level rises", lambda: stored_levels(cluster) == {NEW})
+    assert "+ view v" in op.apply(config)

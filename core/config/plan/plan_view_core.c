@@ -41,9 +41,13 @@ static bool plan_check_view(struct plan_work *work,
     struct view_wanted asked = {.from = wanted->view->from,
                                 .definition = wanted->definition};
     struct why why = {""};
+    const struct state *state = work->input->state;
     enum err err =
-        view_set_check(work->input->state, str_of(wanted->name), &asked, &why);
+        topic_view_check_level(wanted->view, state->schema_version, &why);
 
+    if (err == ERR_NONE) {
+        err = view_set_check(state, str_of(wanted->name), &asked, &why);
+    }
     if (err == ERR_NONE ||
         (err == ERR_UNKNOWN_TOPIC_OR_PARTITION &&
          settings_provides_topic(work->input->settings, asked.from))) {

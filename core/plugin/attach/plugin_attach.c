@@ -113,6 +113,9 @@ static enum err plugin_attach_check_view(const struct state *state,
     if (err == ERR_NONE && !str_eq(view.from, wanted->from)) {
         err = why_set(why, ERR_INVALID, "the definition names another source");
     }
+    if (err == ERR_NONE) {
+        err = topic_view_check_level(&view, state->schema_version, why);
+    }
     arena_reset(&arena);
     if (err != ERR_NONE) {
         return why_wrap(why, ERR_INVALID_CONFIG, "view \"%.*s\"",

@@ -5,6 +5,7 @@
 #ifndef VIEW_TOPIC_VIEW_CORE_H
 #define VIEW_TOPIC_VIEW_CORE_H
 
+#include "base/err.h"
 #include "plugin/view/select_core.h"
 #include "plugin/view/where_core.h"
 
@@ -21,5 +22,9 @@ struct topic_view {
 bool topic_view_shows(const struct topic_view *view,
                       const struct record *record,
                       const struct condition_reader *reader);
+/* Refuses a view that a broker of this feature level could not read.
+ * Errors: ERR_UNSUPPORTED_VERSION. */
+MUST_USE enum err topic_view_check_level(const struct topic_view *view,
+                                         int32_t level, struct why *why);
 
 #endif
