@@ -36,7 +36,7 @@ EXPECTED = {
     "pipelines split": ("items", "!!!!!!!! !! !!!"),
     "pipelines enrich": ("customer", "111!!!11 11 !!!"),
     "pipelines count": ("page", "00000!!! !! !!!"),
-    "schemas receipt": ("country", "000!!!00 00 !!!"),  # without lookups
+    "schemas receipt": ("country", "000!!!00 00 0!!"),  # without lookups
     "tutorial add-currency": ("currency", "-------- cc !!!"),
     "tutorial by-country": ("address.country", "-------- -- ---"),
     "templates partitioner": ("country", "12------ -- ---"),
