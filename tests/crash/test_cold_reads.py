@@ -13,6 +13,7 @@ import records
 import secure
 import share
 import slow
+import syncs
 import txn
 from ask import new_producer
 from backups import run as tidemark
@@ -73,6 +74,8 @@ def filled(node, topic, values, each=10):
 
 def test_a_consumer_and_a_search_by_time(shared):
     values = filled(shared, "old", cold.values(900), each=3)
+    # With the point, the broker writes to the indexes, which caches them again.
+    until(lambda: syncs.stored_point(shared.data / "log/old-0") == len(values))
     with shared.connect() as raw:
         with cold.off_loops(shared, ".log", ".index"):
             assert (
