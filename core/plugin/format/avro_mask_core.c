@@ -187,6 +187,9 @@ void avro_mask_write(struct mask *mask, struct avro_cursor *cursor,
         mask_copy(mask, begin, cursor->rest.ptr);
         avro_mask_write(mask, cursor, type, place);
     } else if (type->kind == AVRO_RECORD) {
+        if (str_eq(type->logical_name, STR_LIT("variant"))) {
+            mask_fail(mask, MASK_INTO_BYTES);
+        }
         for (size_t i = 0; i < type->count && mask_has_room(mask, 0); i++) {
             avro_mask_write(mask, cursor, type->members[i].type,
                             mask_step(mask, place, type->members[i].name));

@@ -80,8 +80,7 @@ bool mask_has_room(struct mask *mask, size_t bytes)
 void mask_check_scalar(struct mask *mask, struct str bytes, bool is_string)
 {
     if (bytes.len > 0 && !is_string) {
-        mask_fail(mask,
-                  "a path leads into bytes or an Any: hide that whole field");
+        mask_fail(mask, MASK_INTO_BYTES);
     } else if (bytes.len > 0 && memchr(bytes.ptr, '{', bytes.len) != NULL) {
         mask_fail(mask, "an object is encoded as a string");
     }

@@ -39,6 +39,8 @@ struct mask {
 };
 
 #define MASK_NO_ZERO "the type of a hidden field has no valid zero"
+#define MASK_INTO_BYTES                                                        \
+    "a path leads into bytes, a Variant or an Any: hide that whole field"
 
 /* Moves to a field, or to an entry of a map. Of two rules for it, a removal
  * wins. */

@@ -6,6 +6,7 @@
 #include "plugin/format/mask_names.h"
 
 #include "base/array.h"
+#include "base/checksum.h"
 #include "plugin/format/avro_mask_core.h"
 #include "plugin/format/protobuf_mask_core.h"
 #include "plugin/format/schema_cache.h"
@@ -27,9 +28,9 @@ struct names_list {
 
 /* The findings about one step in all versions. */
 struct names_cover {
-    struct map keys; /* a set */
-    bool is_oneof;
-    bool is_found; /* as a field, or it may be a key of a map or Struct */
+    struct map keys; /* a set; a member of the step's oneof maps to the cover */
+    bool is_oneof;   /* and the next step names one of its members */
+    bool is_found;   /* as a field, or it may be a key of a map or Struct */
     struct arena_cleanup cleanup;
 };
 
@@ -49,8 +50,9 @@ struct names_field {
 struct names_visit {
     const void *type;
     size_t level;
-    /* A bit for each of these steps that is a Protobuf field. Other routes lead
-     * to unrelated messages, whose numbers link nothing. */
+    /* A hash of the steps that are Protobuf fields, and of the chosen members
+     * of oneofs. Other routes lead to unrelated messages, whose numbers link
+     * nothing. */
     uint64_t route;
 };
 
@@ -221,12 +223,74 @@ static bool names_is_camel_case(struct str name, struct str camel)
     return count == camel.len;
 }
 
+static bool names_is_called(const struct protobuf_field *field, struct str name)
+{
+    return str_eq(field->name, name) || str_eq(field->json_name, name) ||
+           names_is_camel_case(field->name, name);
+}
+
+/* Gives a field's key to the step `goal`, if the step names the field or its
+ * oneof. As in a union of Avro, a path leads into each member of a oneof. */
+static void names_collect_field(struct names_search *s,
+                                const struct protobuf_field *field,
+                                struct str key)
+{
+    struct names_cover *cover = s->steps[s->goal].cover;
+    struct str name = s->steps[s->goal].names.items[0];
+    bool is_member = str_eq(field->oneof, name);
+    bool is_last = s->goal + 1 == s->depth;
+
+    if (is_member && !is_last) {
+        cover->is_oneof |=
+            names_is_called(field, s->steps[s->goal + 1].names.items[0]);
+    }
+    if (names_is_called(field, name) || (is_member && is_last)) {
+        (void)map_put(&cover->keys, key, s);
+        cover->is_found = true;
+    } else if (is_member && field->kind == PROTOBUF_MESSAGE &&
+               map_find(&cover->keys, key) == NULL) {
+        (void)map_put(&cover->keys, key, cover);
+    }
+}
+
+/* Whether the step at this level covers a field of the message. The fields of
+ * wrappers have other names in a path, so they always count. */
+static bool names_may_cover(const struct names_search *s,
+                            const struct protobuf_type *type, size_t level,
+                            uint64_t route)
+{
+    const struct names_cover *cover = s->steps[level].cover;
+    bool covers = cover->is_oneof || protobuf_mask_is_wrapper(type);
+
+    for (size_t i = 0; !covers && i < type->count; i++) {
+        const uint64_t place[] = {route, type->fields[i].number};
+
+        covers = map_find(&cover->keys, str_sub(place, sizeof(place))) != NULL;
+    }
+    return covers;
+}
+
+/* Follows a field that an earlier step than `goal` covers. */
+static void names_enter_field(struct names_search *s,
+                              const struct protobuf_field *field, size_t level,
+                              uint64_t route, bool is_member)
+{
+    const uint64_t turn[] = {level, is_member ? field->number : 0};
+    uint64_t inner = checksum_xxh64(str_sub(turn, sizeof(turn)), route);
+
+    if (!is_member || level + 1 >= s->goal ||
+        names_may_cover(s, field->type, level + 1, inner)) {
+        names_take(s, level, field->name,
+                   protobuf_mask_name_zero(field, s->rule));
+        names_visit(s, field->type, level + 1, inner);
+    }
+}
+
 static void names_walk_protobuf(struct names_search *s,
                                 const struct protobuf_type *type, size_t level,
                                 uint64_t route)
 {
-    struct names_step *step = &s->steps[level];
-    struct str name = step->names.items[0];
+    const struct names_cover *cover = s->steps[level].cover;
 
     if (type->is_map_entry) {
         names_visit_map(s, type->fields[1].type, level, route);
@@ -237,7 +301,7 @@ static void names_walk_protobuf(struct names_search *s,
         s->found.has_struct |= s->goal == s->depth;
     }
     /* In "oneof.member", the first name is not a step in the value. */
-    if (step->cover->is_oneof && level + 1 < s->depth) {
+    if (cover->is_oneof) {
         names_take(s, level, STR_NULL, STR_NULL);
         names_visit(s, type, level + 1, route);
     }
@@ -245,31 +309,14 @@ static void names_walk_protobuf(struct names_search *s,
         const struct protobuf_field *field = &type->fields[i];
         const uint64_t place[] = {route, field->number};
         struct str key = str_sub(place, sizeof(place));
+        const void *found = map_find(&cover->keys, key);
 
-        step->cover->is_oneof |= str_eq(field->oneof, name);
-        if (level < s->goal && map_find(&step->cover->keys, key) != NULL) {
-            names_take(s, level, field->name,
-                       protobuf_mask_name_zero(field, s->rule));
-            names_visit(s, field->type, level + 1,
-                        route | (uint64_t)1 << level % 64);
-        } else if (str_eq(field->name, name) ||
-                   (str_eq(field->oneof, name) && level + 1 == s->depth) ||
-                   str_eq(field->json_name, name) ||
-                   names_is_camel_case(field->name, name)) {
-            (void)map_put(&step->cover->keys, key, s);
-            step->cover->is_found = true;
+        if (level == s->goal) {
+            names_collect_field(s, field, key);
+        } else if (found != NULL) {
+            names_enter_field(s, field, level, route, found == cover);
         }
     }
-}
-
-static struct str names_shorten(struct str name)
-{
-    struct str last = name;
-
-    while (!str_is_null(name)) {
-        last = format_path_next(&name);
-    }
-    return last;
 }
 
 static void names_list_messages(struct names_search *s,
@@ -283,7 +330,7 @@ static void names_list_messages(struct names_search *s,
         }
         (void)map_put(&s->messages, type->name, s);
         s->messages_hash += map_hash(type->name);
-        (void)map_put(&s->short_names, names_shorten(type->name), s);
+        (void)map_put(&s->short_names, format_path_last(type->name), s);
         for (size_t j = 0; str_eq(type->name, s->message) && j < type->count;
              j++) {
             const struct protobuf_field *at = &type->fields[j];
@@ -325,7 +372,7 @@ static bool names_may_be_renamed(const struct names_search *s,
                   typed == MIN(type->count, map_count(&s->fields));
     return !type->is_map_entry &&
            (keeps_types || shared - same <= MAX(same, (size_t)1)) &&
-           map_find(&s->short_names, names_shorten(type->name)) == NULL;
+           map_find(&s->short_names, format_path_last(type->name)) == NULL;
 }
 
 static enum names_likeness names_compare(struct names_search *s,
@@ -334,7 +381,7 @@ static enum names_likeness names_compare(struct names_search *s,
     if (map_find(&s->messages, type->name) != NULL) {
         return str_eq(type->name, s->message) ? NAMES_SAME : NAMES_OTHER;
     }
-    if (str_eq(names_shorten(type->name), names_shorten(s->message))) {
+    if (str_eq(format_path_last(type->name), format_path_last(s->message))) {
         return NAMES_MOVED;
     }
     s->has_compared_fields = true;

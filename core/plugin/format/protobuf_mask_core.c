@@ -37,20 +37,23 @@ static int hide_find_wrapper(const struct protobuf_type *type)
     static const struct {
         const char *name;
         int number;
-    } wrappers[] = {{"StringValue", 1}, {"BytesValue", 1}, {"Value", 3},
-                    {"ListValue", 0},   {"Struct", 0},     {"Any", 0}};
-    const struct str package = STR_LIT("google.protobuf.");
-    struct str name = type->name;
-    struct str front;
+    } wrappers[] = {
+        {"google.protobuf.StringValue", 1}, {"google.protobuf.BytesValue", 1},
+        {"google.protobuf.Value", 3},       {"google.protobuf.ListValue", 0},
+        {"google.protobuf.Struct", 0},      {"google.protobuf.Any", 0},
+        {"confluent.type.Variant", 0}};
 
-    if (format_bytes(&name, package.len, &front) && str_eq(front, package)) {
-        for (size_t i = 0; i < ARRAY_COUNT(wrappers); i++) {
-            if (str_eq(name, str_of(wrappers[i].name))) {
-                return wrappers[i].number;
-            }
+    for (size_t i = 0; i < ARRAY_COUNT(wrappers); i++) {
+        if (str_eq(type->name, str_of(wrappers[i].name))) {
+            return wrappers[i].number;
         }
     }
     return -1;
+}
+
+bool protobuf_mask_is_wrapper(const struct protobuf_type *type)
+{
+    return hide_find_wrapper(type) >= 0;
 }
 
 bool protobuf_mask_is_struct(const struct protobuf_type *type)
@@ -305,7 +308,7 @@ static void hide_write_message(struct hide_pass *pass,
                                struct str bytes, struct mask_place place,
                                struct hide_seen *seen)
 {
-    bool is_wrapper = place.count > 0 && hide_find_wrapper(type) >= 0;
+    bool is_wrapper = place.count > 0 && protobuf_mask_is_wrapper(type);
     struct protobuf_scan scan = {.rest = bytes};
     struct mask *mask = pass->mask;
     struct hide_item item;

@@ -138,14 +138,17 @@ static int rewrite_binary(lua_State *lua, struct str text,
 {
     const struct registry_schema *schema =
         decoder_find(&tm_host_of(lua)->schemas.decoder, text);
-    /* In Avro, a string of 16 digits is a blank and a number. */
+    bool has_json_id = schema != NULL && schema->type == REGISTRY_JSON;
+    /* An Avro string of digits can be a JSON number: its length is a blank for
+     * 16 digits, and a "4" for 26. */
     bool is_json =
-        json != NULL && (json->kind != JSONSCAN_NUMBER ||
-                         json->text.ptr == registry_payload(text).ptr);
+        json != NULL &&
+        (json->kind != JSONSCAN_NUMBER ||
+         (has_json_id && json->text.ptr == registry_payload(text).ptr));
     struct why why;
     enum err err;
 
-    if (schema == NULL ? is_json : schema->type == REGISTRY_JSON) {
+    if (has_json_id ? is_json || json == NULL : is_json && schema == NULL) {
         return 0;
     }
     err = tm_mask_push(lua, text, &why);
