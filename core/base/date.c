@@ -102,6 +102,7 @@ bool date_parse(const char *text, struct date *out)
          !date_seconds(&at, &tm.tm_sec, out) || !date_zone(at, &minutes))) {
         return false;
     }
+    out->has_offset = minutes != 0;
     same = tm;
     seconds = timegm(&same); /* makes March 2 of February 30 */
     out->ms += (int64_t)seconds * 1000 - minutes * INT64_C(60000);

@@ -7,6 +7,7 @@
 struct date {
     int64_t ms;        /* since 1970 */
     bool has_fraction; /* the time lies between ms and ms + 1 */
+    bool has_offset;   /* the text has a zone other than UTC */
 };
 
 /* Reads "2026-11-25", then perhaps " 10:00" or "T10:00", seconds, and a zone;

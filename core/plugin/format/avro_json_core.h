@@ -8,5 +8,7 @@
 /* cursor: from avro_open(), which has checked the value and its depth. */
 void avro_json_write(struct json_out *out, struct avro_cursor *cursor,
                      const struct avro_type *type);
+/* Identifies a union's branch in json_origins.h. */
+uint64_t avro_json_origin(const struct avro_type *branch);
 
 #endif

@@ -6,8 +6,8 @@
 
 #include "base/jsonscan.h"
 #include "base/map.h"
+#include "plugin/format/avro_json_core.h"
 #include "plugin/format/convert_core.h"
-#include "plugin/format/json_origins.h"
 
 /* A cheaper misfit is found again rather than remembered. */
 enum { PUT_REMEMBERED_WORK = 32 * ENCODING_STEP };
@@ -30,16 +30,17 @@ static const struct put_clock {
     const char *name;
     int64_t unit_ns;
     bool has_date;
+    bool has_zone;
 } put_clocks[] = {
-    {"date", PUT_DAY_SECONDS *PUT_SECOND_NS, true},
-    {"time-millis", 1000000, false},
-    {"time-micros", 1000, false},
-    {"timestamp-millis", 1000000, true},
-    {"timestamp-micros", 1000, true},
-    {"timestamp-nanos", 1, true},
-    {"local-timestamp-millis", 1000000, true},
-    {"local-timestamp-micros", 1000, true},
-    {"local-timestamp-nanos", 1, true},
+    {"date", PUT_DAY_SECONDS *PUT_SECOND_NS, true, false},
+    {"time-millis", 1000000, false, false},
+    {"time-micros", 1000, false, false},
+    {"timestamp-millis", 1000000, true, true},
+    {"timestamp-micros", 1000, true, true},
+    {"timestamp-nanos", 1, true, true},
+    {"local-timestamp-millis", 1000000, true, false},
+    {"local-timestamp-micros", 1000, true, false},
+    {"local-timestamp-nanos", 1, true, false},
 };
 
 static bool put_value(struct avro_writer *w, const struct avro_type *type,
@@ -96,6 +97,11 @@ static bool put_read_time(struct encoding *e, const struct avro_type *type,
                 !clock->has_date                 ? "10:00:00"
                 : clock->unit_ns > PUT_SECOND_NS ? "2026-11-25"
                                                  : "2026-11-25T10:00:00Z");
+        }
+        if (time.has_offset && !clock->has_zone) {
+            return encoding_refuse(
+                e, "expected a %s, which has no time zone; remove the offset",
+                clock->name);
         }
         value->kind = DATUM_INTEGER;
         return put_count_units(clock, time, &value->integer) ||
@@ -488,6 +494,16 @@ static bool put_check_rivals(struct avro_writer *w,
     return !w->e->fatal;
 }
 
+/* 2 if the value has the field, and 1 if its first member may misspell it. */
+static size_t put_score_field(struct str name, const struct datum *value)
+{
+    if (datum_find(value, name) != NULL) {
+        return 2;
+    }
+    return value->kind == DATUM_OBJECT && value->count > 0 &&
+           str_distance(value->parts->name, name, 2) < 2;
+}
+
 /* Gives the reason of the branch that was probably meant. */
 static bool put_refuse_union(struct avro_writer *w,
                              const struct avro_type *type,
@@ -505,7 +521,7 @@ static bool put_refuse_union(struct avro_writer *w,
 
         for (size_t j = 0; branch->kind == AVRO_RECORD && j < branch->count;
              j++) {
-            score += datum_find(value, branch->members[j].name) != NULL;
+            score += put_score_field(branch->members[j].name, value);
         }
         if (score > best_score) {
             best_score = score;
@@ -516,6 +532,14 @@ static bool put_refuse_union(struct avro_writer *w,
                           : encoding_expect_one_of(w->e, put_names(type));
 }
 
+/* For the only branch that the value may take. */
+static bool put_only_branch(struct avro_writer *w, const struct avro_type *type,
+                            size_t index, const struct datum *value)
+{
+    return w->e->is_quiet ? put_try_branch(w, type, index, value)
+                          : put_branch(w, type, index, value);
+}
+
 /* For a value that fits no branch. It may name one, as Avro's own JSON does:
  * {"shop.Paid": {...}}. */
 static bool put_named_branch(struct avro_writer *w,
@@ -524,23 +548,10 @@ static bool put_named_branch(struct avro_writer *w,
 {
     for (size_t i = 0; value->count == 1 && i < type->count; i++) {
         if (str_eq(value->parts->name, put_name_at(type, i))) {
-            return w->e->is_quiet ? put_try_branch(w, type, i, value->parts)
-                                  : put_branch(w, type, i, value->parts);
+            return put_only_branch(w, type, i, value->parts);
         }
     }
     return !w->e->is_quiet && put_refuse_union(w, type, value);
-}
-
-/* Tries the record that the value was decoded as. */
-static bool put_try_origin(struct avro_writer *w, const struct avro_type *type,
-                           const struct datum *value)
-{
-    for (size_t i = 0; value->type != 0 && i < type->count; i++) {
-        if (json_origins_hash(put_name_at(type, i)) == value->type) {
-            return put_try_branch(w, type, i, value);
-        }
-    }
-    return false;
 }
 
 static bool put_union(struct avro_writer *w, const struct avro_type *type,
@@ -556,8 +567,11 @@ static bool put_union(struct avro_writer *w, const struct avro_type *type,
         (put_allows(type, AVRO_DOUBLE) || put_allows(type, AVRO_FLOAT))) {
         return put_fixed_size(e, value, sizeof(double)); /* refuses it */
     }
-    if (put_try_origin(w, type, value)) {
-        return true;
+    /* In another branch, a decoded refund could become a payment. */
+    for (size_t i = 0; value->type != 0 && i < type->count; i++) {
+        if (avro_json_origin(type->members[i].type) == value->type) {
+            return put_only_branch(w, type, i, value);
+        }
     }
     for (enum put_rank rank = RANK_BEST; rank <= RANK_OTHER; rank++) {
         for (size_t i = 0; i < type->count; i++) {

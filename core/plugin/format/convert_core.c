@@ -385,7 +385,7 @@ bool convert_time(struct str text, bool has_date, struct convert_time *out)
     while (text.len > 0 && !convert_skip(&text, ".,")) {
         text = str_sub(text.ptr + 1, text.len - 1);
     }
-    out->nanos = 0;
+    *out = (struct convert_time){.has_offset = date.has_offset};
     for (int32_t unit = 100000000; convert_skip(&text, "0123456789");
          unit /= 10) {
         if (unit == 0) {

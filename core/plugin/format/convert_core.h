@@ -24,6 +24,7 @@ struct convert_decimal {
 struct convert_time {
     int64_t seconds; /* since 1970 */
     int32_t nanos;   /* not negative */
+    bool has_offset; /* from UTC, in the text */
 };
 
 bool convert_bool(struct encoding *e, const struct datum *value, uint64_t *out);

@@ -23,7 +23,7 @@ struct datum {
     enum datum_kind kind;
     uint32_t count;  /* of the parts */
     struct str name; /* of a member of an object; otherwise null */
-    uint64_t type;   /* that an object was decoded as (json_origins.h), or 0 */
+    uint64_t type;   /* that it was decoded as (json_origins.h), or 0 */
     union {
         int64_t integer; /* also of a bool */
         double number;

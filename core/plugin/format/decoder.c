@@ -86,7 +86,6 @@ static enum err decoder_run(const struct registry_schema *schema,
     }
     err = protobuf_open(&reader, &loaded->protobuf, &message);
     if (!err && out != NULL) {
-        json_out_mark_type(out, message.type->name);
         protobuf_json_write(out, &message);
     }
     return err;
@@ -187,6 +186,24 @@ struct str decoder_message(const struct registry_schema *schema,
                                        &schema_cache_load(schema)->protobuf)
                      .type->name
                : STR_NULL;
+}
+
+uint64_t decoder_hash_type(const struct registry_schema *schema,
+                           struct str bytes)
+{
+    struct str name;
+    struct why why;
+
+    if (schema == NULL || decoder_check(schema, bytes, &why)) {
+        return 0;
+    }
+    name = decoder_message(schema, bytes);
+    if (schema->type == REGISTRY_AVRO) {
+        struct avro_cursor cursor = {.rest = registry_payload(bytes)};
+
+        name = avro_branch(&cursor, schema_cache_load(schema)->avro)->name;
+    }
+    return str_is_null(name) ? 0 : json_origins_hash(format_path_last(name));
 }
 
 struct str decoder_read(const struct decoder *decoder, struct str bytes,

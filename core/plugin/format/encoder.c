@@ -2,6 +2,7 @@
 #include "plugin/format/encoder.h"
 
 #include "plugin/format/avro_write_core.h"
+#include "plugin/format/json_origins.h"
 #include "plugin/format/protobuf_write_core.h"
 #include "plugin/format/schema_cache.h"
 
@@ -9,6 +10,7 @@ enum {
     ENCODER_FIRST_BYTES = 256,
     /* A value that takes less work is within all limits of the decoder. */
     ENCODER_SMALL_WORK = 64 << 10,
+    ENCODER_CHOICES = 61,
 };
 
 struct encoder {
@@ -18,6 +20,12 @@ struct encoder {
     struct str message; /* null until a Protobuf version is tried */
     struct encoding encoding;
 };
+
+/* Recent results of encoder_choose_message(), which reads all versions. */
+static _Thread_local struct encoder_choice {
+    uint64_t question;
+    uint64_t message; /* the hash of its name */
+} encoder_choices[ENCODER_CHOICES];
 
 /* The place behind the newest version that the options allow. */
 static int32_t encoder_seek_end(const struct encoder *encoder)
@@ -107,6 +115,33 @@ static struct str encoder_choose_message(const struct encoder *encoder,
     return chosen;
 }
 
+/* The same, but quick if the thread has made this choice before. */
+static struct str encoder_recall_message(const struct encoder *encoder,
+                                         const struct registry_schema *newest,
+                                         uint64_t origin, struct arena *arena)
+{
+    const uint64_t facts[] = {origin,
+                              (uint64_t)registry_revision(encoder->registry),
+                              (uint64_t)encoder->options->version,
+                              json_origins_hash(newest->fingerprint)};
+    uint64_t question =
+        checksum_xxh64(encoder->options->subject,
+                       checksum_xxh64(str_sub(facts, sizeof(facts)), 0));
+    struct encoder_choice *choice =
+        &encoder_choices[question % ENCODER_CHOICES];
+    const struct protobuf_type *known = protobuf_write_find_origin(
+        &schema_cache_load(newest)->protobuf,
+        choice->question == question ? choice->message : 0);
+    struct str name =
+        known != NULL ? arena_str(arena, known->name)
+                      : encoder_choose_message(encoder, newest, origin, arena);
+
+    if (known == NULL && !str_is_null(name)) {
+        *choice = (struct encoder_choice){question, json_origins_hash(name)};
+    }
+    return name;
+}
+
 struct str encoder_default_message(const struct registry *registry,
                                    struct str subject,
                                    const struct registry_schema *newest,
@@ -187,7 +222,7 @@ static bool encoder_try(struct encoder *encoder,
         return false;
     }
     if (schema->type == REGISTRY_PROTOBUF && str_is_null(encoder->message)) {
-        encoder->message = encoder_choose_message(
+        encoder->message = encoder_recall_message(
             encoder, schema, value->datum == NULL ? 0 : value->datum->type,
             e->writer.arena);
     }

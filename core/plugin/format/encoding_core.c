@@ -169,7 +169,11 @@ const struct datum *encoding_open(struct encoding *e, const struct datum *value,
             return NULL;
         }
         if (datum_parse(value->text, e->writer.arena, parsed, &why)) {
-            encoding_refuse(e, "expected %s in JSON: %s", expected, why.text);
+            encoding_refuse(e, "expected %s in JSON%s: %s", expected,
+                            kind == DATUM_ARRAY
+                                ? ""
+                                : ", or a column FIELD.NAME for each member",
+                            why.text);
             return NULL;
         }
         value = parsed;

@@ -9,7 +9,7 @@ struct json_origin {
     size_t offset; /* in the JSON */
     union {
         double number; /* of a null: NaN or an infinity */
-        uint64_t type; /* of an object: its message, or its record of a union */
+        uint64_t type; /* of other values: a message, or a branch of a union */
     };
 };
 

@@ -129,11 +129,9 @@ static struct json_origin *out_add_origin(struct json_out *out)
     return origin;
 }
 
-void json_out_mark_type(struct json_out *out, struct str name)
+void json_out_mark_type(struct json_out *out, uint64_t type)
 {
-    if (out->origins != NULL) {
-        out_add_origin(out)->type = json_origins_hash(name);
-    }
+    out_add_origin(out)->type = type;
 }
 
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar)

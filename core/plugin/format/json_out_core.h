@@ -35,8 +35,8 @@ static inline bool json_out_is_full(const struct json_out *out)
 void json_out_scalar(struct json_out *out, const struct format_scalar *scalar);
 /* Notes that the next value, a string, is a decimal. */
 void json_out_mark_decimal(struct json_out *out);
-/* Notes the type of the next value, an object. */
-void json_out_mark_type(struct json_out *out, struct str name);
+/* Notes the type of the next value, which is not null. Needs `origins`. */
+void json_out_mark_type(struct json_out *out, uint64_t type);
 /* Notes the number of the next value, a name of a standard enum. */
 void json_out_mark_enum(struct json_out *out, int32_t number);
 void json_out_base64(struct json_out *out, struct str bytes);

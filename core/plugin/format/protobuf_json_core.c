@@ -306,6 +306,9 @@ static void print_message(struct printer *p, const struct protobuf_type *type,
         p->count = first;
         return;
     }
+    if (p->out->origins != NULL) {
+        json_out_mark_type(p->out, json_origins_hash(type->name));
+    }
     writer_u8(&p->out->writer, '{');
     for (size_t i = 0; i < type->count && !json_out_is_full(p->out); i++) {
         const struct protobuf_field *field = &type->fields[i];

@@ -151,21 +151,54 @@ static bool emit_decimal(struct encoding *e, const struct datum *value)
     return true;
 }
 
-/* Writes the fields of a google.protobuf.Timestamp. False: the type is another
- * one, or the value is not the text of a time. */
+static bool emit_is_timestamp(const struct protobuf_type *type)
+{
+    return str_eq(type->name, STR_LIT("google.protobuf.Timestamp")) &&
+           type->count == 2 && type->fields[0].kind == PROTOBUF_INT64 &&
+           type->fields[1].kind == PROTOBUF_INT32;
+}
+
 static bool emit_timestamp(struct encoding *e, const struct protobuf_type *type,
                            const struct datum *value)
 {
     struct convert_time time;
 
-    if (!str_eq(type->name, STR_LIT("google.protobuf.Timestamp")) ||
-        type->count != 2 || type->fields[0].kind != PROTOBUF_INT64 ||
-        type->fields[1].kind != PROTOBUF_INT32 ||
-        !convert_time(datum_text(value), true, &time)) {
-        return false;
+    if (!convert_time(datum_text(value), true, &time)) {
+        return encoding_refuse(
+            e, "expected a Timestamp: a string such as "
+               "\"2026-11-25T10:00:00Z\", or an object with seconds and nanos");
     }
     emit_number(e, type->fields[0].number, time.seconds);
     emit_number(e, type->fields[1].number, time.nanos);
+    return true;
+}
+
+static bool emit_is_date(const struct protobuf_type *type)
+{
+    return protobuf_is_standard(type) &&
+           str_eq(type->name, STR_LIT("google.type.Date"));
+}
+
+static bool emit_date(struct encoding *e, const struct protobuf_type *type,
+                      const struct datum *value)
+{
+    struct str text = datum_text(value);
+    struct convert_time time;
+
+    if (text.len != strlen("2026-11-25") || !convert_time(text, true, &time)) {
+        return encoding_refuse(e,
+                               "expected a Date: a string such as "
+                               "\"2026-11-25\", or an object with year, month "
+                               "and day");
+    }
+    for (size_t i = 0, at = 0; i < type->count; i++, at++) {
+        int64_t number = 0;
+
+        for (; at < text.len && text.ptr[at] != '-'; at++) {
+            number = number * 10 + text.ptr[at] - '0';
+        }
+        emit_number(e, type->fields[i].number, number);
+    }
     return true;
 }
 
@@ -368,6 +401,10 @@ static bool emit_fields(struct encoding *e, const struct protobuf_type *type,
 static bool emit_message(struct encoding *e, const struct protobuf_type *type,
                          const struct datum *value)
 {
+    struct str cell = e->is_text ? datum_text(value) : STR_NULL;
+    bool is_object = value->kind == DATUM_OBJECT ||
+                     value->kind == DATUM_EMPTY ||
+                     (cell.len > 0 && cell.ptr[0] == '{');
     bool was_text = e->is_text;
     bool fits;
 
@@ -377,8 +414,11 @@ static bool emit_message(struct encoding *e, const struct protobuf_type *type,
     if (value->kind != DATUM_OBJECT && protobuf_is_decimal(type)) {
         return emit_decimal(e, value);
     }
-    if (emit_timestamp(e, type, value)) {
-        return true;
+    if (!is_object && emit_is_timestamp(type)) {
+        return emit_timestamp(e, type, value);
+    }
+    if (!is_object && emit_is_date(type)) {
+        return emit_date(e, type, value);
     }
     value = encoding_open(e, value, DATUM_OBJECT);
     fits = value != NULL && emit_fields(e, type, value);

@@ -102,16 +102,21 @@ static bool table_share_subject(const struct registry *registry, int32_t id,
     return false;
 }
 
+static uint64_t table_hash_type(const struct lookup_table *table,
+                                struct str key)
+{
+    return decoder_hash_type(decoder_find(&table->decoder, key), key);
+}
+
 /* Whether two keys with one name are one key in two versions of its schema.
- * Customer {id: 1} and Product {id: 1} are not: they differ in their subject,
- * or in the first byte, which chooses a message or a union's branch. */
+ * Customer {id: 1} and Product {id: 1} are not: they differ in their subject or
+ * in their type. */
 static bool table_are_versions(const struct lookup_table *table, struct str a,
                                struct str b)
 {
     return registry_has_prefix(a) && registry_has_prefix(b) &&
            registry_id(a) != registry_id(b) &&
-           MIN(a.len, b.len) > REGISTRY_PREFIX_BYTES &&
-           a.ptr[REGISTRY_PREFIX_BYTES] == b.ptr[REGISTRY_PREFIX_BYTES] &&
+           table_hash_type(table, a) == table_hash_type(table, b) &&
            table_share_subject(
                decoder_resolve_versions(&table->decoder, a).registry,
                registry_id(a), registry_id(b));

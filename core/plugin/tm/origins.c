@@ -1,7 +1,9 @@
 /* origins.c - see origins.h.
  *
  * A weak table maps a decoded table to its entry. Under the key of each null,
- * the entry has the number, or false for a real null. */
+ * the entry has the number, or false for a real null. Under the key of a
+ * union's scalar, it has a pair: the branch, and the value as it was decoded.
+ */
 #include "plugin/tm/origins.h"
 
 #include "plugin/lua/vm.h"
@@ -9,6 +11,7 @@
 #include <lauxlib.h>
 
 enum { ENTRY_TYPE = 0, ENTRY_LENGTH = -1 }; /* its other keys */
+enum { PAIR_BRANCH = 1, PAIR_VALUE };
 
 static const char origins_key; /* of the weak table, in Lua's registry */
 
@@ -22,7 +25,8 @@ struct origins_walk {
 static const struct json_origin *
 origins_take(struct origins_walk *walk, const struct jsonscan_value *value)
 {
-    size_t offset = (size_t)(value->text.ptr - walk->json);
+    size_t offset = (size_t)(value->text.ptr - walk->json) -
+                    (value->kind == JSONSCAN_TEXT); /* its quote */
 
     while (walk->next < walk->origins->count &&
            walk->origins->items[walk->next].offset <= offset) {
@@ -69,6 +73,23 @@ static void origins_push_number(lua_State *lua,
     tm_host_of(lua)->schemas.number_input = vm_of(lua)->time.inputs + 1;
 }
 
+/* The stack has a table and a key. Pops the key. origin: may be NULL. */
+static void origins_keep_scalar(lua_State *lua,
+                                const struct json_origin *origin)
+{
+    if (origin == NULL) {
+        lua_pop(lua, 1);
+        return;
+    }
+    lua_createtable(lua, 2, 0);
+    lua_pushinteger(lua, (lua_Integer)origin->type);
+    lua_rawseti(lua, -2, PAIR_BRANCH);
+    lua_pushvalue(lua, -2);
+    lua_rawget(lua, -4);
+    lua_rawseti(lua, -2, PAIR_VALUE);
+    origins_set(lua);
+}
+
 static void origins_keep_table(lua_State *lua, struct origins_walk *walk,
                                const struct jsonscan_value *value)
 {
@@ -98,13 +119,15 @@ static void origins_keep_table(lua_State *lua, struct origins_walk *walk,
         if (inner.kind == JSONSCAN_NULL && has_numbers) {
             origins_push_number(lua, origins_take(walk, &inner));
             origins_set(lua);
-            continue;
+        } else if (inner.kind == JSONSCAN_OBJECT ||
+                   inner.kind == JSONSCAN_ARRAY) {
+            if (lua_rawget(lua, -2) == LUA_TTABLE) {
+                origins_keep_table(lua, walk, &inner);
+            }
+            lua_pop(lua, 1);
+        } else {
+            origins_keep_scalar(lua, origins_take(walk, &inner));
         }
-        if ((inner.kind == JSONSCAN_OBJECT || inner.kind == JSONSCAN_ARRAY) &&
-            lua_rawget(lua, -2) == LUA_TTABLE) {
-            origins_keep_table(lua, walk, &inner);
-        }
-        lua_pop(lua, 1);
     }
 }
 
@@ -128,22 +151,40 @@ void origins_keep(lua_State *lua, const struct json_origins *origins,
     }
 }
 
-/* For a null whose entry is at the top. index: of an item, from 1. */
-static void origins_restore_null(lua_State *lua, struct datum *null,
-                                 lua_Integer index)
+/* The part of the key at this index of the stack, or NULL. */
+static struct datum *origins_find_part(lua_State *lua, int key,
+                                       const struct datum *datum)
 {
-    if (str_is_null(null->name)) {
-        lua_pushinteger(lua, index);
-    } else {
-        lua_pushlstring(lua, null->name.ptr, null->name.len);
+    lua_Integer index = lua_tointeger(lua, key);
+
+    if (lua_type(lua, key) == LUA_TSTRING) {
+        const struct datum *part = datum_find(datum, tm_check_str(lua, key));
+
+        return part == NULL ? NULL : &datum->parts[part - datum->parts];
     }
-    if (lua_rawget(lua, -2) == LUA_TNUMBER) {
-        null->kind = DATUM_FLOAT;
-        null->number = lua_tonumber(lua, -1);
-    } else if (!lua_isnil(lua, -1)) {
-        null->may_be_number = false;
+    return datum->kind == DATUM_ARRAY && index > 0 && index <= datum->count
+               ? &datum->parts[index - 1]
+               : NULL;
+}
+
+/* The stack has a key and the value of the table's entry under that key. */
+static void origins_restore_part(lua_State *lua, int table, struct datum *part)
+{
+    if (lua_istable(lua, -1)) {
+        lua_pushvalue(lua, -2);
+        lua_rawget(lua, table);
+        lua_rawgeti(lua, -2, PAIR_VALUE);
+        lua_rawgeti(lua, -3, PAIR_BRANCH);
+        if (lua_rawequal(lua, -2, -3)) {
+            part->type = (uint64_t)lua_tointeger(lua, -1);
+        }
+        lua_pop(lua, 3);
+    } else if (part->kind == DATUM_NULL && lua_isboolean(lua, -1)) {
+        part->may_be_number = false;
+    } else if (part->kind == DATUM_NULL) {
+        part->kind = DATUM_FLOAT;
+        part->number = lua_tonumber(lua, -1);
     }
-    lua_pop(lua, 1);
 }
 
 void origins_restore(lua_State *lua, struct datum *datum)
@@ -154,6 +195,7 @@ void origins_restore(lua_State *lua, struct datum *datum)
     if (!tm_host_of(lua)->schemas.has_origins) {
         return;
     }
+    luaL_checkstack(lua, 10, "a table");
     tm_push_weak_table(lua, &origins_key);
     lua_pushvalue(lua, table);
     if (lua_rawget(lua, -2) == LUA_TTABLE) {
@@ -162,9 +204,12 @@ void origins_restore(lua_State *lua, struct datum *datum)
         datum->type = (uint64_t)lua_tointeger(lua, -2);
         is_shifted = (size_t)lua_tointeger(lua, -1) != lua_rawlen(lua, table);
         lua_pop(lua, 2);
-        for (uint32_t i = 0; i < datum->count && !is_shifted; i++) {
-            if (datum->parts[i].kind == DATUM_NULL) {
-                origins_restore_null(lua, &datum->parts[i], i + 1);
+        for (lua_pushnil(lua); !is_shifted && lua_next(lua, -2) != 0;
+             lua_pop(lua, 1)) {
+            struct datum *part = origins_find_part(lua, -2, datum);
+
+            if (part != NULL) {
+                origins_restore_part(lua, table, part);
             }
         }
     }

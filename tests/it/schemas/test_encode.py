@@ -41,6 +41,8 @@ local LUA = { nan = 0 / 0, inf = -1 / 0, sum = 0.1 + 0.2, big = 2.0 ^ 53,
 local STEPS = {
   decode = function(_, record) return tm.schema.decode(record.value) end,
   part = function(_, record) return record:json "$[1]" end,
+  inner = function(value) return value.inner end,
+  edit = function(value) value.x = "AAAA" return value end,
   copy = function(value) return { x = value.x } end,
   shift = function(value) return table.remove(value, 1) and value end,
   ask = function(_, record) return tm.schema.of(record.value).message end }
@@ -257,7 +259,10 @@ AVRO_CASES = [
     (logical("date", "int"), ("1969-12-31", b"\1"), ("2026-02-30", "a date"),
      ("1970-01-01 10:00", "exactly")),
     (logical("time-millis", "int"), ("00:00:00.05", b"d"),
-     ("00:00:00.0501", "exactly")),
+     ("00:00:00.0501", "exactly"), ("10:00+02:00", "has no time zone")),
+    (logical("local-timestamp-millis", "long"), ("1970-01-01T00:00Z", b"\0"),
+     ("1970-01-01T02:00+02:00", "has no time zone")),
+    (logical("timestamp-millis", "long"), ("1970-01-01T02:00+02:00", b"\0")),
     (COLOR, ("DARK", b"\2"), ("dark", "one of RED, DARK")),
     (record(items=array(["null", record("Item", count="int")])),
      ({"items": [None, {"count": True}]},
@@ -280,6 +285,8 @@ AVRO_CASES = [
     ([record("a.Made", id="int"), record("a.Gone", id="int")],
      ({"id": 1}, "fits both a.Made and a.Gone"),
      ({"a.Gone": {"id": 1}}, b"\2\2")),
+    ([record("Card", number="int"), record("Bank", iban="int")],
+     ({"ibn": 1}, 'did you mean "iban"?')),
 ]
 
 
@@ -327,6 +334,21 @@ def test_proto3(one):
     subject.check({}, b"\2\2", message="p.B")
     subject.check({}, b"\4\2\0", message="B.C")
     subject.check({}, "unknown or ambiguous", message="C")
+
+
+def test_dates_and_times_in_protobuf(one):
+    subject = Subject(one, """syntax = "proto3";
+        import "google/type/date.proto";
+        import "google/protobuf/timestamp.proto"; message A {
+          google.type.Date day = 1; google.protobuf.Timestamp at = 2; }""",
+                      "PROTOBUF")
+    day = b"\0\n\7\x08\xea\x0f\x10\x0b\x18\5"
+    for pair in [
+            ({"day": "2026-11-05"}, day), ({"day": "2026-02-30"}, "a Date"),
+            ({"day": {"year": 2026, "month": 11, "day": 5}}, day),
+            ({"day": "2026-11-05T10:00"}, '"2026-11-25", or an object'),
+            ({"at": {}}, b"\0\x12\0"), ({"at": 7}, "with seconds and nanos")]:
+        subject.check(*pair)
 
 
 def test_proto2(one):
@@ -417,6 +439,41 @@ def test_a_registration_does_not_change_the_record_of_a_union(one):
     subject.check([{"x": 1}], b"\2\0\2\0")
     assert subject.encode(both) == both
     Subject(one, [made, gone]).check(both, b"\2\2", steps=["part"])
+
+
+def test_a_record_that_no_longer_fits_stays_in_its_branch(one):
+    paid, back = record("Paid", x="int"), record("Refunded", x="int")
+    subject = Subject(one, [paid, back])
+    subject.add([paid, record("Refunded")])
+    refund = framed(subject.id, b"\2\x0e")
+    assert subject.encode(refund) == refund
+    subject.check(refund, 'field "x": the schema has no such', version=2)
+
+
+@pytest.mark.parametrize("branches, data", [
+    (["string", "bytes"], b"\2\4\1\2"), (["null", "string", MONEY], b"\4\2{"),
+    ([COLOR, COLOR | {"name": "Shade"}], b"\2\0"), (["int", "long"], b"\2\2"),
+    ([COLOR, "string"], b"\2\6RED"),
+    ([record("R", a="string"), mapping("string")], b"\2\2\2a\2x\0"),
+    (["float", "double"], b"\0" + struct.pack("f", 0.1))])
+def test_a_decoded_value_keeps_its_branch(one, branches, data):
+    for schema, whole in [(record(x=branches), data),
+                          (array(branches), b"\2%b\0" % data)]:
+        subject = Subject(one, schema)
+        subject.check(framed(subject.id, whole), whole)
+
+
+def test_a_changed_value_chooses_its_branch_again(one):
+    subject = Subject(one, record(x=["string", "bytes"]))
+    subject.check(framed(subject.id, b"\2\2x"), b"\0\x08AAAA", steps=["edit"])
+
+
+def test_a_nested_message_keeps_its_type(one):
+    subject = Subject(one, """syntax = "proto3"; message Paid { int32 x = 1; }
+        message Refunded { int32 x = 1; } message Event { Refunded inner = 1; }
+        """, "PROTOBUF")
+    subject.check(framed(subject.id, b"\2\4\n\2\x08\7"), b"\2\2\x08\7",
+                  steps=["inner"])
 
 
 @pytest.mark.parametrize("number", [math.nan, -math.inf])

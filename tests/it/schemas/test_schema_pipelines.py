@@ -181,6 +181,32 @@ def test_keys_of_different_types_stay_apart(one, case):
     assert case.find(*keys) == ["Ada", "desk"]
 
 
+def test_types_of_one_subject_stay_apart(one, case):
+    text = """syntax = "proto3"; message X {} message Customer { int32 id = 1; }
+        message Product { int32 id = 1; }"""
+    first, second = (one.registry.register(case.name, text + more, "PROTOBUF")
+                     for more in ("", "message More {}"))
+    keys = [framed(first, b"\2\2\x08\1"), framed(second, b"\2\4\x08\1"), *(
+        framed(one.registry.register(case.name, record(name, id="int")), b"\4")
+        for name in ["Customer", "Product"])]
+    case.apply(FIND)
+    for key, name in zip(keys, ["Ada", "desk", "Bob", "lamp"], strict=True):
+        case.put(key, name, partition=0)
+    assert case.find(*keys) == ["Ada", "desk", "Bob", "lamp"]
+
+
+def test_a_key_stays_the_same_if_its_field_becomes_optional(one, case):
+    old, new = (
+        framed(one.registry.register(case.name, record("K", id=kind)), data)
+        for kind, data in [("string", b"\4c1"), (["null", "string"], b"\2\4c1")])
+    case.apply(FIND)
+    case.put(old, "old", partition=0)
+    case.put(new, "new", partition=0)
+    assert case.find(old) == ["new"]
+    case.put(new, None, partition=0)
+    assert case.find(old) == ["-"]
+
+
 def test_a_decoded_key_takes_no_more_memory_than_its_bytes(case):
     case.apply(FIND)
     case.put((case.avro("string"), "k" * 5000), "Ada")
