@@ -39,6 +39,18 @@ struct look_topic {
     struct topic_settings after; /* of cleanup */
 };
 
+/* Its stored records, by the offsets. used: NULL has none. */
+static inline int64_t plan_look_count_records(const struct look_topic *used)
+{
+    int64_t count = 0;
+
+    for (int32_t i = 0; used != NULL && i < used->topic->partitions_count;
+         i++) {
+        count += used->partitions[i].end - used->partitions[i].start;
+    }
+    return count;
+}
+
 /* A plugin that runs in this process. It must not move while it is open. */
 struct look_plugin {
     struct plugin_program *program;
@@ -273,6 +285,11 @@ bool plan_paths_is_in_source(const struct look_plugin *plugin, struct str text);
 void plan_paths_warn_of_plugin(const struct look_plugin *plugin,
                                int32_t records, struct plan_item *item,
                                struct arena *arena);
+
+/* plan_fields.c: warns of the paths of a view, a mask or a partitioner that the
+ * topic's schema lacks. */
+void plan_fields_check(const struct plan_look *look, struct plan_item *item,
+                       struct arena *arena);
 
 /* plan_errors.c: keeps the plugin's first error. reason: may be null. */
 void plan_errors_note(struct look_plugin *plugin, struct str reason);

@@ -6,6 +6,7 @@
 #include "config/plan/plan_private.h"
 #include "config/plan/plan_zeros.h"
 #include "config/settings/settings_schemas.h"
+#include "plugin/format/json_decimals.h"
 #include "plugin/lua/lexer.h"
 #include "plugin/view/topic_view_core.h"
 
@@ -16,6 +17,7 @@ struct look_path {
     struct str name;
     struct where test; /* that a record with the field passes */
     bool is_unknown;   /* in the schema of the current record */
+    const char *kind;  /* that the field needs for its range; NULL: any */
 };
 
 /* The masks of an item, for the schemas of its records. */
@@ -32,16 +34,46 @@ static void paths_free_masks(struct arena_cleanup *cleanup)
     masker_fini(&container_of(cleanup, struct look_masks, cleanup)->masker);
 }
 
+/* conditions: stay for as long as the arena. */
+static void paths_add_all(struct look_paths *paths, const char *owner,
+                          const struct condition *conditions, size_t count,
+                          struct arena *arena)
+{
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
+        (struct look_path){.owner = owner,
+                           .name = conditions->field,
+                           .test = where_compile(conditions, count, arena)};
+}
+
 static void paths_add(struct look_paths *paths, const char *owner,
                       const struct condition *condition, struct arena *arena)
 {
     struct condition *copy = ARENA_NEW(arena, struct condition);
 
     *copy = *condition;
-    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
-        (struct look_path){.owner = owner,
-                           .name = copy->field,
-                           .test = where_compile(copy, 1, arena)};
+    paths_add_all(paths, owner, copy, 1, arena);
+}
+
+/* A range of texts matches no number, and a range of numbers no text or object.
+ * A text such as "12.50" fits both texts and decimals. */
+static void paths_add_range(struct look_paths *paths,
+                            const struct condition *range, struct arena *arena)
+{
+    struct condition_value bound =
+        str_is_null(range->min.text) ? range->max : range->min;
+    bool is_text = bound.kind == JSONSCAN_TEXT;
+
+    if (range->place == CONDITION_JSON && !str_is_null(bound.text) &&
+        condition_as_number(bound).kind == bound.kind) {
+        paths_add(paths, "where",
+                  &(struct condition){
+                      .field = range->field,
+                      .place = range->place,
+                      .name = range->name,
+                      .min = {bound.kind, str_of(is_text ? "" : "-1e999")}},
+                  arena);
+        paths->items[paths->count - 1].kind = is_text ? "a text" : "a number";
+    }
 }
 
 static void paths_add_view(struct look_paths *paths,
@@ -57,6 +89,7 @@ static void paths_add_view(struct look_paths *paths,
                                           .name = at->name,
                                           .must_exist = true},
                       arena);
+            paths_add_range(paths, at, arena);
         }
     }
     for (size_t i = 0; i < view->select.count; i++) {
@@ -71,8 +104,26 @@ static void paths_add_view(struct look_paths *paths,
     }
 }
 
-/* A masked path leads through arrays, so only its last name is looked for.
- * Stored records may lack a path that is masked already. */
+/* A masked path leads through arrays, so each of its names is looked for in the
+ * whole value. quoted: the path as JSON. */
+static void paths_add_mask(struct look_paths *paths, const char *owner,
+                           struct str quoted, struct arena *arena)
+{
+    struct condition *names =
+        arena_array(arena, WHERE_CONDITIONS_MAX, sizeof(*names));
+    struct str path = str_sub(quoted.ptr + 1, quoted.len - 2);
+    size_t count = 0;
+
+    while (!str_is_null(quoted) && count < WHERE_CONDITIONS_MAX) {
+        names[count++] =
+            (struct condition){.field = path,
+                               .place = CONDITION_VALUE,
+                               .contains = format_path_next(&quoted)};
+    }
+    paths_add_all(paths, owner, names, count, arena);
+}
+
+/* Stored records may lack a path that is masked already. */
 static void paths_add_masks(struct look_paths *paths,
                             const struct plan_plugin *pair, struct str option,
                             struct arena *arena)
@@ -92,16 +143,10 @@ static void paths_add_masks(struct look_paths *paths,
            paths->count < PATH_COUNT_MAX) {
         struct str quoted =
             arena_printf(arena, "\"%.*s\"", STR_ARG(value.text));
-        const char *dot = strrchr(quoted.ptr, '.');
 
         if (value.kind == JSONSCAN_TEXT && !value.is_escaped &&
             memmem(stored.ptr, stored.len, quoted.ptr, quoted.len) == NULL) {
-            paths_add(paths, pair->wanted->spec.plugin.ptr,
-                      &(struct condition){
-                          .field = value.text,
-                          .place = CONDITION_VALUE,
-                          .contains = dot == NULL ? quoted : str_of(dot + 1)},
-                      arena);
+            paths_add_mask(paths, pair->wanted->spec.plugin.ptr, quoted, arena);
         }
     }
 }
@@ -169,15 +214,23 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
     record_iter_init(&iter, header, payload);
     while (paths->count + paths->masks->rules.count > 0 &&
            record_iter_next(&iter, &record)) {
+        const struct registry_schema *schema =
+            decoder_find(decoder, record.value);
+        struct json_decimals decimals = {0};
         struct arena arena = {0};
         size_t kept = 0;
+        struct why why;
 
         paths_find_in_schema(paths, decoder, record.value);
-        record.value = decoder_read(decoder, record.value, &arena);
+        if (schema != NULL) { /* a value that does not fit keeps its bytes */
+            (void)!decoder_json_marked(schema, record.value, &arena,
+                                       &record.value, &decimals, &why);
+        }
         for (size_t i = 0; i < paths->count; i++) {
             paths->items[kept] = paths->items[i];
             kept += paths->items[kept].is_unknown ||
-                    !where_matches(&paths->items[kept].test, &record, &nobody);
+                    !where_matches_decoded(&paths->items[kept].test, &record,
+                                           &decimals, &nobody);
         }
         paths->count = kept;
         arena_reset(&arena);
@@ -229,16 +282,28 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
                      struct plan_item *item, struct arena *arena)
 {
     for (size_t i = 0; records > 0 && i < paths->count; i++) {
-        if (paths_is_planned(paths->look, paths->items[i].name, arena)) {
+        const struct look_path *at = &paths->items[i];
+        const char *plural = records == 1 ? "" : "s";
+
+        if (paths_is_planned(paths->look, at->name, arena)) {
             continue;
         }
-        plan_warn(arena, item,
-                  arena_printf(arena,
-                               "%s names \"%.*s\", which is in 0 of the last "
-                               "%d record%s: check the spelling",
-                               paths->items[i].owner,
-                               STR_ARG(paths->items[i].name), records,
-                               records == 1 ? "" : "s"));
+        if (at->kind == NULL) {
+            plan_warn(arena, item,
+                      arena_printf(arena,
+                                   "%s names \"%.*s\", which is in 0 of the "
+                                   "last %d record%s: check the spelling",
+                                   at->owner, STR_ARG(at->name), records,
+                                   plural));
+        } else if (i == 0 || !str_eq(at[-1].name, at->name)) {
+            plan_warn(arena, item,
+                      arena_printf(arena,
+                                   "the range of \"%.*s\" needs %s, which it "
+                                   "is in 0 of the last %d record%s: `tidemark "
+                                   "consume --decode` shows its form",
+                                   STR_ARG(at->name), at->kind, records,
+                                   plural));
+        }
     }
 }
 

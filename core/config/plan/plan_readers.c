@@ -100,8 +100,9 @@ static void readers_check(struct readers *r, struct str reader,
     }
 }
 
-/* The plugin's paths, without those that its mask follows to a new name. Tells
- * of these names, and of new zeros. */
+/* The plugin's paths, without those that its mask follows to a new name, and
+ * with the other names of a field that it loses. Tells of new names and zeros.
+ */
 static struct script_paths readers_follow(struct readers *r,
                                           const struct settings_plugin *plugin)
 {
@@ -125,6 +126,9 @@ static struct script_paths readers_follow(struct readers *r,
             if (str_eq(paths.items[j], rule->path)) {
                 paths.items[j] = paths.items[--paths.count];
             }
+        }
+        for (size_t j = 1; !after.is_field && j < before.count; j++) {
+            script_paths_add(&paths, before.paths[j], r->arena);
         }
     }
     return paths;

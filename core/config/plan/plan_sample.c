@@ -54,6 +54,7 @@ struct look_sample plan_sample_begin(const struct plan_look *look,
     struct look_sample sample = {
         .look = look,
         .used = used,
+        .records = plan_look_count_records(used),
         .codec_place = -1,
         .context = {.topic = used->topic->name,
                     .client_id = STR_LIT("tidemark"),
@@ -63,9 +64,6 @@ struct look_sample plan_sample_begin(const struct plan_look *look,
                     .is_idempotent = true,
                     .decoder = plan_look_decoder(look, used->topic->name)}};
 
-    for (int32_t i = 0; i < used->topic->partitions_count; i++) {
-        sample.records += used->partitions[i].end - used->partitions[i].start;
-    }
     /* The log lines of the plugins would flood the plan. */
     trace_level_set(TRACE_ERROR);
     return sample;

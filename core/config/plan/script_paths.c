@@ -183,6 +183,8 @@ static void script_scan_file(struct script_scan *scan, struct str source)
         if (lexer_is_word(&before, "local")) {
             local = at;
             (void)map_remove(&scan->tables, at.text);
+        } else if (lexer_is_word(&at, "lookup")) {
+            local.line = 0; /* the variable gets a row, not the key */
         }
         path = script_read(scan, at);
         if (!str_is_null(path) && local.line == at.line) {

@@ -208,6 +208,21 @@ def test_a_removed_field_of_a_lookup_is_named(site):
     assert 'of the pipeline p reads "a", which version 2' in warning
 
 
+def test_the_fields_of_a_row_do_not_belong_to_its_key(site):
+    config = """{ out = {}, u = { config = { ['cleanup.policy'] = 'compact' } } }
+    schemas = { ['t-value'] = { type = 'json', compatibility = 'none',
+      schema = '{"properties":{%s}}' } }
+    pipelines = { p = { from = 't', to = 'out', lookup = 'u', processor = inline
+      [[return { api = 1, on_record = function(record)
+        local row = tm.schema.decode(tm.lookup("u", record:json("b")))
+        print(row.name) end }]] } }
+    """
+    site.declare(config % '"b":{}')
+    site.apply()
+    warning, = plan(site, config % "")[2]
+    assert 'of the pipeline p reads "b", which version 2' in warning
+
+
 def test_the_slips_of_a_new_topic_are_named(site):
     def warned(topic, more=""):
         return "".join(plan(site, f"{{ u = {{ {topic} }} }} {more}")[2])

@@ -194,6 +194,26 @@ def test_a_path_follows_protobuf_numbers(one, topic, path):
         head + field(1, b"***") + field(2, b"Ulm") for head in heads)]
 
 
+def test_a_path_leads_into_each_member_of_a_oneof(one, topic):
+    head = proto(one, topic, """message O { string number = 1;
+        oneof payment { Card card = 2; Bank bank = 3; bytes note = 4;
+                        Card gift = 5; } }
+      message Card { string number = 1; } message Bank { string iban = 1; }""")
+    order = head + field(1, b"7")
+    told = plan(one, f"""topics = {{ {topic} = {{
+      serializers = {{ {redact("payment.number")} }} }} }}""")
+    assert told.count("also hides") == 2 and "warning" not in told
+    assert '"card.number"' in told and '"gift.number"' in told
+    one.op.run("apply", "--yes")
+    send(one, topic, *(order + field(n, field(1, b"x")) for n in (2, 3, 4, 5)))
+    assert values(one, topic) == [
+        order + field(number, field(1, text))
+        for number, text in [(2, b"***"), (3, b"x"), (4, b"x"), (5, b"***")]]
+    one.declare(topic, redact("payment.gift.number"))
+    assert [b"***" in value for value in values(one, topic)] == [
+        False, False, False, True]
+
+
 def test_a_message_that_is_renamed_and_moved(one, topic):
     proto(one, topic, "message A { string email = 1; }")
     heads = [proto(one, topic, text)[:5] + indexes for text, indexes in (
@@ -282,6 +302,20 @@ def test_standard_types(one, topic, tmp_path):
     assert value_of(third) == money + field(1, field(1, b"\0")) + field(2)
 
 
+def test_a_path_into_a_variant_withholds(one, topic):
+    schema = record("A", data=record("Variant", metadata="bytes", value="bytes")
+                    | {"logicalType": "variant"})
+    head = proto(one, topic, """import "confluent/type/variant.proto";
+      message M { confluent.type.Variant data = 1; }""")
+    one.declare(topic, redact("data.email"))
+    send(one, topic, head + field(1, field(1, b"email"), field(2, b"secret")),
+         avro(one, topic, schema,
+              {"data": {"metadata": b"email", "value": b"secret"}}))
+    assert withheld(one, topic) == [True, True]
+    one.declare(topic, redact("data"))
+    assert not any(b"secret" in value for value in values(one, topic))
+
+
 def test_the_zero_of_a_recursive_type_ends(one, topic):
     one.declare(topic, redact("next"))
     send(one, topic, avro(one, topic, record("N", next=["N", "int"]),
@@ -342,6 +376,15 @@ def test_a_topic_without_decoding_withholds(one, topic):
     first, second = one.consume(topic)
     assert first["value"] is None and "tidemark.decode=false" in str(first)
     assert value_of(second) == wanted
+
+
+def test_avro_that_looks_like_a_json_number_is_withheld(one, topic):
+    # The length of 26 digits is the character "4", and that of 16 is a blank.
+    of_json = one.registry.register(f"{topic}-value", {}, "JSON")
+    one.declare(topic, redact("account"))
+    send(one, topic, framed(99999, b"4" + b"1" * 26),
+         framed(of_json, b" " + CARD.encode()), framed(of_json, b"7"), b"7")
+    assert withheld(one, topic) == [True, True, False, False]
 
 
 def withheld(one, topic):
@@ -488,6 +531,62 @@ def test_the_plan_names_zeros_and_other_names(one, topic):
     assert 'also hides "card" under the name "pan"' in told
     assert '"tip" cannot be null, so redact makes it false' in told
     assert told.count("cannot be null") == 1 and "warning" not in told
+    one.op.run("apply", "--yes")
+    assert 'hides "pan", which version 3 does not have' in plan(
+        one, config(record(topic, digits="string", tip="boolean", **same)))
+
+
+SHOPS = {
+    "AVRO": record("O", email="string", home=record("H", city="string"),
+                   tags={"type": "map", "values": "string"}),
+    "PROTOBUF": """syntax = "proto3"; message H { string city = 1; }
+      message O { string email = 1; H home = 2; map<string, H> tags = 3; }""",
+    "JSON": {"properties": {"email": {}, "tags": {},
+                            "home": {"properties": {"city": {}}}}}}
+
+
+@pytest.mark.parametrize("kind", SHOPS)
+def test_the_plan_checks_an_empty_topic_by_its_schema(one, topic, kind):
+    def config(email, city, *more):
+        return f"""topics = {{ {topic} = {{
+            partitioner = {{ "by-field", field = "home.{city}" }},
+            serializers = {{ {redact(email, "tags.any", *more)} }} }} }}
+          views = {{ v{topic} = {{ from = "{topic}", select = {{ "{email}" }},
+            where = {{ ["value.home.{city}"] = "Ulm" }} }} }}"""
+
+    one.registry.register(f"{topic}-value", SHOPS[kind], kind)
+    assert "warning" not in plan(one, config("email", "city"))
+    told = plan(one, config("emial", "ctiy", "password"))
+    for owner in "redact", "select":
+        assert (f'{owner} names "emial", but {topic}-value has no field "emial"'
+                ' there: did you mean "email"?') in told
+    assert 'by-field names "home.ctiy"' in told
+    assert 'where names "home.ctiy"' in told
+    assert ('names "password"' in told) == (kind != "JSON")
+
+
+def test_the_plan_finds_a_typo_in_the_middle_of_a_json_path(one, topic):
+    one.declare(topic, "")
+    send(one, topic, b'{"user":{"homes":[{"street":"Main 1"}]}}')
+    told = plan(one, f"""topics = {{ {topic} = {{ serializers = {{
+      {redact("user.homes.street", "user.hmoes.street")} }} }} }}""")
+    assert told.count("warning:") == 1
+    assert '"user.hmoes.street", which is in 0' in told
+
+
+def test_the_plan_warns_of_a_range_of_another_type(one, topic):
+    schema = record("O", at=logical("timestamp-millis", "long"), day="string",
+                    due=logical("decimal", "bytes", precision=9, scale=2))
+    one.declare(topic, "")
+    send(one, topic, avro(one, topic, schema, {
+        "at": 7, "day": "2026-11-25", "due": decimal.Decimal(5)}))
+    for path, bound, wanted in [
+            ("at", '"2026-11-25"', "needs a text"), ("day", 7, "needs a number"),
+            ("no", 7, "check the spelling"), ("at", 9, ""), ("due", 9, ""),
+            ("due", '"9"', ""), ("day", '"2027-01-01"', "")]:
+        told = plan(one, f"""views = {{ v{topic} = {{ from = "{topic}",
+          where = {{ ["value.{path}"] = {{ min = {bound} }} }} }} }}""")
+        assert told.count("warning:") == bool(wanted) and wanted in told
 
 
 def test_the_plan_tries_the_schemas_of_the_records(one, topic):
