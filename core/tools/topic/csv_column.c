@@ -129,7 +129,8 @@ static const char *column_to_number(const struct csv_column *column,
     if (number.is_code && field->type == CSV_UNTYPED) {
         return "would lose characters as a number";
     }
-    if (number.may_be_thousands && number.mark != column_decimal_mark(column)) {
+    if (number.may_be_thousands &&
+        (field->is_integer || number.mark != column_decimal_mark(column))) {
         return "could have a decimal mark or a thousands separator";
     }
     text = arena_raw(arena, number.digits.len + 2);

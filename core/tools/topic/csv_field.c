@@ -2,6 +2,7 @@
 #include "tools/topic/csv_field.h"
 
 #include "base/csv.h"
+#include "plugin/format/protobuf_standard_core.h"
 
 /* Whether a field suits a column better than the best field so far. */
 static bool field_is_better(struct str name, struct str column,
@@ -28,6 +29,9 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind <= AVRO_DOUBLE || type->logical == AVRO_DECIMAL) {
         struct str name = type->logical_name;
 
+        field->is_integer =
+            (type->kind == AVRO_INT || type->kind == AVRO_LONG) &&
+            (field->type == CSV_UNTYPED || field->is_integer);
         field_allow(field, CSV_NUMBER);
         field->is_time = name.len > 0 && type->logical == AVRO_PLAIN;
         field->is_date = field->is_time &&
@@ -36,6 +40,7 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind == AVRO_RECORD || type->kind >= AVRO_ARRAY) {
         field_allow(field, CSV_NESTED);
         field->avro = type->kind == AVRO_RECORD ? type : field->avro;
+        field->is_closed |= type->kind == AVRO_RECORD;
     } else {
         field_allow(field, CSV_TEXT);
     }
@@ -58,6 +63,7 @@ struct csv_field csv_field_of_protobuf(const struct protobuf_type *message)
 {
     return (struct csv_field){.type = CSV_NESTED,
                               .is_binary = true,
+                              .is_closed = true,
                               .is_nullable = true,
                               .protobuf = message};
 }
@@ -68,11 +74,17 @@ static struct csv_field field_of_protobuf(const struct protobuf_field *in)
 
     if (in->is_repeated || in->kind == PROTOBUF_MESSAGE) {
         field = csv_field_of_protobuf(in->is_repeated ? NULL : in->type);
+        if (protobuf_is_decimal(field.protobuf)) {
+            field.type = CSV_NUMBER;
+        }
     } else if (in->kind == PROTOBUF_BOOL) {
         field.type = CSV_BOOL;
     } else if (in->kind == PROTOBUF_STRING || in->kind == PROTOBUF_BYTES ||
                in->kind == PROTOBUF_ENUM) {
         field.type = CSV_TEXT;
+    } else {
+        field.is_integer =
+            in->kind != PROTOBUF_FLOAT && in->kind != PROTOBUF_DOUBLE;
     }
     return field;
 }
@@ -99,6 +111,8 @@ static void field_allow_types(struct csv_field *field,
                  {"object", CSV_NESTED},  {"array", CSV_NESTED}};
     const struct jsontree *given = jsontree_member(schema, "type");
     const struct jsontree *choice = jsontree_member(schema, "enum")->first;
+    const struct jsontree *others =
+        jsontree_member(schema, "additionalProperties");
 
     for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
         if (field_lists(given, str_of(types[i].word))) {
@@ -112,6 +126,9 @@ static void field_allow_types(struct csv_field *field,
         field_allow(field, CSV_NESTED);
         field->json = schema;
     }
+    field->is_integer |= field_lists(given, STR_LIT("integer")) &&
+                         !field_lists(given, STR_LIT("number"));
+    field->is_closed |= others->kind == JSONTREE_BOOL && others->whole == 0;
     field->is_nullable |= field_lists(given, STR_LIT("null"));
 }
 

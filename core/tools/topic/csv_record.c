@@ -21,6 +21,13 @@ static bool record_is_path(struct str title)
     return dots > 0;
 }
 
+/* Whether the title is a path in this record, and not the name of one field. */
+static bool record_is_split(const struct csv_field *record, struct str title)
+{
+    return record_is_path(title) &&
+           !str_eq(csv_field_find(record, title).name, title);
+}
+
 static struct csv_member *record_find_or_add(struct csv_record *record,
                                              struct csv_member *parent,
                                              struct str name)
@@ -47,8 +54,7 @@ static enum err record_place(struct csv_record *record, struct csv_member *at,
 {
     struct str path = column->title;
 
-    if (!record_is_path(path) ||
-        str_eq(csv_field_find(&at->field, path).name, path)) {
+    if (!record_is_split(&at->field, path)) {
         at = record_find_or_add(record, at, path);
         path = STR_NULL;
     }
@@ -115,16 +121,17 @@ static enum err record_lay_out_key(struct csv_record *record,
     return err;
 }
 
-/* A key's column is also in the value, unless the value's schema lacks it. */
+/* A key's column is also in the value, unless the value's schema forbids it. */
 static bool record_is_in_value(const struct csv_record *record,
                                const struct csv_column *column)
 {
     const struct csv_field *value = &record->value.field;
     struct str path = column->title;
+    struct str name =
+        record_is_split(value, path) ? format_path_next(&path) : path;
 
-    return path.len > 0 &&
-           (!column->is_key || value->type == CSV_UNTYPED ||
-            !str_is_null(csv_field_find(value, format_path_next(&path)).name));
+    return name.len > 0 && (!column->is_key || !value->is_closed ||
+                            !str_is_null(csv_field_find(value, name).name));
 }
 
 enum err csv_record_lay_out(struct csv_record *record, struct csv_table *table,

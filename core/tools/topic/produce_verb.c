@@ -234,6 +234,13 @@ static enum err produce_lines(struct produce_job *job, struct why *why)
     if (!err) {
         err = sender_flush(job->sender, why);
     }
+    if (!err && job->refused > 0 && sender_totals(job->sender).records == 0) {
+        return why_set(
+            why, ERR_INVALID_RECORD, "nothing was written%s",
+            job->csv.input != NULL && job->csv.record.key_count == 0
+                ? "; if the topic needs keys, add --key-column COLUMN"
+                : "");
+    }
     if (!err && job->refused > 0) {
         return why_set(why, ERR_INVALID_RECORD,
                        "the other lines up to %" PRId64

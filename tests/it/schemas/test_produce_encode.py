@@ -18,7 +18,7 @@ import secure
 from commands import command
 from formats import compile_proto, message_class
 from proxy import Cut, Proxy
-from registries import record, serving_registry
+from registries import decoded, record, serving_registry
 
 pytestmark = pytest.mark.ours
 
@@ -132,6 +132,55 @@ def test_cells_fill_logical_types(site):
     assert read(site, "bills") == [{
         "day": datetime.date(2026, 1, 2),
         "due": decimal.Decimal("12345678901234567890.10")}]
+
+
+def test_cells_fill_standard_types(site):
+    site.registry.register("prices-value", """syntax = "proto3";
+        import "confluent/type/decimal.proto"; import "google/type/date.proto";
+        message P { confluent.type.Decimal due = 1; google.type.Date day = 2; }
+        """, "PROTOBUF")
+    assert "thousands" in encode(site, "prices", "--csv", code=1,
+                                 data="due;day\n980;\n1.250;\n")
+    encode(site, "prices", "--csv", data="due;day\n12,50;2026-01-02\n")
+    assert decoded(site, "prices") == [
+        {"due": "12.50", "day": {"year": 2026, "month": 1, "day": 2}}]
+
+
+@pytest.mark.parametrize("kind, schema", [
+    ("AVRO", record(n="int", x="double")),
+    ("PROTOBUF", 'syntax = "proto3"; message M { int32 n = 1; double x = 2; }'),
+    ("JSON", {"properties": {"n": {"type": "integer"},
+                             "x": {"type": "number"}}})])
+def test_thousands_do_not_become_a_small_integer(site, kind, schema):
+    topic = "thousands" + kind
+    site.registry.register(f"{topic}-value", schema, kind)
+    for rows in "n\tx\n2.000\t1\n", "n;x\n2,000;1\n":
+        assert "thousands" in encode(site, topic, "--csv", data=rows, code=1)
+    encode(site, topic, "--csv", data="n\tx\n2\t2.500\n")
+    assert decoded(site, topic) == [{"n": 2, "x": 2.5}]
+
+
+@pytest.mark.parametrize("topic, kind, schema, wanted", [
+    ("has", "AVRO", record(cust_no="string", city="string"), "cust_no"),
+    ("lacks", "AVRO", record(city="string"), None),
+    ("map", "AVRO", {"type": "map", "values": "string"}, "Cust. No"),
+    ("open", "JSON", {"properties": {"city": {}}}, "Cust. No"),
+    ("closed", "JSON",
+     {"properties": {"city": {}}, "additionalProperties": False}, None)])
+def test_a_key_column_stays_in_the_value_if_it_may(site, topic, kind, schema,
+                                                   wanted):
+    site.registry.register(f"{topic}-value", schema, kind)
+    encode(site, topic, "--csv", "--key-column", "Cust. No",
+           data="Cust. No,city\nc17,Ulm\n")
+    assert decoded(site, topic) == [
+        {"city": "Ulm"} | ({wanted: "c17"} if wanted else {})]
+
+
+def test_rows_for_a_compacted_topic_name_the_key_column(site):
+    site.registry.register("table-value", SMALL)
+    site.run("topic", "create", "table", "--config", "cleanup.policy=compact")
+    assert "nothing was written; if the topic needs keys, add --key-column" in (
+        encode(site, "table", "--csv", data="n\n1\n2\n", code=1))
 
 
 @pytest.mark.parametrize("topic, schema, key, typed", [
