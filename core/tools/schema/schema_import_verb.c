@@ -364,8 +364,6 @@ static void import_ignore_level(struct import *im, struct str subject)
 static void import_copy_config(struct import *im,
                                const struct source_subject *subject)
 {
-    struct str level =
-        subject->level.len > 0 ? subject->level : im->source.subjects[0].level;
     bool is_stored = false;
 
     /* One request for each member, so that the registry refuses rules and
@@ -374,11 +372,12 @@ static void import_copy_config(struct import *im,
          at = at->next) {
         is_stored |= import_put(
             im, "/config/", subject->name,
-            JSON_GROUP(JSON_TEXT("compatibility", level),
+            JSON_GROUP(JSON_IF(subject->level.len > 0,
+                               JSON_TEXT("compatibility", subject->level)),
                        JSON_IF(!str_eq(at->name, STR_LIT("compatibility")),
                                JSON_TREE(at->name, at))));
     }
-    im->levels += is_stored;
+    im->levels += is_stored && subject->level.len > 0;
 }
 
 static void import_copy_settings(struct import *im,
@@ -408,6 +407,16 @@ static void import_warn(const struct import *im)
         print_warning(
             "the default mode is now READONLY, as in the source: producers can "
             "add versions after a PUT of READWRITE to /mode");
+    }
+    if (im->search.reach > 0 && im->failed == 0) {
+        print_warning(
+            arena_printf(im->arena,
+                         "the source's lists look incomplete, so a schema is "
+                         "missing if its id is more than %" PRId64
+                         " from all others: compare the number of subjects "
+                         "with the source, or raise its limit for lists",
+                         im->search.reach)
+                .ptr);
     }
     if (im->conflicts > 0) {
         print_warning(

@@ -176,6 +176,9 @@ static void search_take_ids(struct schema_search *search)
             const struct jsontree *uses = search_get(
                 search, JSONTREE_ARRAY, entry->id, "/versions?deleted=true");
 
+            if (search->source->remote.result == REMOTE_REFUSED) {
+                search->uses_refusal = search->source->remote.problem;
+            }
             search->has_uses |= uses->first != NULL;
             search_follow(search, uses);
             search_take_versions(search);
@@ -238,7 +241,10 @@ void schema_search_run(struct schema_search *search,
     } else if (!search->has_uses && source->may_hide) {
         search_fail(search,
                     "it does not name the subjects of an id: " LISTS_HINT);
+    } else if (search->has_uses && search->uses_refusal != NULL) {
+        search_fail(search, search->uses_refusal);
     }
+    search->reach = search_is_unsure(search) ? search_reach(search) : 0;
     for (size_t i = 0; i < search->found_count; i++) {
         if (!search->found[i]->has_version) {
             *ARRAY_PUSH_LEAN(source->arena, search->strays,

@@ -21,6 +21,7 @@ struct schema_search {
     size_t stray_count;
     int64_t highest_id; /* that exists */
     int64_t last_id;    /* the cluster must reserve all ids up to this one */
+    int64_t reach; /* of the search, if unlisted ids may lie beyond; or 0 */
 
     struct schema_source *source; /* private from here on */
     struct map by_id;             /* also has the missing ids */
@@ -29,9 +30,10 @@ struct schema_search {
     size_t versions_taken;
     size_t ids_taken;
     size_t probes;
-    int64_t max_id;       /* as the source states it; 0: it does not */
-    bool trusts_refusals; /* a refused id exists */
-    bool has_uses;        /* the source has listed the versions of an id */
+    const char *uses_refusal; /* of a request for an id's versions, or NULL */
+    int64_t max_id;           /* as the source states it; 0: it does not */
+    bool trusts_refusals;     /* a refused id exists */
+    bool has_uses;            /* the source has listed the versions of an id */
     bool has_failed;
 };
 

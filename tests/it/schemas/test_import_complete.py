@@ -64,9 +64,26 @@ def test_cut_lists_are_completed_by_ids(site):
     assert row == {"subjects": 9, "copied": 15, "present": 0, "failed": 0,
                    "highest_id": 5000, "reserved": 0, "levels": 1,
                    "ignored_levels": 9}
-    assert "warning" not in told
+    assert told.count("warning") == 1 and "more than 250 from" in told
     assert_same(site, source)
     assert next_id(site) == 105_001
+
+
+def test_a_refused_list_of_an_ids_subjects_is_reported(site):
+    source = Apicurio([1, 2, 3, 4], limit=3)
+    source.add("twin", 2)
+    source.before = {"/schemas/ids/2/versions": 403}.get
+    row, told = counts(site, source, code=1)
+    assert row["copied"] == 4 and "403" in told
+
+
+def test_a_subject_without_a_level_gets_none(site):
+    source = Confluent([1])
+    source.before = {"/config/s1": {"normalize": True}}.get
+    assert counts(site, source)[0]["levels"] == 1
+    site.registry.call("PUT", "/config", {"compatibility": "NONE"})
+    assert site.registry.get("/config/s1") == {"compatibilityLevel": "NONE",
+                                               "normalize": True}
 
 
 def test_pages_are_read_and_wide_gaps_cost_few_requests(site):
@@ -85,7 +102,7 @@ def test_pages_are_read_and_wide_gaps_cost_few_requests(site):
 @pytest.mark.timeout(1100)
 def test_ten_thousand_subjects(site):
     source = Apicurio([*range(1, 1001), *range(2001, 11_001)])
-    assert "warning" not in run_long(site, source, code=0)
+    assert "more than 10000 from" in run_long(site, source, code=0)
     assert_same(site, source)
     assert source.requests < 90_000
 
@@ -119,7 +136,7 @@ def test_ids_without_a_subject_are_reserved_until_they_get_one(site):
     source.add("b", 50)
     assert counts(site, source)[0]["copied"] == 2
     del source.subjects["a"]  # the cluster has its id now
-    assert counts(site, source)[1] == ""
+    assert counts(site, source)[0]["failed"] == 0
 
 
 def test_items_that_the_login_may_not_read_are_reported(site):
