@@ -179,6 +179,14 @@ def test_forms_with_other_indexes_get_two_ids(api, compiled, order, more,
                     sent)["id"] != number
 
 
+@pytest.mark.parametrize("count,ids", [(400, 1), (500, 2)])
+def test_a_very_large_file_is_not_parsed_for_a_comparison(api, compiled, count,
+                                                          ids):
+    text = user("(personal) = true") + "message Large { %s }" % "".join(
+        f"int32 {'f' * 400}{n} = {n};" for n in range(1, count))
+    assert len({add(api, text), add(api, compiled(text))}) == ids
+
+
 def test_a_schema_whose_reference_is_deleted_is_not_reused(api, compiled):
     text = user("(personal) = true", "Gone")
     api.register("copy", MARKS, "PROTOBUF")

@@ -108,6 +108,8 @@ def test_a_writer_cannot_use_the_optional_parts_of_settings(shop):
     shop.add_user("parts", "--write", "parts")
     user = Client(shop, "parts")
     user.call("PUT", "/config/parts-key", {"normalize": True}, 40301)
+    user.call("PUT", "/config/parts-key",
+              {"compatibility": "BACKWARD", "normalize": True}, 40301)
     user.call("DELETE", "/mode?recursive=true", code=40301)
 
 

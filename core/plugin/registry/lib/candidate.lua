@@ -22,6 +22,8 @@ local candidate = {}
 local PROBLEMS_MAX = 50
 -- To bound its time, a search for an equal schema gives up after this many others, or this many bytes of their forms.
 local SEARCH_SCHEMAS_MAX, SEARCH_BYTES_MAX = 32, 64 << 10
+-- It skips a larger form, because parsing that too could take all the time of the request.
+local SEARCH_FORM_BYTES_MAX = 192 << 10
 
 ---Finds the versions that the body's references name.
 ---@param given any
@@ -131,7 +133,7 @@ function candidate.find_equal(new, choose, leeway)
     for i = #ids, 1, -1 do
         local chosen = bytes < SEARCH_BYTES_MAX and choose(ids[i])
         local old = chosen and store.schema(ids[i])
-        if old then
+        if old and #old.form <= SEARCH_FORM_BYTES_MAX then
             new.imported[old.id] = new.imported[old.id] or parse(new, old)
             if format.equals(new.parsed, new.imported[old.id], normalizes) then
                 local is_moved, confusion = candidate.compare_indexes(new, old)

@@ -84,7 +84,8 @@ end
 local function set(setting, request, subject, value)
     if setting == MODE then
         store.need("alter", subject.name)
-    elseif value == settings.level(subject.name) and subject.name ~= store.DEFAULTS then
+    elseif value == settings.level(subject.name) and subject.name ~= store.DEFAULTS
+        and subject.normalize == store.subject(subject.name).normalize then
         store.need("write", subject.name) -- kafkajs does this after each first registration
     else
         settings.permit(request, "alter")
