@@ -159,16 +159,17 @@ static struct apply_link *apply_link_topics(const struct plan *plan)
     struct map last = {0};
 
     for (size_t i = 0; i < plan->count; i++) {
-        struct apply_link *before =
-            map_put(&last, apply_family(&plan->items[i]), &links[i]);
+        struct apply_link *before;
 
         links[i].item = &plan->items[i];
+        if (plan->items[i].resource == RESOURCE_PIPELINE) {
+            map_fini(&last); /* it overtakes no step, and none overtakes it */
+            continue;
+        }
+        before = map_put(&last, apply_family(&plan->items[i]), &links[i]);
         if (before != NULL) {
             before->next = &links[i];
             links[i].is_follower = true;
-        }
-        if (plan->items[i].resource == RESOURCE_PIPELINE) {
-            map_fini(&last); /* no later step may overtake it */
         }
     }
     map_fini(&last);

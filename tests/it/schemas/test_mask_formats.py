@@ -439,8 +439,7 @@ def test_a_pipeline_passes_on_the_trust_in_ids(one, topic, decodes):
     one.op.apply(f"""topics = {{ to{topic} = {masked},
         ["p{topic}.dlq"] = {{ serializers = {{ {redact("card")} }} }},
         {topic} = {{
-          config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}""")
-    one.op.apply(f"""
+          config = {{ ["tidemark.decode"] = {json.dumps(decodes)} }} }} }}
       pipelines = {{ p{topic} = {{ from = "{topic}", to = "to{topic}",
         processor = {{ "first", on_error = "dead_letter" }} }} }}""")
     send(one, topic, one.pay, one.pay)
