@@ -209,7 +209,8 @@ def test_a_removed_field_of_a_lookup_is_named(site):
 
 
 def test_the_fields_of_a_row_do_not_belong_to_its_key(site):
-    config = """{ out = {}, u = { config = { ['cleanup.policy'] = 'compact' } } }
+    config = """{ out = {},
+      u = { config = { ['cleanup.policy'] = 'compact' } } }
     schemas = { ['t-value'] = { type = 'json', compatibility = 'none',
       schema = '{"properties":{%s}}' } }
     pipelines = { p = { from = 't', to = 'out', lookup = 'u', processor = inline

@@ -580,8 +580,8 @@ def test_the_plan_warns_of_a_range_of_another_type(one, topic):
     send(one, topic, avro(one, topic, schema, {
         "at": 7, "day": "2026-11-25", "due": decimal.Decimal(5)}))
     for path, bound, wanted in [
-            ("at", '"2026-11-25"', "needs a text"), ("day", 7, "needs a number"),
-            ("no", 7, "check the spelling"), ("at", 9, ""), ("due", 9, ""),
+            ("at", '"2026-11-25"', "needs a text"), ("at", 9, ""),
+            ("day", 7, "needs a number"), ("no", 7, "spelling"), ("due", 9, ""),
             ("due", '"9"', ""), ("day", '"2027-01-01"', "")]:
         told = plan(one, f"""views = {{ v{topic} = {{ from = "{topic}",
           where = {{ ["value.{path}"] = {{ min = {bound} }} }} }} }}""")

@@ -182,8 +182,8 @@ def test_forms_with_other_indexes_get_two_ids(api, compiled, order, more,
 @pytest.mark.parametrize("count,ids", [(400, 1), (500, 2)])
 def test_a_very_large_file_is_not_parsed_for_a_comparison(api, compiled, count,
                                                           ids):
-    text = user("(personal) = true") + "message Large { %s }" % "".join(
-        f"int32 {'f' * 400}{n} = {n};" for n in range(1, count))
+    fields = "".join(f"int32 {'f' * 400}{n} = {n};" for n in range(1, count))
+    text = user("(personal) = true") + f"message Large {{ {fields} }}"
     assert len({add(api, text), add(api, compiled(text))}) == ids
 
 

@@ -198,7 +198,8 @@ def test_types_of_one_subject_stay_apart(one, case):
 def test_a_key_stays_the_same_if_its_field_becomes_optional(one, case):
     old, new = (
         framed(one.registry.register(case.name, record("K", id=kind)), data)
-        for kind, data in [("string", b"\4c1"), (["null", "string"], b"\2\4c1")])
+        for kind, data in [("string", b"\4c1"),
+                           (["null", "string"], b"\2\4c1")])
     case.apply(FIND)
     case.put(old, "old", partition=0)
     case.put(new, "new", partition=0)
