@@ -16,8 +16,11 @@ struct look_path {
     const char *owner; /* "select" */
     struct str name;
     struct where test; /* that a record with the field passes */
-    bool is_unknown;   /* in the schema of the current record */
-    const char *kind;  /* that the field needs for its range; NULL: any */
+    /* The same in Avro and Protobuf, where a mask's path has other spellings.
+     */
+    struct where binary_test;
+    bool is_unknown;  /* in the schema of the current record */
+    const char *kind; /* that the field needs for its range; NULL: any */
 };
 
 /* The masks of an item, for the schemas of its records. */
@@ -34,15 +37,17 @@ static void paths_free_masks(struct arena_cleanup *cleanup)
     masker_fini(&container_of(cleanup, struct look_masks, cleanup)->masker);
 }
 
-/* conditions: stay for as long as the arena. */
+/* conditions: stay for as long as the arena. Of several, only the last one
+ * applies to Avro and Protobuf. */
 static void paths_add_all(struct look_paths *paths, const char *owner,
                           const struct condition *conditions, size_t count,
                           struct arena *arena)
 {
-    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) =
-        (struct look_path){.owner = owner,
-                           .name = conditions->field,
-                           .test = where_compile(conditions, count, arena)};
+    *ARRAY_PUSH_LEAN(arena, paths->items, paths->count) = (struct look_path){
+        .owner = owner,
+        .name = conditions->field,
+        .test = where_compile(conditions, count, arena),
+        .binary_test = where_compile(&conditions[count - 1], 1, arena)};
 }
 
 static void paths_add(struct look_paths *paths, const char *owner,
@@ -216,21 +221,25 @@ void plan_paths_find(struct look_paths *paths, const struct decoder *decoder,
            record_iter_next(&iter, &record)) {
         const struct registry_schema *schema =
             decoder_find(decoder, record.value);
+        bool is_binary = schema != NULL && schema->type != REGISTRY_JSON;
         struct json_decimals decimals = {0};
         struct arena arena = {0};
         size_t kept = 0;
         struct why why;
 
         paths_find_in_schema(paths, decoder, record.value);
-        if (schema != NULL) { /* a value that does not fit keeps its bytes */
+        if (is_binary) { /* a value that does not fit keeps its bytes */
             (void)!decoder_json_marked(schema, record.value, &arena,
                                        &record.value, &decimals, &why);
         }
         for (size_t i = 0; i < paths->count; i++) {
-            paths->items[kept] = paths->items[i];
-            kept += paths->items[kept].is_unknown ||
-                    !where_matches_decoded(&paths->items[kept].test, &record,
-                                           &decimals, &nobody);
+            const struct look_path *at = &paths->items[i];
+
+            if (at->is_unknown ||
+                !where_matches_decoded(is_binary ? &at->binary_test : &at->test,
+                                       &record, &decimals, &nobody)) {
+                paths->items[kept++] = *at;
+            }
         }
         paths->count = kept;
         arena_reset(&arena);
@@ -296,13 +305,13 @@ void plan_paths_warn(const struct look_paths *paths, int32_t records,
                                    at->owner, STR_ARG(at->name), records,
                                    plural));
         } else if (i == 0 || !str_eq(at[-1].name, at->name)) {
-            plan_warn(arena, item,
-                      arena_printf(arena,
-                                   "the range of \"%.*s\" needs %s, which it "
-                                   "is in 0 of the last %d record%s: `tidemark "
-                                   "consume --decode` shows its form",
-                                   STR_ARG(at->name), at->kind, records,
-                                   plural));
+            plan_warn(
+                arena, item,
+                arena_printf(arena,
+                             "the range of \"%.*s\" needs %s, but the field "
+                             "has another type in the last %d record%s: "
+                             "`tidemark consume --decode` shows its form",
+                             STR_ARG(at->name), at->kind, records, plural));
         }
     }
 }

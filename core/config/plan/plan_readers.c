@@ -101,7 +101,8 @@ static void readers_check(struct readers *r, struct str reader,
 }
 
 /* The plugin's paths, without those that its mask follows to a new name, and
- * with the other names of a field that it loses. Tells of new names and zeros.
+ * with the other names of a field that it gains or loses. Tells of new names
+ * and zeros.
  */
 static struct script_paths readers_follow(struct readers *r,
                                           const struct settings_plugin *plugin)
@@ -127,8 +128,12 @@ static struct script_paths readers_follow(struct readers *r,
                 paths.items[j] = paths.items[--paths.count];
             }
         }
-        for (size_t j = 1; !after.is_field && j < before.count; j++) {
-            script_paths_add(&paths, before.paths[j], r->arena);
+        if (before.is_field != after.is_field) {
+            struct mask_names names = after.is_field ? after : before;
+
+            for (size_t j = 1; j < names.count; j++) {
+                script_paths_add(&paths, names.paths[j], r->arena);
+            }
         }
     }
     return paths;

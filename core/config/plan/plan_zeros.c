@@ -3,8 +3,12 @@
 
 #include "base/array.h"
 #include "base/jsontree.h"
+#include "plugin/format/schema_cache.h"
 
-enum { ZEROS_NAMES_SHOWN = 8 }; /* for one path in one schema */
+enum {
+    ZEROS_NAMES_SHOWN = 8, /* for one path in one schema */
+    ZEROS_MESSAGES_MAX = 32,
+};
 
 void plan_zeros_add_rules(struct zeros_rules *rules,
                           const struct settings_plugin *plugin,
@@ -43,6 +47,16 @@ struct zeros_rules plan_zeros_rules_of(const struct plan_item *item,
     return rules;
 }
 
+/* The name of a top-level message, in the arena; null: there is none. */
+static struct str zeros_message_at(const struct registry_schema *schema,
+                                   size_t index, struct arena *arena)
+{
+    const struct protobuf_scope *file = &schema_cache_load(schema)->protobuf;
+
+    return index < file->count ? arena_str(arena, file->messages[index]->name)
+                               : STR_NULL;
+}
+
 struct mask_names plan_zeros_find(const struct registry *registry,
                                   struct str subject,
                                   const struct mask_rule *rule,
@@ -50,7 +64,7 @@ struct mask_names plan_zeros_find(const struct registry *registry,
 {
     const struct registry_version *latest =
         subjects_latest(registry, subject, false);
-    const struct mask_target target = {
+    struct mask_target target = {
         .registry = registry,
         .schema = latest == NULL
                       ? NULL
@@ -58,10 +72,19 @@ struct mask_names plan_zeros_find(const struct registry *registry,
     struct mask_names names;
     struct why why;
 
-    return target.schema == NULL || target.schema->type == REGISTRY_JSON ||
-                   mask_names_find(&target, rule, arena, &names, &why)
-               ? (struct mask_names){0}
-               : names;
+    if (target.schema == NULL || target.schema->type == REGISTRY_JSON) {
+        return (struct mask_names){0};
+    }
+    for (size_t next = 1; next <= ZEROS_MESSAGES_MAX; next++) {
+        if (mask_names_find(&target, rule, arena, &names, &why)) {
+            break;
+        }
+        target.message = zeros_message_at(target.schema, next, arena);
+        if (!names.is_unknown || str_is_null(target.message)) {
+            return names;
+        }
+    }
+    return (struct mask_names){0};
 }
 
 static void zeros_append(struct str *text, struct str remark,

@@ -22,8 +22,9 @@ void plan_zeros_add_rules(struct zeros_rules *rules,
 /* The rules of the item's new and changed masks. */
 struct zeros_rules plan_zeros_rules_of(const struct plan_item *item,
                                        struct arena *arena);
-/* The fields of a rule in the latest version of the subject. Zero: that version
- * is not Avro or Protobuf. */
+/* The fields of a rule in the latest version of the subject: for Protobuf, in
+ * the first message that has them. Zero: that version is not Avro or Protobuf,
+ * or is too large to search. */
 struct mask_names plan_zeros_find(const struct registry *registry,
                                   struct str subject,
                                   const struct mask_rule *rule,

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "plugin/format/avro_json_core.h"
 #include "plugin/format/protobuf_json_core.h"
+#include "plugin/format/protobuf_write_core.h"
 #include "plugin/format/schema_cache.h"
 
 /* Names and defaults take no bytes, so a tiny value could have a huge JSON. */
@@ -188,8 +189,10 @@ struct str decoder_message(const struct registry_schema *schema,
                : STR_NULL;
 }
 
-uint64_t decoder_hash_type(const struct registry_schema *schema,
-                           struct str bytes)
+/* The origin of the whole value. 0: its type has no name, or it does not fit.
+ */
+static uint64_t decoder_hash_type(const struct registry_schema *schema,
+                                  struct str bytes)
 {
     struct str name;
     struct why why;
@@ -203,7 +206,41 @@ uint64_t decoder_hash_type(const struct registry_schema *schema,
 
         name = avro_branch(&cursor, schema_cache_load(schema)->avro)->name;
     }
-    return str_is_null(name) ? 0 : json_origins_hash(format_path_last(name));
+    return str_is_null(name) ? 0 : json_origins_hash(name);
+}
+
+/* Whether a whole value of the schema can have the type, among others. */
+static bool decoder_offers_type(const struct registry_schema *schema,
+                                uint64_t type)
+{
+    const struct loaded_schema *loaded =
+        schema == NULL || schema->type == REGISTRY_JSON
+            ? NULL
+            : schema_cache_load(schema);
+    const struct avro_type *avro;
+
+    if (loaded == NULL || loaded->fault != NULL) {
+        return false;
+    }
+    avro = loaded->avro;
+    for (size_t i = 0; avro && avro->kind == AVRO_UNION && i < avro->count;
+         i++) {
+        if (avro_json_origin(avro->members[i].type) == type) {
+            return true;
+        }
+    }
+    return protobuf_write_find_origin(&loaded->protobuf, type) != NULL;
+}
+
+bool decoder_have_rival_types(const struct decoder *decoder, struct str a,
+                              struct str b)
+{
+    uint64_t of_a = decoder_hash_type(decoder_find(decoder, a), a);
+    uint64_t of_b = decoder_hash_type(decoder_find(decoder, b), b);
+
+    return of_a != of_b &&
+           (decoder_offers_type(decoder_find(decoder, a), of_b) ||
+            decoder_offers_type(decoder_find(decoder, b), of_a));
 }
 
 struct str decoder_read(const struct decoder *decoder, struct str bytes,

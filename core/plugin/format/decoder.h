@@ -73,11 +73,10 @@ MUST_USE enum err decoder_json_traced(const struct registry_schema *schema,
  * formats. It is valid until the thread loads another schema. */
 struct str decoder_message(const struct registry_schema *schema,
                            struct str bytes);
-/* Identifies the message, record or other named type of the bytes, without its
- * package or namespace. It is 0 if the type has no name, or if the bytes do not
- * fit. schema: NULL is accepted. */
-uint64_t decoder_hash_type(const struct registry_schema *schema,
-                           struct str bytes);
+/* Whether the types of two values are two messages, or two branches of a union,
+ * in the schema of either value. Otherwise one may be the other's new name. */
+bool decoder_have_rival_types(const struct decoder *decoder, struct str a,
+                              struct str b);
 /* As decoder_json(), but a standard type of Protobuf stays Base64 or a number
  * if its path has opaque_depth steps. With 0, all are decoded. */
 MUST_USE enum err decoder_json_opaque(const struct registry_schema *schema,

@@ -229,11 +229,40 @@ static bool names_is_called(const struct protobuf_field *field, struct str name)
            names_is_camel_case(field->name, name);
 }
 
-/* Gives a field's key to the step `goal`, if the step names the field or its
- * oneof. As in a union of Avro, a path leads into each member of a oneof. */
+/* A number links fields on one route, and also in one message on any route. */
+static void names_put_field(struct names_cover *cover,
+                            const struct protobuf_type *type,
+                            const struct protobuf_field *field, uint64_t route,
+                            void *value)
+{
+    const uint64_t on_route[] = {route, field->number};
+    const uint64_t in_type[] = {map_hash(type->name), field->number};
+
+    (void)map_put(&cover->keys, str_sub(on_route, sizeof(on_route)), value);
+    (void)map_put(&cover->keys, str_sub(in_type, sizeof(in_type)), value);
+}
+
+static const void *names_find_field(const struct names_cover *cover,
+                                    const struct protobuf_type *type,
+                                    const struct protobuf_field *field,
+                                    uint64_t route)
+{
+    const uint64_t on_route[] = {route, field->number};
+    const uint64_t in_type[] = {map_hash(type->name), field->number};
+    const void *found =
+        map_find(&cover->keys, str_sub(on_route, sizeof(on_route)));
+
+    return found != NULL
+               ? found
+               : map_find(&cover->keys, str_sub(in_type, sizeof(in_type)));
+}
+
+/* Gives a field to the step `goal`, if the step names the field or its oneof.
+ * As in a union of Avro, a path leads into each member of a oneof. */
 static void names_collect_field(struct names_search *s,
+                                const struct protobuf_type *type,
                                 const struct protobuf_field *field,
-                                struct str key)
+                                uint64_t route)
 {
     struct names_cover *cover = s->steps[s->goal].cover;
     struct str name = s->steps[s->goal].names.items[0];
@@ -245,29 +274,33 @@ static void names_collect_field(struct names_search *s,
             names_is_called(field, s->steps[s->goal + 1].names.items[0]);
     }
     if (names_is_called(field, name) || (is_member && is_last)) {
-        (void)map_put(&cover->keys, key, s);
+        names_put_field(cover, type, field, route, s);
         cover->is_found = true;
-    } else if (is_member && field->kind == PROTOBUF_MESSAGE &&
-               map_find(&cover->keys, key) == NULL) {
-        (void)map_put(&cover->keys, key, cover);
+    } else if (is_member &&
+               names_find_field(cover, type, field, route) == NULL) {
+        names_put_field(cover, type, field, route, cover);
     }
 }
 
-/* Whether the step at this level covers a field of the message. The fields of
- * wrappers have other names in a path, so they always count. */
-static bool names_may_cover(const struct names_search *s,
-                            const struct protobuf_type *type, size_t level,
-                            uint64_t route)
+/* Whether a path that names a oneof at this level leads into its member. The
+ * schema does not show the fields in a text, bytes or a wrapper, so these count
+ * unless the path names another member. route: inside the member. */
+static bool names_enters_member(const struct names_search *s,
+                                const struct protobuf_field *member,
+                                size_t level, uint64_t route)
 {
-    const struct names_cover *cover = s->steps[level].cover;
-    bool covers = cover->is_oneof || protobuf_mask_is_wrapper(type);
+    const struct protobuf_type *type = member->type;
+    bool enters = level + 1 == s->goal; /* that step has no cover yet */
 
-    for (size_t i = 0; !covers && i < type->count; i++) {
-        const uint64_t place[] = {route, type->fields[i].number};
-
-        covers = map_find(&cover->keys, str_sub(place, sizeof(place))) != NULL;
+    if (member->kind != PROTOBUF_MESSAGE || protobuf_mask_is_wrapper(type)) {
+        return !s->steps[level].cover->is_oneof &&
+               protobuf_wire_of(member->kind) == PROTOBUF_WIRE_LEN;
     }
-    return covers;
+    for (size_t i = 0; !enters && i < type->count; i++) {
+        enters = names_find_field(s->steps[level + 1].cover, type,
+                                  &type->fields[i], route) != NULL;
+    }
+    return enters;
 }
 
 /* Follows a field that an earlier step than `goal` covers. */
@@ -278,8 +311,7 @@ static void names_enter_field(struct names_search *s,
     const uint64_t turn[] = {level, is_member ? field->number : 0};
     uint64_t inner = checksum_xxh64(str_sub(turn, sizeof(turn)), route);
 
-    if (!is_member || level + 1 >= s->goal ||
-        names_may_cover(s, field->type, level + 1, inner)) {
+    if (!is_member || names_enters_member(s, field, level, inner)) {
         names_take(s, level, field->name,
                    protobuf_mask_name_zero(field, s->rule));
         names_visit(s, field->type, level + 1, inner);
@@ -307,13 +339,11 @@ static void names_walk_protobuf(struct names_search *s,
     }
     for (size_t i = 0; !type->is_enum && i < type->count; i++) {
         const struct protobuf_field *field = &type->fields[i];
-        const uint64_t place[] = {route, field->number};
-        struct str key = str_sub(place, sizeof(place));
-        const void *found = map_find(&cover->keys, key);
+        const void *found;
 
         if (level == s->goal) {
-            names_collect_field(s, field, key);
-        } else if (found != NULL) {
+            names_collect_field(s, type, field, route);
+        } else if ((found = names_find_field(cover, type, field, route))) {
             names_enter_field(s, field, level, route, found == cover);
         }
     }

@@ -102,12 +102,6 @@ static bool table_share_subject(const struct registry *registry, int32_t id,
     return false;
 }
 
-static uint64_t table_hash_type(const struct lookup_table *table,
-                                struct str key)
-{
-    return decoder_hash_type(decoder_find(&table->decoder, key), key);
-}
-
 /* Whether two keys with one name are one key in two versions of its schema.
  * Customer {id: 1} and Product {id: 1} are not: they differ in their subject or
  * in their type. */
@@ -116,7 +110,7 @@ static bool table_are_versions(const struct lookup_table *table, struct str a,
 {
     return registry_has_prefix(a) && registry_has_prefix(b) &&
            registry_id(a) != registry_id(b) &&
-           table_hash_type(table, a) == table_hash_type(table, b) &&
+           !decoder_have_rival_types(&table->decoder, a, b) &&
            table_share_subject(
                decoder_resolve_versions(&table->decoder, a).registry,
                registry_id(a), registry_id(b));

@@ -204,11 +204,11 @@ void origins_restore(lua_State *lua, struct datum *datum)
         datum->type = (uint64_t)lua_tointeger(lua, -2);
         is_shifted = (size_t)lua_tointeger(lua, -1) != lua_rawlen(lua, table);
         lua_pop(lua, 2);
-        for (lua_pushnil(lua); !is_shifted && lua_next(lua, -2) != 0;
-             lua_pop(lua, 1)) {
+        for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
             struct datum *part = origins_find_part(lua, -2, datum);
 
-            if (part != NULL) {
+            /* All nulls are equal, so a shifted one cannot be recognized. */
+            if (part != NULL && !(is_shifted && part->kind == DATUM_NULL)) {
                 origins_restore_part(lua, table, part);
             }
         }

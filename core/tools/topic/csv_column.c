@@ -112,6 +112,7 @@ static const char *column_to_number(const struct csv_column *column,
                                     struct arena *arena, struct str *out)
 {
     struct column_number number = column_read_number(column);
+    bool is_integer = field->type == CSV_NUMBER && !field->takes_fraction;
     size_t count = 0;
     int64_t whole;
     char *text;
@@ -130,7 +131,7 @@ static const char *column_to_number(const struct csv_column *column,
         return "would lose characters as a number";
     }
     if (number.may_be_thousands &&
-        (field->is_integer || number.mark != column_decimal_mark(column))) {
+        (is_integer || number.mark != column_decimal_mark(column))) {
         return "could have a decimal mark or a thousands separator";
     }
     text = arena_raw(arena, number.digits.len + 2);

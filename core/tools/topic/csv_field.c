@@ -29,9 +29,8 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind <= AVRO_DOUBLE || type->logical == AVRO_DECIMAL) {
         struct str name = type->logical_name;
 
-        field->is_integer =
-            (type->kind == AVRO_INT || type->kind == AVRO_LONG) &&
-            (field->type == CSV_UNTYPED || field->is_integer);
+        field->takes_fraction |=
+            type->kind != AVRO_INT && type->kind != AVRO_LONG;
         field_allow(field, CSV_NUMBER);
         field->is_time = name.len > 0 && type->logical == AVRO_PLAIN;
         field->is_date = field->is_time &&
@@ -40,7 +39,7 @@ static void field_allow_avro(struct csv_field *field,
     } else if (type->kind == AVRO_RECORD || type->kind >= AVRO_ARRAY) {
         field_allow(field, CSV_NESTED);
         field->avro = type->kind == AVRO_RECORD ? type : field->avro;
-        field->is_closed |= type->kind == AVRO_RECORD;
+        field->is_closed = true;
     } else {
         field_allow(field, CSV_TEXT);
     }
@@ -76,6 +75,7 @@ static struct csv_field field_of_protobuf(const struct protobuf_field *in)
         field = csv_field_of_protobuf(in->is_repeated ? NULL : in->type);
         if (protobuf_is_decimal(field.protobuf)) {
             field.type = CSV_NUMBER;
+            field.takes_fraction = true;
         }
     } else if (in->kind == PROTOBUF_BOOL) {
         field.type = CSV_BOOL;
@@ -83,8 +83,8 @@ static struct csv_field field_of_protobuf(const struct protobuf_field *in)
                in->kind == PROTOBUF_ENUM) {
         field.type = CSV_TEXT;
     } else {
-        field.is_integer =
-            in->kind != PROTOBUF_FLOAT && in->kind != PROTOBUF_DOUBLE;
+        field.takes_fraction =
+            in->kind == PROTOBUF_FLOAT || in->kind == PROTOBUF_DOUBLE;
     }
     return field;
 }
@@ -100,6 +100,14 @@ static bool field_lists(const struct jsontree *value, struct str word)
     return at != NULL || str_eq(value->text, word);
 }
 
+/* Whether the keyword's schema refuses some or all values. */
+static bool field_limits(const struct jsontree *schema, const char *keyword)
+{
+    const struct jsontree *rule = jsontree_member(schema, keyword);
+
+    return rule->kind == JSONTREE_BOOL ? rule->whole == 0 : rule->first != NULL;
+}
+
 static void field_allow_types(struct csv_field *field,
                               const struct jsontree *schema)
 {
@@ -111,8 +119,6 @@ static void field_allow_types(struct csv_field *field,
                  {"object", CSV_NESTED},  {"array", CSV_NESTED}};
     const struct jsontree *given = jsontree_member(schema, "type");
     const struct jsontree *choice = jsontree_member(schema, "enum")->first;
-    const struct jsontree *others =
-        jsontree_member(schema, "additionalProperties");
 
     for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
         if (field_lists(given, str_of(types[i].word))) {
@@ -126,9 +132,9 @@ static void field_allow_types(struct csv_field *field,
         field_allow(field, CSV_NESTED);
         field->json = schema;
     }
-    field->is_integer |= field_lists(given, STR_LIT("integer")) &&
-                         !field_lists(given, STR_LIT("number"));
-    field->is_closed |= others->kind == JSONTREE_BOOL && others->whole == 0;
+    field->takes_fraction |= field_lists(given, STR_LIT("number"));
+    field->is_closed |= field_limits(schema, "additionalProperties") ||
+                        field_limits(schema, "unevaluatedProperties");
     field->is_nullable |= field_lists(given, STR_LIT("null"));
 }
 

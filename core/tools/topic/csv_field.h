@@ -19,8 +19,8 @@ struct csv_field {
     bool is_binary; /* of Avro or Protobuf, whose encoder converts text */
     bool is_time;   /* a number of Avro that may be written as a date or time */
     bool is_date;   /* such a number that counts from 1970 */
-    bool is_integer;
-    bool is_closed; /* a record that takes no other fields than its own */
+    bool takes_fraction; /* of a number */
+    bool is_closed;      /* it may refuse a member that it does not name */
     bool is_nullable;
     bool is_optional; /* of a JSON Schema that does not require it */
     const struct avro_type *avro; /* private from here on */

@@ -121,7 +121,7 @@ static enum err record_lay_out_key(struct csv_record *record,
     return err;
 }
 
-/* A key's column is also in the value, unless the value's schema forbids it. */
+/* A key's column is also in the value, unless its schema could refuse it. */
 static bool record_is_in_value(const struct csv_record *record,
                                const struct csv_column *column)
 {

@@ -43,6 +43,7 @@ local STEPS = {
   part = function(_, record) return record:json "$[1]" end,
   inner = function(value) return value.inner end,
   edit = function(value) value.x = "AAAA" return value end,
+  append = function(value) value[#value + 1] = "x" return value end,
   copy = function(value) return { x = value.x } end,
   shift = function(value) return table.remove(value, 1) and value end,
   ask = function(_, record) return tm.schema.of(record.value).message end }
@@ -466,6 +467,9 @@ def test_a_decoded_value_keeps_its_branch(one, branches, data):
 def test_a_changed_value_chooses_its_branch_again(one):
     subject = Subject(one, record(x=["string", "bytes"]))
     subject.check(framed(subject.id, b"\2\2x"), b"\0\x08AAAA", steps=["edit"])
+    subject = Subject(one, array(["string", "bytes"]))
+    subject.check(framed(subject.id, b"\2\2\2y\0"), b"\4\2\2y\0\2x\0",
+                  steps=["append"])
 
 
 def test_a_nested_message_keeps_its_type(one):

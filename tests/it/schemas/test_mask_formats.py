@@ -194,24 +194,69 @@ def test_a_path_follows_protobuf_numbers(one, topic, path):
         head + field(1, b"***") + field(2, b"Ulm") for head in heads)]
 
 
+ORDER = """import "google/protobuf/any.proto";
+    message Card { %s; map<string, string> meta = 9; }
+    message Bank { string iban = 1; }
+    message Order { string number = 1; oneof payment { Card card = 2;
+      Bank bank = 3; %s } }"""
+
+
 def test_a_path_leads_into_each_member_of_a_oneof(one, topic):
-    head = proto(one, topic, """message O { string number = 1;
-        oneof payment { Card card = 2; Bank bank = 3; bytes note = 4;
-                        Card gift = 5; } }
-      message Card { string number = 1; } message Bank { string iban = 1; }""")
-    order = head + field(1, b"7")
+    order = proto(one, topic, ORDER % ("string number = 1", """int32 cash = 4;
+        Card gift = 5;"""))[:5] + b"\2\4" + field(1, b"7")
     told = plan(one, f"""topics = {{ {topic} = {{
       serializers = {{ {redact("payment.number")} }} }} }}""")
     assert told.count("also hides") == 2 and "warning" not in told
     assert '"card.number"' in told and '"gift.number"' in told
     one.op.run("apply", "--yes")
-    send(one, topic, *(order + field(n, field(1, b"x")) for n in (2, 3, 4, 5)))
+    send(one, topic, *(order + field(n, field(1, b"x")) for n in (2, 3, 5)))
     assert values(one, topic) == [
         order + field(number, field(1, text))
-        for number, text in [(2, b"***"), (3, b"x"), (4, b"x"), (5, b"***")]]
+        for number, text in [(2, b"***"), (3, b"x"), (5, b"***")]]
     one.declare(topic, redact("payment.gift.number"))
     assert [b"***" in value for value in values(one, topic)] == [
-        False, False, False, True]
+        False, False, True]
+
+
+def test_a_member_without_a_schema_withholds_unless_another_is_named(one,
+                                                                     topic):
+    order = proto(one, topic, ORDER % ("string number = 1", """string raw = 4;
+        bytes sealed = 5; google.protobuf.Any other = 6;"""))[:5] + b"\2\4"
+    one.declare(topic, redact("payment.number"))
+    send(one, topic, order + field(4, b"cash"),
+         order + field(4, b'{"number":1}'), order + field(5, b"x"),
+         order + field(6, field(2, b"x")))
+    assert withheld(one, topic) == [False, True, True, True]
+    one.declare(topic, redact("payment.card.number"))
+    assert withheld(one, topic) == [False] * 4
+
+
+def test_a_new_member_of_a_oneof_has_the_renamed_field(one, topic):
+    proto(one, topic, ORDER % ("string number = 1", ""))
+    order = proto(one, topic, ORDER % ("string pan = 1", "Card gift = 5;"))
+    one.declare(topic, redact("payment.number"))
+    send(one, topic, order[:5] + b"\2\4" + field(5, field(1, b"secret")))
+    assert shown(one, topic)[0]["gift"]["pan"] == "***"
+
+
+def test_correct_paths_through_a_oneof_get_no_warning(one, topic):
+    def config(card, *paths):
+        (one.path / "o.proto").write_text(
+            'syntax = "proto3";' + ORDER % (card, ""))
+        return f"""schemas = {{ ["{topic}-value"] = {{
+            type = "protobuf", schema = include "o.proto" }} }}
+          topics = {{ {topic} = {{ serializers = {{ {redact(*paths)} }} }} }}"""
+
+    old, new = "string number = 1", "string token = 2"
+    one.op.apply(config(old, "payment.number"))
+    assert "hide both names" in plan(one, config(new, "payment.number"))
+    assert "hide both names" not in plan(
+        one, config(new, "payment.number", "payment.token"))
+    one.config(config(old, "payment.number"))
+    one.run("produce", topic, "--encode", "--message", "Order",
+            '{"card":{"meta":{"ip":"x"}}}')
+    assert "warning" not in plan(
+        one, config(old, "payment.number", "payment.meta.ip"))
 
 
 def test_a_message_that_is_renamed_and_moved(one, topic):

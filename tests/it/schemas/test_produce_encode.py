@@ -150,7 +150,8 @@ def test_cells_fill_standard_types(site):
     ("AVRO", record(n="int", x="double")),
     ("PROTOBUF", 'syntax = "proto3"; message M { int32 n = 1; double x = 2; }'),
     ("JSON", {"properties": {"n": {"type": "integer"},
-                             "x": {"type": "number"}}})])
+                             "x": {"anyOf": [{"type": "integer"},
+                                             {"type": "number"}]}}})])
 def test_thousands_do_not_become_a_small_integer(site, kind, schema):
     topic = "thousands" + kind
     site.registry.register(f"{topic}-value", schema, kind)
@@ -163,7 +164,8 @@ def test_thousands_do_not_become_a_small_integer(site, kind, schema):
 @pytest.mark.parametrize("topic, kind, schema, wanted", [
     ("has", "AVRO", record(cust_no="string", city="string"), "cust_no"),
     ("lacks", "AVRO", record(city="string"), None),
-    ("map", "AVRO", {"type": "map", "values": "string"}, "Cust. No"),
+    ("typed", "JSON", {"properties": {"city": {}},
+                       "additionalProperties": {"type": "integer"}}, None),
     ("open", "JSON", {"properties": {"city": {}}}, "Cust. No"),
     ("closed", "JSON",
      {"properties": {"city": {}}, "additionalProperties": False}, None)])

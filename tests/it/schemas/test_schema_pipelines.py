@@ -186,20 +186,26 @@ def test_types_of_one_subject_stay_apart(one, case):
         message Product { int32 id = 1; }"""
     first, second = (one.registry.register(case.name, text + more, "PROTOBUF")
                      for more in ("", "message More {}"))
-    keys = [framed(first, b"\2\2\x08\1"), framed(second, b"\2\4\x08\1"), *(
-        framed(one.registry.register(case.name, record(name, id="int")), b"\4")
-        for name in ["Customer", "Product"])]
+    union = [record(f"{name}.Key", id="int") for name in ("user", "product")]
+    keys = [framed(first, b"\2\2\x08\1"), framed(second, b"\2\4\x08\1"),
+            framed(one.registry.register(case.name, json.dumps(union)),
+                   b"\0\4"),
+            framed(one.registry.register(case.name,
+                                         json.dumps([*union, "null"])),
+                   b"\2\4")]
     case.apply(FIND)
     for key, name in zip(keys, ["Ada", "desk", "Bob", "lamp"], strict=True):
         case.put(key, name, partition=0)
     assert case.find(*keys) == ["Ada", "desk", "Bob", "lamp"]
 
 
-def test_a_key_stays_the_same_if_its_field_becomes_optional(one, case):
-    old, new = (
-        framed(one.registry.register(case.name, record("K", id=kind)), data)
-        for kind, data in [("string", b"\4c1"),
-                           (["null", "string"], b"\2\4c1")])
+@pytest.mark.parametrize("schema, data", [
+    (record("K", id=["null", "string"]), b"\2\4c1"),
+    (record("Renamed", id="string"), b"\4c1")], ids=["optional", "renamed"])
+def test_a_key_stays_the_same_in_a_new_version(one, case, schema, data):
+    old = framed(one.registry.register(case.name, record("K", id="string")),
+                 b"\4c1")
+    new = framed(one.registry.register(case.name, schema), data)
     case.apply(FIND)
     case.put(old, "old", partition=0)
     case.put(new, "new", partition=0)
