@@ -166,7 +166,7 @@ def test_thousands_do_not_become_a_small_integer(site, kind, schema):
     ("lacks", "AVRO", record(city="string"), None),
     ("typed", "JSON", {"properties": {"city": {}},
                        "additionalProperties": {"type": "integer"}}, None),
-    ("open", "JSON", {"properties": {"city": {}}}, "Cust. No"),
+    ("any", "JSON", {"properties": {"city": {}}}, "Cust. No"),
     ("closed", "JSON",
      {"properties": {"city": {}}, "additionalProperties": False}, None)])
 def test_a_key_column_stays_in_the_value_if_it_may(site, topic, kind, schema,
