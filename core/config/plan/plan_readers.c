@@ -100,10 +100,9 @@ static void readers_check(struct readers *r, struct str reader,
     }
 }
 
-/* The plugin's paths, without those that its mask follows to a new name, and
- * with the other names of a field that it gains or loses. Tells of new names
- * and zeros.
- */
+/* The plugin's paths. Leaves out a masked path that follows its field to a new
+ * name, and adds the other names of a masked field that appears or disappears.
+ * Notes new names and zeros in the item. */
 static struct script_paths readers_follow(struct readers *r,
                                           const struct settings_plugin *plugin)
 {

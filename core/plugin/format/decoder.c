@@ -189,8 +189,7 @@ struct str decoder_message(const struct registry_schema *schema,
                : STR_NULL;
 }
 
-/* The origin of the whole value. 0: its type has no name, or it does not fit.
- */
+/* Hashes the name of the value's type. 0: it has none, or does not fit. */
 static uint64_t decoder_hash_type(const struct registry_schema *schema,
                                   struct str bytes)
 {

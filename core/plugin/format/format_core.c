@@ -15,16 +15,6 @@ struct str format_path_next(struct str *path)
     return name;
 }
 
-struct str format_path_last(struct str path)
-{
-    struct str last = path;
-
-    while (!str_is_null(path)) {
-        last = format_path_next(&path);
-    }
-    return last;
-}
-
 enum err format_path_begin(struct str *path, struct why *why)
 {
     int names = 1;

@@ -36,8 +36,6 @@ struct format_scalar {
 /* Takes the name before the first dot off a path. The path becomes null after
  * its last name. */
 struct str format_path_next(struct str *path);
-/* The name behind the last dot, or else the whole path. */
-struct str format_path_last(struct str path);
 /* Checks that the path is not too long. An empty path becomes null.
  * Errors: ERR_INVALID. */
 MUST_USE enum err format_path_begin(struct str *path, struct why *why);

@@ -349,6 +349,16 @@ static void names_walk_protobuf(struct names_search *s,
     }
 }
 
+static struct str names_shorten(struct str name)
+{
+    struct str last = name;
+
+    while (!str_is_null(name)) {
+        last = format_path_next(&name);
+    }
+    return last;
+}
+
 static void names_list_messages(struct names_search *s,
                                 const struct protobuf_scope *scope)
 {
@@ -360,7 +370,7 @@ static void names_list_messages(struct names_search *s,
         }
         (void)map_put(&s->messages, type->name, s);
         s->messages_hash += map_hash(type->name);
-        (void)map_put(&s->short_names, format_path_last(type->name), s);
+        (void)map_put(&s->short_names, names_shorten(type->name), s);
         for (size_t j = 0; str_eq(type->name, s->message) && j < type->count;
              j++) {
             const struct protobuf_field *at = &type->fields[j];
@@ -402,7 +412,7 @@ static bool names_may_be_renamed(const struct names_search *s,
                   typed == MIN(type->count, map_count(&s->fields));
     return !type->is_map_entry &&
            (keeps_types || shared - same <= MAX(same, (size_t)1)) &&
-           map_find(&s->short_names, format_path_last(type->name)) == NULL;
+           map_find(&s->short_names, names_shorten(type->name)) == NULL;
 }
 
 static enum names_likeness names_compare(struct names_search *s,
@@ -411,7 +421,7 @@ static enum names_likeness names_compare(struct names_search *s,
     if (map_find(&s->messages, type->name) != NULL) {
         return str_eq(type->name, s->message) ? NAMES_SAME : NAMES_OTHER;
     }
-    if (str_eq(format_path_last(type->name), format_path_last(s->message))) {
+    if (str_eq(names_shorten(type->name), names_shorten(s->message))) {
         return NAMES_MOVED;
     }
     s->has_compared_fields = true;

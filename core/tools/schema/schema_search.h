@@ -21,7 +21,8 @@ struct schema_search {
     size_t stray_count;
     int64_t highest_id; /* that exists */
     int64_t last_id;    /* the cluster must reserve all ids up to this one */
-    int64_t reach; /* of the search, if unlisted ids may lie beyond; or 0 */
+    /* The distance from known ids that was searched; 0: none can be hidden. */
+    int64_t reach;
 
     struct schema_source *source; /* private from here on */
     struct map by_id;             /* also has the missing ids */
