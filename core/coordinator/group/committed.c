@@ -574,8 +574,10 @@ static enum err committed_check_partition(
         !str_eq(topic_mirror(topic).name, commit->mirror)) {
         return ERR_POLICY_VIOLATION;
     }
-    /* No setting may refuse the checkpoint of a pipeline. */
-    if (!str_is_null(pipeline_of_group(commit->ask.group_id)) &&
+    /* No setting may refuse the checkpoint of a pipeline, or metadata that a
+     * mirror's source has accepted. */
+    if ((!str_is_null(pipeline_of_group(commit->ask.group_id)) ||
+         !str_is_null(commit->mirror)) &&
         partition->metadata.len <= INT16_MAX) {
         return ERR_NONE;
     }

@@ -27,6 +27,7 @@ struct mirror_fault *mirror_fault_copy(struct arena *arena,
         copy = mirror_fault_new(arena, fault->cause, fault->subject,
                                 fault->text, fault->remedy);
         copy->partition = fault->partition;
+        copy->severity = fault->severity;
     }
     return copy;
 }
@@ -43,6 +44,14 @@ struct mirror_fault *mirror_fault_of_message(struct arena *arena,
     }
     message = arena_str(arena, str_sub(message, (size_t)(end - message))).ptr;
     return mirror_fault_new(arena, cause, subject, message, end + 2);
+}
+
+const struct mirror_fault *mirror_fault_choose(const struct mirror_fault *a,
+                                               const struct mirror_fault *b)
+{
+    return a == NULL || (b != NULL && strcmp(a->cause, MIRROR_NO_PROGRESS) == 0)
+               ? b
+               : a;
 }
 
 struct str mirror_fault_line(struct arena *arena,
@@ -110,4 +119,76 @@ struct mirror_fault *mirror_fault_read(struct arena *arena,
     return fault->cause != NULL && fault->text != NULL
                ? fault
                : mirror_fault_read_older(arena, line.ptr);
+}
+
+static const char *const mirror_severities[MIRROR_SEVERITIES] = {
+    "waiting", "unsafe", "warning", "note"};
+
+void mirror_warnings_add(struct arena *arena, const struct mirror_fault **list,
+                         const struct mirror_fault *more)
+{
+    for (; more != NULL; more = more->next) {
+        const struct mirror_fault *at = *list;
+
+        while (at != NULL &&
+               (strcmp(at->cause, more->cause) != 0 ||
+                !str_eq(str_of(at->subject), str_of(more->subject)))) {
+            at = at->next;
+        }
+        if (at == NULL) {
+            struct mirror_fault *copy = mirror_fault_copy(arena, more);
+
+            copy->next = *list;
+            *list = copy;
+        }
+    }
+}
+
+const struct mirror_fault *
+mirror_warnings_find_unsafe(const struct mirror_fault *list)
+{
+    while (list != NULL && list->severity != MIRROR_UNSAFE) {
+        list = list->next;
+    }
+    return list;
+}
+
+void mirror_warnings_write(struct json *row, const struct mirror_fault *list)
+{
+    struct json all;
+
+    if (list == NULL) {
+        return;
+    }
+    all = jsonwrite_array(row, "warnings");
+    for (; list != NULL; list = list->next) {
+        struct json one = jsonwrite_object(&all, NULL);
+
+        JSON_ADD(&one,
+                 JSON_WORD("severity", mirror_severities[list->severity]));
+        mirror_fault_write(&one, list);
+        jsonwrite_end(&one);
+    }
+    jsonwrite_end(&all);
+}
+
+const struct mirror_fault *mirror_warnings_read(struct arena *arena,
+                                                const struct jsontree *row)
+{
+    const struct mirror_fault *list = NULL;
+
+    for (const struct jsontree *at = jsontree_member(row, "warnings")->first;
+         at != NULL; at = at->next) {
+        struct mirror_fault *fault = mirror_fault_read(arena, at);
+
+        for (int i = 0; fault != NULL && i < MIRROR_SEVERITIES; i++) {
+            if (str_eq(jsontree_member(at, "severity")->text,
+                       str_of(mirror_severities[i]))) {
+                fault->severity = (enum mirror_severity)i;
+                fault->next = list;
+                list = fault;
+            }
+        }
+    }
+    return list;
 }

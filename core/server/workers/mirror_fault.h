@@ -9,12 +9,26 @@
 #include "base/jsontree.h"
 #include "base/jsonwrite.h"
 
+/* A cause that gives way to any other, because it does not know the reason. */
+#define MIRROR_NO_PROGRESS "no_progress"
+
+/* With all but the first, the copying goes on, and the fault is a warning. */
+enum mirror_severity {
+    MIRROR_WAITS,
+    MIRROR_UNSAFE,  /* a problem, and a promotion needs --force */
+    MIRROR_WARNING, /* `doctor` reports it too */
+    MIRROR_NOTE,    /* only `mirror status` and `mirror promote` show it */
+    MIRROR_SEVERITIES,
+};
+
 struct mirror_fault {
     const char *cause; /* a fixed word, such as "no_leader", or an err_name() */
     const char *subject; /* such as an address or a group; NULL: none */
     const char *text;
     const char *remedy; /* NULL: none */
     int32_t partition;  /* -1: none in particular */
+    enum mirror_severity severity;
+    const struct mirror_fault *next; /* in a list of warnings */
 };
 
 struct mirror_fault *mirror_fault_new(struct arena *arena, const char *cause,
@@ -30,6 +44,10 @@ struct mirror_fault *mirror_fault_of_message(struct arena *arena,
                                              const char *subject,
                                              const char *message);
 
+/* The fault that says more; `a` if they are alike. Both may be NULL. */
+const struct mirror_fault *mirror_fault_choose(const struct mirror_fault *a,
+                                               const struct mirror_fault *b);
+
 /* "partition 3: text; remedy". fault: NULL gives null. */
 struct str mirror_fault_line(struct arena *arena,
                              const struct mirror_fault *fault);
@@ -38,5 +56,16 @@ void mirror_fault_write(struct json *row, const struct mirror_fault *fault);
 /* NULL: the row has no problem. */
 struct mirror_fault *mirror_fault_read(struct arena *arena,
                                        const struct jsontree *row);
+
+/* Adds a copy of each warning in `more` whose cause and subject are new. */
+void mirror_warnings_add(struct arena *arena, const struct mirror_fault **list,
+                         const struct mirror_fault *more);
+/* The first warning that makes a promotion unsafe, or NULL. */
+const struct mirror_fault *
+mirror_warnings_find_unsafe(const struct mirror_fault *list);
+/* Adds the member "warnings", unless the list is empty. */
+void mirror_warnings_write(struct json *row, const struct mirror_fault *list);
+const struct mirror_fault *mirror_warnings_read(struct arena *arena,
+                                                const struct jsontree *row);
 
 #endif

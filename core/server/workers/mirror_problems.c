@@ -23,19 +23,22 @@ static const char *mirror_problems_one_line(const char *text,
 
 /* The text omits the fault's partition, so that all brokers have the same words
  * for a source that is away. */
-void mirror_problems_add(struct mirror_problems *all,
-                         const struct mirror_status *status)
+static void mirror_problems_join(struct mirror_problems *all,
+                                 const struct mirror_status *status,
+                                 const struct mirror_fault *fault)
 {
-    const struct mirror_fault *fault = status->problem;
     struct arena scratch = {0};
+    bool waits = fault->severity == MIRROR_WAITS;
+    const char *state = waits ? mirror_status_names[status->state] : "";
     const char *text = mirror_problems_one_line(fault->text, &scratch);
     const char *remedy =
         fault->remedy == NULL
             ? "the mirror retries automatically"
             : mirror_problems_one_line(fault->remedy, &scratch);
-    const char *subject = " is";
-    struct str key = arena_printf(&scratch, "%s %d %s %s", status->mirror.ptr,
-                                  (int)status->state, fault->cause,
+    const char *subject = "";
+    const char *verb = " is ";
+    struct str key = arena_printf(&scratch, "%s %s %s %s", status->mirror.ptr,
+                                  state, fault->cause,
                                   fault->subject == NULL ? "" : fault->subject);
     struct mirror_problem *problem = map_find(&all->by_key, key);
 
@@ -45,17 +48,18 @@ void mirror_problems_add(struct mirror_problems *all,
         problem->next = all->first;
         (void)map_put(&all->by_key, key, all->first = problem);
     }
-    problem->stops += status->state == MIRROR_IS_STOPPED;
+    problem->stops += waits && status->state == MIRROR_IS_STOPPED;
     if (++problem->topics > 1) {
-        subject = ": several topics are";
+        subject = ": several topics";
+        verb = " are ";
     } else if (status->topic.len > 0) {
         subject =
-            arena_printf(&scratch, ": topic \"%s\" is", status->topic.ptr).ptr;
+            arena_printf(&scratch, ": topic \"%s\"", status->topic.ptr).ptr;
     }
     if (problem->topics <= 2) {
-        problem->text = arena_printf(&all->arena, "mirror \"%s\"%s %s: %s",
+        problem->text = arena_printf(&all->arena, "mirror \"%s\"%s%s%s: %s",
                                      status->mirror.ptr, subject,
-                                     mirror_status_names[status->state], text);
+                                     waits ? verb : "", state, text);
         problem->remedy = problem->stops > 1
                               ? arena_printf(&all->arena, MIRROR_STOP_REMEDY,
                                              status->mirror.ptr, "TOPIC")
@@ -64,11 +68,25 @@ void mirror_problems_add(struct mirror_problems *all,
     arena_reset(&scratch);
 }
 
-void mirror_problems_add_withheld(struct mirror_problems *all,
-                                  const struct mirror_status *status)
+void mirror_problems_add(struct mirror_problems *all,
+                         const struct mirror_status *status)
+{
+    if (status->problem != NULL && status->problem->severity == MIRROR_WAITS) {
+        mirror_problems_join(all, status, status->problem);
+    }
+}
+
+void mirror_problems_add_warnings(struct mirror_problems *all,
+                                  const struct mirror_status *status,
+                                  enum mirror_severity least)
 {
     struct mirror_problem *problem;
 
+    for (const struct mirror_fault *at = status->warnings; at; at = at->next) {
+        if (at->severity <= least) {
+            mirror_problems_join(all, status, at);
+        }
+    }
     /* The remedy would destroy a promoted topic. */
     if (status->withheld == 0 || status->state == MIRROR_IS_PROMOTED) {
         return;
@@ -157,7 +175,7 @@ void mirror_problems_review(struct workers *workers)
         if (status->problem != NULL) {
             mirror_problems_note(review, status, now_ms);
         }
-        mirror_problems_add_withheld(&review->next, status);
+        mirror_problems_add_warnings(&review->next, status, MIRROR_WARNING);
         if (++review->topics % MIRROR_TOPICS_A_TURN == 0) {
             return;
         }

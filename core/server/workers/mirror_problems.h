@@ -38,9 +38,10 @@ struct mirror_review {
  * subject. status: borrowed. */
 void mirror_problems_add(struct mirror_problems *all,
                          const struct mirror_status *status);
-/* Adds a problem if the copy lacks withheld values. The copying goes on. */
-void mirror_problems_add_withheld(struct mirror_problems *all,
-                                  const struct mirror_status *status);
+/* The same for its warnings down to this severity, and for withheld values. */
+void mirror_problems_add_warnings(struct mirror_problems *all,
+                                  const struct mirror_status *status,
+                                  enum mirror_severity least);
 void mirror_problems_fini(struct mirror_problems *all);
 /* This broker's problems that outlast a failover; valid in this turn. */
 const struct mirror_problem *mirror_problems_first(struct workers *workers);

@@ -9,8 +9,11 @@ struct mirror_finding mirror_report_find(const struct mirror_report *report,
                                          struct str topic)
 {
     const struct mirror_finding *found = map_find(&report->last.topics, topic);
-    struct mirror_finding it =
-        found == NULL ? (struct mirror_finding){NULL, -1, -1, -1, 0} : *found;
+    struct mirror_finding it = found == NULL
+                                   ? (struct mirror_finding){.lag = -1,
+                                                             .offsets = -1,
+                                                             .seen_at_ms = -1}
+                                   : *found;
 
     it.seen_at_ms = it.seen_at_ms == 0 ? report->last.wall_ms : it.seen_at_ms;
     return it;
@@ -24,13 +27,17 @@ static void report_add(struct mirror_report *report, struct str topic,
         map_find(&report->next.topics, topic);
     struct mirror_finding *it =
         ARENA_NEW(&report->next.arena, struct mirror_finding);
+    const struct mirror_fault *warnings =
+        mirror_warnings_read(&report->next.arena, object);
 
     it->lag = jsontree_number(object, "lag");
     it->offsets = jsontree_number(object, "offsets");
     it->seen_at_ms = it->lag < 0 ? -1 : 0;
     if (it->lag < 0 && problem != NULL) {
         *it = mirror_report_find(report, topic);
+        mirror_warnings_add(&report->next.arena, &warnings, it->warnings);
     }
+    it->warnings = warnings;
     it->problem = problem;
     it->withheld = MAX(jsontree_number(object, "withheld"), (int64_t)0);
     if (earlier != NULL && earlier->withheld + it->withheld > 0) {

@@ -15,6 +15,7 @@ struct mirror_finding {
     int64_t offsets;
     int64_t seen_at_ms; /* wall time of the lag; 0: that of the row */
     int64_t withheld;   /* the sum of the topic's entries */
+    const struct mirror_fault *warnings; /* the last known ones, as the lag */
 };
 
 struct mirror_row {

@@ -33,6 +33,7 @@ struct json mirror_status_begin_row(const struct mirror_status *it, FILE *out)
              JSON_NUMBER_OR_NULL("offsets", it->offsets),
              JSON_BOOL("has_copy", it->has_copy),
              JSON_IF(it->withheld > 0, JSON_NUMBER("withheld", it->withheld)));
+    mirror_warnings_write(&row, it->warnings);
     return row;
 }
 
@@ -85,6 +86,7 @@ static struct mirror_status *walk_new(const struct mirror_walk *walk,
     }
     if (walk->is_controller) {
         it->problem = mirror_fault_copy(walk->arena, found.problem);
+        mirror_warnings_add(walk->arena, &it->warnings, found.warnings);
     }
     return it;
 }
@@ -122,12 +124,13 @@ static struct mirror_status *walk_judge(const struct mirror_walk *walk,
                                  .ptr);
     } else if (walk_is_involved(walk, topic)) {
         it->problem = shared == NULL ? it->problem : shared;
-        if (it->problem == NULL) {
-            const struct mirror_report *waiting =
-                &mirror_workers_find(walk->workers, config.name)->waiting;
+        if (shared == NULL) {
+            struct mirror_finding own = mirror_report_find(
+                &mirror_workers_find(walk->workers, config.name)->waiting,
+                topic->name);
 
-            it->problem = mirror_fault_copy(
-                walk->arena, mirror_report_find(waiting, topic->name).problem);
+            it->problem = mirror_fault_choose(
+                it->problem, mirror_fault_copy(walk->arena, own.problem));
         }
         if (walk->is_controller && it->problem == NULL && it->lag >= 0 &&
             config.state == MIRROR_COPYING) {

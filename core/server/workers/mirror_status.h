@@ -30,6 +30,7 @@ struct mirror_status {
     bool has_copy;
     enum mirror_status_state state;
     const struct mirror_fault *problem; /* NULL: none */
+    const struct mirror_fault *warnings;
     int64_t lag; /* these three are the last known ones; -1: unknown */
     int64_t offsets;
     int64_t seen_at_ms;

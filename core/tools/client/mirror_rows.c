@@ -13,6 +13,7 @@ void mirror_rows_take(void *arg, const struct jsontree *row)
         .topic = jsontree_bytes(row, "topic", rows->arena),
         .has_copy = jsontree_member(row, "has_copy")->whole != 0,
         .problem = mirror_fault_read(rows->arena, row),
+        .warnings = mirror_warnings_read(rows->arena, row),
         .lag = jsontree_number(row, "last_lag"),
         .withheld = MAX(jsontree_number(row, "withheld"), (int64_t)0),
         .offsets = jsontree_number(row, "offsets"),
@@ -56,8 +57,10 @@ struct mirror_status *mirror_rows_merge(struct mirror_rows *rows)
             first = at;
         } else if (str_eq(at->topic, first->topic)) {
             first->withheld += at->withheld;
-            if (first->problem == NULL &&
-                (at->problem != NULL || at->state == MIRROR_IS_COPYING)) {
+            mirror_warnings_add(rows->arena, &first->warnings, at->warnings);
+            if (mirror_fault_choose(first->problem, at->problem) !=
+                    first->problem ||
+                (first->problem == NULL && at->state == MIRROR_IS_COPYING)) {
                 first->state = at->state;
                 first->problem = at->problem;
             }
@@ -72,6 +75,9 @@ struct mirror_status *mirror_rows_merge(struct mirror_rows *rows)
                                  "the controller has not reported on it",
                                  "if this lasts, check that all brokers have "
                                  "the same setting `mirrors`");
+        }
+        if (at->problem == NULL) {
+            at->problem = mirror_warnings_find_unsafe(at->warnings);
         }
     }
     return first;

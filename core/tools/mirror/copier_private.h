@@ -36,6 +36,7 @@ struct copied_partition {
     struct uuid source_id; /* zero: the source has no topic ids */
     int32_t source_epoch;
     int64_t source_start;
+    int64_t source_end;     /* its last known high watermark; -1: unknown */
     int64_t refused_offset; /* it was out of range in that epoch; or -1 */
     enum { COPIED_NEW, COPIED_RUNNING, COPIED_FAILED } phase;
     bool is_stuck; /* at its next batch, so only progress ends its problem */
@@ -63,6 +64,9 @@ struct source_reader {
     int32_t session_epoch; /* 0: the next fetch names all partitions */
     size_t first;          /* the partition that such a fetch begins with */
     int64_t trim_due_ms;
+    int32_t wait_ms; /* of a fetch; these two adapt to the source */
+    int32_t bytes_max;
+    int32_t empty_answers; /* in a row, although records were due */
 };
 
 /* The threads; arg is their struct. */

@@ -70,10 +70,8 @@ static void status_print(struct mirror_status *first, struct arena *arena)
                                     print_bar(arena, percent / 5, 20, 20).ptr,
                                     percent);
         }
-        if (at->problem != NULL) {
-            mirror_problems_add(&problems, at);
-        }
-        mirror_problems_add_withheld(&problems, at);
+        mirror_problems_add(&problems, at);
+        mirror_problems_add_warnings(&problems, at, MIRROR_NOTE);
         print_table_add(&table, cells);
     }
     print_table_out(&table, stdout);

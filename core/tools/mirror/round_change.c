@@ -70,37 +70,74 @@ static void changes_set_state(struct changes *changes,
                 mirror_config_text(&config, &changes->arena));
 }
 
+static void changes_copy_config(struct changes *changes,
+                                struct round_topic *topic, struct str name,
+                                struct str value, bool is_compacted)
+{
+    const struct topic_config_change how = {.arena = &changes->arena};
+    bool is_of_retention = attachment_matches(STR_LIT("retention.*"), name) ||
+                           str_eq(name, STR_LIT("cleanup.policy"));
+    struct why why;
+
+    if (!topic_config_admit(&how, name, &value, &why)) {
+        changes_set(changes, topic, name, value);
+    } else if (is_of_retention ||
+               (is_compacted && topic_config_deletes_records(name))) {
+        /* With our value, a promotion could delete records. */
+        topic->problem =
+            mirror_fault_new(&changes->round->arena, "bad_config",
+                             arena_str(&changes->arena, name).ptr, why.text,
+                             "change that config at the source");
+    } else if (!map_put(&changes->round->skipped,
+                        arena_printf(&changes->arena, "%s %.*s",
+                                     topic->name.ptr, STR_ARG(name)),
+                        changes->round)) {
+        mirror_log(TRACE_WARN,
+                   "topic \"%s\": skipped a config of the source: %s",
+                   topic->name.ptr, why.text);
+    }
+}
+
+/* The source's value of one of our configs, in our terms; null: it has none.
+ * For Redpanda, -1 turns a limit off. Older Kafka has one limit for timestamps
+ * in both directions, which counts unless a newer one is set. */
+static struct str
+changes_translate(const struct describe_configs_response_result *there,
+                  struct str name)
+{
+    const struct str no_limit = STR_LIT("9223372036854775807");
+    struct str value = configs_value(there, name);
+    struct str both =
+        configs_value(there, STR_LIT("message.timestamp.difference.max.ms"));
+
+    if (str_eq(name, STR_LIT("delete.retention.ms")) &&
+        str_eq(value, STR_LIT("-1"))) {
+        return no_limit;
+    }
+    return (str_eq(name, STR_LIT("message.timestamp.before.max.ms")) ||
+            str_eq(name, STR_LIT("message.timestamp.after.max.ms"))) &&
+                   !str_is_null(both) &&
+                   (str_is_null(value) || str_eq(value, no_limit))
+               ? both
+               : value;
+}
+
 static void
 changes_copy_configs(struct changes *changes, struct round_topic *topic,
                      const struct describe_configs_response_result *there,
                      const struct describe_configs_response_result *here)
 {
-    const struct topic_config_change how = {.arena = &changes->arena};
-    struct why why;
+    struct str policy = configs_value(there, STR_LIT("cleanup.policy"));
+    bool is_compacted =
+        policy.len > 0 && memmem(policy.ptr, policy.len, "compact", 7) != NULL;
 
-    for (int32_t i = 0; i < there->configs_count; i++) {
-        struct str name = there->configs[i].name;
-        struct str value = there->configs[i].value;
+    for (size_t i = 0; i < topic_config_count(); i++) {
+        struct str name = str_of(topic_config_at(i)->name);
+        struct str value = changes_translate(there, name);
 
-        if (!mirror_copies_config(name) ||
-            str_eq(value, configs_value(here, name))) {
-            continue;
-        }
-        if (!topic_config_admit(&how, name, &value, &why)) {
-            changes_set(changes, topic, name, value);
-        } else if (topic_config_deletes_records(name)) {
-            /* With our value, a promotion could delete records. */
-            topic->problem =
-                mirror_fault_new(&changes->round->arena, "bad_config",
-                                 arena_str(&changes->arena, name).ptr, why.text,
-                                 "change that config at the source");
-        } else if (!map_put(&changes->round->skipped,
-                            arena_printf(&changes->arena, "%s %.*s",
-                                         topic->name.ptr, STR_ARG(name)),
-                            changes->round)) {
-            mirror_log(TRACE_WARN,
-                       "topic \"%s\": skipped a config of the source: %s",
-                       topic->name.ptr, why.text);
+        if (mirror_copies_config(name) && !str_is_null(value) &&
+            !str_eq(value, configs_value(here, name))) {
+            changes_copy_config(changes, topic, name, value, is_compacted);
         }
     }
 }
@@ -269,6 +306,17 @@ static void changes_check(struct round *round, struct round_topic *topic,
     }
 }
 
+/* Stands in for the configs of a source that reports none. */
+static struct describe_configs_response_result changes_keep_all(void)
+{
+    static struct describe_configs_response_resource configs[] = {
+        {.name = {"retention.bytes", 15}, .value = {"-1", 2}},
+        {.name = {"retention.ms", 12}, .value = {"-1", 2}}};
+
+    return (struct describe_configs_response_result){
+        .configs = configs, .configs_count = ARRAY_COUNT(configs)};
+}
+
 static enum err changes_compare(struct changes *changes, struct why *why)
 {
     struct round *round = changes->round;
@@ -278,14 +326,17 @@ static enum err changes_compare(struct changes *changes, struct why *why)
         configs_ask_all(round->source, changes->names, changes->count,
                         &changes->arena, &source, why);
 
-    err = err ? err
+    round->lacks_configs = err == ERR_UNSUPPORTED;
+    err = err && !round->lacks_configs
+              ? err
               : configs_ask_all(round->local, changes->names, changes->count,
                                 &changes->arena, &local, why);
     changes_check_empty(changes);
     for (size_t i = 0; !err && i < changes->count; i++) {
         struct round_topic *topic = changes->topics[i];
         struct describe_configs_response_result there =
-            changes_find_configs(&source, topic->name);
+            round->lacks_configs ? changes_keep_all()
+                                 : changes_find_configs(&source, topic->name);
         struct describe_configs_response_result here =
             changes_find_configs(&local, topic->name);
 

@@ -5,12 +5,43 @@
 #include "tools/client/place.h"
 #include <inttypes.h>
 
-/* The source's ends at a promotion, which reveal later writes: those of its
- * check, or after --force the first that a round sees. They are not stored. */
-struct final_ends {
-    int64_t sum;
-    int64_t valid_until; /* the number of a round */
+/* A backlog with many partitions makes each of them wait for its turn. */
+enum { ROUND_STALL_MS = 20000 };
+
+struct round_progress {
+    int64_t end;      /* of the copy */
+    int64_t since_ms; /* it has had that end and a lag; 0: it has no lag */
 };
+
+/* The facts of a copy that last from one round to the next. */
+struct round_watch {
+    /* The source's ends at a promotion, which reveal later writes: those of its
+     * check, or after --force the first that a round sees. */
+    int64_t final_sum;
+    int64_t final_until; /* the number of a round */
+    struct round_progress *partitions;
+    int32_t count;
+};
+
+static struct round_watch *round_watch_of(struct round *round,
+                                          const struct round_topic *topic)
+{
+    struct str key = str_sub(&topic->copy->id, sizeof(topic->copy->id));
+    struct round_watch *watch = map_find(&round->watched, key);
+    int32_t count = topic->source->partitions_count;
+
+    if (watch == NULL) {
+        watch = MEM_NEW(struct round_watch);
+        (void)map_put(&round->watched, key, watch);
+    }
+    if (watch->count != count) {
+        mem_free(watch->partitions);
+        watch->partitions =
+            mem_zalloc((size_t)count * sizeof(*watch->partitions));
+        watch->count = count;
+    }
+    return watch;
+}
 
 static void round_find(struct round *round, enum round_place place)
 {
@@ -113,26 +144,51 @@ static const struct mirror_fault *round_measure(struct round *round,
     return NULL;
 }
 
+/* Needs the lag. Returns a problem if a partition has lag and no progress. */
+static const struct mirror_fault *round_find_stall(struct round *round,
+                                                   struct round_topic *topic)
+{
+    struct round_watch *watch = round_watch_of(round, topic);
+    struct mirror_fault *problem = NULL;
+    int64_t now_ms = client_now_ms();
+
+    for (int32_t p = 0; p < watch->count; p++) {
+        struct round_progress *progress = &watch->partitions[p];
+        int64_t ours = topic->at[ROUND_OURS][p];
+
+        if (ours == topic->at[ROUND_END][p]) {
+            progress->since_ms = 0;
+        } else if (ours != progress->end || progress->since_ms == 0) {
+            *progress = (struct round_progress){ours, now_ms};
+        } else if (now_ms - progress->since_ms > ROUND_STALL_MS && !problem) {
+            problem = mirror_fault_new(
+                &round->arena, MIRROR_NO_PROGRESS, NULL,
+                "the copy is behind, and has got no record for 20 s",
+                "check the source's load and quotas, and that a consumer can "
+                "read the partition there");
+            problem->partition = p;
+        }
+    }
+    return problem;
+}
+
 /* Notes the ends at which the topic may be promoted. Returns whether it was
  * promoted, and the source has grown since. */
 static bool round_has_late_writes(struct round *round,
                                   const struct round_topic *topic, int64_t sum)
 {
-    struct str key = str_sub(&topic->copy->id, sizeof(topic->copy->id));
-    struct final_ends *ends = map_find(&round->final_ends, key);
-    bool is_valid = ends != NULL && ends->valid_until >= round->number;
+    struct round_watch *watch = round_watch_of(round, topic);
+    bool is_valid = watch->final_until >= round->number;
 
-    if (ends == NULL) {
-        ends = MEM_NEW(struct final_ends);
-        (void)map_put(&round->final_ends, key, ends);
-    }
     if (topic->copy->config.state == MIRROR_PROMOTED) {
-        *ends = (struct final_ends){is_valid ? ends->sum : sum, INT64_MAX};
-        return sum > ends->sum;
+        watch->final_sum = is_valid ? watch->final_sum : sum;
+        watch->final_until = INT64_MAX;
+        return sum > watch->final_sum;
     }
     if (topic->lag == 0 &&
-        (round->is_check || (is_valid && ends->sum == sum))) {
-        *ends = (struct final_ends){sum, round->number + 1};
+        (round->is_check || (is_valid && watch->final_sum == sum))) {
+        watch->final_sum = sum;
+        watch->final_until = round->number + 1;
     }
     return false;
 }
@@ -150,9 +206,20 @@ void round_report_topic(struct round *round, struct round_topic *topic,
         topic->problem = NULL; /* it needs no source */
     } else if (topic->at[ROUND_END] != NULL) {
         const struct mirror_fault *problem = round_measure(round, topic);
+        const struct mirror_fault *stall =
+            problem == NULL ? round_find_stall(round, topic) : NULL;
 
         problem = problem == NULL ? round->groups_problem : problem;
+        problem = problem == NULL ? stall : problem;
         topic->problem = topic->problem == NULL ? problem : topic->problem;
+        if (round->lacks_configs) {
+            ROUND_WARN(
+                round, topic, .severity = MIRROR_NOTE, .cause = "no_configs",
+                .text = "the source reports no configs, so the copy has "
+                        "no limit of retention",
+                .remedy = "declare the configs, and apply them after the "
+                          "promotion");
+        }
     }
     if (topic->copy != NULL && ends >= 0 &&
         round_has_late_writes(round, topic, ends)) {
@@ -177,5 +244,6 @@ void round_report_topic(struct round *round, struct round_topic *topic,
              JSON_IF(round->is_check, JSON_NUMBER_OR_NULL("ends", ends),
                      JSON_NUMBER_OR_NULL("open_transaction", open)));
     mirror_fault_write(&row, topic->problem);
+    mirror_warnings_write(&row, topic->warnings);
     jsonwrite_end(&row);
 }

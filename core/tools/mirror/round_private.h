@@ -26,6 +26,7 @@ struct round_topic {
     const struct metadata_response_topic *source;
     const struct metadata_response_topic *local; /* NULL without a copy */
     const struct mirror_fault *problem; /* why it is not copied now; or NULL */
+    const struct mirror_fault *warnings;
     int64_t *at[ROUND_PLACES]; /* by partition, if it was asked; -1: unknown */
     int64_t lag;               /* -1: unknown */
     bool is_ignored; /* the source's is a view, or a copy of our topic */
@@ -43,10 +44,11 @@ struct round {
     struct client *local;
     struct mirror_listing listing;
     struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
-    struct map final_ends; /* by topic id; see round_ends.c */
-    int64_t number;        /* counts the rounds */
-    struct map failed;     /* topics whose configs each round tries again */
-    struct map skipped;    /* "TOPIC CONFIG" of the refused values in the log */
+    struct map watched; /* by topic id; see round_ends.c */
+    int64_t number;     /* counts the rounds */
+    struct map failed;  /* topics whose configs each round tries again */
+    struct map skipped; /* "TOPIC CONFIG" of the refused values in the log */
+    bool lacks_configs; /* the source does not offer DescribeConfigs */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */
@@ -59,6 +61,11 @@ struct round {
     struct map by_name;
     struct map views; /* struct round_view, by name */
 };
+
+/* Gives the topic a copy of the warning, unless it has one like it. */
+#define ROUND_WARN(round, topic, ...)                                          \
+    mirror_warnings_add(&(round)->arena, &(topic)->warnings,                   \
+                        &(struct mirror_fault){.partition = -1, __VA_ARGS__})
 
 /* Creates and adopts topics, adds partitions and copies configs. Then it
  * updates the listing, and fills topics and by_name.

@@ -12,8 +12,10 @@
 
 enum {
     SOURCE_WAIT_MS = 500,
-    SOURCE_SILENCE_MS = 8000,
+    SOURCE_WAIT_MS_MAX = 16000,
+    SOURCE_SILENCE_MS = 7500,  /* beyond the wait */
     SOURCE_ANSWER_MS = 300000, /* a full answer on a slow line */
+    SOURCE_BYTES_MIN = 16 << 10,
     SOURCE_BYTES_MAX = 8 << 20,
     SOURCE_BUFFER_BYTES = SOURCE_BYTES_MAX + (1 << 20),
     SOURCE_PARTITION_BYTES_MAX = 4 << 20,
@@ -61,6 +63,7 @@ static enum err source_prepare(struct source_reader *reader, struct why *why)
         if (p->phase == COPIED_NEW || dials != reader->source.dials) {
             reader->session_epoch = 0;
             p->phase = COPIED_RUNNING;
+            p->source_end = -1;
             local_log_begin(reader, p);
         }
         if (uuid_is_zero(p->source_id)) {
@@ -121,9 +124,9 @@ static enum err source_send(struct source_reader *reader, struct why *why)
     struct fetch_request request;
 
     fetch_request_init(&request);
-    request.max_wait_ms = SOURCE_WAIT_MS;
+    request.max_wait_ms = reader->wait_ms;
     request.min_bytes = 1;
-    request.max_bytes = SOURCE_BYTES_MAX;
+    request.max_bytes = reader->bytes_max;
     request.session_id = reader->session_id;
     request.session_epoch = reader->session_epoch;
     if (is_full) {
@@ -142,6 +145,7 @@ static enum err source_send(struct source_reader *reader, struct why *why)
     fetch_request_encode(&reader->fetch.writer, reader->fetch.version,
                          &request);
     reader->fetch.timeout_ms = SOURCE_ANSWER_MS;
+    reader->source.silence_ms = SOURCE_SILENCE_MS + reader->wait_ms;
     return exchange_send(&reader->fetch, why);
 }
 
@@ -184,6 +188,12 @@ static void source_take_error(struct source_reader *reader,
                                  source_remedy(err)));
 }
 
+static bool source_owes_records(const struct copied_partition *p)
+{
+    return p->phase == COPIED_RUNNING && p->batches.len == 0 &&
+           (p->source_end < 0 || p->source_end > p->convert.end);
+}
+
 static void source_take_batches(struct source_reader *reader,
                                 struct copied_partition *p,
                                 const struct fetch_response_partition *in)
@@ -198,6 +208,7 @@ static void source_take_batches(struct source_reader *reader,
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
         in->high_watermark, &reader->arena, &p->batches, &why);
     p->source_start = in->log_start_offset;
+    p->source_end = in->high_watermark;
     p->refused_offset = -1;
     p->is_stuck = err || (p->is_stuck && in->high_watermark > before.end);
     if (err == ERR_INVALID) {
@@ -217,7 +228,8 @@ static void source_take_batches(struct source_reader *reader,
             reader->copier, p,
             mirror_fault_new(&reader->arena, "source_behind", NULL, why.text,
                              "if this lasts, the source has lost records"));
-    } else if (p->batches.len == 0 && !p->is_stuck) {
+    } else if (p->batches.len == 0 && !p->is_stuck &&
+               (in->records.bytes > 0 || !source_owes_records(p))) {
         copier_note(reader->copier, p, NULL);
     } else if (p->batches.len > 0 && before.end > 0 &&
                before.fetch_offset > before.end) {
@@ -250,6 +262,66 @@ static void source_take_topic(struct source_reader *reader,
     }
 }
 
+static const struct mirror_fault *
+source_explain_silence(struct source_reader *reader, bool is_throttled)
+{
+    const struct mirror *mirror = reader->copier->mirror;
+
+    return is_throttled
+               ? mirror_fault_new(
+                     &reader->arena, "throttled", NULL,
+                     "a quota at the source holds all records back, so the "
+                     "mirror asks for less",
+                     arena_printf(&reader->arena,
+                                  "if this lasts, raise the quota of its user "
+                                  "or of the client id %s",
+                                  mirror->client_id.ptr)
+                         .ptr)
+               : mirror_fault_new(
+                     &reader->arena, "no_records", NULL,
+                     "the source sends no records, although it has more, so "
+                     "the mirror waits longer for them",
+                     "if this lasts, check its tiered storage; if compaction "
+                     "has removed the last records, write one more");
+}
+
+/* Before 3.8, Kafka cancels a read of tiered storage after the fetch's wait
+ * (KAFKA-15776). Older Kafka never serves more than ten seconds of a quota
+ * at once (KAFKA-9677). */
+static void source_adapt(struct source_reader *reader, bool is_throttled)
+{
+    bool has_batches = false;
+    bool is_owed = false;
+
+    for (size_t i = 0; i < reader->count; i++) {
+        has_batches |= reader->partitions[i]->batches.len > 0;
+        is_owed |= source_owes_records(reader->partitions[i]);
+    }
+    if (is_throttled && !has_batches) {
+        reader->bytes_max = MAX(reader->bytes_max / 2, SOURCE_BYTES_MIN);
+    } else if (!is_throttled && has_batches) {
+        reader->bytes_max =
+            MIN(reader->bytes_max + reader->bytes_max / 16, SOURCE_BYTES_MAX);
+    }
+    if (is_owed && !is_throttled) {
+        reader->wait_ms = MIN(reader->wait_ms * 2, SOURCE_WAIT_MS_MAX);
+    } else if (!is_owed && !has_batches) {
+        reader->wait_ms = SOURCE_WAIT_MS;
+    }
+    reader->empty_answers =
+        is_owed && !has_batches ? MIN(reader->empty_answers + 1, 2) : 0;
+    for (size_t i = 0; reader->empty_answers > 0 && i < reader->count; i++) {
+        struct copied_partition *p = reader->partitions[i];
+
+        /* A quota empties single answers all the time. */
+        if (source_owes_records(p) && !p->is_stuck &&
+            (reader->empty_answers > 1 || p->source_end < 0)) {
+            copier_note(reader->copier, p,
+                        source_explain_silence(reader, is_throttled));
+        }
+    }
+}
+
 static enum err source_receive(struct source_reader *reader, struct why *why)
 {
     struct exchange *x = &reader->fetch;
@@ -277,6 +349,7 @@ static enum err source_receive(struct source_reader *reader, struct why *why)
     for (int32_t i = 0; i < response.responses_count; i++) {
         source_take_topic(reader, &response.responses[i]);
     }
+    source_adapt(reader, response.throttle_time_ms > 0);
     return ERR_NONE;
 }
 
@@ -309,6 +382,8 @@ void *source_reader_main(void *arg)
 
     reader->source.credentials = &reader->copier->mirror->credentials;
     reader->source.silence_ms = SOURCE_SILENCE_MS;
+    reader->wait_ms = SOURCE_WAIT_MS;
+    reader->bytes_max = SOURCE_BYTES_MAX;
     reader->local = mirror_open_local();
     reader->fetch.arena = &reader->arena;
     while (source_update_partitions(reader)) {
