@@ -421,6 +421,16 @@ insert or replace into backup_holds values (?, ?, ?);
 -- HOLD_DELETE: backup_holds delete
 delete from backup_holds where id = ?;
 
+-- MIRROR_FACTS_PUT: mirror_partitions put
+insert or replace into mirror_partitions
+values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?);
+
+-- MIRROR_FACTS_DELETE: mirror_partitions delete
+delete from mirror_partitions where topic = ?;
+
+-- SCHEMA_CONFLICT_PUT: schema_conflicts put
+insert or replace into schema_conflicts values (?, ?);
+
 -- REGISTRY_PUT: schema_registry put
 insert or replace into schema_registry values (1, ?, ?);
 

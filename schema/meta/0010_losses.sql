@@ -46,3 +46,26 @@ create table backup_holds (
 
 -- Whether each registration counts as one with normalize=true.
 alter table subjects add column normalize text;
+
+-- What a mirror knows about each partition of its copies.
+create table mirror_partitions (
+    topic          text not null,
+    partition      integer not null,
+    source_cluster text not null,
+    source_epoch   integer not null,
+    epoch_offset   integer not null,
+    complete_at    integer not null,
+    gap_end        integer not null,
+    promoted_end   integer not null,
+    is_masked      integer not null,
+    is_overtaken   integer not null,
+    is_forced      integer not null,
+    primary key (topic, partition)
+) without rowid;
+
+-- Schema ids that mean another schema at the source of a mirror.
+create table schema_conflicts (
+    id     integer not null,
+    mirror text not null,
+    primary key (id, mirror)
+) without rowid;

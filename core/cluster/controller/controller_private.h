@@ -97,6 +97,7 @@ struct controller {
     int32_t changes_count; /* under way, also those that wait for logs */
     int64_t promised;      /* partitions of changes that are not applied yet */
     bool opened;           /* logs follow the state from here on */
+    bool awaits_mirror;    /* see controller_await_mirror() */
     bool is_stopping;      /* it hands over, or has done so */
     bool has_left;         /* the cluster has removed it */
     bool closing;          /* changes are refused */

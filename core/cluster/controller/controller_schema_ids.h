@@ -8,5 +8,7 @@
  * the registry comes first. */
 enum err controller_prepare_skip(struct controller_change *change,
                                  const struct state *state, struct why *why);
+/* While it awaits a mirror, this broker gives out no schema id. */
+void controller_await_mirror(struct controller *controller, bool awaits);
 
 #endif

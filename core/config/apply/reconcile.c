@@ -644,6 +644,14 @@ void reconcile_start(const struct reconcile_options *options)
         reconcile->result.awaited_level = REGISTRY_LEVEL;
         reconcile->has_subjects = false;
     }
+    if (reconcile->has_subjects && options->awaits_source) {
+        trace(TRACE_INFO,
+              "the schemas of %s wait until the source of each new mirror has "
+              "answered, so that they get its ids",
+              reconcile_log_path(options->settings));
+        reconcile->result.awaits_source = true;
+        reconcile->has_subjects = false;
+    }
     if (options->occasion != RECONCILE_AUTO_CREATE &&
         options->settings->pipeline_count > 0 &&
         level < STATE_SCHEMA_OF_PIPELINES) {

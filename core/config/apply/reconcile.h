@@ -20,6 +20,7 @@ struct reconcile_result {
     size_t rights;       /* items of security that have changed */
     /* The next feature level that some declarations wait for; 0: none. */
     int32_t awaited_level;
+    bool awaits_source;   /* the declared schemas wait, as the options ask */
     size_t errors;        /* about plugins and schemas */
     bool is_refused;      /* a reload has changed nothing because of them */
     int64_t auth_version; /* private: that of the options, or of a conflict */
@@ -28,7 +29,8 @@ struct reconcile_result {
 /* All pointers are borrowed until done. */
 struct reconcile_options {
     enum reconcile_occasion occasion;
-    bool only_views; /* and all else that waited for a feature level */
+    bool only_views;    /* and all else that waited for a feature level */
+    bool awaits_source; /* a new mirror may copy schemas, which come first */
     const struct settings *settings;
     const struct declared *declared;
     int64_t auth_version; /* of the state, just before `declared` was noted */

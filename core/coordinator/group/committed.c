@@ -616,9 +616,13 @@ static void committed_add_topic(struct committed_commit *commit,
                                     : MIRROR_OFFSET_EPOCH,
                 .metadata = str_is_null(partition->metadata)
                                 ? STR_LIT("")
-                                : partition->metadata};
+                                : partition->metadata,
+                .finished = partition->finished,
+                .finished_count = partition->finished_count};
         commit->places[commit->places_count++] = partition;
-        commit->item.bytes += PARTITION_BYTES + partition->metadata.len;
+        commit->item.bytes +=
+            PARTITION_BYTES + partition->metadata.len +
+            sizeof(int64_t) * (size_t)partition->finished_count;
     }
     if (out->partitions_count > 0) {
         out->topic_id = topic->id;

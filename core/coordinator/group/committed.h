@@ -26,6 +26,8 @@ struct committed_partition {
     int64_t offset;
     struct str metadata; /* null: none */
     enum err err;        /* out, of a commit; of a fetch too */
+    int64_t *finished;   /* of a copied queue: see stored_queue_finished() */
+    int32_t finished_count;
 };
 
 struct committed_topic {

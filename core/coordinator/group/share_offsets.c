@@ -3,6 +3,7 @@
 
 #include "coordinator/group/coordinator_private.h"
 #include "coordinator/group/survey.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/stored_queue_core.h"
 
 enum { SHARE_SURVEY_MS = 2000 };
@@ -58,6 +59,14 @@ share_offsets_fill(const struct share_survey *s, struct uuid topic_id,
 
     out->start_offset = offset == NULL ? -1 : offset->offset;
     out->leader_epoch = queue == NULL ? 0 : queue->next_epoch;
+    if (s->offsets->is_worker && offset != NULL &&
+        offset->leader_epoch == MIRROR_OFFSET_EPOCH) {
+        out->leader_epoch = MIRROR_OFFSET_EPOCH;
+    }
+    if (s->offsets->has_finished && queue != NULL) {
+        out->finished_count =
+            stored_queue_finished(queue, s->offsets->ask.arena, &out->finished);
+    }
     out->lag = out->start_offset < 0 || p->committed < 0 ? -1 : p->lag;
     if (queue != NULL && out->lag >= 0) { /* it may have moved meanwhile */
         out->lag = queue->open + MAX(p->committed + p->lag - queue->next, 0);

@@ -10,6 +10,8 @@ struct share_offsets {
     /* Comes with the wanted groups and partitions. Those with an error are
      * skipped. A group with topics_count -1 gets all its queues. */
     struct describe_share_group_offsets_response response;
+    bool has_finished; /* the caller is a mirror, which gets these ranges */
+    bool is_worker;    /* only a mirror's worker sees MIRROR_OFFSET_EPOCH */
 
     int32_t open; /* private: surveys under way, and one while it begins */
 };

@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "base/must.h"
+#include "metadata/model/mirror_facts_core.h"
 #include "metadata/model/topics_private.h"
 #include "metadata/model/defaults_core.h"
 
@@ -453,6 +454,31 @@ static enum err db_load_hold(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
+static enum err db_load_mirror_facts(struct db_loader *loader,
+                                     sqlite3_stmt *row)
+{
+    const struct topic *topic =
+        topics_find(&loader->state->topics, db_text(row, 0));
+
+    if (topic == NULL) {
+        return db_damaged(loader, "mirror_partitions", db_text(row, 0));
+    }
+    mirror_facts_put(&loader->state->mirror_facts,
+                     &(struct command_note_copies_partition){
+                         .topic_id = topic->id,
+                         .index = db_i32(row, 1),
+                         .cluster_id = db_text(row, 2),
+                         .epoch = db_i32(row, 3),
+                         .epoch_offset = sqlite3_column_int64(row, 4),
+                         .complete_at_ms = sqlite3_column_int64(row, 5),
+                         .gap_end = sqlite3_column_int64(row, 6),
+                         .promoted_end = sqlite3_column_int64(row, 7),
+                         .is_masked = db_i32(row, 8) != 0,
+                         .is_overtaken = db_i32(row, 9) != 0,
+                         .is_forced = db_i32(row, 10) != 0});
+    return ERR_NONE;
+}
+
 static enum err db_load_coordinator(struct db_loader *loader, sqlite3_stmt *row)
 {
     int32_t slot = db_i32(row, 0);
@@ -688,6 +714,11 @@ static const struct db_table db_tables[] = {
      .each = db_load_hold,
      .since = STATE_SCHEMA_OF_HOLDS},
 
+    /* mirror_partitions: after topics. */
+    {.read = "select * from mirror_partitions",
+     .each = db_load_mirror_facts,
+     .since = STATE_SCHEMA_OF_STANDBYS},
+
     /* coordinators */
     {.read = "select slot, broker_id, epoch from coordinators",
      .each = db_load_coordinator},
@@ -828,6 +859,11 @@ static const struct db_table db_tables[] = {
     {.read = "select * from schema_versions",
      .each = db_load_schema_version,
      .since = REGISTRY_LEVEL},
+
+    /* schema_conflicts */
+    {.read = "select id, mirror from schema_conflicts",
+     .each = db_load_schema_conflict,
+     .since = STATE_SCHEMA_OF_STANDBYS},
 
     /* subjects */
     {.read = "select * from subjects",

@@ -47,6 +47,15 @@ enum err db_load_schema_version(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
+enum err db_load_schema_conflict(struct db_loader *loader, sqlite3_stmt *row)
+{
+    registry_put_conflict(
+        db_registry(loader),
+        &(struct registry_conflict){db_text(row, 1),
+                                    .id = sqlite3_column_int(row, 0)});
+    return ERR_NONE;
+}
+
 enum err db_load_subject(struct db_loader *loader, sqlite3_stmt *row)
 {
     const struct registry_subject subject = {db_text(row, 0), db_text(row, 1),

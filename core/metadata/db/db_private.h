@@ -113,6 +113,7 @@ enum err db_load_queue_fence(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_registry(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_schema(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_schema_version(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_schema_conflict(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_subject(struct db_loader *loader, sqlite3_stmt *row);
 
 /* db_load_security.c */

@@ -25,7 +25,11 @@
     COMMAND(5, DELETE_TOPIC, delete_topic, 1, 1, true)                         \
     COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 1, 0, false)      \
     COMMAND(7, SET_COORDINATORS, set_coordinators, 1, 0, true)                 \
-    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, level >= 8 ? 2 : 1, false)   \
+    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1,                              \
+            level >= 10  ? 3                                                   \
+            : level >= 8 ? 2                                                   \
+                         : 1,                                                  \
+            false)                                                             \
     COMMAND(9, DELETE_OFFSETS, delete_offsets, 1, 1, true)                     \
     COMMAND(10, SAVE_GROUP, save_group, 1, 0, true)                            \
     COMMAND(11, DELETE_GROUP, delete_group, 1, 1, true)                        \
@@ -57,7 +61,8 @@
     COMMAND(36, CHANGE_QUEUES, change_queues, 9, level >= 10, false)           \
     COMMAND(37, NOTE_LOSSES, note_losses, 10, 0, true)                         \
     COMMAND(38, ACCEPT_LOSSES, accept_losses, 10, 0, true)                     \
-    COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)
+    COMMAND(39, CHANGE_HOLD, change_hold, 10, 0, true)                         \
+    COMMAND(40, NOTE_COPIES, note_copies, 10, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

@@ -1,6 +1,7 @@
 /* mirror_core.c - see mirror_core.h. */
 #include "metadata/model/mirror_core.h"
 
+#include "base/jsontree.h"
 #include "metadata/model/topic_core.h"
 
 /* An adoption is stored as a stop with this reason. It is a part of the stored
@@ -93,4 +94,15 @@ struct str mirror_config_text(const struct mirror_config *config,
     return arena_printf(arena, "%.*s %s %s%s%.*s", STR_ARG(config->name), id,
                         mirror_state_name(config->state),
                         reason.len > 0 ? " " : "", STR_ARG(reason));
+}
+
+bool mirror_matches(const struct jsontree *patterns, struct str name)
+{
+    for (const struct jsontree *at = patterns->first; at != NULL;
+         at = at->next) {
+        if (attachment_matches(at->text, name)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,5 +1,5 @@
-/* mirror_core.h - the only stored fact of a mirror: a config of each topic that
- * it copies. Pure; any thread. */
+/* mirror_core.h - the config that each copy of a mirror has, and the names and
+ * marks that brokers and workers share. Pure; any thread. */
 #ifndef MODEL_MIRROR_CORE_H
 #define MODEL_MIRROR_CORE_H
 
@@ -8,6 +8,9 @@
 #include "base/uuid.h"
 
 #define TOPIC_MIRROR "tidemark.mirror"
+
+/* A config that only mirrors see: the topic's plugins with on_fetch(). */
+#define TOPIC_MASKS "tidemark.masks"
 
 #define MIRROR_ARGUMENT "--mirror" /* of a worker; its name follows */
 
@@ -46,6 +49,7 @@ struct mirror_config {
     struct str reason; /* of a stop; otherwise empty */
 };
 
+struct jsontree;
 struct topic;
 
 /* Borrows from the topic. */
@@ -56,6 +60,8 @@ MUST_USE enum err topic_check_mirror(const struct topic *topic,
 
 /* The mirror whose worker has sent a command with this source, or null. */
 struct str mirror_of_source(struct str source);
+/* Whether a pattern of the array is this name, or its start and a "*". */
+bool mirror_matches(const struct jsontree *patterns, struct str name);
 /* Whether this topic config follows the source. */
 bool mirror_copies_config(struct str name);
 

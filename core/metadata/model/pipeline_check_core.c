@@ -2,7 +2,6 @@
 #include "metadata/model/pipeline_check_core.h"
 
 #include "metadata/model/lineage_core.h"
-#include "metadata/model/mirror_core.h"
 
 #define CHECK_STATE_NEEDS                                                      \
     "one partition, no plugins, and its own cleanup.policy=compact, "          \
@@ -283,21 +282,6 @@ static enum err check_refuse(const struct check *check, const char *noun,
                          STR_ARG(name), fault);
 }
 
-/* Refuses a pipeline that would write to a mirror's copy of this name. */
-static enum err check_mirror(const struct check *check,
-                             const struct pipeline *pipeline, struct str name)
-{
-    const struct topics *topics = check->graph->topics;
-
-    return topics != NULL &&
-                   (pipeline_writes(pipeline, name) ||
-                    pipeline_owns(pipeline, name)) &&
-                   topic_check_mirror(topics_find(topics, name), check->why)
-               ? why_wrap(check->why, ERR_POLICY_VIOLATION, "topic \"%.*s\"",
-                          STR_ARG(name))
-               : ERR_NONE;
-}
-
 enum err pipeline_check(const struct pipeline_graph *graph,
                         const struct pipeline *pipeline, struct why *why)
 {
@@ -321,16 +305,10 @@ enum err pipeline_check(const struct pipeline_graph *graph,
          !err && !str_is_null(name = pipeline_topic_at(pipeline, i)); i++) {
         err = check_refuse(&check, "topic", name,
                            check_topic(&check, pipeline, i));
-        err = err ? err : check_mirror(&check, pipeline, name);
     }
-    name = check_join(&check, pipeline->name, ".dlq");
-    err = err ? err : check_mirror(&check, pipeline, name);
     if (!err && pipeline_has_state(pipeline)) {
         name = check_join(&check, pipeline->name, PIPELINE_STATE_SUFFIX);
-        err = check_mirror(&check, pipeline, name);
-        err = err ? err
-                  : check_refuse(&check, "topic", name,
-                                 check_state(&check, name));
+        err = check_refuse(&check, "topic", name, check_state(&check, name));
     }
     arena_reset(&check.arena);
     return err;

@@ -49,7 +49,7 @@ MUST_USE enum err pipeline_check_topic(const struct pipeline_graph *graph,
                                        struct why *why);
 
 /* The pipeline takes the place of the graph's pipeline with the same name.
- * Errors: ERR_INVALID_CONFIG, ERR_POLICY_VIOLATION (a mirrored topic). */
+ * Errors: ERR_INVALID_CONFIG. */
 MUST_USE enum err pipeline_check(const struct pipeline_graph *graph,
                                  const struct pipeline *pipeline,
                                  struct why *why);

@@ -17,7 +17,7 @@ const struct pipeline *pipelines_find(const struct pipelines *list,
     return NULL;
 }
 
-static bool pipeline_names_state(struct str topic)
+bool pipeline_names_state(struct str topic)
 {
     struct str end = STR_LIT(PIPELINE_STATE_SUFFIX);
 
@@ -223,4 +223,19 @@ void pipelines_unref(const struct pipelines *list)
         }
     }
     mem_free(own);
+}
+
+struct str pipeline_output_at(const struct pipeline *pipeline, int32_t place,
+                              struct arena *arena)
+{
+    int32_t own = place - pipeline->targets_count;
+    int32_t letters = pipeline_has_dead_letters(pipeline);
+
+    if (own < 0) {
+        return pipeline->targets[place];
+    }
+    return own >= letters + pipeline_has_state(pipeline)
+               ? STR_NULL
+               : arena_printf(arena, "%.*s%s", STR_ARG(pipeline->name),
+                              own < letters ? ".dlq" : PIPELINE_STATE_SUFFIX);
 }

@@ -82,12 +82,18 @@ const struct pipeline *pipelines_find(const struct pipelines *list,
 struct str pipeline_owner_name(struct str topic);
 /* Whether the controller keeps the topic for it. pipeline: may be NULL. */
 bool pipeline_owns(const struct pipeline *pipeline, struct str topic);
+/* Whether the name ends as that of a state does. */
+bool pipeline_names_state(struct str topic);
 /* The pipeline that owns the topic, or NULL. */
 const struct pipeline *pipelines_find_owner(const struct pipelines *list,
                                             struct str topic);
 
 /* Counts the targets, the lookups and then the source; null behind them. */
 struct str pipeline_topic_at(const struct pipeline *pipeline, int32_t place);
+/* Its targets, then NAME.dlq and NAME.state if it has them; null behind the
+ * last. The name may be in the arena. */
+struct str pipeline_output_at(const struct pipeline *pipeline, int32_t place,
+                              struct arena *arena);
 /* Whether the topic is one of those. */
 bool pipeline_uses(const struct pipeline *pipeline, struct str topic);
 bool pipeline_looks_up(const struct pipeline *pipeline, struct str topic);

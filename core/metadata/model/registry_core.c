@@ -75,12 +75,24 @@ static int compare_subjects(const void *item, const void *key)
     return str_cmp(a->name, b->name);
 }
 
+static int compare_conflicts(const void *item, const void *key)
+{
+    const struct registry_conflict *a = item;
+    const struct registry_conflict *b = key;
+
+    if (a->mirror_key != b->mirror_key) {
+        return a->mirror_key < b->mirror_key ? -1 : 1;
+    }
+    return compare_numbers(a->id, b->id);
+}
+
 static sorted_list_cmp *const orders[REGISTRY_LISTS] = {
     [REGISTRY_SCHEMAS] = compare_ids,
     [REGISTRY_FINGERPRINTS] = compare_fingerprints,
     [REGISTRY_VERSIONS] = compare_versions,
     [REGISTRY_USES] = compare_uses,
     [REGISTRY_SUBJECTS] = compare_subjects,
+    [REGISTRY_CONFLICTS] = compare_conflicts,
 };
 
 /* --- reading --- */
@@ -122,7 +134,8 @@ uint64_t registry_digest(const struct registry *registry)
     fingerprint_int(&digest, registry->last_id);
     return digest + registry->lists[REGISTRY_SCHEMAS].digest +
            registry->lists[REGISTRY_VERSIONS].digest +
-           registry->lists[REGISTRY_SUBJECTS].digest;
+           registry->lists[REGISTRY_SUBJECTS].digest +
+           registry->lists[REGISTRY_CONFLICTS].digest;
 }
 
 int32_t registry_count(const struct registry *registry, enum registry_list list)
@@ -163,6 +176,23 @@ registry_find_schema(const struct registry *registry, int32_t id)
     return schema == NULL || str_is_null(schema->text) ? NULL : schema;
 }
 
+uint64_t registry_mirror_key(struct str mirror)
+{
+    uint64_t key = 0;
+
+    fingerprint_text(&key, mirror);
+    return key | 1;
+}
+
+bool registry_has_conflict(const struct registry *registry, uint64_t mirror_key,
+                           int32_t id)
+{
+    const struct registry_conflict key = {.id = id, .mirror_key = mirror_key};
+
+    return mirror_key != 0 &&
+           registry_find(registry, REGISTRY_CONFLICTS, &key) != NULL;
+}
+
 /* --- drafts --- */
 
 struct registry *registry_draft(const struct registry *from)
@@ -187,7 +217,7 @@ static void draft_remove(struct registry *draft, enum registry_list list,
 {
     const void *item = registry_find(draft, list, key);
 
-    if (item != NULL && list != REGISTRY_SUBJECTS) {
+    if (item != NULL && list < REGISTRY_SUBJECTS) {
         sorted_list_remove(&draft->lists[list + 1],
                            registry_seek(draft, list + 1, item));
     }
@@ -218,7 +248,7 @@ static void draft_insert(struct registry *draft, enum registry_list list,
     draft_remove(draft, list, item);
     sorted_list_insert(&draft->lists[list], registry_seek(draft, list, item),
                        item, hash);
-    if (list != REGISTRY_SUBJECTS) {
+    if (list < REGISTRY_SUBJECTS) {
         sorted_list_item_ref(item);
         sorted_list_insert(&draft->lists[list + 1],
                            registry_seek(draft, list + 1, item), item, hash);
@@ -286,6 +316,20 @@ void registry_put_subject(struct registry *draft,
         copy_text(&copy, &item->normalize);
     }
     draft_insert(draft, REGISTRY_SUBJECTS, item, copy.hash);
+}
+
+void registry_put_conflict(struct registry *draft,
+                           const struct registry_conflict *conflict)
+{
+    struct registry_conflict *item =
+        sorted_list_item_new(sizeof(*item) + conflict->mirror.len);
+    struct item_copy copy = {.end = (char *)(item + 1)};
+
+    *item = *conflict;
+    item->mirror_key = registry_mirror_key(conflict->mirror);
+    copy_text(&copy, &item->mirror);
+    fingerprint_int(&copy.hash, item->id);
+    draft_insert(draft, REGISTRY_CONFLICTS, item, copy.hash);
 }
 
 /* --- a change --- */
@@ -377,6 +421,11 @@ enum err registry_change(const struct registry *before,
     }
     for (int32_t i = 0; i < change->subjects_count; i++) {
         change_subject(draft, &change->subjects[i]);
+    }
+    for (int32_t i = 0; i < change->conflicts_count; i++) {
+        registry_put_conflict(
+            draft, &(struct registry_conflict){change->conflicts[i].mirror,
+                                               .id = change->conflicts[i].id});
     }
     err = err ? err : change_check_size(draft, why);
     if (err) {

@@ -55,6 +55,13 @@ struct registry_subject {
     struct str normalize;     /* "true", "false"; null: the default applies */
 };
 
+/* The id means another schema at the mirror's source, so in its copies. */
+struct registry_conflict {
+    struct str mirror;
+    int32_t id;
+    uint64_t mirror_key; /* registry_put_conflict() sets it */
+};
+
 /* The sorted lists of a registry, with their order. */
 enum registry_list {
     REGISTRY_SCHEMAS,      /* schemas: id */
@@ -62,6 +69,7 @@ enum registry_list {
     REGISTRY_VERSIONS,     /* versions: subject, version */
     REGISTRY_USES,         /* the same versions: schema_id, subject, version */
     REGISTRY_SUBJECTS,     /* subjects: name */
+    REGISTRY_CONFLICTS,    /* conflicts: mirror_key, id */
     REGISTRY_LISTS,
 };
 
@@ -98,6 +106,8 @@ void registry_put_version(struct registry *draft,
                           const struct registry_version *version);
 void registry_put_subject(struct registry *draft,
                           const struct registry_subject *subject);
+void registry_put_conflict(struct registry *draft,
+                           const struct registry_conflict *conflict);
 
 int32_t registry_count(const struct registry *registry,
                        enum registry_list list);
@@ -113,6 +123,12 @@ const void *registry_find(const struct registry *registry,
 /* NULL: the id is unknown, or its schema was deleted permanently. */
 const struct registry_schema *
 registry_find_schema(const struct registry *registry, int32_t id);
+
+/* Stands for a mirror's name where a text would need an owner. Never 0. */
+uint64_t registry_mirror_key(struct str mirror);
+/* mirror_key: 0 has no conflict. */
+bool registry_has_conflict(const struct registry *registry, uint64_t mirror_key,
+                           int32_t id);
 
 /* "AVRO", "PROTOBUF" or "JSON". */
 const char *registry_type_name(enum registry_type type);

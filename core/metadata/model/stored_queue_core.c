@@ -4,6 +4,7 @@
  * of a range, so their changes replace one row, and db.c writes it once. */
 #include "metadata/model/stored_queue_core.h"
 
+#include "base/array.h"
 #include "base/fingerprint.h"
 #include "base/mem.h"
 
@@ -277,4 +278,27 @@ void stored_queue_set_next(const struct stored_queue_edit *edit, int64_t next)
                          (struct queue_range){.first = old, .last = next - 1});
     }
     edit->queue->next = next;
+}
+
+int32_t stored_queue_finished(const struct stored_queue *queue,
+                              struct arena *arena, int64_t **out)
+{
+    enum { NUMBERS_MAX = 1000, LOOKS_MAX = 10000 };
+    const struct offset offset = {.queue =
+                                      (struct stored_queue *)(uintptr_t)queue};
+    struct queue_range open = stored_queue_unfinished(&offset, 0);
+    int32_t count = 0;
+
+    *out = NULL;
+    for (int i = 0;
+         open.last < INT64_MAX && count < NUMBERS_MAX && i < LOOKS_MAX; i++) {
+        int64_t first = open.last + 1;
+
+        open = stored_queue_unfinished(&offset, first);
+        if (open.first > first) {
+            *ARRAY_PUSH_LEAN(arena, *out, count) = first;
+            *ARRAY_PUSH_LEAN(arena, *out, count) = open.first - 1;
+        }
+    }
+    return count;
 }

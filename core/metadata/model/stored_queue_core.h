@@ -4,6 +4,7 @@
 #ifndef META_STORED_QUEUE_CORE_H
 #define META_STORED_QUEUE_CORE_H
 
+#include "base/arena.h"
 #include "base/treap.h"
 #include "metadata/model/offsets_core.h"
 #include "metadata/model/queue_range_core.h"
@@ -50,6 +51,13 @@ int64_t stored_queue_count_dead(const struct stored_queue *queue,
  * offset: may be NULL, or have no queue. */
 struct queue_range stored_queue_unfinished(const struct offset *offset,
                                            int64_t from);
+
+/* The finished records above the first open one, for a mirror: the first and
+ * the last offset of each range, ascending. Only the lowest 500 ranges are
+ * listed, so the other jobs would run twice. Returns how many numbers are in
+ * *out, in the arena. */
+int32_t stored_queue_finished(const struct stored_queue *queue,
+                              struct arena *arena, int64_t **out);
 
 /* Opens records. None of them may be open already. */
 void stored_queue_add(const struct stored_queue_edit *edit,

@@ -294,6 +294,7 @@ void images_apply(struct images *images, const struct state *state,
          !result->defaults_changed && result->type != COMMAND_INIT_CLUSTER &&
          result->type != COMMAND_CHANGE_REGISTRY &&
          result->type != COMMAND_CHANGE_HOLD &&
+         result->type != COMMAND_NOTE_COPIES &&
          result->type != COMMAND_ALTER_DEFAULTS &&
          result->type != COMMAND_SET_LINEUP &&
          result->type != COMMAND_MIGRATE)) {

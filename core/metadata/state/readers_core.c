@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/escape.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/stored_queue_core.h"
 #include "metadata/state/state_checkpoints_core.h"
 #include <stdlib.h>
@@ -32,9 +33,16 @@ static void readers_add_queues(const struct state *state,
             .start_ms == QUEUE_START_EARLIEST;
     for (int32_t i = 0; i < group->count; i++) {
         struct uuid topic_id = group->topics[i].topic_id;
+        const struct topic *topic = topics_find_id(&state->topics, topic_id);
 
+        /* Until the promotion, a copied queue does its work at the source. */
+        if (group->topics[i].count > 0 &&
+            group->topics[i].items[0].leader_epoch == MIRROR_OFFSET_EPOCH &&
+            topic_check_mirror(topics_resolve(&state->topics, topic), NULL)) {
+            continue;
+        }
         *ARRAY_PUSH_LEAN(arena, out->items, out->count) =
-            readers_make(state, id, topics_find_id(&state->topics, topic_id),
+            readers_make(state, id, topic,
                          reads_all ? 0
                                    : offsets_first_partitions(&state->offsets,
                                                               id, topic_id));
@@ -65,7 +73,7 @@ static void readers_add_pipeline(const struct state *state,
         arena_printf(arena, PIPELINE_ID_PREFIX "%.*s", STR_ARG(pipeline->name));
     const struct topic *topic = topics_find(&state->topics, pipeline->from);
 
-    if (topic != NULL &&
+    if (topic != NULL && state_find_awaited_copy(state, pipeline) == NULL &&
         (offsets_find(&state->offsets, id, topic->id, 0) != NULL ||
          (!pipeline->starts_at_end &&
           !readers_has_read(state, pipeline, topic)))) {

@@ -11,7 +11,7 @@ static int32_t schema_ids_last(const struct state *state)
     return state->registry == NULL ? 0 : state->registry->last_id;
 }
 
-static int32_t schema_ids_beyond(int32_t id, uint32_t random)
+int32_t schema_ids_beyond(int32_t id, uint32_t random)
 {
     int32_t gap =
         STATE_SCHEMA_ID_GAP + (int32_t)(random % SCHEMA_IDS_RANDOM_END);

@@ -10,6 +10,8 @@
 
 #include "metadata/state/state_core.h"
 
+/* The last id after a skip from this one. */
+int32_t schema_ids_beyond(int32_t id, uint32_t random);
 /* The command for a skip. At the end of the ids, it uses up the rest. */
 struct command schema_ids_skip(const struct state *state, uint32_t random);
 

@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/must.h"
 #include "base/fingerprint.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/state/state_private.h"
 #include "wire/lane_id.h"
 
@@ -37,6 +38,7 @@ void state_fini(struct state *state)
     corrections_fini(&state->corrections);
     transactions_fini(&state->transactions);
     sorted_list_fini(&state->checkpoints);
+    sorted_list_fini(&state->mirror_facts);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
     registry_unref(state->registry);
@@ -76,7 +78,7 @@ int64_t state_digest(const struct state *state)
                    state->loss_checks.digest +
                    backup_holds_digest(&state->holds);
 
-    sum += state->checkpoints.digest;
+    sum += state->checkpoints.digest + state->mirror_facts.digest;
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;
     }
@@ -204,6 +206,7 @@ static enum err state_create_topic(struct state_step *step,
         step->result->topic_after =
             topic_ref(state_attach_first(step, topic, &first));
         state_settle_topic(step, c->replication_factor);
+        state_time_codec(step, c->at_ms);
     }
     return err;
 }
@@ -220,6 +223,10 @@ static enum err state_alter_topic(struct state_step *step,
     if (after != NULL) {
         result->topic_after = topic_ref(after);
         state_settle_topic(step, after->replication_factor);
+        state_time_codec(step, c->at_ms);
+        if (str_eq(c->source, STR_LIT(MIRROR_BY_FORCE))) {
+            state_note_forced(step, result->topic_after);
+        }
     }
     return err;
 }
@@ -276,6 +283,7 @@ static enum err state_delete_topic(struct state_step *step,
         topics_delete(topics, step->result->index, &own, step->rows);
     offsets_remove_topic(&step->state->offsets, topic->id, topic->name,
                          step->rows);
+    state_forget_facts(step, topic);
     if (has_columns) {
         state_note_deleted(step, topic, c);
     }

@@ -40,11 +40,13 @@ enum {
     STATE_SCHEMA_OF_LOSSES = 10,
     STATE_SCHEMA_OF_EXCUSES = 10, /* of deliveries in queues */
     STATE_SCHEMA_OF_HOLDS = 10,
-    STATE_SCHEMA_OF_NORMALIZE = 10, /* in the config of a subject */
+    STATE_SCHEMA_OF_STANDBYS = 10, /* copies take plugins, queues and schemas */
+    STATE_SCHEMA_OF_NORMALIZE = 10,          /* in the config of a subject */
     STATE_SCHEMA_OF_FIRST_PARTITIONERS = 10, /* stored by create_topic */
 
     STATE_SCHEMA_OF_MANIFESTS = 10,  /* of plugins with new keys */
     STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
+    STATE_SCHEMA_ID_GAP = 100000,    /* the least that a skip passes over */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,
 };
@@ -72,6 +74,7 @@ struct state {
     struct corrections corrections;
     struct transactions transactions;
     struct sorted_list checkpoints;  /* of pipelines; items: group_config */
+    struct sorted_list mirror_facts; /* see mirror_facts_core.h */
     struct plugin_sources *plugins;  /* NULL: none yet */
     const struct auth *auth;         /* never NULL */
     const struct registry *registry; /* NULL: no schemas yet */
@@ -196,8 +199,19 @@ MUST_USE enum err state_allows_plugins(const struct state *state,
  * copied offsets; otherwise its targets would lack the earlier output. */
 bool state_has_copied_output(const struct state *state,
                              const struct pipeline *pipeline);
-/* Refuses a new pipeline that would continue with an empty state, or start anew
- * with a copied one. Errors: ERR_POLICY_VIOLATION. */
+/* Whether the pipeline has committed in this cluster, or was reset here. */
+bool state_pipeline_has_run(const struct state *state,
+                            const struct pipeline *pipeline);
+/* A read-only copy that the pipeline writes to, or NULL. It then waits. */
+const struct topic *state_find_awaited_copy(const struct state *state,
+                                            const struct pipeline *pipeline);
+/* Refuses the first start of a pipeline that would continue with an empty
+ * state, or start anew with a copied one. Errors: ERR_POLICY_VIOLATION. */
+MUST_USE enum err state_check_copied_parts(const struct state *state,
+                                           const struct pipeline *pipeline,
+                                           struct why *why);
+/* The same for a declaration, unless the pipeline will wait for a promotion.
+ * It also refuses a copy as the output of a pipeline that has run here. */
 MUST_USE enum err state_check_moved_pipeline(const struct state *state,
                                              const struct pipeline *pipeline,
                                              struct why *why);

@@ -83,6 +83,9 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
         state_losses_follow_reset(commit->step, &place, c->at_ms, p->offset);
     }
     state_put_offset(commit->step, &place, &value, p->metadata);
+    if (is_copied && p->finished_count > 0) {
+        state_copy_queue(commit->step, &place, p);
+    }
     if (topic_is_view(topic) && !commit->is_reset && !is_copied) {
         offsets_set_reader(offsets, &place, (uint64_t)c->reader);
     }

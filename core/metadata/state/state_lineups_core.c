@@ -1,6 +1,7 @@
 /* state_lineups_core.c - serializers, their codecs, assignors and pipelines. A
  * part of state_core.c. */
 #include "metadata/state/draft_core.h"
+#include "metadata/model/mirror_core.h"
 
 #include "metadata/model/feature_core.h"
 #include "metadata/state/state_checkpoints_core.h"
@@ -232,6 +233,27 @@ static void state_item_rows(struct state_step *step, const struct lineup *next,
     state_keep_lineup_changes(step, next, c->at_ms, &by);
 }
 
+/* Gives the command's topic the lineup that was just stored. */
+static void state_relink_topic(struct state_step *step)
+{
+    struct state_result *result = step->result;
+    struct topics *topics = &step->state->topics;
+    struct topic *linked = result->topic_after;
+
+    topic_unref(topics_link(topics, linked));
+    result->topic_after = topic_ref(topics_find(topics, linked->name));
+    topic_unref(linked);
+}
+
+/* Whether a mirror stores its records. topic: may be NULL. */
+static bool state_skips_codec(const struct state *state,
+                              const struct topic *topic)
+{
+    return state->schema_version >= STATE_SCHEMA_OF_STANDBYS && topic != NULL &&
+           (topic->settings.mirror == MIRROR_COPYING ||
+            topic->settings.mirror == MIRROR_STOPPED);
+}
+
 static void state_replace_lineup(struct state_step *step,
                                  const struct command_set_lineup *c,
                                  struct lineup *next, bool has_new_codec)
@@ -244,15 +266,13 @@ static void state_replace_lineup(struct state_step *step,
         result->topic_before = topic_ref(topic);
         result->topic_after = topic_ref(topic);
     }
-    if (has_new_codec) {
+    if (has_new_codec && !state_skips_codec(step->state, topic)) {
         state_add_codec(step, topic, next, c->at_ms);
     }
     state_item_rows(step, next, c);
     state_store_lineup(step, next);
     if (topic != NULL) {
-        topic_unref(topics_link(topics, result->topic_after));
-        topic_unref(result->topic_after);
-        result->topic_after = topic_ref(topics_find(topics, c->topic));
+        state_relink_topic(step);
     }
 }
 
@@ -378,23 +398,51 @@ void state_detach_view(struct state_step *step, const struct topic *view,
                          false);
 }
 
+/* The lineup without the history of its codec. It borrows from `before`. */
+static struct lineup state_without_codecs(const struct lineup *before)
+{
+    return (struct lineup){.topic = before->topic,
+                           .index = before->index,
+                           .items = before->items,
+                           .count = before->count,
+                           .has_dead_letters = before->has_dead_letters,
+                           .dead_letter_retention_ms =
+                               before->dead_letter_retention_ms};
+}
+
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms)
 {
-    const struct lineup *before = topic->serializers;
-
-    if (before != NULL) {
-        struct lineup next = {.topic = before->topic,
-                              .index = before->index,
-                              .items = before->items,
-                              .count = before->count,
-                              .has_dead_letters = before->has_dead_letters,
-                              .dead_letter_retention_ms =
-                                  before->dead_letter_retention_ms};
+    if (topic->serializers != NULL) {
+        struct lineup next = state_without_codecs(topic->serializers);
 
         state_add_codec(step, NULL, &next, at_ms);
         state_store_lineup(step, &next);
     }
+}
+
+void state_time_codec(struct state_step *step, int64_t at_ms)
+{
+    const struct topic *topic = step->result->topic_after;
+    const struct lineup *before =
+        topics_find_lineup(&step->state->topics, topic->name);
+    struct lineup next;
+
+    if (state_skips_codec(step->state, topic)
+            ? lineup_codecs_count(before) == 0
+            : !state_skips_codec(step->state, step->result->topic_before) ||
+                  str_is_null(state_codec_of(before).plugin)) {
+        return;
+    }
+    next = state_without_codecs(before);
+    next.index = step->result->index; /* so that brokers load it again */
+    if (state_skips_codec(step->state, topic)) {
+        state_delete_places(step->rows, next.topic, ATTACHMENT_CODEC);
+    } else {
+        state_add_codec(step, topic, &next, at_ms);
+    }
+    state_store_lineup(step, &next);
+    state_relink_topic(step);
 }
 
 void state_link_lanes(struct state_step *step)

@@ -2,6 +2,7 @@
  * other commands. state_lineups_core.c stores them. A part of state_core.c. */
 #include "metadata/model/pipeline_check_core.h"
 #include "metadata/model/feature_core.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/topics_private.h"
 #include "metadata/state/state_private.h"
 
@@ -76,6 +77,26 @@ static void guard_foresee(const struct command *c, struct pipeline_topic *topic)
     }
 }
 
+/* A pipeline that waits for a promotion lets a mirror copy a topic anew. */
+static enum err guard_deletion(const struct state *state, struct str name,
+                               struct why *why)
+{
+    struct pipeline_graph all = pipeline_graph_of(&state->topics);
+    bool is_copy = topic_check_mirror(topics_find(&state->topics, name), NULL);
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < all.count; i++) {
+        struct pipeline_graph one = {.pipelines = &all.pipelines[i],
+                                     .count = 1};
+
+        if (!is_copy ||
+            state_find_awaited_copy(state, all.pipelines[i]) == NULL) {
+            err = pipeline_check_deletion(&one, name, why);
+        }
+    }
+    return err;
+}
+
 enum err state_guard_pipelines(const struct state *state,
                                const struct command *c, struct why *why)
 {
@@ -90,7 +111,7 @@ enum err state_guard_pipelines(const struct state *state,
         return topics_check_name(&state->topics, name, why);
     }
     if (c->type == COMMAND_DELETE_TOPIC) {
-        return pipeline_check_deletion(&graph, name, why);
+        return guard_deletion(state, name, why);
     }
     topic = pipeline_topic_of(&graph, name);
     guard_foresee(c, &topic);

@@ -10,7 +10,6 @@ enum {
     STATE_PLUGIN_ERRORS_MAX = 100,    /* so does plugin_errors */
     /* A recovery or restore skips so many ids, which clients may still hold. */
     STATE_PRODUCER_ID_GAP = 1000000000,
-    STATE_SCHEMA_ID_GAP = 100000,
 };
 
 /* What the functions of one command pass around. */
@@ -82,6 +81,14 @@ void state_forget_report(struct state_step *step, int32_t broker_id);
 bool state_is_copied(const struct state *state, const struct topic *topic,
                      const struct offset *offset);
 
+/* state_mirror_facts_core.c */
+enum err state_note_copies(struct state_step *step,
+                           const struct command_note_copies *c);
+/* After a promotion with --force. */
+void state_note_forced(struct state_step *step, const struct topic *topic);
+/* After the topic was deleted. */
+void state_forget_facts(struct state_step *step, const struct topic *topic);
+
 /* state_groups_core.c */
 enum err state_commit_offsets(struct state_step *step,
                               const struct command_commit_offsets *c);
@@ -106,6 +113,10 @@ enum err state_change_queues(struct state_step *step,
 /* Commits or resets an offset. The queue of a share group starts anew there. */
 void state_put_offset(struct state_step *step, const struct offset_place *place,
                       const struct offset *value, struct str metadata);
+/* After that, for a copied offset: finishes the records that the source's queue
+ * has finished above it. */
+void state_copy_queue(struct state_step *step, const struct offset_place *place,
+                      const struct command_commit_offsets_partition *p);
 /* Gives each offset of a new share group its queue. */
 void state_start_queues(struct state_step *step, struct str group_id);
 /* Call it before a group or its offsets are deleted, so that no late change
@@ -267,6 +278,9 @@ void state_detach_view(struct state_step *step, const struct topic *view,
 /* The topic is deleted: its name keeps the serializers, without their past. */
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);
+/* After a topic was created or altered. A mirror stores decoded records, so the
+ * codec of a copy begins at its promotion. */
+void state_time_codec(struct state_step *step, int64_t at_ms);
 /* state_plugin_history_core.c. Call these behind the rows of
  * plugin_attachments. before: may be NULL. */
 void state_keep_plugin_change(struct state_step *step, struct str topic,

@@ -66,6 +66,30 @@ void state_put_offset(struct state_step *step, const struct offset_place *place,
     }
 }
 
+void state_copy_queue(struct state_step *step, const struct offset_place *place,
+                      const struct command_commit_offsets_partition *p)
+{
+    struct offset *offset = offsets_find_writable(&step->state->offsets, place);
+    struct stored_queue_edit edit;
+
+    if (offset == NULL || offset->queue == NULL || p->offset < 0) {
+        return;
+    }
+    edit = state_edit_queue(step, place, offset);
+    for (int32_t i = 0; i + 1 < p->finished_count; i += 2) {
+        struct queue_range range = {.first = p->finished[i],
+                                    .last = p->finished[i + 1],
+                                    .is_finished = true};
+
+        if (range.first > edit.queue->next && range.last >= range.first &&
+            range.last < INT64_MAX - 1) {
+            stored_queue_set_next(&edit, range.last + 1);
+            stored_queue_update(&edit, range);
+        }
+    }
+    stored_queue_end(&edit);
+}
+
 void state_start_queues(struct state_step *step, struct str group_id)
 {
     const struct offsets_group *group =

@@ -63,6 +63,11 @@ enum err state_change_registry(struct state_step *step,
                                   "normalize needs");
         }
     }
+    if (!err && c->conflicts_count > 0) {
+        err = feature_require(step->state->schema_version,
+                              STATE_SCHEMA_OF_STANDBYS, &step->result->why,
+                              "copied schemas need");
+    }
     err = err ? err
               : registry_change(step->state->registry, c, &after,
                                 &step->result->why);
@@ -82,6 +87,11 @@ enum err state_change_registry(struct state_step *step,
     }
     for (int32_t i = 0; i < c->subjects_count; i++) {
         state_subject_row(step->rows, &c->subjects[i]);
+    }
+    for (int32_t i = 0; i < c->conflicts_count; i++) {
+        rows_add(step->rows, ROW_SCHEMA_CONFLICT_PUT);
+        rows_i64(step->rows, c->conflicts[i].id);
+        rows_text(step->rows, c->conflicts[i].mirror);
     }
     return ERR_NONE;
 }

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/trace.h"
+#include "metadata/model/mirror_core.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -104,15 +105,18 @@ static bool internal_topics_lack_dlq(const struct internal_topics *wanted,
     }
     dlq = internal_topics_find(wanted, state, ".dlq");
     return dlq == NULL ||
-           dlq->partitions_count < internal_topics_partitions(wanted);
+           (dlq->partitions_count < internal_topics_partitions(wanted) &&
+            !mirror_is_read_only(dlq->settings.mirror));
 }
 
+/* The source of a waiting pipeline is missing while a mirror copies it anew. */
 static bool internal_topics_are_complete(const struct internal_topics *wanted,
                                          const struct state *state)
 {
-    return !internal_topics_lack_lanes(wanted, state) &&
-           !internal_topics_lack_state(wanted, state) &&
-           !internal_topics_lack_dlq(wanted, state);
+    return wanted->topic == NULL ||
+           (!internal_topics_lack_lanes(wanted, state) &&
+            !internal_topics_lack_state(wanted, state) &&
+            !internal_topics_lack_dlq(wanted, state));
 }
 
 /* A new partition is empty, so all its replicas are in sync. */
@@ -378,6 +382,10 @@ static enum err topic_scan_prepare(struct controller_change *change,
         wanted = topic_scan_wants(scan, scan->topic);
     } else if (pipeline != NULL) {
         wanted = internal_topics_of_pipeline(pipeline, state);
+    }
+    if (wanted.topic == NULL) {
+        change->check_only = true;
+        return ERR_NONE;
     }
     wanted.new_id = env_uuid(scan->task.env);
     wanted.at_ms = env_wall_ms(scan->task.env);

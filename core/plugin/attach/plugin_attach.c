@@ -171,7 +171,8 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
         return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                        "there is no topic \"%.*s\"", STR_ARG(name));
     }
-    if (topic_check_writable(topic, why)) {
+    if (topic_is_view(topic) ? topic_check_writable(topic, why)
+                             : state_allows_plugins(state, name, false, why)) {
         return ERR_POLICY_VIOLATION;
     }
     return str_is_null(spec->plugin)

@@ -58,7 +58,9 @@ const struct registry_schema *decoder_find(const struct decoder *decoder,
 {
     struct decoder known = decoder_resolve(decoder, bytes);
 
-    return known.registry == NULL || known.is_off
+    return known.registry == NULL || known.is_off ||
+                   registry_has_conflict(known.registry, known.mirror_key,
+                                         registry_id(bytes))
                ? NULL
                : registry_find_schema(known.registry, registry_id(bytes));
 }

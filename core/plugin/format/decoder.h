@@ -29,6 +29,7 @@ struct decoder {
     void *arg;
     /* Masks distrust the subjects of other topics. Null: they trust all. */
     struct str topic;
+    uint64_t mirror_key; /* of the mirror that copied the records; 0: none */
 };
 
 /* Returns a decoder without look_up, which serves for these bytes. */
@@ -42,8 +43,8 @@ struct decoder decoder_resolve_versions(const struct decoder *decoder,
 const struct registry *decoder_resolve_subject(const struct decoder *decoder,
                                                struct str subject,
                                                bool must_be_current);
-/* The schema by which readers decode the bytes. NULL: they have no known id, or
- * decoding is off. */
+/* The schema by which readers decode the bytes. NULL: they have no known id, it
+ * is in conflict with the mirror's source, or decoding is off. */
 const struct registry_schema *decoder_find(const struct decoder *decoder,
                                            struct str bytes);
 

@@ -56,6 +56,9 @@ static enum err render_one(struct render *render, struct str stored,
             member->tally.overruns.runaways = 0;
             err = ERR_POLICY_VIOLATION;
         }
+        render->is_masked |= !member->is_shadow &&
+                             member->hooks == PLUGIN_BIT(PLUGIN_ON_FETCH) &&
+                             member->tally.changed + member->tally.withheld > 0;
     }
     render_chain_leave(&chain);
     return err;

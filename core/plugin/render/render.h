@@ -36,6 +36,7 @@ struct render {
     enum err err;       /* the first batch cannot be read */
     struct str batches; /* may be empty */
     int64_t end_offset; /* behind the last of them */
+    bool is_masked;     /* for a mirror: on_fetch() has changed a record */
     /* A plugin that was disabled or not loaded; null: none. From the set. */
     struct str absent;
 };

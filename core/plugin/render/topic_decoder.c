@@ -2,6 +2,7 @@
 #include "plugin/render/topic_decoder.h"
 
 #include "metadata/model/mirror_core.h"
+#include "metadata/model/registry_core.h"
 #include "metadata/model/topics_core.h"
 #include "metadata/state/image.h"
 
@@ -79,6 +80,9 @@ struct decoder topic_decoder_of(struct topic_catalog catalog, struct str name,
 
     for (int i = 0; at != NULL && i < CATALOG_HOPS_MAX; i++) {
         decoder.is_off |= !at->settings.decode;
+        if (at->settings.mirror != MIRROR_NONE) {
+            decoder.mirror_key = registry_mirror_key(topic_mirror(at).name);
+        }
         if (catalog_takes_copies(catalog, at)) {
             decoder.topic = STR_NULL;
         }

@@ -232,7 +232,9 @@ const struct admin_verb admin_live_verbs[] = {
      ADMIN_DESCRIBE_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"mirror.check",
      "Compares a \"mirror\" with its source. Repeat it with the answer's "
-     "\"round\" and \"term\" until the answer has a \"check\".",
+     "\"round\" and \"term\" until the answer has a \"check\". \"resume\": "
+     "also "
+     "compares records, and continues the copies that are equal.",
      live_check_mirror, ADMIN_CONTROLLER, ADMIN_ALTER_CLUSTER},
     {"live.problems",
      "Lists damaged files, lost offsets and other faults, each with a remedy.",

@@ -49,6 +49,7 @@ void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);
 void mirror_topics_list(struct admin_call *call);
+void mirror_store(struct admin_call *call);         /* mirror_store.c */
 void pipeline_checkpoint(struct admin_call *call);  /* pipeline_verbs.c */
 void pipeline_accept_loss(struct admin_call *call); /* the same */
 void registry_decoder(struct admin_call *call);

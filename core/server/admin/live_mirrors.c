@@ -55,6 +55,9 @@ void live_check_mirror(struct admin_call *call)
     if (jsontree_number(call->request, "term") != term || round < 1 ||
         round > worker->asked_round) {
         round = ++worker->asked_round;
+        if (jsontree_member(call->request, "resume")->whole != 0) {
+            worker->resume_round = round;
+        }
     }
     ADMIN_ROW(
         call, JSON_NUMBER("round", round), JSON_NUMBER("term", term),

@@ -1,8 +1,8 @@
-/* mirror_change.c - mirror.stop and mirror.promote.
+/* mirror_change.c - mirror.stop, mirror.resume and mirror.promote.
  *
  * This broker's state may be behind, so state_guard_mirrors() checks each
  * command again when it is applied. */
-#include "server/admin/admin.h"
+#include "server/admin/live.h"
 
 #include "cluster/controller/controller_schema_ids.h"
 #include "metadata/model/mirror_core.h"
@@ -105,7 +105,7 @@ static void change_start(struct changes *all)
     change_count_down(all);
 }
 
-static void change_stop(struct admin_call *call)
+static void change_by_worker(struct admin_call *call, enum mirror_state state)
 {
     struct changes *all = ARENA_NEW(&call->arena, struct changes);
     struct str reason = admin_text(call, "reason");
@@ -115,16 +115,28 @@ static void change_stop(struct admin_call *call)
     all->call = call;
     all->next =
         (struct mirror_config){.name = principal_mirror(call->principal),
-                               .state = MIRROR_STOPPED,
+                               .state = state,
                                .reason = reason};
     if (all->next.name.len == 0 || !uuid_parse(admin_text(call, "id"), &id)) {
-        admin_fail(call, "only a mirror's worker can stop a topic, by its id");
+        admin_fail(
+            call,
+            "only a mirror's worker can stop or resume a topic, by its id");
         return;
     }
     all->source = arena_printf(&call->arena, MIRROR_BY_WORKER "%.*s",
                                STR_ARG(all->next.name));
     change_add(all, admin_text(call, "topic"), id);
     change_start(all);
+}
+
+static void change_stop(struct admin_call *call)
+{
+    change_by_worker(call, MIRROR_STOPPED);
+}
+
+static void change_resume(struct admin_call *call)
+{
+    change_by_worker(call, MIRROR_COPYING);
 }
 
 static void change_skipped(struct controller_change *skip);
@@ -157,6 +169,32 @@ static void change_skipped(struct controller_change *skip)
     change_start(all);
 }
 
+/* A writable topic could not store its dead letters in a read-only copy. */
+static void change_check_letters(struct changes *all)
+{
+    const struct topics *topics =
+        &controller_state(all->call->options->controller)->topics;
+    struct map chosen = {0};
+
+    for (struct change *one = all->first; one != NULL; one = one->next) {
+        (void)map_put(&chosen, one->topic, one);
+    }
+    for (struct change *one = all->first; one != NULL; one = one->next) {
+        char into[TOPIC_NAME_BYTES_MAX];
+        struct str name = topic_name_of_dead_letters(one->topic, into);
+
+        if (topic_has_dead_letters(topics_find(topics, one->topic)) &&
+            topic_check_mirror(topics_find(topics, name), NULL) &&
+            map_find(&chosen, name) == NULL) {
+            why_set(&all->why, ERR_INVALID,
+                    "nothing was promoted: the plugins of topic \"%.*s\" write "
+                    "to the copy \"%.*s\"; promote both together",
+                    STR_ARG(one->topic), STR_ARG(name));
+        }
+    }
+    map_fini(&chosen);
+}
+
 static void change_promote(struct admin_call *call)
 {
     struct changes *all = ARENA_NEW(&call->arena, struct changes);
@@ -173,6 +211,7 @@ static void change_promote(struct admin_call *call)
          name != NULL && all->why.text[0] == '\0'; name = name->next) {
         change_add(all, name->text, (struct uuid){0});
     }
+    change_check_letters(all);
     if (all->first != NULL && all->why.text[0] == '\0' &&
         schema_ids_promotion_skips(controller_state(call->options->controller),
                                    all->next.name)) {
@@ -187,6 +226,13 @@ const struct admin_verb admin_mirror_change_verbs[] = {
      "For a mirror's worker: stops the \"topic\" with an \"id\" for a "
      "\"reason\".",
      change_stop, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
+    {"mirror.resume",
+     "For a mirror's worker: copies the stopped \"topic\" with an \"id\" "
+     "again.",
+     change_resume, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
+    {"mirror.store",
+     "For a mirror's worker: stores a \"command\" with facts or schemas.",
+     mirror_store, ADMIN_UNRELAYED, ADMIN_SUPERUSER},
     {"mirror.promote",
      "Makes the \"topics\" of a \"mirror\" writable; \"force\": also stopped "
      "ones.",

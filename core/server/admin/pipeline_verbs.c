@@ -3,6 +3,7 @@
 
 #include "base/trace.h"
 #include "metadata/model/mirror_core.h"
+#include "metadata/model/mirror_facts_core.h"
 #include "metadata/state/state_checkpoints_core.h"
 #include "security/audit/change_audit.h"
 #include "server/workers/workers.h"
@@ -10,14 +11,20 @@
 static void pipeline_write_topic(struct admin_call *call,
                                  const struct topic *topic)
 {
+    const struct state *state = controller_state(call->options->controller);
     char id[UUID_TEXT_BYTES];
     char origin[UUID_TEXT_BYTES];
 
     uuid_text(topic->id, id);
     uuid_text(topic_mirror(topic).source_id, origin);
-    ADMIN_ROW(call, JSON_TEXT("topic", topic->name), JSON_WORD("id", id),
-              JSON_WORD("origin", origin),
-              JSON_NUMBER("partitions", topic->partitions_count));
+    ADMIN_ROW(
+        call, JSON_TEXT("topic", topic->name), JSON_WORD("id", id),
+        JSON_WORD("origin", origin),
+        JSON_NUMBER("partitions", topic->partitions_count),
+        JSON_BOOL("has_plugins", !uuid_is_zero(topic->lanes_id)),
+        JSON_BOOL(
+            "is_forced",
+            mirror_facts_find(&state->mirror_facts, topic->id, 0).is_forced));
 }
 
 void pipeline_checkpoint(struct admin_call *call)

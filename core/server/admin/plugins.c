@@ -218,21 +218,25 @@ static void plugins_processor_state(struct admin_call *call, struct json *row,
     static const char *const states[] = {[WORKER_STARTING] = "loading",
                                          [WORKER_RUNNING] = "works",
                                          [WORKER_FAILING] = "failing",
-                                         [WORKER_PAUSED] = "paused"};
+                                         [WORKER_PAUSED] = "paused",
+                                         [WORKER_WAITING] = "waiting"};
     const struct worker_status *worker = plugins_worker(call, use);
     const char *idle = use->pipeline->is_paused ? "paused" : "waiting";
     struct plugins_last_error last = {.pipeline = use->topic};
 
     plugin_errors_each(call->options->plugin_errors, plugins_keep_error, &last);
-    JSON_ADD(row,
-             JSON_NUMBER("failed",
-                         worker == NULL ? 0 : worker->counters[WORKER_FAILED]),
-             JSON_TEXT("last_error", last.message),
-             JSON_TEXT("source", use->pipeline->from),
-             JSON_WORD("state", worker == NULL ? idle : states[worker->state]),
-             JSON_NULL("until"),
-             JSON_TEXT_OR_NULL(
-                 "problem", str_of(worker == NULL ? "" : worker->error.text)));
+    JSON_ADD(
+        row,
+        JSON_NUMBER("failed",
+                    worker == NULL ? 0 : worker->counters[WORKER_FAILED]),
+        JSON_TEXT("last_error", last.message),
+        JSON_TEXT("source", use->pipeline->from),
+        JSON_WORD("state", worker == NULL ? idle : states[worker->state]),
+        JSON_NULL("until"),
+        JSON_TEXT_OR_NULL(
+            "problem", str_of(worker == NULL || worker->state == WORKER_WAITING
+                                  ? ""
+                                  : worker->error.text)));
 }
 
 /* A topic can have the same serializer twice. */

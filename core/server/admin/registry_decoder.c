@@ -13,7 +13,8 @@
 struct decoder_answer {
     struct admin_call *call;
     const struct registry *registry;
-    bool is_for_writer; /* it needs whole subjects, and references */
+    uint64_t mirror_key; /* the schemas in conflict with it are left out */
+    bool is_for_writer;  /* it needs whole subjects, and references */
     struct registry_version *versions;
     size_t count;
     size_t next;
@@ -88,8 +89,10 @@ static void decoder_write_schema(struct decoder_answer *answer, int32_t id)
     const struct registry_schema *schema =
         registry_find_schema(answer->registry, id);
 
-    if (schema == NULL || map_put(&answer->written_ids,
-                                  str_sub(&id, sizeof(id)), answer) != NULL) {
+    if (schema == NULL ||
+        registry_has_conflict(answer->registry, answer->mirror_key, id) ||
+        map_put(&answer->written_ids, str_sub(&id, sizeof(id)), answer) !=
+            NULL) {
         return;
     }
     ADMIN_ROW(answer->call, JSON_NUMBER("id", id),
@@ -148,6 +151,8 @@ void registry_decoder(struct admin_call *call)
     *answer = (struct decoder_answer){
         .call = call,
         .registry = registry,
+        /* A writer needs the versions of this cluster. */
+        .mirror_key = subject.len > 0 ? 0 : decoder.mirror_key,
         .is_for_writer =
             subject.len > 0 || (versions != NULL && versions->whole != 0)};
     ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(registry)),

@@ -10,6 +10,7 @@
 #include "server/api/dispatch.h"
 #include "server/api/lookup.h"
 #include "server/api/view_configs.h"
+#include "metadata/model/mirror_core.h"
 
 static void
 describe_configs_refuse(struct describe_configs_response_result *out,
@@ -49,6 +50,10 @@ static void describe_configs_topic(struct view_configs *views,
                                .overrides_count = source->overrides_count,
                                .topic = topic,
                                .extra = view_configs_find(views, topic, ask)};
+    if (str_is_null(shown.extra.name) && lookup_is_by_mirror(r)) {
+        shown.extra.name = STR_LIT(TOPIC_MASKS);
+        shown.extra.value = lineup_masks_text(topic->serializers, r->arena);
+    }
     out->configs_count =
         configs_show_topic(r->api, &shown, ask, r->arena, &out->configs);
 }

@@ -33,6 +33,7 @@
 #include "server/api/session.h"
 #include "server/api/client_quota.h"
 #include "storage/log/log_txn.h"
+#include "metadata/model/registry_core.h"
 
 enum {
     /* No answer is larger, whatever a client asks for (but for one batch). */
@@ -370,7 +371,11 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
         return 0;
     }
     fetch_note_ends(item);
-    item->log_start = replica_start_offset(found.replica);
+    /* A mirror deletes the records below this offset, so it must not include
+     * oldest segments that are missing by accident. */
+    item->log_start = lookup_is_by_mirror(f->r)
+                          ? log_start_offset(log)
+                          : replica_start_offset(found.replica);
     if (item->diverging_epoch != -1) {
         return 0;
     }
@@ -597,6 +602,7 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
     out->high_watermark = item->high_watermark;
     out->last_stable_offset = item->stable_offset;
     out->log_start_offset = item->log_start;
+    out->is_masked = item->is_masked;
     out->aborted_transactions_count = fetch_is_committed(f) ? 0 : -1;
     if (item->listed_count > 0 && item->range.bytes > 0) {
         out->aborted_transactions = item->listed;
@@ -628,6 +634,10 @@ static void fetch_answer_items(struct fetch *f, struct fetch_response *response)
     const struct fetch_session_partition *last = NULL;
     uint32_t count = 0;
 
+    if (lookup_is_by_mirror(f->r)) {
+        response->schema_revision = registry_revision(
+            controller_image(f->r->api->options.controller)->registry);
+    }
     response->responses =
         arena_array(f->r->arena, f->item_count, sizeof(*response->responses));
     for (uint32_t i = 0; i < f->item_count; i++) {

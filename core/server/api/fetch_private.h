@@ -41,6 +41,7 @@ struct fetch_item {
     int32_t diverging_epoch; /* -1: the client's log is a prefix of ours */
     int64_t diverging_end;
     struct log_range range;
+    bool is_masked;       /* on_fetch() has changed records for a mirror */
     const char *rendered; /* not NULL: range.bytes are here, not in a file */
     struct aborted_list aborted; /* in the range; sorted; while it is read */
     struct fetch_response_aborted_transaction *listed; /* in the arena */

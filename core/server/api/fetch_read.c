@@ -78,6 +78,7 @@ static void fetch_read_render_done(struct work *work)
     log_range_unpin(&item->range);
     aborted_list_fini(&item->aborted);
     item->rendered = render->batches.ptr;
+    item->is_masked = render->is_masked;
     item->range.bytes = (uint32_t)render->batches.len;
     item->range.end_offset = render->end_offset;
     f->read_bytes += item->range.bytes;
@@ -270,7 +271,9 @@ static enum flow_verdict fetch_read_range(struct fetch *f,
         fetch_read_drop(item);
     } else if (topic->settings.mirror && fetch_read_skip_empty(f, item)) {
         return FLOW_NEXT;
-    } else if (lineup_changes_reads(topic->serializers)) {
+    } else if (lineup_changes_reads(topic->serializers) &&
+               /* A mirror's worker compares its copy with the source. */
+               str_is_null(principal_mirror(api_principal(f->r)))) {
         return fetch_read_render(f, item, topic);
     } else {
         replica_note_fetch(item->replica, item->wish->fetch_offset,

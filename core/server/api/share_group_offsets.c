@@ -5,6 +5,7 @@
 #include "server/api/ask.h"
 #include "server/api/dispatch.h"
 #include "server/api/lookup.h"
+#include "server/api/session.h"
 #include "coordinator/group/removal.h"
 #include "coordinator/group/share_offsets.h"
 #include "wire/alter_share_group_offsets.h"
@@ -100,6 +101,8 @@ void handle_describe_share_group_offsets(struct api_request *r)
     g = arena_array(r->arena, (size_t)body.groups_count, sizeof(*g));
     s->r = r;
     s->offsets.ask = ask_make(r, STR_NULL, share_describe_done);
+    s->offsets.has_finished = lookup_is_by_mirror(r);
+    s->offsets.is_worker = !str_is_null(principal_mirror(api_principal(r)));
     s->offsets.response.groups = g;
     s->offsets.response.groups_count = body.groups_count;
     for (int32_t i = 0; i < body.groups_count; i++, g++) {
@@ -158,6 +161,7 @@ void handle_alter_share_group_offsets(struct api_request *r)
         .in.generation = -1,
         .retention_ms = -1,
         .by = api_author(r),
+        .mirror = principal_mirror(api_principal(r)),
         .is_share = true,
         .topics = arena_array(r->arena, (size_t)body.topics_count,
                               sizeof(*s->commit.topics)),
@@ -179,6 +183,11 @@ void handle_alter_share_group_offsets(struct api_request *r)
                 .index = in->partitions[i].partition_index,
                 .leader_epoch = -1,
                 .offset = MAX(in->partitions[i].start_offset, -1)};
+            if (!str_is_null(s->commit.mirror)) {
+                topic->partitions[i].finished = in->partitions[i].finished;
+                topic->partitions[i].finished_count =
+                    in->partitions[i].finished_count;
+            }
         }
     }
     committed_commit(&s->commit);

@@ -406,6 +406,13 @@ static void broker_serve_worker(void *arg, int socket,
                 STR_LIT(ADMIN_SOCKET), false);
 }
 
+static void broker_source_answered(void *arg)
+{
+    struct server *server = arg;
+
+    reload_continue(server->reload);
+}
+
 static void broker_open_workers(struct server *server)
 {
     const struct settings *settings = server->settings;
@@ -423,6 +430,7 @@ static void broker_open_workers(struct server *server)
         .transaction_ms = MIN(settings->coordinator.transaction_timeout_ms_max,
                               WORKER_TIMEOUT_MS),
         .serve = broker_serve_worker,
+        .source_answered = broker_source_answered,
         .arg = server});
 }
 

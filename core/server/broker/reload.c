@@ -17,6 +17,7 @@
 #include "config/apply/reconcile.h"
 #include "config/settings/settings_create.h"
 #include "cluster/rpc/mesh.h"
+#include "server/workers/mirror_waits.h"
 #include "server/workers/mirror_workers.h"
 
 #include <stdio.h>
@@ -52,6 +53,7 @@ struct reload {
 
     int64_t auth_version;  /* when the config was last noted */
     int32_t awaited_level; /* that some declarations need; 0: none */
+    bool awaits_source;    /* of a mirror, for the declared schemas */
     bool is_wanted;        /* a SIGHUP waits */
     struct map created;    /* names of auto-created topics that wait */
     struct list waiters;
@@ -121,6 +123,7 @@ reload_options(struct reload *reload, enum reconcile_occasion occasion,
                                                  : reload_applied(reload),
         .declared = declared_file_content(reload->declared),
         .auth_version = reload->auth_version,
+        .awaits_source = mirror_waits_for_schemas(options->workers),
         .data_folder = options->settings->node.data_dir,
         .controller = options->controller,
         .plugins = options->plugins,
@@ -184,6 +187,7 @@ static void reload_started(void *arg, const struct reconcile_result *result)
     void *ready_arg = reload->ready_arg;
 
     reload->awaited_level = result->awaited_level;
+    reload->awaits_source = result->awaits_source;
     reload->ready = NULL;
     reload_end(reload);
     ready(ready_arg); /* last, because it may close the reload */
@@ -231,6 +235,7 @@ static void reload_undone(void *arg)
           reload->read->config_path, reload->errors,
           reload->errors == 1 ? "" : "s",
           reload->has_changed_schemas ? " but the schemas" : "");
+    reload_set_mirrors(reload);
     reload_refuse(reload);
 }
 
@@ -272,6 +277,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
                  result->rights == 1 ? "" : "s");
     }
     reload->awaited_level = result->awaited_level;
+    reload->awaits_source = result->awaits_source;
     trace(TRACE_INFO,
           "read %s again: %zu partitioner%s changed, %zu topic%s created%s",
           reload->read->config_path, result->partitioners,
@@ -290,7 +296,12 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
 
 static void reload_reconcile_read(void *arg)
 {
-    reload_reconcile(arg, RECONCILE_RELOAD, reload_finish);
+    struct reload *reload = arg;
+
+    if (!*reload->options.is_stopping) {
+        mirror_workers_announce(reload->options.workers, reload->read);
+    }
+    reload_reconcile(reload, RECONCILE_RELOAD, reload_finish);
 }
 
 /* Without a controller, the state may be behind. That is safe: edits then look
@@ -449,22 +460,28 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
     reload_next(reload);
 }
 
-/* --- the feature level --- */
+/* --- the feature level, and the source of a mirror --- */
 
-static bool reload_has_reached_level(const struct reload *reload)
+/* Whether some declarations have waited, and need not wait any longer. */
+static bool reload_may_continue(const struct reload *reload)
 {
-    return reload->awaited_level > 0 &&
-           controller_state(reload->options.controller)->schema_version >=
-               reload->awaited_level;
+    return (reload->awaited_level > 0 &&
+            controller_state(reload->options.controller)->schema_version >=
+                reload->awaited_level) ||
+           (reload->awaits_source && !*reload->options.is_stopping &&
+            !mirror_waits_for_schemas(reload->options.workers));
+}
+
+void reload_continue(struct reload *reload)
+{
+    if (reload_may_continue(reload)) {
+        reload_next(reload);
+    }
 }
 
 static void reload_on_level(struct controller_watch *watch)
 {
-    struct reload *reload = container_of(watch, struct reload, watch);
-
-    if (reload_has_reached_level(reload)) {
-        reload_next(reload);
-    }
+    reload_continue(container_of(watch, struct reload, watch));
 }
 
 static void reload_secured(void *arg, const struct reconcile_result *result)
@@ -472,6 +489,7 @@ static void reload_secured(void *arg, const struct reconcile_result *result)
     struct reload *reload = arg;
 
     reload->awaited_level = result->awaited_level;
+    reload->awaits_source = result->awaits_source;
     reload_end(reload);
 }
 
@@ -596,7 +614,7 @@ static void reload_next(struct reload *reload)
         reload_read(reload, false, reload_note_read);
     } else if (reload->closed != NULL) {
         reload_free(reload);
-    } else if (reload_has_reached_level(reload)) {
+    } else if (reload_may_continue(reload)) {
         reload_secure(reload);
     } else if (reload->is_wanted) {
         reload->is_wanted = false;

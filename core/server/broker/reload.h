@@ -55,5 +55,7 @@ void reload_await_auto_create(struct reload *reload, struct str topic,
                               struct call *call);
 /* A running occasion ends first; no other begins. done: perhaps at once. */
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg);
+/* Stores the declared schemas that have waited for the source of a mirror. */
+void reload_continue(struct reload *reload);
 
 #endif

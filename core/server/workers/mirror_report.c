@@ -39,6 +39,7 @@ static void report_add(struct mirror_report *report, struct str topic,
     }
     it->warnings = warnings;
     it->problem = problem;
+    it->is_absent = jsontree_member(object, "is_absent")->whole != 0;
     it->withheld = MAX(jsontree_number(object, "withheld"), (int64_t)0);
     if (earlier != NULL && earlier->withheld + it->withheld > 0) {
         it->problem = problem == NULL ? earlier->problem : problem;
@@ -64,6 +65,7 @@ static void report_parse(struct work *work)
         return;
     }
     next->problem = mirror_fault_read(&next->arena, row);
+    next->contact = (enum mirror_contact)jsontree_member(row, "contact")->whole;
     /* A failed round has no topics, and keeps the last known lags. */
     for (size_t at = 0;
          next->problem != NULL &&

@@ -9,6 +9,13 @@
 #include "cluster/controller/controller_task.h"
 #include "server/workers/mirror_fault.h"
 
+/* How far the worker has come with the source, if the mirror has no copy. */
+enum mirror_contact {
+    MIRROR_UNTRIED,
+    MIRROR_UNREACHED, /* new schema ids have skipped ahead instead */
+    MIRROR_ANSWERED,  /* its schemas are copied, if it offers them */
+};
+
 struct mirror_finding {
     const struct mirror_fault *problem; /* NULL: none */
     int64_t lag; /* the last known one, as `offsets`; -1: unknown */
@@ -16,12 +23,14 @@ struct mirror_finding {
     int64_t seen_at_ms; /* wall time of the lag; 0: that of the row */
     int64_t withheld;   /* the sum of the topic's entries */
     const struct mirror_fault *warnings; /* the last known ones, as the lag */
+    bool is_absent; /* the source lacks this topic, which a pipeline awaits */
 };
 
 struct mirror_row {
     struct str line;
     const struct mirror_fault *problem; /* of the whole round; NULL: none */
     struct map topics;                  /* a finding for each topic */
+    enum mirror_contact contact;
     int64_t wall_ms;
     int64_t fresh_until_ms;
     struct arena arena;

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "metadata/model/mirror_core.h"
+#include "metadata/model/mirror_facts_core.h"
 
 const char *const mirror_status_names[] = {"waiting", "copying", "stopped",
                                            "promoted"};
@@ -102,6 +103,56 @@ static bool walk_is_involved(const struct mirror_walk *walk,
     return is_involved;
 }
 
+/* Adds the warnings that follow from the stored facts. A promoted topic keeps
+ * them until the mirror is removed. */
+static void walk_add_warnings(const struct mirror_walk *walk,
+                              const struct topic *topic,
+                              struct mirror_status *it)
+{
+    const struct sorted_list *list =
+        &controller_state(walk->workers->task.controller)->mirror_facts;
+    const char *mirror = it->mirror.ptr;
+    bool is_copy = mirror_is_read_only(topic->settings.mirror);
+    const char *last =
+        is_copy ? NULL
+                : arena_printf(walk->arena,
+                               "repair the records if you need to, and remove "
+                               "\"%s\" from `mirrors`",
+                               mirror)
+                      .ptr;
+    struct mirror_fault masked = {
+        .cause = "masked",
+        .subject = last,
+        .text = "the copy has masked values, because a plugin at the source "
+                "changes them for the mirror",
+        .remedy = last ? last
+                       : "add the mirror's user to `except` of the mask, and "
+                         "delete the topic here to copy it anew",
+        .partition = -1,
+        .severity = MIRROR_WARNING};
+    struct mirror_fault overtaken = {
+        .cause = "overtaken",
+        .subject = last,
+        .text = "the copy was behind for longer than delete.retention.ms, so "
+                "it may have deleted keys and aborted records",
+        .remedy = last ? last
+                       : "delete the topic here to copy it anew, or accept "
+                         "that by promoting it with --force",
+        .partition = -1,
+        .severity = is_copy ? MIRROR_UNSAFE : MIRROR_WARNING};
+    int32_t place = mirror_facts_seek(list, topic->id, 0);
+    const struct command_note_copies_partition *facts;
+
+    while (
+        (is_copy || mirror_workers_find(walk->workers, it->mirror) != NULL) &&
+        (facts = mirror_facts_at(list, place++, topic->id)) != NULL) {
+        mirror_warnings_add(walk->arena, &it->warnings,
+                            facts->is_masked ? &masked : NULL);
+        mirror_warnings_add(walk->arena, &it->warnings,
+                            facts->is_overtaken ? &overtaken : NULL);
+    }
+}
+
 static struct mirror_status *walk_judge(const struct mirror_walk *walk,
                                         const struct topic *topic)
 {
@@ -110,6 +161,10 @@ static struct mirror_status *walk_judge(const struct mirror_walk *walk,
     const struct mirror_fault *shared = walk_shared_problem(walk, config.name);
 
     it->has_copy = true;
+    if (config.state == MIRROR_PROMOTED) {
+        it->warnings = NULL; /* those of the round were about a promotion */
+    }
+    walk_add_warnings(walk, topic, it);
     if (config.state == MIRROR_PROMOTED) { /* it needs no source */
         it->state = MIRROR_IS_PROMOTED;
         it->problem = shared == NULL ? it->problem : NULL;

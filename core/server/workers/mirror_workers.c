@@ -3,6 +3,7 @@
 
 #include "base/jsontree.h"
 #include "base/mem.h"
+#include "base/must.h"
 #include "base/trace.h"
 #include "config/settings/settings.h"
 #include "metadata/model/feature_core.h"
@@ -75,7 +76,7 @@ static void mirror_workers_start(struct mirror_worker *it)
     struct worker_process *process = &it->process;
     const struct controller_task *task = &process->workers->task;
 
-    if (mirror_workers_has_level(process->workers) &&
+    if (mirror_workers_has_level(process->workers) && !it->is_announced &&
         process->workers->is_started && worker_process_is_due(process)) {
         trace(TRACE_INFO, "mirror \"%s\" is starting", it->name);
         it->start_ms = env_now_ms(task->env);
@@ -95,6 +96,7 @@ void mirror_workers_follow(struct workers *workers)
             *at = it->next;
             mirror_report_fini(&it->waiting);
             mirror_report_fini(&it->round);
+            arena_reset(&it->arena);
             mem_free(it->check);
             mem_free(it->input);
             mem_free(it->name);
@@ -108,14 +110,43 @@ void mirror_workers_follow(struct workers *workers)
     }
 }
 
+static struct mirror_worker *
+mirror_workers_add(struct workers *workers,
+                   const struct settings_mirror *wanted)
+{
+    static const struct worker_type type = {MIRROR_ARGUMENT, MIRROR_ID_PREFIX,
+                                            mirror_workers_row,
+                                            mirror_workers_failed};
+    struct mirror_worker *it = MEM_NEW(struct mirror_worker);
+
+    *it = (struct mirror_worker){.name = str_dup(wanted->name),
+                                 .input = str_dup(wanted->input),
+                                 .is_wanted = true,
+                                 .process = {.type = &type, .workers = workers},
+                                 .next = workers->mirrors};
+    must(jsontree_parse(str_of(it->input), &it->arena, &it->setting, NULL) ==
+         ERR_NONE);
+    workers->mirrors = it;
+    return it;
+}
+
+void mirror_workers_announce(struct workers *workers,
+                             const struct settings *settings)
+{
+    for (size_t i = 0; i < settings->mirror_count; i++) {
+        if (mirror_workers_find(workers, settings->mirrors[i].name) == NULL) {
+            mirror_workers_add(workers, &settings->mirrors[i])->is_announced =
+                true;
+        }
+    }
+    mirror_waits_update(workers);
+}
+
 /* A changed entry gets a new worker, because the old reports may be about
  * another source. */
 void mirror_workers_set(struct workers *workers,
                         const struct settings *settings)
 {
-    static const struct worker_type type = {MIRROR_ARGUMENT, MIRROR_ID_PREFIX,
-                                            mirror_workers_row,
-                                            mirror_workers_failed};
     size_t count = settings == NULL ? 0 : settings->mirror_count;
 
     for (struct mirror_worker *it = workers->mirrors; it; it = it->next) {
@@ -125,20 +156,14 @@ void mirror_workers_set(struct workers *workers,
             is_listed |= str_eq(settings->mirrors[i].input, str_of(it->input));
         }
         it->is_wanted &= is_listed;
+        it->is_announced = false;
     }
     for (size_t i = 0; i < count; i++) {
         const struct settings_mirror *wanted = &settings->mirrors[i];
         struct mirror_worker *it = mirror_workers_find(workers, wanted->name);
 
         if (it == NULL) {
-            it = MEM_NEW(struct mirror_worker);
-            *it = (struct mirror_worker){
-                .name = str_dup(wanted->name),
-                .input = str_dup(wanted->input),
-                .is_wanted = true,
-                .process = {.type = &type, .workers = workers},
-                .next = workers->mirrors};
-            workers->mirrors = it;
+            (void)mirror_workers_add(workers, wanted);
         } else if (it->process.child == NULL) {
             it->process.due_ms = 0;
         }

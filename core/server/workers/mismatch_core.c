@@ -5,7 +5,8 @@ const char *mismatch_name(enum mismatch mismatch)
 {
     static const char *const names[] = {[MISMATCH_OFFSETS] = "offsets_deleted",
                                         [MISMATCH_STATE] = "state_differs",
-                                        [MISMATCH_OUTPUT] = "output_lost"};
+                                        [MISMATCH_OUTPUT] = "output_lost",
+                                        [MISMATCH_FORCED] = "output_differs"};
 
     return names[mismatch];
 }
@@ -36,6 +37,11 @@ struct str mismatch_remedy(enum mismatch mismatch,
     const char *name = pipeline->name.ptr;
     const char *rewind = mismatch_rewind(pipeline, arena);
 
+    if (mismatch == MISMATCH_FORCED) {
+        return arena_printf(
+            arena, "to go on like that, run `tidemark cluster accept-loss %s`",
+            name);
+    }
     if (mismatch == MISMATCH_OFFSETS) {
         return arena_printf(
             arena,

@@ -5,6 +5,7 @@
 #include "base/fingerprint.h"
 #include "base/mem.h"
 #include "io/loop/cluster_time.h"
+#include "metadata/model/mirror_core.h"
 #include "metadata/model/pipeline_host_core.h"
 
 enum {
@@ -83,7 +84,8 @@ struct workers_survey {
     bool is_offline;  /* a partition has no leader */
 };
 
-static void workers_survey_topic(struct workers_survey *survey, struct str name)
+static void workers_survey_topic(struct workers_survey *survey, struct str name,
+                                 bool is_output)
 {
     const struct topic *topic =
         image_resolve(survey->image, image_find_topic(survey->image, name));
@@ -94,6 +96,8 @@ static void workers_survey_topic(struct workers_survey *survey, struct str name)
     }
     fingerprint_uuid(&survey->fingerprint, topic->id);
     fingerprint_int(&survey->fingerprint, topic->partitions_count);
+    fingerprint_int(&survey->fingerprint,
+                    topic_check_mirror(topic, NULL) != ERR_NONE && is_output);
     fingerprint_int(&survey->fingerprint, workers_batch_bytes_max(topic));
     /* A forced election can lose records, which a new worker notices. */
     for (int32_t i = 0; i < topic->partitions_count; i++) {
@@ -112,18 +116,13 @@ static struct workers_survey workers_survey(const struct pipeline *pipeline,
 
     fingerprint_int(&survey.fingerprint, (int64_t)pipeline->index);
     fingerprint_int(&survey.fingerprint, image->feature_level);
-    for (int32_t i = 0; !str_is_null(name = pipeline_topic_at(pipeline, i));
-         i++) {
-        workers_survey_topic(&survey, name);
+    for (int32_t i = pipeline->targets_count;
+         !str_is_null(name = pipeline_topic_at(pipeline, i)); i++) {
+        workers_survey_topic(&survey, name, false);
     }
-    if (pipeline_has_state(pipeline)) {
-        workers_survey_topic(&survey,
-                             arena_printf(&arena, "%.*s" PIPELINE_STATE_SUFFIX,
-                                          STR_ARG(pipeline->name)));
-    }
-    if (pipeline_has_dead_letters(pipeline)) {
-        workers_survey_topic(
-            &survey, arena_printf(&arena, "%.*s.dlq", STR_ARG(pipeline->name)));
+    for (int32_t i = 0;
+         !str_is_null(name = pipeline_output_at(pipeline, i, &arena)); i++) {
+        workers_survey_topic(&survey, name, true);
     }
     arena_reset(&arena);
     return survey;
@@ -146,6 +145,8 @@ static void workers_renew(struct workers_entry *entry,
     entry->process.due_ms = 0;
     entry->process.backoff_ms = 0;
     entry->failed_at = WORKER_NOWHERE;
+    entry->may_start = false;
+    entry->awaits_source = false;
     entry->status.metrics_count = 0;
     entry->status.half_deleted.text[0] = '\0';
     entry->status.warning.text[0] = '\0';
@@ -193,8 +194,11 @@ static void workers_follow(struct workers_entry *entry,
         workers_renew(entry, pipeline);
     }
     if (!pipeline->is_paused && !survey.lacks_topic &&
-        worker_process_is_due(process) &&
+        worker_process_is_due(process) && !mirror_waits_hold(entry, pipeline) &&
         !workers_await_time(entry, pipeline)) {
+        if (entry->status.state == WORKER_WAITING) {
+            workers_status_set(entry, WORKER_STARTING);
+        }
         entry->processor =
             attachment_copy(&pipeline->processor, &process->arena);
         worker_process_start(process, entry->name,
@@ -243,7 +247,7 @@ static void workers_end_waits(struct workers *workers)
         const struct workers_entry *entry =
             container_of(node, struct workers_entry, node);
 
-        is_busy |= entry->process.is_told_to_stop ||
+        is_busy |= entry->process.is_told_to_stop || entry->awaits_source ||
                    entry->status.state == WORKER_STARTING;
     }
     list_each_safe(node, &workers->waits)
@@ -289,6 +293,7 @@ static bool workers_run(struct controller_task *task)
     }
     arena_reset(&arena);
     mirror_workers_follow(workers);
+    mirror_waits_update(workers);
     if (workers->is_started) {
         mirror_problems_review(workers);
     }

@@ -35,6 +35,7 @@ struct workers_options {
     int64_t transaction_ms;
     /* Serves the socket as admin.sock for the principal, or closes it. */
     void (*serve)(void *arg, int socket, const struct principal *principal);
+    void (*source_answered)(void *arg); /* see mirror_waits_for_schemas() */
     void *arg;
 };
 
@@ -62,6 +63,7 @@ enum worker_state {
     WORKER_RUNNING,
     WORKER_FAILING, /* until a worker gets past the failure */
     WORKER_PAUSED,
+    WORKER_WAITING, /* for a mirror; `error` says why */
 };
 
 /* Counted since this broker took the pipeline over. */
@@ -82,7 +84,7 @@ struct worker_status {
     enum worker_state state;
     int64_t since_ms;        /* wall time of the last change of state */
     int pid;                 /* 0: no process runs */
-    struct why error;        /* with its remedy; empty unless it is failing */
+    struct why error;        /* with its remedy; only if it fails or waits */
     struct why half_deleted; /* about a lookup; may be empty */
     struct why warning;      /* about the present script; may be empty */
     enum mismatch mismatch;  /* if set, mismatch_remedy() has the remedy */

@@ -4,6 +4,7 @@
 
 #include "cluster/controller/controller_task.h"
 #include "server/workers/mirror_problems.h"
+#include "server/workers/mirror_waits.h"
 #include "server/workers/mirror_workers.h"
 #include "server/workers/workers.h"
 
@@ -17,9 +18,11 @@ struct workers_entry {
     struct worker_process process;
     struct attachment processor; /* of the running process, in its arena */
     struct worker_place failed_at;
-    unsigned accepted; /* bits of enum mismatch, for the next worker */
-    bool must_renew;   /* a new worker starts, without delay */
-    bool was_offline;  /* a partition of its topics had no leader */
+    unsigned accepted;  /* bits of enum mismatch, for the next worker */
+    bool must_renew;    /* a new worker starts, without delay */
+    bool was_offline;   /* a partition of its topics had no leader */
+    bool may_start;     /* no mirror will copy its topics */
+    bool awaits_source; /* of a mirror, which may have them */
     struct worker_status status;
     struct arena metrics_arena;
 };
@@ -34,6 +37,7 @@ struct workers {
     struct list waits;   /* of workers_settle(), the oldest first */
     uint64_t seen_index; /* of the image */
     bool is_started;
+    bool awaited_source; /* mirror_waits_for_schemas(), at the last look */
     void (*stopped)(void *arg);
 };
 
@@ -47,7 +51,9 @@ struct str workers_input(struct workers_entry *entry,
 /* The callbacks of a pipeline's process. */
 extern const struct worker_type workers_status_type;
 
-/* state: not WORKER_FAILING. */
+/* state: not WORKER_FAILING or WORKER_WAITING. */
 void workers_status_set(struct workers_entry *entry, enum worker_state state);
+/* reason: copied. */
+void workers_status_wait(struct workers_entry *entry, const char *reason);
 
 #endif

@@ -14,7 +14,8 @@ const char *worker_state_name(enum worker_state state)
     static const char *const names[] = {[WORKER_STARTING] = "starting",
                                         [WORKER_RUNNING] = "running",
                                         [WORKER_FAILING] = "failing",
-                                        [WORKER_PAUSED] = "paused"};
+                                        [WORKER_PAUSED] = "paused",
+                                        [WORKER_WAITING] = "waiting"};
 
     return names[state];
 }
@@ -38,6 +39,19 @@ void workers_status_set(struct workers_entry *entry, enum worker_state state)
     if (workers_status_enter(entry, state) && state != WORKER_STARTING) {
         trace(TRACE_INFO, "pipeline \"%s\" is %s", entry->name,
               worker_state_name(state));
+    }
+}
+
+void workers_status_wait(struct workers_entry *entry, const char *reason)
+{
+    struct why *error = &entry->status.error;
+
+    entry->status.mismatch = MISMATCH_NONE;
+    if (workers_status_enter(entry, WORKER_WAITING) ||
+        strncmp(error->text, reason, sizeof(error->text) - 1) != 0) {
+        (void)why_set(error, ERR_BUSY, "%s", reason);
+        trace(TRACE_INFO, "pipeline \"%s\" is waiting: %s", entry->name,
+              reason);
     }
 }
 

@@ -41,6 +41,7 @@ struct connection {
     struct tls *tls;  /* NULL: closed, or without TLS */
     bool may_probe;   /* it has served no request yet: see mismatch.h */
     bool is_tidemark; /* the broker announces our feature level */
+    int16_t known_level;  /* the highest that its program knows; else 0 */
     uint32_t mechanisms;  /* that the broker offers; 0: not known */
     int64_t login_due_ms; /* when to log in again; 0: never */
     int64_t throttled_ms; /* until then the broker reads no request */

@@ -273,6 +273,14 @@ static enum err exchange_versions(struct connection *connection,
         connection->is_tidemark |= str_eq(response.finalized_features[i].name,
                                           STR_LIT("tidemark.level"));
     }
+    connection->known_level = 0;
+    for (int32_t i = 0; !err && i < response.supported_features_count; i++) {
+        if (str_eq(response.supported_features[i].name,
+                   STR_LIT("tidemark.level"))) {
+            connection->known_level =
+                response.supported_features[i].max_version;
+        }
+    }
     arena_reset(&arena);
     return err;
 }

@@ -186,10 +186,17 @@ static enum err convert_batch(struct convert *convert, uint8_t *batch,
     int64_t next = batch_last_offset(h) + 1;
     enum err err;
 
+    if (h->leader_epoch > convert->epoch) {
+        convert->epoch = h->leader_epoch;
+        convert->epoch_offset = h->base_offset;
+    }
     if (h->base_offset < convert->end) {
+        convert->has_gap |= next > convert->end;
         err = convert_compare(convert, batch, h, why);
         err = err ? err : convert_fill(convert, next, output, why);
     } else {
+        convert->has_gap |= h->base_offset > convert->end ||
+                            h->record_count <= h->last_offset_delta;
         err = convert_fill(convert, h->base_offset, output, why);
         if (h->producer_id >= 0) {
             bytes_put_i64(batch + BATCH_PRODUCER_ID_AT,
@@ -246,6 +253,7 @@ enum err convert_answer(struct convert *convert, struct str fetched,
         return convert_refuse(convert, bad, why);
     }
     convert->withheld = 0;
+    convert->has_gap = false;
     convert->was_cut = bad && fetched.len > 0;
     writer_init(&output.writer, arena, MARKER_BYTES);
     if (high_watermark == convert->fetch_offset) {

@@ -28,6 +28,9 @@ struct convert {
     /* The copy's producers; needed only for such deleted offsets. */
     const struct describe_producers_response_producer_state *producers;
     int32_t producers_count;
+    int32_t epoch;        /* out: the highest leader epoch that it has seen */
+    int64_t epoch_offset; /* out: of the first batch with that epoch */
+    bool has_gap; /* out: the source has compacted offsets of the last answer */
     int64_t withheld;  /* out: the withheld values of the last answer */
     bool may_withhold; /* the source is Tidemark, so batches are searched */
     bool was_cut;      /* the last answer had only a part of a batch */

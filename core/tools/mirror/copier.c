@@ -77,10 +77,17 @@ void copier_stop(struct copier *copier, struct copied_partition *partition,
         copier, partition,
         &(struct mirror_fault){.cause = "stopping", .text = reason->text});
     (void)why_wrap(reason, ERR_INVALID, "partition %d", partition->index);
-    if (mirror_stop(partition->topic, partition->topic_id, reason->text,
-                    &why)) {
+    if (mirror_set_stop(partition->topic, partition->topic_id, reason->text,
+                        &why)) {
         mirror_log(TRACE_DEBUG, "could not store a stop: %s", why.text);
     }
+}
+
+void copier_keep_cluster_id(struct copied_partition *partition, struct str id)
+{
+    mem_free(partition->cluster_id);
+    partition->cluster_id = str_dup(id);
+    partition->stored.cluster_id = str_of(partition->cluster_id);
 }
 
 void copier_count_withheld(struct copier *copier,
@@ -115,8 +122,13 @@ void copier_report(struct copier *copier)
                                         JSON_NUMBER("withheld", p->withheld)));
         }
     }
+    for (size_t at = 0; map_next(&copier->absent, &at, &key, &value);) {
+        JSON_ADD(&list, JSON_OBJECT(NULL, JSON_TEXT("topic", key),
+                                    JSON_BOOL("is_absent", true)));
+    }
     pthread_mutex_unlock(&copier->lock);
     jsonwrite_end(&list);
+    JSON_ADD(&row, JSON_NUMBER("contact", (int)copier->contact));
     jsonwrite_end_row(&row);
     mirror_print(memtext_get(&text));
     memtext_free(&text);
@@ -149,7 +161,9 @@ static void copier_want(struct copier_search *search,
                                        .topic_id = topic->id,
                                        .index = index,
                                        .problem_since_ms = client_now_ms(),
-                                       .refused_offset = -1};
+                                       .refused_offset = -1,
+                                       .learnt =
+                                           mirror_facts_none(topic->id, index)};
         p->problem = copier_describe(
             p,
             (struct mirror_fault){.cause = "starting",
@@ -157,6 +171,7 @@ static void copier_want(struct copier_search *search,
         (void)map_put(&search->copier->partitions, key, p);
     }
     p->is_wanted = true;
+    p->tombstone_ms = topic->tombstone_ms;
 }
 
 static void copier_follow(struct copier_search *search)
@@ -201,6 +216,7 @@ static struct client_topics copier_sweep(struct copier_search *search)
             arena_reset(&p->arena);
             mem_free((void *)(uintptr_t)p->topic.ptr);
             mem_free(p->problem);
+            mem_free(p->cluster_id);
             mem_free(p);
         } else if (!p->has_reader && p->retry_ms <= now_ms) {
             (void)map_put(&search->due, key, p);
@@ -319,6 +335,8 @@ copier_choose(struct copier_search *search,
             }
             p->source_epoch = found.leader_epoch;
             p->source_id = source->topic_id;
+            p->stored = ours->facts[p->index];
+            copier_keep_cluster_id(p, p->stored.cluster_id);
             source->partitions[source->partitions_count] = found;
             *ARRAY_PUSH_LEAN(&search->arena, chosen, source->partitions_count) =
                 p;
@@ -388,7 +406,6 @@ static void copier_turn(struct copier *copier, struct client *source,
                         struct mirror_listing *listing)
 {
     struct copier_search search = {.copier = copier, .listing = listing};
-    int64_t index = listing->index;
     struct client_topics topics;
     const struct mirror_fault *problem;
     struct why why;
@@ -398,12 +415,20 @@ static void copier_turn(struct copier *copier, struct client *source,
     if (mirror_list(listing, &why)) {
         return;
     }
+    copier->stores_facts = listing->stores_facts;
+    source_contact_turn(copier, source, listing);
     pthread_mutex_lock(&copier->lock);
-    if (listing->index != index) {
+    if (listing->index != copier->followed_index) {
+        copier->followed_index = listing->index;
         copier_follow(&search);
     }
     topics = copier_sweep(&search);
     pthread_mutex_unlock(&copier->lock);
+    /* A reader may have stored facts just before it handed a partition back. */
+    if (topics.count > 0 && mirror_list(listing, &why)) {
+        map_fini(&search.due);
+        topics.count = 0;
+    }
     problem =
         topics.count > 0 ? copier_find_leaders(&search, source, &topics) : NULL;
     for (size_t at = 0; map_next(&search.due, &at, &key, &value);) {

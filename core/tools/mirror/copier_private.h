@@ -6,6 +6,7 @@
 #ifndef MIRROR_COPIER_PRIVATE_H
 #define MIRROR_COPIER_PRIVATE_H
 
+#include "server/workers/mirror_report.h"
 #include "tools/mirror/convert_core.h"
 #include "tools/mirror/mirror_private.h"
 
@@ -16,12 +17,18 @@ struct copier {
     pthread_mutex_t lock;
     struct map partitions; /* only the copier's thread changes it, with lock */
     struct map readers;    /* by address; needs the lock */
+    atomic_bool stores_facts; /* as the listing says */
+    _Atomic enum mirror_contact contact;
+    int64_t contact_due_ms;
+    int64_t followed_index; /* of the listing that `partitions` follows */
+    struct map absent;      /* a set of awaited topics; needs the lock */
 };
 
 struct copied_partition {
     struct str topic; /* from mem_ */
     struct uuid topic_id;
     int32_t index;
+    _Atomic int64_t tombstone_ms; /* as the listing says */
 
     /* These need the lock. */
     bool is_wanted; /* this broker leads it, and the topic is being copied */
@@ -36,6 +43,7 @@ struct copied_partition {
     struct uuid source_id; /* zero: the source has no topic ids */
     int32_t source_epoch;
     int64_t source_start;
+    int64_t deleted_end;    /* the copy may delete the offsets below; or -1 */
     int64_t source_end;     /* its last known high watermark; -1: unknown */
     int64_t refused_offset; /* it was out of range in that epoch; or -1 */
     enum { COPIED_NEW, COPIED_RUNNING, COPIED_FAILED } phase;
@@ -45,6 +53,11 @@ struct copied_partition {
     int64_t local_start;
     int64_t session_offset; /* the fetch offset that the source remembers */
     struct str batches;     /* converted, and not appended yet */
+    char *cluster_id;       /* of `stored`; from mem_ */
+    struct command_note_copies_partition stored; /* the facts in the metadata */
+    struct command_note_copies_partition learnt; /* and those of this worker */
+    int64_t due_end; /* the source ended there at due_ms, in wall time */
+    int64_t due_ms;
     struct copied_partition *next_handed;
 };
 
@@ -56,6 +69,9 @@ struct source_reader {
     size_t count;
     size_t capacity;
     struct connection source;
+    char *cluster_id; /* behind that connection; from mem_ */
+    int64_t sent_ms;  /* of the last fetch, in wall time */
+    int64_t known_ms; /* each source_end is at least as new as this */
     struct client *local;
     struct arena arena; /* of the last answer and its append */
     struct exchange fetch;
@@ -90,9 +106,32 @@ void copier_fail(struct copier *copier, struct copied_partition *partition,
 void copier_stop(struct copier *copier, struct copied_partition *partition,
                  struct why *reason);
 
+/* Puts a copy of the id into the partition's stored facts. */
+void copier_keep_cluster_id(struct copied_partition *partition, struct str id);
 /* Takes the lock. Counts the withheld values of the batches just appended. */
 void copier_count_withheld(struct copier *copier,
                            struct copied_partition *partition);
+
+/* For the copier's thread: tells a new mirror's broker whether the source has
+ * answered, and which awaited topics it lacks. */
+void source_contact_turn(struct copier *copier, struct client *source,
+                         const struct mirror_listing *listing);
+
+/* After a dial: asks for the source's cluster id. */
+MUST_USE enum err source_history_identify(struct source_reader *reader,
+                                          struct why *why);
+/* Ends the attempt of each partition whose history the source does not have. */
+MUST_USE enum err source_history_check(struct source_reader *reader,
+                                       struct copied_partition **partitions,
+                                       size_t count, struct why *why);
+/* Learns from an answer that was just converted. */
+void source_history_learn(struct copied_partition *partition,
+                          const struct convert *before);
+/* Before an append: stores the new facts of all partitions. */
+MUST_USE enum err source_history_store(struct source_reader *reader,
+                                       struct why *why);
+/* After it: notes the partitions that have reached an end of the source. */
+void source_history_note_complete(struct source_reader *reader);
 
 /* Sets a new partition's position from our log, or ends its attempt. */
 void local_log_begin(struct source_reader *reader,

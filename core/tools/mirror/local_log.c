@@ -2,7 +2,7 @@
 #include "tools/mirror/copier_private.h"
 
 #include "base/array.h"
-#include "wire/fetch.h"
+#include "tools/client/fetch_once.h"
 #include "wire/mirror_append.h"
 #include "wire/verb_request.h"
 
@@ -45,32 +45,14 @@ static enum err local_log_read_last(struct client *local,
                                     struct copied_partition *p,
                                     struct arena *arena, struct why *why)
 {
-    struct fetch_request_partition wanted;
-    struct fetch_request_topic topic = {
-        .topic_id = p->topic_id, .partitions = &wanted, .partitions_count = 1};
-    const struct fetch_response_partition *in;
-    struct fetch_response response;
-    struct fetch_request request;
-    struct exchange x = {.arena = arena};
-    enum err err = client_exchange(local, CLIENT_ANY, &x, API_FETCH, 13, why);
+    struct fetch_once last = {CLIENT_ANY, p->topic, p->index,
+                              p->convert.fetch_offset, .max_bytes = 1};
+    enum err err = fetch_once(local, &last, arena, why);
 
-    fetch_request_partition_init(&wanted);
-    wanted.partition = p->index;
-    wanted.fetch_offset = p->convert.fetch_offset;
-    wanted.partition_max_bytes = 1; /* the first batch always comes whole */
-    fetch_request_init(&request);
-    request.topics = &topic;
-    request.topics_count = 1;
-    err = err ? err : EXCHANGE_ASK(fetch, &x, &request, &response, why);
     if (err) {
-        return err;
+        return why_set(why, err, "this cluster answers: %s", err_text(err));
     }
-    must(response.responses_count == 1);
-    in = response.responses->partitions;
-    err = local_log_error(in->error_code, why);
-    if (!err && convert_expect(&p->convert,
-                               str_sub(in->records.ptr,
-                                       (size_t)MAX(in->records.bytes, 0)))) {
+    if (convert_expect(&p->convert, last.batches)) {
         return why_set(why, ERR_BUSY,
                        "the copy's last record is not replicated here yet");
     }
@@ -130,6 +112,7 @@ static enum err local_log_find_end(struct client *local,
 
     arena_reset(&p->arena);
     p->batches = STR_NULL;
+    p->deleted_end = -1;
     err = err ? err : local_log_error(answer.partitions->error_code, why);
     if (!err) {
         int64_t end = answer.partitions->log_end;
@@ -138,7 +121,8 @@ static enum err local_log_find_end(struct client *local,
         p->convert = (struct convert){
             .end = end,
             .fetch_offset = MAX(end - 1, MAX(p->source_start, p->local_start)),
-            .last.offset = -1};
+            .last.offset = -1,
+            .epoch = -1};
         if (p->convert.fetch_offset < end) {
             err = local_log_read_last(local, p, &arena, why);
         } else if (p->convert.fetch_offset > end && end > 0) {
@@ -205,7 +189,7 @@ enum err local_log_append(struct source_reader *reader, struct why *why)
 
     for (size_t i = 0; i < reader->count; i++) {
         struct copied_partition *p = reader->partitions[i];
-        bool trims = may_trim && p->source_start > p->local_start &&
+        bool trims = may_trim && p->deleted_end > p->local_start &&
                      p->convert.fetch_offset == p->convert.end;
 
         if (p->phase != COPIED_RUNNING || (!trims && p->batches.len == 0)) {
@@ -218,7 +202,7 @@ enum err local_log_append(struct source_reader *reader, struct why *why)
         *ARRAY_PUSH_LEAN(&reader->arena, request.partitions,
                          request.partitions_count) =
             (struct mirror_append_partition){p->topic_id, p->index,
-                                             trims ? p->source_start : -1,
+                                             trims ? p->deleted_end : -1,
                                              local_log_records(p->batches)};
     }
     if (count > 0) {

@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "io/loop/child.h"
-#include "metadata/model/attachment_core.h"
 #include "tools/client/ask.h"
 #include "tools/mirror/copier_private.h"
 
@@ -27,17 +26,6 @@ struct client *mirror_open_local(void)
 {
     return client_open_route(&(struct connection_route){ask_dial, mem_dupz("")},
                              STR_LIT("the worker's broker"));
-}
-
-bool mirror_matches(const struct jsontree *patterns, struct str name)
-{
-    for (const struct jsontree *at = patterns->first; at != NULL;
-         at = at->next) {
-        if (attachment_matches(at->text, name)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 bool mirror_chooses(const struct mirror *mirror, struct str topic)

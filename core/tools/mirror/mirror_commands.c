@@ -24,15 +24,29 @@ static const struct args_command mirror_table[] = {
      .operands = "NAME [TOPIC...]",
      .operands_min = 1,
      .operands_max = ARGS_ANY,
-     .about = "Stops copying topics, and makes them writable. This cannot be "
-              "undone.\nWithout topics, it promotes all topics of the mirror."
-              "\n\nStop the producers and consumers at the source first. The "
-              "command watches the\nsource for 5 s. It changes nothing and "
-              "exits with 1 if it finds lag, writes,\nan open transaction or "
-              "an active group.",
+     .about =
+         "Stops copying topics, and makes them writable. This cannot be "
+         "undone.\nWithout topics, it promotes all topics of the mirror."
+         "\n\nStop the producers and consumers at the source first. The "
+         "command watches the\nsource for 5 s. It changes nothing and "
+         "exits with 1 if it finds lag, writes,\nan open transaction or "
+         "an active group.\n\nWith --dry-run it is a drill, which also lists "
+         "what readers would lack here.",
      .example = "tidemark mirror promote old orders payments",
      OPTIONS(mirror_promote_options),
      .run = mirror_verb_promote},
+    {.name = "mirror resume",
+     .operands = "NAME",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about =
+         "Continues a mirror whose source has another cluster id, as after "
+         "a restore.\n\nIt compares the last 10,000 offsets of each "
+         "partition. A topic that differs\nstops and keeps its records, and "
+         "the command then exits with 1.",
+     .example = "tidemark mirror resume main",
+     OPTIONS(mirror_status_options),
+     .run = mirror_verb_resume},
 };
 
 const struct args_group mirror_commands = {mirror_table,

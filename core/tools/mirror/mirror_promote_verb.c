@@ -12,7 +12,7 @@
 
 #include <poll.h>
 
-enum { PROMOTE_QUIET_MS = 5000, PROMOTE_WAIT_MS = 60000, PROMOTE_POLL_MS = 50 };
+enum { PROMOTE_QUIET_MS = 5000 };
 
 struct promote {
     struct cli cli;
@@ -23,8 +23,8 @@ struct promote {
     struct map chosen;  /* some of them */
     struct str *topics; /* their names */
     size_t count;
-    struct jsontree *answer;       /* the last one of mirror.check */
     const struct jsontree *before; /* the first check */
+    const struct jsontree *after;  /* the second; NULL: there is none */
 };
 
 static struct str promote_text(const struct promote *p,
@@ -90,45 +90,15 @@ static void promote_choose(struct promote *p)
     }
 }
 
-static void promote_take(void *arg, const struct jsontree *row, struct str line)
+static struct mirror_check promote_ask(struct promote *p)
 {
-    struct promote *p = arg;
+    struct mirror_check check = mirror_check_ask(&p->cli, false);
 
-    (void)row;
-    cli_check(&p->cli, jsontree_parse(line, p->arena, &p->answer, &p->cli.why));
-}
-
-/* Returns the check of a round that begins after this call, or fails the
- * command. It retries while the controller changes. */
-static const struct jsontree *promote_ask(struct promote *p)
-{
-    int64_t deadline_ms = client_now_ms() + PROMOTE_WAIT_MS;
-    const struct jsontree *check = p->answer =
-        ARENA_NEW(p->arena, struct jsontree);
-
-    while (cli_is_ok(&p->cli) && check->kind == JSONTREE_NULL) {
-        struct str request = JSON_PRINT(
-            p->arena, JSON_WORD("verb", "mirror.check"),
-            JSON_WORD("mirror", p->mirror),
-            JSON_NUMBER("round", jsontree_number(p->answer, "round")),
-            JSON_NUMBER("term", jsontree_number(p->answer, "term")));
-        struct str problem;
-        enum err err;
-
-        (void)poll(NULL, 0, PROMOTE_POLL_MS);
-        err = ask(p->cli.place, request, promote_take, p, &p->cli.why);
-        check = jsontree_member(p->answer, "check");
-        problem = promote_text(p, check, "problem");
-        if (problem.len > 0 || client_now_ms() > deadline_ms) {
-            cli_fail(&p->cli,
-                     "nothing was promoted, because the mirror is waiting: "
-                     "%s; if the source is gone for good, use --force",
-                     problem.len > 0 ? problem.ptr
-                     : err           ? p->cli.why.text
-                                     : "no round has ended within 60 s");
-        } else if (err != ERR_INVALID) {
-            cli_check(&p->cli, err);
-        }
+    if (check.problem != NULL) {
+        cli_fail(&p->cli,
+                 "nothing was promoted, because the mirror is waiting: %s; if "
+                 "the source is gone for good, use --force",
+                 check.problem);
     }
     return check;
 }
@@ -138,17 +108,17 @@ static const struct jsontree *promote_ask(struct promote *p)
  * promotion, because a silent broker can delay the reading of the states. */
 static const struct jsontree *promote_watch(struct promote *p)
 {
-    const struct jsontree *check = promote_ask(p);
-    int64_t worker;
+    struct mirror_check check = promote_ask(p);
 
     for (int i = 0; cli_is_ok(&p->cli); i++) {
+        int64_t worker = check.worker;
+
         fputs("Watching the source for 5 s ...\n", stderr);
-        worker = jsontree_number(p->answer, "worker");
-        p->before = check;
+        p->before = check.row;
         (void)poll(NULL, 0, PROMOTE_QUIET_MS);
         promote_choose(p);
         check = promote_ask(p);
-        if (worker == jsontree_number(p->answer, "worker")) {
+        if (worker == check.worker) {
             break;
         }
         if (i > 0) {
@@ -156,19 +126,20 @@ static const struct jsontree *promote_watch(struct promote *p)
                               "restarting; see the controller's log");
         }
     }
-    return check;
+    return check.row;
 }
 
-/* Fails the command with all reasons. Returns the first of the groups. */
-static const struct jsontree *promote_check(struct promote *p)
+/* Lists what readers would lack, and fails the command with all reasons. */
+static void promote_check(struct promote *p)
 {
     const struct jsontree *check = promote_watch(p);
     struct promote_topic *topics;
     struct promote_verdict verdict;
 
     if (!cli_is_ok(&p->cli)) {
-        return NULL;
+        return;
     }
+    p->after = check;
     for (struct jsontree *at = jsontree_member(check, "topics")->first;
          at != NULL && p->cli.args->operand_count == 1; at = at->next) {
         struct str topic = promote_text(p, at, "topic");
@@ -191,14 +162,20 @@ static const struct jsontree *promote_check(struct promote *p)
         if (status->state != MIRROR_IS_COPYING) {
             topics[i].state = mirror_status_names[status->state];
             topics[i].problem = mirror_fault_line(p->arena, status->problem);
+        } else if (status->problem != NULL) {
+            topics[i].state = "unsafe";
+            topics[i].problem = mirror_fault_line(p->arena, status->problem);
         }
     }
     verdict = promote_judge(
         &(struct promote_input){topics, p->count, p->before, check}, p->arena);
+    if (verdict.count > 0) {
+        promote_report_lacks(&p->cli, &p->chosen, check);
+        (void)fflush(stdout);
+    }
     for (size_t i = 0; i < verdict.count; i++) {
         promote_refuse(p, verdict.refusals[i]);
     }
-    return jsontree_member(check, "groups")->first;
 }
 
 static bool promote_agree(struct promote *p)
@@ -218,6 +195,7 @@ static bool promote_agree(struct promote *p)
     if (p->is_forced) {
         puts("Records that are not copied yet will be missing, and open "
              "transactions are aborted.");
+        promote_report_lacks(&p->cli, &p->chosen, NULL);
     }
     return args_has(p->cli.args, "dry-run") ||
            cli_agree(&p->cli, "nothing was promoted",
@@ -228,46 +206,40 @@ static bool promote_agree(struct promote *p)
                          .ptr);
 }
 
-static void promote_print_groups(struct promote *p,
-                                 const struct jsontree *groups)
+static void promote_print_check(struct promote *p)
 {
-    struct print_table table = {
-        p->arena, {"GROUP", "TOPIC", "OFFSETS"}, .columns = 3};
-
-    for (const struct jsontree *at = groups; at != NULL; at = at->next) {
-        struct str cells[] = {
-            promote_text(p, at, "group"), promote_text(p, at, "topic"),
-            str_of(jsontree_member(at, "kept_own")->whole ? "kept its own"
-                                                          : "copied")};
-
-        if (map_find(&p->chosen, cells[1]) != NULL) {
-            print_table_add(&table, cells);
-        }
+    if (p->after == NULL) {
+        return;
     }
-    if (table.first != NULL) {
-        print_table_out(&table, stdout);
-    } else if (!p->is_forced) {
+    if (!promote_report_groups(&p->cli, &p->chosen, p->after)) {
         puts("The source shows no consumer of these topics. If there are some, "
              "check\n`groups`, and that the mirror's login may describe them.");
     }
+    promote_report_lacks(&p->cli, &p->chosen, p->after);
 }
 
-static void promote_store(struct promote *p, const struct jsontree *groups)
+static void promote_store(struct promote *p, const struct map *waiting)
 {
     struct json_member request = JSON_GROUP(
         JSON_WORD("verb", "mirror.promote"), JSON_WORD("mirror", p->mirror),
         JSON_TEXTS("topics", p->topics, p->count),
         JSON_BOOL("force", p->is_forced));
+    struct cli later = p->cli;
 
     if (!cli_check(&p->cli, ask_change(p->cli.place, request, NULL, NULL,
                                        &p->cli.why))) {
         return;
     }
-    promote_print_groups(p, groups);
+    promote_print_check(p);
     printf("Promoted %zu topic%s. Revoke the right to write at the source, and "
            "start the clients\nwith this cluster's address. When all topics "
            "have moved, remove \"%s\" from `mirrors`.\n",
            p->count, p->count == 1 ? "" : "s", p->mirror);
+    (void)fflush(stdout);
+    if (!p->is_forced) { /* this round stores the source's final ends */
+        (void)mirror_check_ask(&later, false);
+    }
+    promote_report_pipelines(&p->cli, waiting);
 }
 
 int mirror_verb_promote(const struct args *args)
@@ -276,20 +248,24 @@ int mirror_verb_promote(const struct args *args)
                         .arena = args->arena,
                         .mirror = args->operands[0],
                         .is_forced = args_has(args, "force")};
-    const struct jsontree *groups = NULL;
+    struct map waiting = {0};
 
     promote_choose(&p);
+    if (cli_is_ok(&p.cli) && p.count > 0) {
+        waiting = promote_report_find_waiting(&p.cli);
+    }
     if (cli_is_ok(&p.cli) && p.count > 0 && promote_agree(&p) && !p.is_forced) {
-        groups = promote_check(&p);
+        promote_check(&p);
     }
     if (cli_is_ok(&p.cli) && p.count == 0) {
         puts("Nothing to do: there is no copy, or it is promoted already.");
     } else if (cli_is_ok(&p.cli) && args_has(args, "dry-run")) {
-        promote_print_groups(&p, groups);
+        promote_print_check(&p);
         puts("The topics can be promoted. Nothing was changed.");
     } else if (cli_is_ok(&p.cli)) {
-        promote_store(&p, groups);
+        promote_store(&p, &waiting);
     }
+    map_fini(&waiting);
     map_fini(&p.all);
     map_fini(&p.chosen);
     return cli_end(&p.cli);

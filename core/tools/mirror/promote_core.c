@@ -56,6 +56,12 @@ static void promote_judge_topic(struct judge *p, struct str topic,
                 : STR_LIT("it was not copying all the time; try again"));
         return;
     }
+    for (const struct jsontree *at = jsontree_member(row, "warnings")->first;
+         at != NULL; at = at->next) {
+        if (str_eq(jsontree_member(at, "severity")->text, STR_LIT("unsafe"))) {
+            promote_refuse(p, topic, "unsafe", promote_text(p, at, "problem"));
+        }
+    }
     lag = jsontree_number(row, "lag");
     partition = jsontree_number(row, "open_transaction");
     if (lag != 0) {
@@ -131,9 +137,11 @@ static void promote_judge_lost_groups(struct judge *p, const struct map *after)
 static void promote_index(struct judge *p, const struct jsontree *check,
                           struct map *index)
 {
-    for (const struct jsontree *list = check->first; list != NULL;
-         list = list->next) {
-        for (struct jsontree *at = list->first; at != NULL; at = at->next) {
+    static const char *const lists[] = {"topics", "groups"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        for (struct jsontree *at = jsontree_member(check, lists[i])->first;
+             at != NULL; at = at->next) {
             (void)map_put(index, promote_key(p, at), at);
         }
     }

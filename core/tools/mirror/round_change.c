@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "cluster/controller/topic_alter.h"
+#include "metadata/model/pipeline_core.h"
 #include "tools/client/configs.h"
 #include "tools/client/place.h"
 #include "wire/create_partitions.h"
@@ -142,6 +143,26 @@ changes_copy_configs(struct changes *changes, struct round_topic *topic,
     }
 }
 
+/* A pipeline needs this config on its state, whatever the default is. */
+static void
+changes_keep_state_durable(struct changes *changes, struct round_topic *topic,
+                           const struct describe_configs_response_result *there,
+                           const struct describe_configs_response_result *here)
+{
+    const struct str name = STR_LIT("tidemark.flush");
+    const struct str commit = STR_LIT("commit");
+    bool is_set = false;
+
+    for (int32_t i = 0; i < here->configs_count; i++) {
+        is_set |= str_eq(here->configs[i].name, name) &&
+                  here->configs[i].config_source == CONFIGS_SOURCE_TOPIC;
+    }
+    if (!is_set && pipeline_names_state(topic->name) &&
+        str_eq(configs_value(there, name), commit)) {
+        changes_set(changes, topic, name, commit);
+    }
+}
+
 static void changes_plan(struct changes *changes, struct round_topic *topic,
                          const struct describe_configs_response_result *there,
                          const struct describe_configs_response_result *here)
@@ -167,6 +188,7 @@ static void changes_plan(struct changes *changes, struct round_topic *topic,
         changes_set_state(changes, topic, MIRROR_COPYING);
     }
     changes_copy_configs(changes, topic, there, here);
+    changes_keep_state_durable(changes, topic, there, here);
 }
 
 /* Gives a problem to each topic that would be adopted and may have records. */
@@ -343,6 +365,7 @@ static enum err changes_compare(struct changes *changes, struct why *why)
         changes_check(round, topic, &there, &here);
         if (!topic->is_ignored && topic->problem == NULL) {
             changes_plan(changes, topic, &there, &here);
+            round_compare_plugins(round, topic, &there, &here);
         }
         (void)(topic->problem == NULL
                    ? map_remove(&round->failed, topic->name)
@@ -417,21 +440,31 @@ static enum err changes_send(struct changes *changes, struct why *why)
     return err;
 }
 
+/* The broker lets a mirror adopt dead letters only if their topic is a copy. */
+static int changes_first_pass(const struct round *round,
+                              const struct round_topic *topic)
+{
+    return topic->local != NULL &&
+           map_find(&round->by_name, topic_name_without_dlq(topic->name)) !=
+               NULL;
+}
+
 static bool changes_are_due(const struct round *round,
-                            const struct round_topic *topic, bool is_first)
+                            const struct round_topic *topic, int pass)
 {
     if (topic->copy == NULL || topic->copy->config.state != MIRROR_COPYING) {
         return topic->copy == NULL
-                   ? is_first
+                   ? pass == changes_first_pass(round, topic)
                    : topic->copy->config.state == MIRROR_ADOPTING;
     }
-    return is_first &&
+    return pass == 0 &&
            (round->copies_configs || map_find(&round->failed, topic->name) ||
+            map_find(&round->unmasked, topic->name) ||
             topic->local->partitions_count < topic->source->partitions_count);
 }
 
-enum err round_change_topics(struct round *round, bool is_first,
-                             bool *has_changed, struct why *why)
+enum err round_change_topics(struct round *round, int pass, bool *has_changed,
+                             struct why *why)
 {
     enum err err = ERR_NONE;
 
@@ -442,8 +475,9 @@ enum err round_change_topics(struct round *round, bool is_first,
              i++) {
             struct round_topic *topic = &round->topics[i];
 
-            if (topic->problem == NULL &&
-                changes_are_due(round, topic, is_first)) {
+            *has_changed |= topic->problem == NULL && topic->copy == NULL &&
+                            pass < changes_first_pass(round, topic);
+            if (topic->problem == NULL && changes_are_due(round, topic, pass)) {
                 changes.topics[changes.count] = topic;
                 changes.names[changes.count++] = topic->name;
             }

@@ -1,6 +1,7 @@
 /* round_ends.c - compares the ends of both sides, for the lag of each topic. */
 #include "tools/mirror/round_private.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "tools/client/place.h"
 #include <inttypes.h>
@@ -46,7 +47,8 @@ static struct round_watch *round_watch_of(struct round *round,
 static void round_find(struct round *round, enum round_place place)
 {
     static const int64_t times[] = {PLACE_END, PLACE_END, PLACE_STABLE_END,
-                                    PLACE_FIRST};
+                                    PLACE_FIRST, PLACE_FIRST};
+    bool is_ours = place == ROUND_OURS || place == ROUND_OUR_FIRST;
     struct arena *arena = &round->arena;
     struct place_topic *asked =
         arena_array(arena, round->topics_count, sizeof(*asked));
@@ -61,19 +63,21 @@ static void round_find(struct round *round, enum round_place place)
 
             topic->at[place] = arena_array(arena, size, sizeof(int64_t));
             memset(topic->at[place], -1, size * sizeof(int64_t));
-            asked[count].topic =
-                place == ROUND_OURS ? topic->local : topic->source;
+            asked[count].topic = is_ours ? topic->local : topic->source;
             asked[count++].offsets = topic->at[place];
         }
     }
-    (void)place_find_once(place == ROUND_OURS ? round->local : round->source,
-                          asked, count, times[place], arena, NULL);
+    (void)place_find_once(is_ours ? round->local : round->source, asked, count,
+                          times[place], arena, NULL);
 }
 
 /* In this order, a write between two questions never looks like a loss or like
  * an open transaction. */
 void round_find_ends(struct round *round)
 {
+    if (round->is_tidemark) {
+        round_find(round, ROUND_OUR_FIRST);
+    }
     round_find(round, ROUND_OURS);
     round_find(round, ROUND_END);
     if (round->is_check) {
@@ -172,6 +176,48 @@ static const struct mirror_fault *round_find_stall(struct round *round,
     return problem;
 }
 
+/* The source has got lost oldest segments back, which the copy has skipped or
+ * deleted. Kafka's log start may go back by itself, so it proves nothing. */
+static bool round_lacks_oldest(const struct round_topic *topic)
+{
+    for (int32_t p = 0; topic->at[ROUND_OUR_FIRST] != NULL &&
+                        p < MIN(topic->copy->partitions_count,
+                                topic->source->partitions_count);
+         p++) {
+        if (topic->at[ROUND_FIRST][p] <
+            MAX(topic->at[ROUND_OUR_FIRST][p], topic->copy->facts[p].gap_end)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Needs the lag. */
+static void round_add_warnings(struct round *round, struct round_topic *topic)
+{
+    mirror_warnings_add(&round->arena, &topic->warnings, round->warnings);
+    if (round_lacks_oldest(topic)) {
+        ROUND_WARN(round, topic, .severity = MIRROR_UNSAFE,
+                   .cause = "lacks_oldest",
+                   .text = "the source has old records that the copy lacks",
+                   .remedy = "delete the topic here to copy it anew, or accept "
+                             "that by promoting it with --force");
+    }
+    if (map_find(&round->unmasked, topic->name) != NULL) {
+        ROUND_WARN(round, topic, .severity = MIRROR_WARNING, .cause = "no_mask",
+                   .text = "the source has a mask on fetch and the copy has "
+                           "none, so readers here see the hidden fields",
+                   .remedy = "declare the source's serializers here too");
+    }
+    if (round->lacks_configs) {
+        ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "no_configs",
+                   .text = "the source reports no configs, so the copy has no "
+                           "limit of retention",
+                   .remedy = "declare the configs, and apply them after the "
+                             "promotion");
+    }
+}
+
 /* Notes the ends at which the topic may be promoted. Returns whether it was
  * promoted, and the source has grown since. */
 static bool round_has_late_writes(struct round *round,
@@ -181,8 +227,17 @@ static bool round_has_late_writes(struct round *round,
     bool is_valid = watch->final_until >= round->number;
 
     if (topic->copy->config.state == MIRROR_PROMOTED) {
-        watch->final_sum = is_valid ? watch->final_sum : sum;
+        struct command_note_copies_partition facts = topic->copy->facts[0];
+
+        watch->final_sum = facts.promoted_end >= 0 ? facts.promoted_end
+                           : is_valid              ? watch->final_sum
+                                                   : sum;
         watch->final_until = INT64_MAX;
+        if (facts.promoted_end < 0 && round->listing.stores_facts) {
+            facts.promoted_end = watch->final_sum;
+            *ARRAY_PUSH_LEAN(&round->arena, round->news.partitions,
+                             round->news.partitions_count) = facts;
+        }
         return sum > watch->final_sum;
     }
     if (topic->lag == 0 &&
@@ -212,14 +267,6 @@ void round_report_topic(struct round *round, struct round_topic *topic,
         problem = problem == NULL ? round->groups_problem : problem;
         problem = problem == NULL ? stall : problem;
         topic->problem = topic->problem == NULL ? problem : topic->problem;
-        if (round->lacks_configs) {
-            ROUND_WARN(
-                round, topic, .severity = MIRROR_NOTE, .cause = "no_configs",
-                .text = "the source reports no configs, so the copy has "
-                        "no limit of retention",
-                .remedy = "declare the configs, and apply them after the "
-                          "promotion");
-        }
     }
     if (topic->copy != NULL && ends >= 0 &&
         round_has_late_writes(round, topic, ends)) {
@@ -229,6 +276,7 @@ void round_report_topic(struct round *round, struct round_topic *topic,
             "move its producers, and then remove the mirror");
     }
     if (topic->lag >= 0) {
+        round_add_warnings(round, topic);
         offsets = MAX(ends - MAX(round_sum(topic, ROUND_FIRST), 0), topic->lag);
         for (int32_t p = 0;
              round->is_check && p < topic->source->partitions_count; p++) {

@@ -110,9 +110,8 @@ static struct round_topic *round_resolve(const struct round *round,
     return map_find(&round->by_name, view == NULL ? name : view->from);
 }
 
-/* topic: NULL if it is not known which topics the group reads. */
-static void round_fail_group(struct round *round, struct round_topic *topic,
-                             struct str group, const char *action, enum err err)
+void round_fail_group(struct round *round, struct round_topic *topic,
+                      struct str group, const char *action, enum err err)
 {
     const struct mirror_fault **problem =
         topic ? &topic->problem : &round->groups_problem;
@@ -211,63 +210,88 @@ static const struct mirror_fault *round_lacks_view(struct arena *arena,
         "declare the same view here, or add the view to the mirror's `except`");
 }
 
-/* part: the group's first partition in the topic, or in a view of it. */
+struct round_topic *round_find_read(struct round *round, struct str name,
+                                    struct uuid *id)
+{
+    const struct round_view *view = map_find(&round->views, name);
+    struct round_topic *topic = round_resolve(round, name);
+
+    if (topic == NULL || topic->at[ROUND_END] == NULL ||
+        topic->copy->config.state != MIRROR_COPYING ||
+        !mirror_chooses(round->mirror, topic->name)) {
+        return NULL;
+    }
+    *id = view != NULL ? view->id : topic->copy->id;
+    if (uuid_is_zero(*id)) {
+        topic->problem = round_lacks_view(&round->arena, name);
+        return NULL;
+    }
+    return topic;
+}
+
+void round_note_standing(struct round *round, const struct round_topic *topic,
+                         const struct round_standing *it)
+{
+    struct arena *arena = &round->arena;
+    /* The group may also read the topic itself. */
+    struct str name = str_eq(it->read, topic->name)
+                          ? it->group
+                          : arena_printf(arena, "%.*s (view %.*s)",
+                                         STR_ARG(it->group), STR_ARG(it->read));
+
+    if (round->is_check) {
+        JSON_ADD(
+            &round->groups,
+            JSON_OBJECT(
+                NULL, JSON_TEXT("group", name), JSON_TEXT("topic", topic->name),
+                JSON_TEXT("member", it->member),
+                JSON_TEXT("offsets", arena_printf(arena, "%" PRIx64, it->hash)),
+                JSON_BOOL("is_pending", it->is_pending),
+                JSON_BOOL("is_copied", !it->is_behind),
+                JSON_BOOL("kept_own", it->is_own)));
+    }
+}
+
+/* part: the group's first partition in a topic, or in a view of it. */
 static void round_copy_topic(struct round *round, struct round_group *group,
-                             struct round_topic *topic,
                              const struct group_partition *part)
 {
     const struct group_state *state = &group->theirs->state;
-    const struct round_view *view = map_find(&round->views, part->topic);
-    struct offset_commit_request_topic commit = {
-        .name = part->topic, .topic_id = view ? view->id : topic->copy->id};
-    struct str name = group->theirs->name;
-    struct str member = STR_NULL;
+    struct offset_commit_request_topic commit = {.name = part->topic};
+    struct round_topic *topic =
+        round_find_read(round, part->topic, &commit.topic_id);
+    struct round_standing it = {.group = group->theirs->name,
+                                .read = part->topic};
     bool has[ROUND_VERDICTS] = {false};
-    bool is_pending = false;
-    uint64_t hash = 0;
 
-    if (uuid_is_zero(commit.topic_id)) {
-        topic->problem = round_lacks_view(&round->arena, commit.name);
+    if (topic == NULL) {
         return;
-    }
-    if (view != NULL) { /* the group may also read the topic itself */
-        name = arena_printf(&round->arena, "%.*s (view %.*s)", STR_ARG(name),
-                            STR_ARG(commit.name));
     }
     for (; part < state->partitions + state->partitions_count &&
            str_eq(part->topic, commit.name);
          part++) {
         if (part->err == ERR_UNSTABLE_OFFSET_COMMIT) {
-            is_pending = true;
+            it.is_pending = true;
         } else if (part->err) {
-            round_fail_group(round, topic, name, "read the source's",
+            round_fail_group(round, topic, it.group, "read the source's",
                              part->err);
         } else if (part->index >= 0 &&
                    part->index < topic->source->partitions_count) {
             has[round_copy_offset(round, &group->ours->state, topic, part,
                                   &commit)] = true;
         }
-        if (round->is_check && str_is_null(member)) {
-            member = round_find_member(round, group, part);
+        if (round->is_check && str_is_null(it.member)) {
+            it.member = round_find_member(round, group, part);
         }
-        fingerprint_int(&hash, part->committed);
+        fingerprint_int(&it.hash, part->committed);
     }
     if (commit.partitions_count > 0) {
         *ARRAY_PUSH_LEAN(&round->arena, group->commit.topics,
                          group->commit.topics_count) = commit;
     }
-    if (round->is_check) {
-        JSON_ADD(
-            &round->groups,
-            JSON_OBJECT(NULL, JSON_TEXT("group", name),
-                        JSON_TEXT("topic", topic->name),
-                        JSON_TEXT("member", member),
-                        JSON_TEXT("offsets", arena_printf(&round->arena,
-                                                          "%" PRIx64, hash)),
-                        JSON_BOOL("is_pending", is_pending),
-                        JSON_BOOL("is_copied", !has[ROUND_BEHIND]),
-                        JSON_BOOL("kept_own", has[ROUND_OWN])));
-    }
+    it.is_behind = has[ROUND_BEHIND];
+    it.is_own = has[ROUND_OWN];
+    round_note_standing(round, topic, &it);
 }
 
 /* Returns whether it has sent a commit. */
@@ -285,13 +309,9 @@ static bool round_send_commit(struct round *round, struct round_group *group,
     group->commit.group_id = name;
     for (size_t i = 0; !err && i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
-        struct round_topic *topic = round_resolve(round, part->topic);
 
-        if (topic != NULL && topic->at[ROUND_END] != NULL &&
-            topic->copy->config.state == MIRROR_COPYING &&
-            (i == 0 || !str_eq(part[-1].topic, part->topic)) &&
-            mirror_chooses(round->mirror, topic->name)) {
-            round_copy_topic(round, group, topic, part);
+        if (i == 0 || !str_eq(part[-1].topic, part->topic)) {
+            round_copy_topic(round, group, part);
         }
     }
     if (group->commit.topics_count > 0) {

@@ -3,17 +3,19 @@
 #define MIRROR_ROUND_PRIVATE_H
 
 #include "tools/mirror/mirror_private.h"
+#include "wire/describe_configs.h"
 #include "wire/list_groups.h"
 
 /* A commit has one group and waits for a sync, so several are sent at once. */
 enum { ROUND_COMMITTERS = 32 };
 
-/* Our high watermark, and three offsets of the source. */
+/* Our high watermark, three offsets of the source, and our log start. */
 enum round_place {
     ROUND_OURS,
     ROUND_END,
     ROUND_STABLE,
     ROUND_FIRST,
+    ROUND_OUR_FIRST, /* only if the source is a Tidemark */
     ROUND_PLACES
 };
 
@@ -44,16 +46,26 @@ struct round {
     struct client *local;
     struct mirror_listing listing;
     struct client *committers[ROUND_COMMITTERS]; /* only to this broker */
-    struct map watched; /* by topic id; see round_ends.c */
-    int64_t number;     /* counts the rounds */
-    struct map failed;  /* topics whose configs each round tries again */
-    struct map skipped; /* "TOPIC CONFIG" of the refused values in the log */
-    bool lacks_configs; /* the source does not offer DescribeConfigs */
+    struct map watched;  /* by topic id; see round_ends.c */
+    int64_t number;      /* counts the rounds */
+    struct map failed;   /* topics whose configs each round tries again */
+    struct map skipped;  /* "TOPIC CONFIG" of the refused values in the log */
+    struct map compared; /* a set: see round_resume.c */
+    int64_t compared_until_ms;
+    struct map unmasked; /* a set of copies that lack a mask of the source */
+    bool lacks_configs;  /* the source does not offer DescribeConfigs */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */
     bool is_check;                     /* `mirror promote` has asked for it */
-    struct json groups;                /* the rows of a check */
+    bool is_resume;                    /* `mirror resume` has */
+    bool is_tidemark;                  /* the source is */
+    bool has_ranges;     /* it sends the finished ranges of queues */
+    struct json groups;  /* the rows of a check */
+    struct json lacks;   /* likewise */
+    struct json resumed; /* likewise */
+    const struct mirror_fault *warnings; /* for all topics */
+    struct command_note_copies news;     /* stored at the end of the round */
     const struct mirror_fault *groups_problem; /* may concern any topic */
     bool copies_configs; /* of all topics; new topics always get theirs */
     struct round_topic *topics;
@@ -67,12 +79,17 @@ struct round {
     mirror_warnings_add(&(round)->arena, &(topic)->warnings,                   \
                         &(struct mirror_fault){.partition = -1, __VA_ARGS__})
 
+/* Sorts the partitions. False: there are none, or their numbers have gaps. */
+bool round_sort_partitions(const struct metadata_response_topic *topic);
+/* Compares the copies that may resume. It needs `metadata`.
+ * Errors: ERR_INCONSISTENT_CLUSTER_ID, and those of mirror_list(). */
+MUST_USE enum err round_check_history(struct round *round, struct why *why);
 /* Creates and adopts topics, adds partitions and copies configs. Then it
  * updates the listing, and fills topics and by_name.
  * Errors: any that concerns the whole source or this whole cluster. */
 MUST_USE enum err round_follow_topics(struct round *round, struct why *why);
-/* Makes these changes. A pass that is not the first only ends adoptions. */
-MUST_USE enum err round_change_topics(struct round *round, bool is_first,
+/* Makes these changes. Later passes, from 1, only adopt and end adoptions. */
+MUST_USE enum err round_change_topics(struct round *round, int pass,
                                       bool *has_changed, struct why *why);
 
 #define ROUND_TAKEN                                                            \
@@ -90,5 +107,40 @@ struct list_groups_response *round_list_groups(struct round *round);
 /* Copies the offsets of one broker's groups. It needs the ends. */
 void round_copy_groups(struct round *round, int32_t node,
                        const struct list_groups_response *listed);
+/* The same for the progress of its share groups. */
+void round_copy_queues(struct round *round, int32_t node,
+                       const struct list_groups_response *listed);
+/* The copy that a group reads under the name of this topic or view, and the id
+ * of that name here. NULL: its offsets are not copied now. */
+struct round_topic *round_find_read(struct round *round, struct str name,
+                                    struct uuid *id);
+/* Gives the error to the topic, or with NULL to all topics. */
+void round_fail_group(struct round *round, struct round_topic *topic,
+                      struct str group, const char *action, enum err err);
+
+/* How a group stands in one topic. */
+struct round_standing {
+    struct str group;
+    struct str read;   /* the topic or a view of it */
+    struct str member; /* at the source; null: it has none */
+    uint64_t hash;     /* of its offsets there */
+    bool is_pending;
+    bool is_behind;
+    bool is_own; /* it has committed here */
+};
+
+/* Adds its row to a check. */
+void round_note_standing(struct round *round, const struct round_topic *topic,
+                         const struct round_standing *standing);
+
+/* Adds to a check that readers would lack something. topic: may be null. */
+void round_note_lack(struct round *round, struct str topic, struct str text,
+                     const char *remedy);
+/* Compares the plugins of both sides. */
+void round_compare_plugins(struct round *round, const struct round_topic *topic,
+                           const struct describe_configs_response_result *there,
+                           const struct describe_configs_response_result *here);
+/* Compares views, users and ACLs. */
+void round_find_lacks(struct round *round);
 
 #endif

@@ -6,14 +6,15 @@
 
 #include "base/array.h"
 #include "metadata/model/topic_config_core.h"
+#include "metadata/state/state_core.h"
 #include "tools/client/client_topic.h"
 
-enum { TOPICS_PASSES = 2 }; /* an adoption has two steps */
+/* An adoption has two steps, and that of dead letters begins a pass later. */
+enum { TOPICS_PASSES = 3 };
 
 static const struct client_topics topics_all = {.count = -1};
 
-/* Sorts the partitions. False: there are none, or their numbers have gaps. */
-static bool topics_sort(const struct metadata_response_topic *topic)
+bool round_sort_partitions(const struct metadata_response_topic *topic)
 {
     bool is_whole = topic->partitions_count > 0;
 
@@ -33,7 +34,7 @@ static void topics_add(struct round *round, struct str name,
                      !topic_name_is_reserved(name) &&
                      mirror_chooses(round->mirror, name);
 
-    /* Until topics_link(), by_name is only a set of names. */
+    /* Until topics_pair(), by_name is only a set of names. */
     if ((is_chosen || map_find(&round->listing.by_name, name) != NULL) &&
         map_put(&round->by_name, name, round) == NULL) {
         *ARRAY_PUSH_LEAN(&round->arena, round->topics, round->topics_count) =
@@ -43,12 +44,11 @@ static void topics_add(struct round *round, struct str name,
 }
 
 /* Removes a source that does not fit the copy. Returns the problem, or NULL. */
-static const struct mirror_fault *topics_check(struct round *round,
+static const struct mirror_fault *topics_judge(struct round *round,
                                                struct round_topic *topic)
 {
     const struct metadata_response_topic *source = topic->source;
     const struct mirror_topic *copy = topic->copy;
-    const char *anew = "the source has created the topic anew";
     struct why why;
 
     topic->source = NULL;
@@ -58,7 +58,7 @@ static const struct mirror_fault *topics_check(struct round *round,
             "the source lacks or hides the topic",
             "create it there, or allow the mirror's login to read it");
     }
-    if (!topics_sort(source)) {
+    if (!round_sort_partitions(source)) {
         return mirror_fault_new(&round->arena, "no_partition", NULL,
                                 "the source does not list all partitions",
                                 "check the topic there");
@@ -74,9 +74,10 @@ static const struct mirror_fault *topics_check(struct round *round,
         }
         if (copy->config.state == MIRROR_COPYING) {
             /* After a failure, the next round tries again. */
-            (void)!mirror_stop(topic->name, copy->id, anew, &why);
+            (void)!mirror_set_stop(topic->name, copy->id, MIRROR_ANEW, &why);
         }
-        return mirror_fault_new(&round->arena, "recreated", NULL, anew, NULL);
+        return mirror_fault_new(&round->arena, "recreated", NULL, MIRROR_ANEW,
+                                NULL);
     }
     if (topic->local != NULL &&
         topic->local->partitions_count > source->partitions_count &&
@@ -97,7 +98,7 @@ static const struct mirror_fault *topics_check(struct round *round,
 }
 
 /* Reads this cluster's topics, and gives each topic its copy and problem. */
-static enum err topics_link(struct round *round, struct why *why)
+static enum err topics_pair(struct round *round, struct why *why)
 {
     struct metadata_response here;
     struct map locals = {0};
@@ -108,11 +109,6 @@ static enum err topics_link(struct round *round, struct why *why)
                                 why);
     if (err) {
         return err;
-    }
-    if (str_eq(here.cluster_id, round->metadata.cluster_id)) {
-        return why_set(why, ERR_INVALID,
-                       "the source has this cluster's id; name another "
-                       "cluster in the mirror's `servers`");
     }
     for (int32_t i = 0; i < here.topics_count; i++) {
         (void)map_put(&locals, here.topics[i].name, &here.topics[i]);
@@ -128,7 +124,7 @@ static enum err topics_link(struct round *round, struct why *why)
              !uuid_eq(topic->local->topic_id, topic->copy->id))) {
             topic->copy = NULL; /* it was deleted between the two answers */
         }
-        problem = topics_check(round, topic);
+        problem = topics_judge(round, topic);
         topic->problem = topic->problem == NULL ? problem : topic->problem;
         (void)map_put(&round->by_name, topic->name, topic);
     }
@@ -154,6 +150,52 @@ static void topics_finish(struct round *round)
     round->topics_count = kept;
 }
 
+/* A mirror whose copies are all promoted leaves the registry alone. */
+static bool topics_need_schemas(const struct mirror_listing *listing)
+{
+    for (size_t i = 0; i < listing->topics_count; i++) {
+        if (listing->topics[i].config.state == MIRROR_COPYING ||
+            listing->topics[i].config.state == MIRROR_ADOPTING) {
+            return true;
+        }
+    }
+    return listing->topics_count == 0;
+}
+
+/* Makes sure that this is the right source, and copies its schemas. */
+static enum err topics_meet_source(struct round *round, struct why *why)
+{
+    struct str cluster_id = round->metadata.cluster_id;
+    struct connection *source;
+    struct metadata_response here;
+    enum err err = client_metadata(round->local, &(struct client_topics){0},
+                                   &round->arena, &here, why);
+
+    if (!err && str_eq(here.cluster_id, cluster_id)) {
+        return why_set(why, ERR_INVALID,
+                       "the source has this cluster's id; name another "
+                       "cluster in the mirror's `servers`");
+    }
+    err = err ? err : round_check_history(round, why);
+    err = err ? err : client_connect(round->source, CLIENT_ANY, &source, why);
+    if (err) {
+        return err;
+    }
+    round->is_tidemark = source->is_tidemark;
+    round->has_ranges = source->known_level >= STATE_SCHEMA_OF_STANDBYS;
+    if (!round->listing.stores_facts) {
+        ROUND_WARN(round, round, .severity = MIRROR_NOTE, .cause = "level",
+                   .text = "this cluster copies schemas and the progress of "
+                           "queues only from feature level 10 on",
+                   .remedy = "finish its upgrade");
+    } else if (topics_need_schemas(&round->listing)) {
+        err =
+            schema_copy_run(round->mirror, source, cluster_id, INT64_MAX, why);
+        round->warnings = schema_copy_warnings(&round->arena);
+    }
+    return err;
+}
+
 enum err round_follow_topics(struct round *round, struct why *why)
 {
     struct metadata_response *there = &round->metadata;
@@ -161,6 +203,7 @@ enum err round_follow_topics(struct round *round, struct why *why)
     enum err err =
         client_metadata(round->source, &topics_all, &round->arena, there, why);
 
+    err = err ? err : topics_meet_source(round, why);
     if (err) {
         return err;
     }
@@ -178,9 +221,9 @@ enum err round_follow_topics(struct round *round, struct why *why)
     }
     for (int pass = 0; !err && has_changed; pass++) {
         has_changed = false;
-        err = topics_link(round, why);
+        err = topics_pair(round, why);
         if (!err && pass < TOPICS_PASSES) {
-            err = round_change_topics(round, pass == 0, &has_changed, why);
+            err = round_change_topics(round, pass, &has_changed, why);
         }
     }
     topics_finish(round);

@@ -6,6 +6,8 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "io/loop/cluster_time.h"
+#include "metadata/model/topic_core.h"
 #include "wire/fetch.h"
 
 #include <inttypes.h>
@@ -56,7 +58,12 @@ static enum err source_prepare(struct source_reader *reader, struct why *why)
     int64_t dials = reader->source.dials;
     enum err err = exchange_connect(&reader->source, why);
     int16_t version = SOURCE_BY_ID;
+    struct copied_partition **begun = NULL;
+    size_t count = 0;
 
+    if (!err && dials != reader->source.dials) {
+        err = source_history_identify(reader, why);
+    }
     for (size_t i = 0; !err && i < reader->count; i++) {
         struct copied_partition *p = reader->partitions[i];
 
@@ -64,11 +71,16 @@ static enum err source_prepare(struct source_reader *reader, struct why *why)
             reader->session_epoch = 0;
             p->phase = COPIED_RUNNING;
             p->source_end = -1;
+            p->due_end = p->due_ms = -1;
             local_log_begin(reader, p);
+            *ARRAY_PUSH_LEAN(&reader->arena, begun, count) = p;
         }
         if (uuid_is_zero(p->source_id)) {
             version = SOURCE_BY_ID - 1;
         }
+    }
+    if (!err && count > 0) {
+        err = source_history_check(reader, begun, count, why);
     }
     return err ? err
                : exchange_begin(&reader->fetch, &reader->source, API_FETCH,
@@ -145,12 +157,25 @@ static enum err source_send(struct source_reader *reader, struct why *why)
     fetch_request_encode(&reader->fetch.writer, reader->fetch.version,
                          &request);
     reader->fetch.timeout_ms = SOURCE_ANSWER_MS;
+    reader->sent_ms = cluster_time_now_ms();
     reader->source.silence_ms = SOURCE_SILENCE_MS + reader->wait_ms;
     return exchange_send(&reader->fetch, why);
 }
 
-static const char *source_remedy(enum err err)
+static const char *source_remedy(struct source_reader *reader,
+                                 const struct copied_partition *p, enum err err)
 {
+    const char *user = reader->copier->mirror->credentials.user;
+
+    if (err == ERR_TOPIC_AUTHORIZATION_FAILED && reader->source.is_tidemark &&
+        !str_is_null(topic_name_without_dlq(p->topic))) {
+        return arena_printf(&reader->arena,
+                            "only its exact name allows reading dead letters: "
+                            "run `tidemark acl allow User:%s read --topic %s` "
+                            "at the source, or add it to the mirror's `except`",
+                            user == NULL ? "NAME" : user, p->topic.ptr)
+            .ptr;
+    }
     if (err == ERR_TOPIC_AUTHORIZATION_FAILED) {
         return "allow the mirror's login to read the topic";
     }
@@ -165,13 +190,16 @@ static const char *source_remedy(enum err err)
 static void source_take_error(struct source_reader *reader,
                               struct copied_partition *p, enum err err)
 {
+    bool is_of_topic = err == ERR_TOPIC_AUTHORIZATION_FAILED &&
+                       !str_is_null(topic_name_without_dlq(p->topic));
     struct why why;
 
     if (err == ERR_OFFSET_OUT_OF_RANGE) {
         if (p->refused_offset == p->session_offset) {
             (void)why_set(&why, err,
-                          "the source was truncated or replaced: it ends "
-                          "before offset %" PRId64 ", where the copy ends",
+                          MIRROR_REPLACED ": it ends "
+                                          "before offset %" PRId64
+                                          ", where the copy ends",
                           p->convert.end);
             copier_stop(reader->copier, p, &why);
             return;
@@ -182,10 +210,11 @@ static void source_take_error(struct source_reader *reader,
                    err == ERR_KAFKA_STORAGE_ERROR;
     (void)why_set(&why, err, "the source %s answers: %s (%s)",
                   reader->source.address, err_text(err), err_name(err));
-    copier_fail(reader->copier, p,
-                mirror_fault_new(&reader->arena, err_name(err),
-                                 reader->source.address, why.text,
-                                 source_remedy(err)));
+    copier_fail(
+        reader->copier, p,
+        mirror_fault_new(&reader->arena, err_name(err),
+                         is_of_topic ? p->topic.ptr : reader->source.address,
+                         why.text, source_remedy(reader, p, err)));
 }
 
 static bool source_owes_records(const struct copied_partition *p)
@@ -207,7 +236,16 @@ static void source_take_batches(struct source_reader *reader,
         &p->convert,
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
         in->high_watermark, &reader->arena, &p->batches, &why);
-    p->source_start = in->log_start_offset;
+    p->source_start = MAX(p->source_start, in->log_start_offset);
+    /* A Tidemark's answer leaves out oldest segments that are only missing. An
+     * empty copy begins behind them. */
+    p->deleted_end =
+        MAX(MAX(p->deleted_end, in->log_start_offset),
+            before.end <= p->local_start ? before.fetch_offset : -1);
+    if (!err && in->high_watermark >= p->convert.end) {
+        p->learnt.is_masked |= in->is_masked;
+        source_history_learn(p, &before);
+    }
     p->source_end = in->high_watermark;
     p->refused_offset = -1;
     p->is_stuck = err || (p->is_stuck && in->high_watermark > before.end);
@@ -322,6 +360,22 @@ static void source_adapt(struct source_reader *reader, bool is_throttled)
     }
 }
 
+/* Before the records that use them. Only a partition that has passed its checks
+ * shows that this is the right source. */
+static enum err source_copy_schemas(struct source_reader *reader,
+                                    int64_t revision, struct why *why)
+{
+    for (size_t i = 0; revision > 0 && i < reader->count; i++) {
+        if (reader->copier->stores_facts &&
+            reader->partitions[i]->phase == COPIED_RUNNING &&
+            reader->partitions[i]->batches.len > 0) {
+            return schema_copy_run(reader->copier->mirror, &reader->source,
+                                   str_of(reader->cluster_id), revision, why);
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err source_receive(struct source_reader *reader, struct why *why)
 {
     struct exchange *x = &reader->fetch;
@@ -350,7 +404,10 @@ static enum err source_receive(struct source_reader *reader, struct why *why)
         source_take_topic(reader, &response.responses[i]);
     }
     source_adapt(reader, response.throttle_time_ms > 0);
-    return ERR_NONE;
+    if (response.throttle_time_ms <= 0 || response.responses_count > 0) {
+        reader->known_ms = reader->sent_ms;
+    }
+    return source_copy_schemas(reader, response.schema_revision, why);
 }
 
 /* Answers reuse one buffer, because new pages would double the CPU time. */
@@ -360,7 +417,11 @@ static void source_turn(struct source_reader *reader, void *buffer)
     enum err err = source_prepare(reader, &why);
 
     err = err ? err : source_send(reader, &why);
+    err = err ? err : source_history_store(reader, &why);
     err = err ? err : local_log_append(reader, &why);
+    if (!err) {
+        source_history_note_complete(reader);
+    }
     arena_reset(&reader->arena);
     arena_lend(&reader->arena, buffer, SOURCE_BUFFER_BYTES);
     err = err ? err : source_receive(reader, &why);
@@ -393,6 +454,7 @@ void *source_reader_main(void *arg)
     client_close(reader->local);
     arena_reset(&reader->arena);
     map_fini(&reader->by_key);
+    mem_free(reader->cluster_id);
     mem_free(reader->partitions);
     mem_free(reader);
     mem_free(buffer);

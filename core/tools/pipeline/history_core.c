@@ -33,6 +33,10 @@ const struct checkpoint *history_last(const struct history *history)
          !history_is_about_state(history, history->stored))) {
         return known;
     }
+    /* Copied offsets can be ahead of the state, which is sound by itself. */
+    if (history->is_forced && history->stored == NULL) {
+        return history->in_state;
+    }
     return known != NULL && known->number > history->in_state->number
                ? known
                : history->in_state;

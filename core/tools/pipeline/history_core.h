@@ -17,6 +17,7 @@ struct history {
     bool has_empty_key; /* the state has such a record, checkpoint or not */
     struct checkpoint_state state; /* as it was read */
     struct uuid state_origin;
+    bool is_forced; /* `promote --force` has cut off the copying of the state */
 };
 
 /* The group's offset in one partition. */

@@ -37,6 +37,8 @@ static void worker_take_facts(void *arg, const struct jsontree *row,
          at++) {
         if (str_eq(name, at->topic)) {
             worker_take_ids(row, &at->ends);
+            at->has_plugins = jsontree_member(row, "has_plugins")->whole != 0;
+            at->is_forced = jsontree_member(row, "is_forced")->whole != 0;
             at->ends.count = (int32_t)jsontree_number(row, "partitions");
             at->ends.marks = arena_array(&worker->arena, (size_t)at->ends.count,
                                          sizeof(*at->ends.marks));
@@ -90,6 +92,7 @@ static enum err worker_check_state(struct worker *worker)
     struct history *history = &worker->history;
     int64_t keys;
 
+    history->is_forced = worker->state_output->is_forced;
     history->state = worker_sum_up_state(worker);
     history->state_origin = worker->state_output->ends.origin;
     if (history_state_fits(history) ||
@@ -164,12 +167,19 @@ enum err worker_checkpoint_check(struct worker *worker)
     const struct checkpoint *last = history_last(&worker->history);
 
     worker->checkpoint_number = last == NULL ? 0 : last->number;
+    for (struct worker_output *at = worker->outputs; at <= worker->state_output;
+         at++) {
+        history_find_ends(&worker->history, &at->ends);
+    }
+    if (!err && !worker_is_accepted(worker, MISMATCH_FORCED)) {
+        err = worker_check_forced(worker);
+    }
     for (struct worker_output *at = worker->outputs;
          !err && at <= worker->state_output; at++) {
-        history_find_ends(&worker->history, &at->ends);
         err = worker_find_cuts(at, &cuts);
     }
-    if (err || cuts.count == 0 || worker_is_accepted(worker, MISMATCH_OUTPUT)) {
+    if (err || cuts.count == 0 || worker_is_accepted(worker, MISMATCH_OUTPUT) ||
+        worker_is_accepted(worker, MISMATCH_FORCED)) {
         return err;
     }
     worker->mismatch = MISMATCH_OUTPUT;

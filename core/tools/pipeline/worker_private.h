@@ -28,6 +28,8 @@ struct worker_output {
     size_t batch_bytes_max;       /* only of a target */
     int64_t emitted;              /* since the last commit */
     struct checkpoint_topic ends; /* without partitions if it is missing */
+    bool has_plugins; /* so the offsets of its records may be unknown */
+    bool is_forced;   /* it is a copy that was promoted with --force */
 };
 
 /* A topic that the worker holds in memory: its state, or a lookup. */
@@ -140,6 +142,9 @@ MUST_USE enum err worker_heartbeat(struct worker *worker);
 MUST_USE enum err worker_checkpoint_load(struct worker *worker);
 /* Compares the restored state and the outputs with the last checkpoint. */
 MUST_USE enum err worker_checkpoint_check(struct worker *worker);
+/* worker_forced.c: fails at the first start after `promote --force`, unless the
+ * output ends at the marks of the checkpoint. */
+MUST_USE enum err worker_check_forced(struct worker *worker);
 /* After a flush: moves the output's marks. Fails if earlier output is lost. */
 MUST_USE enum err worker_checkpoint_note_output(struct worker_output *output);
 /* The present checkpoint, for NAME.state or for the metadata of an offset. */

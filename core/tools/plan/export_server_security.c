@@ -4,7 +4,7 @@
 #include "tools/plan/export.h"
 
 #include "metadata/model/auth_change_core.h"
-#include "wire/describe_acls.h"
+#include "tools/client/acl_list.h"
 #include "wire/describe_client_quotas.h"
 
 struct server_security {
@@ -51,40 +51,15 @@ static void server_note_refusal(struct server_security *s, const char *what,
 static enum err server_read_acls(struct server_security *s,
                                  struct client *client, struct why *why)
 {
-    struct describe_acls_request request = {
-        .resource_type_filter = ACL_RESOURCE_ANY,
-        .pattern_type_filter = ACL_PATTERN_ANY,
-        .operation = ACL_OPERATION_ANY,
-        .permission_type = ACL_PERMISSION_ANY};
-    struct exchange x = {.arena = &s->export->arena};
-    struct describe_acls_response response;
-    enum err err =
-        client_exchange(client, CLIENT_ANY, &x, API_DESCRIBE_ACLS, 3, why);
+    struct acl_list acls;
+    enum err err = acl_list_ask(client, &s->export->arena, &acls, why);
 
-    err = err ? err : EXCHANGE_ASK(describe_acls, &x, &request, &response, why);
-    if (err != ERR_NONE) {
-        return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+    server_note_refusal(s, "ACLs", acls.error_code);
+    for (size_t i = 0; i < acls.count; i++) {
+        server_store(s, &(struct auth_change){.kind = AUTH_ADD_ACL,
+                                              .acl = acls.items[i]});
     }
-    server_note_refusal(s, "ACLs", response.error_code);
-    for (int32_t i = 0; i < response.resources_count; i++) {
-        const struct describe_acls_response_resource *r =
-            &response.resources[i];
-
-        for (int32_t j = 0; j < r->acls_count; j++) {
-            struct acl acl = {
-                .resource = (enum acl_resource)r->resource_type,
-                .pattern = (enum acl_pattern)r->pattern_type,
-                .name = r->resource_name,
-                .principal = r->acls[j].principal,
-                .host = r->acls[j].host,
-                .operation = (enum acl_operation)r->acls[j].operation,
-                .permission = (enum acl_permission)r->acls[j].permission_type};
-
-            server_store(
-                s, &(struct auth_change){.kind = AUTH_ADD_ACL, .acl = acl});
-        }
-    }
-    return ERR_NONE;
+    return err;
 }
 
 static void server_take_quota(

@@ -19,11 +19,13 @@ static const struct table_rule table_rules[] = {
     {"loss_checks", BY_ROW, false},
     {"losses", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
+    {"mirror_partitions", BY_ROW, false},
     {"offsets", BY_ROW, false},
     {"offsets_history", BY_ROW, false},
     {"partitions", BY_ROW, false},
     {"queue_positions", BY_ROW, false},
     {"queue_ranges", BY_ROW, false},
+    {"schema_conflicts", BY_ROW, false},
     {"schema_ids", BY_ROW, false},
     {"schema_registry", BY_ROW, false},
     {"schema_versions", BY_ROW, false},

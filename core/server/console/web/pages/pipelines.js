@@ -109,7 +109,8 @@ const graphOf = (steps) => graph(steps.flatMap(({ edges }) => edges));
  * An error can quote records, so backticks in it must not look like a command.
  * @param {Row} pipeline
  */
-const errorOf = ({ name, error }) => notice({ tone: "bad", title: [link(name, href(["pipelines", name])), " is failing"] }, error);
+const errorOf = ({ name, error, state }) =>
+  notice({ tone: state === "waiting" ? "warn" : "bad", title: [link(name, href(["pipelines", name])), state === "waiting" ? " is waiting" : " is failing"] }, error);
 
 /** @param {Step[]} pipelines */
 function summaryOf(pipelines) {
@@ -168,7 +169,7 @@ function detailsOf(row, steps) {
   const group = `tidemark.pipeline.${name}`;
   const neighbours = steps.filter(({ edges }) => edges.some(({ to }) => to.key === row.source) || row.edges.some(({ to }) => to.key === edges[0].from.key));
   return [
-    h("div", row.error && errorOf(row), state === "waiting" && notice({ tone: "warn", title: "No broker reports a worker" },
+    h("div", row.error && errorOf(row), state === "waiting" && !row.error && notice({ tone: "warn", title: "No broker reports a worker" },
       "The worker's broker does not answer, or no broker leads partition 0 of ", link(row.source, href(["topics", row.source], { tab: "partitions" })), ".")),
     card({ flush: true }, graphOf([row, ...neighbours].slice(0, STEPS_A_PAGE))),
     columns(

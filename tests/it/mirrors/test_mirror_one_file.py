@@ -1,0 +1,251 @@
+"""One config file serves the main cluster and its standby: masks, schemas,
+queues and pipelines come along."""
+import json
+import re
+
+import pytest
+
+import share
+from mirrors import Site, await_same, setting
+from pipelines import SUM
+from registries import AdminRegistry, record
+from waiting import until
+
+pytestmark = pytest.mark.ours
+
+COUNT = """return { api = 2, needs = { "state" }, on_record = function(record)
+  local name = record:json().customer
+  local count = (tm.state.get(name) or 0) + 1
+  tm.state.set(name, count)
+  tm.emit { key = name, value = tostring(count) }
+end }"""
+ORDER = record("Order", customer="string", email="string")
+SHOP = """topics = {
+  orders = { partitions = 3, partitioner = { "by-field", field = "customer" },
+    serializers = { { "schema", on_error = "dead_letter" },
+                    { "redact", mask = { "email" }, on = "fetch" } } },
+  counts = { partitions = 2 },
+}
+views = { names = { from = "orders", select = { "customer" } } }
+schemas = { ["orders-value"] = { schema = include "order.avsc" } }
+pipelines = { count = { from = "orders", to = "counts", processor = "count" } }
+groups = { mail = { queue = {} } }
+"""
+# Without logins, the mirror's user is that of all clients.
+EXEMPT = SHOP.replace('on = "fetch"',
+                      'on = "fetch", except = { "User:ANONYMOUS" }')
+SUMS = """topics = { src = { partitions = 1 }, out = { partitions = 1 } }
+pipelines = { p = { from = "src", to = "out", processor = "sum" } }
+"""
+
+
+def site_with(path, start, config, **settings):
+    (path / "plugins").mkdir(parents=True, exist_ok=True)
+    (path / "plugins" / "count.lua").write_text(COUNT)
+    (path / "plugins" / "sum.lua").write_text(SUM)
+    (path / "order.avsc").write_text(json.dumps(ORDER))
+    return Site(path, start, config, **settings)
+
+
+def order(site, count):
+    site.run("produce", "orders", "--encode", data="".join(
+        json.dumps({"customer": f"c{i % 5}", "email": "a@b.example"}) + "\n"
+        for i in range(count)))
+
+
+def schema_ids(site):
+    return site.rows("sql", "select * from schema_versions")
+
+
+def await_copied(standby, *topics):
+    for topic in topics:
+        standby.mirrored(topic, state="copying", lag=0)
+
+
+def check_counts(site, total):
+    found = {}
+    for row in site.read("counts", total):
+        found.setdefault(row["key"], []).append(int(row["value"]))
+    assert found == {f"c{i}": list(range(1, total // 5 + 1)) for i in range(5)}
+
+
+def move(old, new, total):
+    """Promotes `new`, which mirrors `old` and has 10 waiting jobs."""
+    await_copied(new, "orders", "counts", "count.state", "orders.dlq")
+    assert "promote old" in new.status("count", state="waiting")["error"]
+    old.reload((old.path / "config.lua").read_text().replace(
+        'processor = "count"', 'processor = "count", paused = true'))
+    old.status("count", state="paused")
+    said = new.run("mirror", "promote", "old", "--yes")
+    assert 'Pipeline "count" is running.' in said
+    assert "would lack nothing" in said
+    assert re.search("mail +orders +copied", said)
+    assert schema_ids(new) == schema_ids(old)
+    order(new, 10)
+    check_counts(new, total + 10)
+    with share.Member(new.bootstrap, "mail", "orders") as worker:
+        jobs = worker.take(20)
+        worker.acknowledge(jobs[:10])
+        assert len(jobs) == 20
+        assert not worker.fetch()
+    assert len({(row["partition"], row["name"]) for row in new.rows(
+        "sql", "select partition, decoded ->> 'customer' as name from records "
+        "where topic = 'orders'")}) == 5
+    assert len(new.read("names")) == total + 10
+    new.run("doctor")
+
+
+def test_a_shop_fails_over_and_back(tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, EXEMPT)
+    AdminRegistry(main.data).register("other-value", record(n="int"))
+    with share.Member(main.bootstrap, "mail", "orders") as worker:
+        until(lambda: worker.fetch() is not None and len(main.rows(
+            "sql", "select * from queue_positions")) == 3)
+        order(main, 20)
+        worker.acknowledge(worker.take(20)[1::2])
+    check_counts(main, 20)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        EXEMPT + setting(main.bootstrap))
+    move(main, standby, 20)
+    assert "Nothing to do" in standby.run("plan")
+
+    main.broker.kill()
+    again = site_with(tmp_path / "again", start_broker,
+                      EXEMPT + setting(standby.bootstrap))
+    move(standby, again, 30)
+
+
+def test_the_file_applies_to_existing_copies_and_masks_at_once(
+        tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, EXEMPT)
+    order(main, 10)
+    check_counts(main, 10)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        setting(main.bootstrap))
+    await_copied(standby, "orders", "counts", "count.state", "orders.dlq")
+    assert "readers here see the hidden fields" in standby.run(
+        "mirror", "status")
+    until(lambda: "hidden fields" in standby.broker.log())
+    drill = standby.run("mirror", "promote", "old", "--dry-run", code=1)
+    for lack in ('the partitioner by-field of topic "orders"',
+                 "the serializers schema,redact", 'the view "names"',
+                 'the pipeline "count"'):
+        assert lack in drill
+
+    standby.apply(SHOP + setting(main.bootstrap))
+    assert {json.loads(row["decoded"])["email"]
+            for row in standby.read("orders")} == {"***"}
+    until(lambda: "hidden" not in standby.run("mirror", "status"))
+    standby.status("count", state="waiting")
+    assert "promote both together" in standby.run(
+        "mirror", "promote", "old", "orders", "--force", "--yes", code=1)
+
+    # The waiting pipeline does not keep a topic from being copied anew.
+    standby.run("topic", "delete", "counts", "--yes")
+    await_same(main.bootstrap, standby.bootstrap, "counts")
+    order(main, 5)
+    until(lambda: len(standby.read("orders")) == 15)
+
+
+def test_a_masked_copy_is_named_also_after_a_restart(tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SHOP)
+    order(main, 5)
+    standby = Site(tmp_path / "standby", start_broker,
+                   setting(main.bootstrap, '"orders"'))
+    await_copied(standby, "orders")
+    main.broker.kill()
+    standby.broker.restart()
+    says = 'topic "orders": the copy has masked values'
+    assert says in standby.run("mirror", "status", code=1)
+    assert says in standby.run("mirror", "promote", "old", "--force", "--yes")
+    assert "hidden fields" not in standby.broker.log()
+    standby.reload("")
+    until(lambda: "masked" not in standby.run("mirror", "status"))
+
+
+def test_a_codec_begins_at_the_promotion(tmp_path, start_broker):
+    config = 'topics = { t = { partitions = 1, serializers = { "mark" } } }\n'
+    sites = []
+    for name in "main", "standby":
+        (tmp_path / name / "plugins").mkdir(parents=True)
+        (tmp_path / name / "plugins" / "mark.lua").write_text("""return {
+          api = 1, encode = function(value) return "#" .. value end,
+          decode = function(value) return value:sub(2) end }""")
+        sites.append(Site(tmp_path / name, start_broker, config + "".join(
+            setting(site.bootstrap) for site in sites)))
+    main, standby = sites
+    main.send("t", "copied")
+    await_copied(standby, "t")
+    assert standby.values("t", 1) == ["copied"]
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    standby.send("t", "local")
+    for _ in range(2):
+        assert standby.values("t") == ["copied", "local"]
+        assert [row["value"] for row in standby.rows(
+            "sql", "select value from records where topic = 't'")] == [
+                "copied", "#local"]
+        standby.broker.restart()
+
+
+def test_a_new_pipeline_waits_for_the_answer_of_the_source(
+        tmp_path, start_broker):
+    main = Site(tmp_path / "main", start_broker)
+    main.run("topic", "create", "src", "--partitions", 1)
+    main.send("src", {"key": "k0", "value": "1"})
+    main.broker.stop()
+    standby = site_with(tmp_path / "standby", start_broker, "")
+    standby.reload(SUMS + setting(main.bootstrap))
+    assert "until the source says" in standby.status(state="waiting")["error"]
+    main.broker.restart()
+    standby.check_sums(1, keys=1)
+
+    # It runs now, so it keeps its topics.
+    main.run("topic", "create", "p.dlq", "--partitions", 1)
+    standby.mirrored("p.dlq", "already write to it", state="waiting")
+    standby.status(state="running")
+
+
+@pytest.mark.parametrize("behind,says,outputs", [
+    (None, "is running", [1, 2, 3]),
+    ("p.state", '"out" will get up to 2 records again', [1, 2, 2, 3]),
+    ("out", '"out" will lack the records of', [1, 3])])
+def test_after_force_a_pipeline_goes_on_or_names_the_difference(
+        tmp_path, start_broker, behind, says, outputs):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SUMS + setting(main.bootstrap))
+    topics = {"src", "out", "p.state"}
+    for count in 1, 2:
+        main.send_ones(1, keys=1)
+        main.check_sums(count, keys=1)
+        for topic in topics:
+            await_same(main.bootstrap, standby.bootstrap, topic)
+        if behind in topics:
+            standby.reload(SUMS + setting(
+                main.bootstrap, more=f'except = {{ "{behind}" }}'))
+            standby.mirrored(behind, "paused")
+            topics.remove(behind)
+    until(lambda: standby.rows("sql", "select 1 from offsets where offset = 2"))
+    main.broker.kill()
+    said = standby.run("mirror", "promote", "old", "--force", "--yes")
+    assert says in said
+    if behind:
+        assert "`tidemark cluster accept-loss p`" in said
+        standby.run("cluster", "accept-loss", "p", "--yes")
+    standby.send_ones(1, keys=1)
+    assert standby.values("out", len(outputs)) == list(map(str, outputs))
+    standby.broker.restart()
+    standby.status(state="running")
+
+
+def test_a_pipeline_whose_state_was_not_copied_does_not_start(
+        tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    main.send_ones(10)
+    main.check_sums(10)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SUMS + setting(main.bootstrap, '"src", "out"'))
+    until(lambda: standby.rows("sql", "select 1 from offsets where offset > 0"))
+    assert "mirror all three" in standby.run(
+        "mirror", "promote", "old", "--force", "--yes")
+    assert len(standby.read("out")) == 10

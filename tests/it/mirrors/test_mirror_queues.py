@@ -1,0 +1,74 @@
+"""A mirror copies the progress of queues: a job may run twice, and none is
+skipped."""
+import pytest
+
+import share
+from mirror_round import check
+from mirrors import Site, setting
+from waiting import until
+
+pytestmark = pytest.mark.ours
+
+JOBS = """topics = { jobs = { partitions = 1 } }
+groups = { mail = { queue = { start = "%s" } } }
+"""
+
+
+def worked_pair(path, start, finished, more=""):
+    """The source has 20 jobs. The standby's own `start` would skip them all."""
+    main = Site(path / "main", start, JOBS % "earliest")
+    main.send("jobs", *range(20))
+    with share.Member(main.bootstrap, "mail", "jobs") as worker:
+        jobs = worker.take(20)
+        worker.acknowledge([jobs[i] for i in finished])
+    standby = Site(path / "standby", start,
+                   JOBS % "latest" + setting(main.bootstrap, more=more))
+    standby.mirrored("jobs", state="copying", lag=0)
+    return main, standby
+
+
+def waiting_jobs(site, count):
+    with share.Member(site.bootstrap, "mail", "jobs") as worker:
+        jobs = worker.take(count)
+        assert not worker.fetch()
+    return sorted(share.offsets(jobs))
+
+
+def test_the_waiting_jobs_run_after_a_promotion(tmp_path, start_broker):
+    finished = [0, 1, 3, 4, 5, 9, 19]
+    main, standby = worked_pair(tmp_path, start_broker, finished)
+    with share.Member(main.bootstrap, "mail", "jobs"):
+        assert check(standby, "jobs")[1]["mail"]["member"] == "a worker"
+    main.send("jobs", 20)
+    standby.mirrored("jobs", state="copying", lag=0)
+    standby.run("mirror", "promote", "old", "--yes")
+    standby.broker.restart()
+    assert waiting_jobs(standby, 14) == [
+        i for i in range(21) if i not in finished]
+
+
+def test_a_reset_follows_until_the_queue_works_here(tmp_path, start_broker):
+    main, standby = worked_pair(tmp_path, start_broker, range(20))
+    main.run("group", "reset", "mail", "--topic", "jobs", "--to", 15, "--yes")
+    assert check(standby, "jobs")[1]["mail"]["is_copied"]
+    assert waiting_jobs(standby, 5) == [15, 16, 17, 18, 19]
+    main.run("group", "reset", "mail", "--topic", "jobs", "--to", "end",
+             "--yes")
+    assert check(standby, "jobs")[1]["mail"]["kept_own"]
+    assert waiting_jobs(standby, 5) == [15, 16, 17, 18, 19]
+
+
+def test_a_trim_of_finished_jobs_is_no_loss_here(tmp_path, start_broker):
+    main, standby = worked_pair(tmp_path, start_broker, range(10))
+    check(standby, "jobs")
+    standby.broker.stop()
+    with share.Member(main.bootstrap, "mail", "jobs") as worker:
+        worker.acknowledge(worker.take(10))
+    main.run("topic", "trim", "jobs", "--before", 20, "--yes")
+    (standby.path / "config.lua").write_text(
+        JOBS % "latest" + setting(main.bootstrap, more='groups = { "none" }'))
+    standby.broker.restart()
+    until(lambda: not standby.read("jobs"))
+    assert not standby.rows("sql", "select * from losses")
+    assert 'the progress of the queue "mail"' in standby.run(
+        "mirror", "promote", "old", "--dry-run")

@@ -1,0 +1,122 @@
+"""A mirror copies the schemas of a Tidemark with their ids."""
+import json
+
+import pytest
+
+from mirrors import Site, setting
+from registries import AdminRegistry, body, record
+from waiting import until
+
+pytestmark = pytest.mark.ours
+
+CHARGED = record("Payment", charged="int")
+REFUNDED = record("Payment", refunded="int")
+FORTY_TWO = "AAAAAAFU"  # 42 with the id 1, in Base64
+
+
+def pair(path, start):
+    """A source with the topic t, and a broker that does not mirror it yet."""
+    sites = Site(path / "main", start), Site(path / "standby", start)
+    sites[0].run("topic", "create", "t", "--partitions", 1)
+    for site in sites:
+        site.registry = AdminRegistry(site.data)
+    return sites
+
+
+def decoded(site):
+    return [row["decoded"] for row in site.rows(
+        "sql", "select decoded from records where topic = 't'")]
+
+
+def versions(site):
+    return site.rows("sql", "select * from schema_versions")
+
+
+def test_each_schema_arrives_before_its_first_record(tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    standby.reload(setting(main.bootstrap))
+    standby.mirrored("t", state="copying")
+    main.registry.call("PUT", "/config/t-value", {"compatibility": "NONE"})
+    for number in range(1, 6):
+        main.registry.register("t-value", record(**{f"f{number}": "int"}))
+        main.run("produce", "t", "--encode", data=f'{{"f{number}": 7}}')
+        assert standby.read("t", number)[-1]["decoded"] == f'{{"f{number}":7}}'
+    assert standby.registry.get("/config/t-value") == main.registry.get(
+        "/config/t-value")
+    main.registry.call("DELETE", "/subjects/t-value/versions/2")
+    until(lambda: versions(standby) == versions(main))
+
+    own = standby.registry.register("own-value", CHARGED)
+    assert own > 100_000
+    assert main.registry.register("new-value", REFUNDED) == 6
+    until(lambda: standby.registry.request("GET", "/schemas/ids/6")[0] == 200)
+    standby.run("mirror", "status")
+
+
+def test_many_large_schemas_and_references_are_copied(tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    for i in range(12):
+        main.registry.register(f"part{i}", {**record(f"Part{i}", n="int"),
+                                            "doc": "x" * 60_000})
+    main.registry.call("POST", "/subjects/t-value/versions", body(
+        record(part="Part11"),
+        references=[{"name": "Part11", "subject": "part11", "version": 1}]))
+    for query in "", "?permanent=true":
+        main.registry.call("DELETE", f"/subjects/part0{query}")
+    main.run("produce", "t", "--encode", data='{"part": {"n": 1}}')
+    standby.reload(setting(main.bootstrap))
+    standby.mirrored("t", state="copying", lag=0)
+    standby.broker.restart()
+    assert decoded(standby) == ['{"part":{"n":1}}']
+    for query in "select * from schemas", "select * from schema_ids":
+        assert standby.rows("sql", query) == main.rows("sql", query)
+
+
+def test_declared_schemas_wait_for_the_source_and_take_its_ids(
+        tmp_path, start_broker):
+    main = Site(tmp_path / "main", start_broker)
+    main.run("topic", "create", "t", "--partitions", 1)
+    for subject, schema in ("a", REFUNDED), ("t-value", CHARGED):
+        AdminRegistry(main.data).register(subject, schema)
+    main.broker.stop()
+    declared = (f'schemas = {{ ["t-value"] = {{ schema = [[{json.dumps(CHARGED)}'
+                ']] }, own = { schema = [["int"]] } }\n')
+    standby = Site(tmp_path / "standby", start_broker,
+                   declared + setting(main.bootstrap))
+    assert AdminRegistry(standby.data).register("early", CHARGED) > 100_000
+    assert len(versions(standby)) == 1
+    main.broker.restart()
+    until(lambda: len(versions(standby)) == 4)
+    assert all(row in versions(standby) for row in versions(main))
+
+
+def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    assert main.registry.register("t-value", REFUNDED) == 1
+    assert standby.registry.register("t-value", CHARGED) == 1
+    main.send("t", {"value_base64": FORTY_TWO})
+    standby.run("topic", "create", "own", "--partitions", 1)
+    standby.send("own", {"value_base64": FORTY_TWO})
+    standby.reload("views = { v = { from = 't', where = { charged = 42 } } }\n"
+                   + setting(main.bootstrap))
+    standby.mirrored("t", "schema id 1 means another", state="copying", lag=0)
+    standby.broker.restart()
+    assert "charged" not in str(decoded(standby))
+    assert "decoded" not in standby.read("t")[0]
+    assert standby.read("own")[0]["decoded"] == '{"charged":42}'
+    standby.apply("views = { v = { from = 't', where = { charged = 42 } } }\n"
+                  + setting(main.bootstrap))
+    assert not standby.read("v")
+    standby.mirrored("t", "schema id 1", state="copying")
+    assert "t: unsafe: schema id 1" in standby.run(
+        "mirror", "promote", "old", "--yes", code=1)
+
+
+def test_a_conflict_in_a_topic_that_is_not_copied_is_no_problem(
+        tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    main.registry.register("other-value", REFUNDED)
+    standby.registry.register("other-value", CHARGED)
+    standby.reload(setting(main.bootstrap, '"t"'))
+    assert standby.mirrored("t", state="copying")["problem"] is None
+    assert "schema" not in standby.run("mirror", "status")
