@@ -11,9 +11,6 @@ const struct api_info *envelope_find(int16_t key)
     if (key == MIRROR_APPEND_KEY) {
         return &mirror_append_info;
     }
-    if (key == MIRROR_SCHEMAS_KEY) {
-        return &mirror_schemas_info;
-    }
     return key == VERB_REQUEST_KEY ? &verb_request_info : api_find(key);
 }
 

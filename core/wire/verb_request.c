@@ -6,9 +6,6 @@ const struct api_info verb_request_info = {
 const struct api_info mirror_append_info = {.key = MIRROR_APPEND_KEY,
                                             .flexible_min = INT16_MAX,
                                             .name = "MirrorAppend"};
-const struct api_info mirror_schemas_info = {.key = MIRROR_SCHEMAS_KEY,
-                                             .flexible_min = INT16_MAX,
-                                             .name = "MirrorSchemas"};
 
 static bool verb_request_is_line(struct str line)
 {

@@ -15,17 +15,12 @@
 #include "wire/apis.h"
 #include "wire/reader.h"
 
-enum {
-    VERB_REQUEST_KEY = 10000,
-    MIRROR_APPEND_KEY = 10001,
-    MIRROR_SCHEMAS_KEY = 10002,
-};
+enum { VERB_REQUEST_KEY = 10000, MIRROR_APPEND_KEY = 10001 };
 
 /* api_find() does not know it, because tables are indexed by Kafka's keys. */
 extern const struct api_info verb_request_info;
-/* Our other requests: see schema/commands/mirror_*.wire. */
+/* Our other request: see schema/commands/mirror_append.wire. */
 extern const struct api_info mirror_append_info;
-extern const struct api_info mirror_schemas_info;
 
 /* Reads the body of a request. line: a slice of the input.
  * Errors: ERR_MALFORMED (also for bytes that are not exactly one line

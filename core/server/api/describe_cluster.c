@@ -4,6 +4,7 @@
  *
  * Source: KIP-700, KIP-919 (endpoint types), KIP-1073 (fenced brokers). */
 #include "server/api/dispatch.h"
+#include "server/api/mirror_schemas.h"
 #include "wire/describe_cluster.h"
 
 enum { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
@@ -69,5 +70,9 @@ void handle_describe_cluster(struct api_request *r)
                 authorize_operations(r, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME));
         }
     }
-    API_ANSWER(r, describe_cluster, &response, 256);
+    if (body.wants_schemas) {
+        response.schemas_error =
+            err_wire(mirror_schemas_read(r, &body, &response.schemas));
+    }
+    API_ANSWER(r, describe_cluster, &response, 256 + response.schemas.len);
 }

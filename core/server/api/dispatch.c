@@ -195,10 +195,6 @@ static bool dispatch_private(struct api_request *r)
         handle_mirror_append(r);
         return true;
     }
-    if (r->key == MIRROR_SCHEMAS_KEY && r->version == 0) {
-        handle_mirror_schemas(r);
-        return true;
-    }
     return r->key == VERB_REQUEST_KEY && admin_verb_take(r);
 }
 

@@ -80,6 +80,5 @@ void handle_consumer_group_describe(struct api_request *r);
 void handle_list_config_resources(struct api_request *r);
 void handle_describe_topic_partitions(struct api_request *r);
 void handle_mirror_append(struct api_request *r);
-void handle_mirror_schemas(struct api_request *r);
 
 #endif

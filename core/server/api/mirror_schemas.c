@@ -1,13 +1,9 @@
-/* mirror_schemas.c - request 10002, in which a mirror reads the schema registry
- * (schema/commands/mirror_schemas.wire).
- *
- * As over HTTP, every user may read all schemas. In the mode "enforce", that
- * needs a login. */
-#include "server/api/dispatch.h"
-#include "server/api/session.h"
+/* mirror_schemas.c - see mirror_schemas.h. */
+#include "server/api/mirror_schemas.h"
+
 #include "base/array.h"
 #include "metadata/model/registry_core.h"
-#include "wire/mirror_schemas.h"
+#include "server/api/session.h"
 
 /* The caller stores an answer with one command. */
 enum { SCHEMAS_ANSWER_BYTES = 256 << 10 };
@@ -59,17 +55,17 @@ static void schemas_list_index(const struct registry *registry,
 }
 
 static void schemas_list_texts(const struct registry *registry,
-                               const struct mirror_schemas_request *in,
+                               const struct describe_cluster_request *in,
                                struct command_change_registry *out,
                                struct arena *arena)
 {
     size_t bytes = 0;
 
-    for (int32_t i = 0; i < in->ids_count && bytes < SCHEMAS_ANSWER_BYTES;
-         i++) {
+    for (int32_t i = 0;
+         i < in->schema_ids_count && bytes < SCHEMAS_ANSWER_BYTES; i++) {
         const struct registry_schema *schema =
             registry_find(registry, REGISTRY_SCHEMAS,
-                          &(struct registry_schema){.id = in->ids[i]});
+                          &(struct registry_schema){.id = in->schema_ids[i]});
 
         if (schema != NULL) {
             schemas_add(out, schema, arena);
@@ -79,7 +75,9 @@ static void schemas_list_texts(const struct registry *registry,
     }
 }
 
-void handle_mirror_schemas(struct api_request *r)
+enum err mirror_schemas_read(struct api_request *r,
+                             const struct describe_cluster_request *in,
+                             struct str *out)
 {
     const struct image *image = controller_image(r->api->options.controller);
     const struct registry *registry = image->registry;
@@ -88,27 +86,18 @@ void handle_mirror_schemas(struct api_request *r)
         .type = COMMAND_CHANGE_REGISTRY,
         .change_registry = {.revision = registry_revision(registry),
                             .last_id = registry ? registry->last_id : 0}};
-    struct mirror_schemas_response response = {0};
-    struct mirror_schemas_request in;
 
-    mirror_schemas_request_decode(&r->body, r->arena, 0, &in);
-    if (!api_decoded(r)) {
-        return;
-    }
+    *out = STR_LIT("");
     if (image->auth->mode == AUTH_MODE_ENFORCE && !caller->has_logged_in &&
         !caller->is_admin_socket) {
-        response.error_code = ERR_CLUSTER_AUTHORIZATION_FAILED;
-    } else if (in.ids_count > 0 || in.revision != registry_revision(registry)) {
-        if (in.ids_count > 0) {
-            schemas_list_texts(registry, &in, &answer.change_registry,
-                               r->arena);
-        } else {
-            schemas_list_index(registry, &answer.change_registry, r->arena);
-        }
-        response.error_code = err_wire(command_encode(
-            &answer, STATE_SCHEMA_OF_STANDBYS, r->arena, &response.registry));
+        return ERR_CLUSTER_AUTHORIZATION_FAILED;
     }
-    mirror_schemas_response_encode(
-        api_answer_begin(r, response.registry.len + 16), 0, &response);
-    api_answer_end(r);
+    if (in->schema_ids_count > 0) {
+        schemas_list_texts(registry, in, &answer.change_registry, r->arena);
+    } else if (in->known_revision != registry_revision(registry)) {
+        schemas_list_index(registry, &answer.change_registry, r->arena);
+    } else {
+        return ERR_NONE;
+    }
+    return command_encode(&answer, STATE_SCHEMA_OF_STANDBYS, r->arena, out);
 }

@@ -9,8 +9,7 @@
 #include "base/must.h"
 #include "metadata/state/state_core.h"
 #include "tools/mirror/schema_diff_core.h"
-#include "wire/mirror_schemas.h"
-#include "wire/verb_request.h"
+#include "wire/describe_cluster.h"
 
 #include <pthread.h>
 #include <sys/random.h>
@@ -31,27 +30,33 @@ static struct {
     const struct mirror_fault *warnings;
 } schemas = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* out: its type is not COMMAND_CHANGE_REGISTRY if nothing has changed. */
+/* See server/api/mirror_schemas.h. out: its type is not COMMAND_CHANGE_REGISTRY
+ * if nothing has changed. Errors: also ERR_UNSUPPORTED, for an older broker. */
 static enum err schema_copy_ask(struct connection *connection,
-                                const struct mirror_schemas_request *request,
+                                struct describe_cluster_request request,
                                 struct arena *arena, struct command *out,
                                 struct why *why)
 {
-    struct mirror_schemas_response response;
+    struct describe_cluster_response response;
     struct exchange x = {.arena = arena};
-    enum err err;
+    enum err err = exchange_begin(&x, connection, API_DESCRIBE_CLUSTER, 0, why);
 
     *out = (struct command){0};
-    exchange_begin_own(&x, connection, &mirror_schemas_info);
-    err = EXCHANGE_ASK(mirror_schemas, &x, request, &response, why);
-    if (!err && response.error_code != 0) {
-        err = client_error(response.error_code);
-        return why_set(why, err, "%s refuses its schemas: %s",
+    request.wants_schemas = true;
+    err = err ? err
+              : EXCHANGE_ASK(describe_cluster, &x, &request, &response, why);
+    if (err) {
+        return err;
+    }
+    err = str_is_null(response.schemas) ? ERR_UNSUPPORTED
+                                        : client_error(response.schemas_error);
+    if (err) {
+        return why_set(why, err, "%s does not give its schemas: %s",
                        connection->address, err_text(err));
     }
-    return err || str_is_null(response.registry)
-               ? err
-               : command_decode(response.registry, arena, out, why);
+    return response.schemas.len == 0
+               ? ERR_NONE
+               : command_decode(response.schemas, arena, out, why);
 }
 
 static void schema_copy_replace(const struct registry **index,
@@ -65,12 +70,12 @@ static enum err schema_copy_read_index(struct connection *connection,
                                        const struct registry **index,
                                        bool *has_changed, struct why *why)
 {
-    struct mirror_schemas_request request = {
-        .revision = *index == NULL ? -1 : (*index)->revision};
+    struct describe_cluster_request request = {
+        .known_revision = *index == NULL ? -1 : (*index)->revision};
     struct arena arena = {0};
     const struct registry *next;
     struct command answer;
-    enum err err = schema_copy_ask(connection, &request, &arena, &answer, why);
+    enum err err = schema_copy_ask(connection, request, &arena, &answer, why);
 
     if (!err && answer.type == COMMAND_CHANGE_REGISTRY) {
         int64_t revision = answer.change_registry.revision;
@@ -154,11 +159,11 @@ static enum err schema_copy_step(const struct mirror *mirror,
     if (*is_done) {
         schema_copy_warn_of_conflicts(&diff, &arena);
     } else if (!diff.has_change) {
-        struct mirror_schemas_request request = {-1, diff.missing,
-                                                 diff.missing_count};
+        struct describe_cluster_request request = {
+            .schema_ids = diff.missing, .schema_ids_count = diff.missing_count};
         struct command answer;
 
-        err = schema_copy_ask(source, &request, &arena, &answer, why);
+        err = schema_copy_ask(source, request, &arena, &answer, why);
         if (!err && (answer.type != COMMAND_CHANGE_REGISTRY ||
                      answer.change_registry.schemas_count == 0 ||
                      answer.change_registry.schemas->id != diff.missing[0])) {
@@ -182,15 +187,16 @@ static enum err schema_copy_read_source(struct connection *source,
                                         bool *has_changed, const char **note,
                                         struct why *why)
 {
-    enum err err = ERR_NONE;
+    enum err err =
+        source == NULL
+            ? ERR_NONE
+            : schema_copy_read_index(source, &schemas.source, has_changed, why);
 
-    if (source != NULL && source->known_level < STATE_SCHEMA_OF_STANDBYS) {
-        *note = "upgrade the source, or " SCHEMA_COPY_IMPORT;
-    } else if (source != NULL) {
-        err = schema_copy_read_index(source, &schemas.source, has_changed, why);
-    }
-    if (err == ERR_CLUSTER_AUTHORIZATION_FAILED) {
-        *note = "give the mirror a login at the source, or " SCHEMA_COPY_IMPORT;
+    if (err == ERR_UNSUPPORTED || err == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        *note = err == ERR_UNSUPPORTED
+                    ? "upgrade the source, or " SCHEMA_COPY_IMPORT
+                    : "give the mirror a login at the source, "
+                      "or " SCHEMA_COPY_IMPORT;
         err = ERR_NONE;
     }
     if (source == NULL || *note != NULL) {
