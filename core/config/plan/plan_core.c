@@ -239,7 +239,7 @@ static void plan_compare_copies(struct plan_work *work,
     }
 }
 
-/* Refuses to delete a mirror's copy, to extend it or to write to it. A broker
+/* Refuses to delete a mirror's copy, to extend it or to divert to it. A broker
  * tries its plugins on other topics, so that a failure keeps records out. */
 static enum err plan_check_mirror(const struct plan_work *work,
                                   const struct settings_topic *wanted,
@@ -256,6 +256,19 @@ static enum err plan_check_mirror(const struct plan_work *work,
                                           !work->input->is_for_broker,
                                       why)
                : ERR_NONE;
+}
+
+/* Explains the items from `first` on, which attach plugins to the topic. */
+static void plan_note_copy(struct plan_work *work, const struct topic *topic,
+                           size_t first)
+{
+    for (size_t i = first;
+         mirror_is_read_only(topic->settings.mirror) && i < work->count; i++) {
+        if (work->items[i].kind != PLAN_ERROR && work->items[i].why.len == 0) {
+            work->items[i].why = STR_LIT("only masks on fetch act on a copy; "
+                                         "the rest waits for the promotion");
+        }
+    }
 }
 
 static void plan_compare_topic(struct plan_work *work,
@@ -298,8 +311,11 @@ static void plan_compare_topic(struct plan_work *work,
         if ((plan_compare_configs(work, wanted, topic, &after) ||
              work->input->is_for_broker) &&
             plan_take_partitions(work, companions, wanted, topic)) {
+            size_t first = work->count;
+
             plan_compare_serializers(work, wanted, topic);
             plan_compare_plugin(work, wanted, topic, &after);
+            plan_note_copy(work, topic, first);
         }
     }
 }

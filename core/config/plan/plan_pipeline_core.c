@@ -171,6 +171,9 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
         return false;
     }
     plan_fill_lineup(work, item, wanted->processor, now);
+    if (state_find_awaited_copy(state, pipeline) != NULL) {
+        item->why = STR_LIT("it waits for the promotion of its targets");
+    }
     if (now == NULL) {
         plan_warn_of_rename(work, item);
     }

@@ -126,7 +126,10 @@ struct str plan_pipeline_item_text(const struct plan_item *item,
         text = arena_printf(arena, "%s; keeps the state of %s", text.ptr,
                             now->plugin.ptr);
     }
-    if (item->pipeline.backlog >= 0) {
+    if (item->why.len > 0) {
+        text = arena_printf(arena, "%s%s%s", text.ptr, text.len > 0 ? "; " : "",
+                            item->why.ptr);
+    } else if (item->pipeline.backlog >= 0) {
         text = arena_printf(
             arena, "%s; reads a backlog of %" PRId64 " record%s", text.ptr,
             item->pipeline.backlog, item->pipeline.backlog == 1 ? "" : "s");

@@ -12,6 +12,12 @@
 /* A cause that gives way to any other, because it does not know the reason. */
 #define MIRROR_NO_PROGRESS "no_progress"
 
+#define MIRROR_MASKED "the copy has masked values"
+#define MIRROR_MASKED_REMEDY                                                   \
+    "for a standby, add the mirror's user to `except` of the mask, and "       \
+    "delete "                                                                  \
+    "the topic here to copy it anew"
+
 /* With all but the first, the copying goes on, and the fault is a warning. */
 enum mirror_severity {
     MIRROR_WAITS,

@@ -120,16 +120,14 @@ static void walk_add_warnings(const struct mirror_walk *walk,
                                "\"%s\" from `mirrors`",
                                mirror)
                       .ptr;
-    struct mirror_fault masked = {
-        .cause = "masked",
-        .subject = last,
-        .text = "the copy has masked values, because a plugin at the source "
-                "changes them for the mirror",
-        .remedy = last ? last
-                       : "add the mirror's user to `except` of the mask, and "
-                         "delete the topic here to copy it anew",
-        .partition = -1,
-        .severity = MIRROR_WARNING};
+    /* A masked copy may be meant, unless it takes the place of its source. */
+    struct mirror_fault masked = {.cause = "masked",
+                                  .subject = last,
+                                  .text = MIRROR_MASKED,
+                                  .remedy = last ? last : MIRROR_MASKED_REMEDY,
+                                  .partition = -1,
+                                  .severity =
+                                      is_copy ? MIRROR_NOTE : MIRROR_WARNING};
     struct mirror_fault overtaken = {
         .cause = "overtaken",
         .subject = last,

@@ -71,6 +71,19 @@ static void changes_set_state(struct changes *changes,
                 mirror_config_text(&config, &changes->arena));
 }
 
+/* NULL: the answer lacks it. */
+static const struct describe_configs_response_resource *
+changes_find_config(const struct describe_configs_response_result *all,
+                    struct str name)
+{
+    for (int32_t i = 0; i < all->configs_count; i++) {
+        if (str_eq(all->configs[i].name, name)) {
+            return &all->configs[i];
+        }
+    }
+    return NULL;
+}
+
 static void changes_copy_config(struct changes *changes,
                                 struct round_topic *topic, struct str name,
                                 struct str value, bool is_compacted)
@@ -136,7 +149,8 @@ changes_copy_configs(struct changes *changes, struct round_topic *topic,
         struct str name = str_of(topic_config_at(i)->name);
         struct str value = changes_translate(there, name);
 
-        if (mirror_copies_config(name) && !str_is_null(value) &&
+        if (mirror_copies_config(name) &&
+            (!str_is_null(value) || changes_find_config(there, name) != NULL) &&
             !str_eq(value, configs_value(here, name))) {
             changes_copy_config(changes, topic, name, value, is_compacted);
         }
@@ -151,13 +165,11 @@ changes_keep_state_durable(struct changes *changes, struct round_topic *topic,
 {
     const struct str name = STR_LIT("tidemark.flush");
     const struct str commit = STR_LIT("commit");
-    bool is_set = false;
+    const struct describe_configs_response_resource *ours =
+        changes_find_config(here, name);
 
-    for (int32_t i = 0; i < here->configs_count; i++) {
-        is_set |= str_eq(here->configs[i].name, name) &&
-                  here->configs[i].config_source == CONFIGS_SOURCE_TOPIC;
-    }
-    if (!is_set && pipeline_names_state(topic->name) &&
+    if ((ours == NULL || ours->config_source != CONFIGS_SOURCE_TOPIC) &&
+        pipeline_names_state(topic->name) &&
         str_eq(configs_value(there, name), commit)) {
         changes_set(changes, topic, name, commit);
     }
@@ -459,7 +471,7 @@ static bool changes_are_due(const struct round *round,
     }
     return pass == 0 &&
            (round->copies_configs || map_find(&round->failed, topic->name) ||
-            map_find(&round->unmasked, topic->name) ||
+            round_lacks_mask(round, topic) ||
             topic->local->partitions_count < topic->source->partitions_count);
 }
 

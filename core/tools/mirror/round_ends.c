@@ -203,12 +203,7 @@ static void round_add_warnings(struct round *round, struct round_topic *topic)
                    .remedy = "delete the topic here to copy it anew, or accept "
                              "that by promoting it with --force");
     }
-    if (map_find(&round->unmasked, topic->name) != NULL) {
-        ROUND_WARN(round, topic, .severity = MIRROR_WARNING, .cause = "no_mask",
-                   .text = "the source has a mask on fetch and the copy has "
-                           "none, so readers here see the hidden fields",
-                   .remedy = "declare the source's serializers here too");
-    }
+    round_warn_of_masks(round, topic);
     if (round->lacks_configs) {
         ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "no_configs",
                    .text = "the source reports no configs, so the copy has no "

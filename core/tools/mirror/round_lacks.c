@@ -2,6 +2,7 @@
  * plugins, views, users and ACLs. A mirror copies none of them. */
 #include "tools/mirror/round_private.h"
 
+#include "base/mem.h"
 #include "tools/client/acl_list.h"
 #include "tools/client/configs.h"
 #include "wire/describe_user_scram_credentials.h"
@@ -9,6 +10,12 @@
 #define LACKS_REMEDY "use the source's config file here"
 
 enum { LACKS_NAMES_MAX = 10 }; /* of users, and of ACLs */
+
+/* The plugins with on_fetch() of a topic that has some at the source. */
+struct round_masks {
+    bool has_ours;
+    char theirs[]; /* their names */
+};
 
 void round_note_lack(struct round *round, struct str topic, struct str text,
                      const char *remedy)
@@ -30,6 +37,39 @@ static bool lacks_is_masked(const struct mirror_topic *copy)
     return is_masked;
 }
 
+bool round_lacks_mask(const struct round *round,
+                      const struct round_topic *topic)
+{
+    const struct round_masks *masks = map_find(&round->masks, topic->name);
+
+    return masks != NULL && !masks->has_ours && !lacks_is_masked(topic->copy);
+}
+
+void round_warn_of_masks(struct round *round, struct round_topic *topic)
+{
+    const struct round_masks *masks = map_find(&round->masks, topic->name);
+
+    if (round_lacks_mask(round, topic)) {
+        ROUND_WARN(
+            round, topic, .severity = MIRROR_WARNING, .cause = "no_mask",
+            .subject = masks->theirs,
+            .text = arena_printf(&round->arena,
+                                 "the source has the mask %s and the copy has "
+                                 "none, so readers here see the hidden fields",
+                                 masks->theirs)
+                        .ptr,
+            .remedy = "declare the source's serializers here too");
+    } else if (masks != NULL && lacks_is_masked(topic->copy)) {
+        /* The broker has this warning too, but not the name. */
+        ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "masked",
+                   .text = arena_printf(&round->arena,
+                                        MIRROR_MASKED ", by %s at the source",
+                                        masks->theirs)
+                               .ptr,
+                   .remedy = MIRROR_MASKED_REMEDY);
+    }
+}
+
 void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here)
@@ -38,10 +78,14 @@ void round_compare_plugins(struct round *round, const struct round_topic *topic,
     struct arena *arena = &round->arena;
     struct str masks = configs_value(there, STR_LIT(TOPIC_MASKS));
 
-    (void)(masks.len > 0 && !lacks_is_masked(topic->copy) &&
-                   configs_value(here, STR_LIT(TOPIC_MASKS)).len == 0
-               ? map_put(&round->unmasked, topic->name, round)
-               : map_remove(&round->unmasked, topic->name));
+    mem_free(map_remove(&round->masks, topic->name));
+    if (masks.len > 0) {
+        struct round_masks *noted = mem_zalloc(sizeof(*noted) + masks.len + 1);
+
+        noted->has_ours = configs_value(here, STR_LIT(TOPIC_MASKS)).len > 0;
+        memcpy(noted->theirs, masks.ptr, masks.len);
+        (void)map_put(&round->masks, topic->name, noted);
+    }
     for (size_t i = 0; topic->copy != NULL && i < ARRAY_COUNT(kinds); i++) {
         struct str name = arena_printf(arena, "tidemark.%s", kinds[i]);
         struct str theirs = configs_value(there, name);

@@ -52,8 +52,8 @@ struct round {
     struct map skipped;  /* "TOPIC CONFIG" of the refused values in the log */
     struct map compared; /* a set: see round_resume.c */
     int64_t compared_until_ms;
-    struct map unmasked; /* a set of copies that lack a mask of the source */
-    bool lacks_configs;  /* the source does not offer DescribeConfigs */
+    struct map masks;   /* by topic; see round_lacks.c */
+    bool lacks_configs; /* the source does not offer DescribeConfigs */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */
@@ -140,6 +140,11 @@ void round_note_lack(struct round *round, struct str topic, struct str text,
 void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here);
+/* Whether the copy shows fields that the source hides, as of the last time. */
+bool round_lacks_mask(const struct round *round,
+                      const struct round_topic *topic);
+/* Warns of that, or of a copy with masked values. */
+void round_warn_of_masks(struct round *round, struct round_topic *topic);
 /* Compares views, users and ACLs. */
 void round_find_lacks(struct round *round);
 

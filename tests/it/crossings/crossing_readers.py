@@ -200,6 +200,8 @@ class Mirror(Consumer):
             for row in self.case.sql(
                     f"select problem from mirrors where topic = '{topic}' "
                     "and problem is not null", site):
+                if "`tidemark mirror resume old`" in row["problem"]:
+                    site.attempt("mirror", "resume", "old")
                 self.case.stop_if_expected(row["problem"], [])
             return False
 

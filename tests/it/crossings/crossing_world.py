@@ -205,8 +205,11 @@ class World:
         self.main = self.start("main", mirrors.setting(self.upstream.bootstrap))
         self.downstream = self.start("downstream")
         for number, (kind, schema) in enumerate(SCHEMAS.items(), 1):
-            given = AdminRegistry(self.main.data).register(kind, schema, kind)
+            given = AdminRegistry(self.upstream.data).register(kind, schema,
+                                                               kind)
             assert given == number, f"the schema {kind} has the id {given}"
+        until(lambda: len(self.main.rows(
+            "sql", "select * from schema_versions")) == len(SCHEMAS))
 
     @property
     def cases(self):

@@ -145,7 +145,7 @@ def test_a_group_fails_only_the_topics_that_it_may_read(old, start):
         for group in answer["Groups"]:
             group["ErrorCode"] = code
             for topic in group["Topics"]:
-                topic["Partitions"][0]["Metadata"] = "x" * 5000
+                topic["Partitions"][0]["ErrorCode"] = 14
 
     fill(old, "unread")
     code = 0

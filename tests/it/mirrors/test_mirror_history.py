@@ -51,7 +51,7 @@ def move_oldest(site, folder, back=False):
     folder.mkdir(exist_ok=True)
     site.broker.stop()
     for file in (folder if back else log).glob("0" * 20 + ".*"):
-        shutil.move(file, log if back else folder)
+        file.replace((log if back else folder) / file.name)
     site.broker.restart()
 
 
@@ -132,14 +132,16 @@ def test_after_a_restore_of_the_source_resume_compares_the_records(
 
 def test_leader_epochs_reveal_an_old_disk_and_the_right_one_ends_the_stop(
         tmp_path, start_broker):
-    source = source_with(tmp_path, start_broker, *COMPACTED)
+    source = source_with(tmp_path, start_broker, *COMPACTED,
+                         "tidemark.flush=async")
     put(source, "a")
     save(source, tmp_path / "disk")
-    source.broker.restart()
     put(source, "bc")
     copy = copy_of(source, tmp_path, start_broker)
     copy.broker.stop()
     swap(source, tmp_path / "disk")
+    source.broker.kill()  # so a new leader epoch begins
+    source.broker.restart()
     put(source, "xxx")
     roll(source, "y")
     until(lambda: seen(source) == [(0, "a"), (3, "x"), (4, "y")])

@@ -153,6 +153,7 @@ def test_a_masked_copy_is_named_also_after_a_restart(tmp_path, start_broker):
     standby = Site(tmp_path / "standby", start_broker,
                    setting(main.bootstrap, '"orders"'))
     await_copied(standby, "orders")
+    until(lambda: "values, by redact" in standby.run("mirror", "status"))
     main.broker.kill()
     standby.broker.restart()
     says = 'topic "orders": the copy has masked values'

@@ -97,15 +97,14 @@ def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
     main.send("t", {"value_base64": FORTY_TWO})
     standby.run("topic", "create", "own", "--partitions", 1)
     standby.send("own", {"value_base64": FORTY_TWO})
-    standby.reload("views = { v = { from = 't', where = { charged = 42 } } }\n"
-                   + setting(main.bootstrap))
+    standby.reload(setting(main.bootstrap))
     standby.mirrored("t", "schema id 1 means another", state="copying", lag=0)
     standby.broker.restart()
     assert "charged" not in str(decoded(standby))
     assert "decoded" not in standby.read("t")[0]
     assert standby.read("own")[0]["decoded"] == '{"charged":42}'
-    standby.apply("views = { v = { from = 't', where = { charged = 42 } } }\n"
-                  + setting(main.bootstrap))
+    standby.apply(setting(main.bootstrap) + """views = { v = { from = "t",
+        where = { ["value.charged"] = 42 } } }""")
     assert not standby.read("v")
     standby.mirrored("t", "schema id 1", state="copying")
     assert "t: unsafe: schema id 1" in standby.run(

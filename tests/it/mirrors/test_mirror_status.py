@@ -286,6 +286,9 @@ def test_another_source_is_one_problem(copy_of, tmp_path, start_broker):
     other = Site(tmp_path / "other", start_broker,
                  "topics = { a = {}, b = {}, c = {} }")
     copy.reload(setting(other.bootstrap))
+    copy.mirrored("a", "cluster id", state="waiting")
+    assert copy.run("mirror", "status", code=1).count("->") == 1
+    assert copy.run("mirror", "resume", "old", code=1).count("anew") == 3
     until(lambda: set(states(copy).values()) == {"stopped"})
     told = copy.run("mirror", "status", code=1)
     assert told.count("->") < 3 and "promote old TOPIC --force" in told

@@ -69,7 +69,7 @@ def site(tmp_path_factory, source):
         yield site
 
 
-@pytest.mark.parametrize("name", ["t.new", "t.adopted"])
+@pytest.mark.parametrize("name", ["t.new", "t.adopted", "t.plugins"])
 def test_a_copy_has_the_partitions_and_defaults(source, site, name):
     await_same(source.bootstrap, site.bootstrap, name)
     row, = site.rows("topic", "describe", name)
@@ -80,7 +80,7 @@ def test_a_copy_has_the_partitions_and_defaults(source, site, name):
 
 def test_other_topics_are_left_alone(source, site):
     for name, says in [("t.taken", "records"), ("t.wide", "more partitions"),
-                       ("t.plugins", "plugins"), ("missing", "lacks")]:
+                       ("missing", "lacks")]:
         site.mirrored(name, says, state="waiting")
         assert KEY not in configs(site, name)
     assert not configs(source, "missing")
@@ -139,14 +139,22 @@ def test_plan_leaves_copies_to_the_source(source, site):
 @pytest.mark.parametrize("topics, more", [
     ('["t.new"] = { state = "absent" }', ""),
     ('["t.new"] = { partitions = 9 }', ""),
-    ('["t.new"] = { serializers = { "pass" } }', ""),
     ('["t.x"] = { serializers = { { "pass", on_error = "dead_letter" } } }',
      ""),
-    ("", 'pipelines = { p = { from = "t.taken", to = "t.new" } }'),
-], ids=["delete", "grow", "plugin", "dead_letters", "pipeline"])
+], ids=["delete", "grow", "dead_letters"])
 def test_plan_shows_refusals(source, site, topics, more):
     write_config(site, source, topics, more)
     assert REMEDY in " ".join(site.run("plan", code=1).split())
+
+
+@pytest.mark.parametrize("topics, more", [
+    ('["t.new"] = { serializers = { "pass" } }', ""),
+    ("", 'pipelines = { p = { from = "t.taken", to = "t.new" } }'),
+], ids=["plugin", "pipeline"])
+def test_plan_shows_the_writers_that_wait(source, site, topics, more):
+    write_config(site, source, topics, more)
+    assert "waits for the promotion" in " ".join(
+        site.run("plan", code=2).split())
 
 
 def test_a_promotion_checks_all_topics_first(site):
@@ -204,7 +212,7 @@ def test_a_move_with_an_exported_config(tmp_path, start_broker):
         topics = { a = { serializers = { "pass" } }, b = {} }
         pipelines = { q = { from = "b", to = "a" } }""")
     site.broker.restart()
-    assert site.broker.log().count(REMEDY) >= 2
+    assert REMEDY in site.status("q", state="waiting")["error"]
     site.reload(setting(source.bootstrap, '"b*"'))
     site.mirrored("a", "paused")
     site.reload(setting(site.bootstrap))
