@@ -1,7 +1,4 @@
 """The guide "Mirrors and standby clusters", and the target of a pipeline."""
-import re
-import shlex
-
 import calls
 import pages
 import pytest
@@ -17,8 +14,6 @@ def test_a_standby_takes_over_with_only_committed_records(
     main = Site(tmp_path / "main", start_broker)
     main.run("topic", "create", "orders", "--partitions", 1, "--config",
              "tidemark.committed.only=true")
-    for line in re.findall("^    tidemark (acl .*)", text, re.M):
-        main.run(*shlex.split(line))
     with Producer(main.bootstrap, "id") as producer:
         producer.init()
         for end in producer.abort, producer.commit:
