@@ -94,7 +94,8 @@ static const char *mirrors_find_misuse(const struct setting_given *slots,
         return "tls.key needs its certificate: add tls.cert";
     }
     return !c->uses_tls && credentials_need_tls(c)
-               ? "PLAIN and token_file need TLS: remove tls = false"
+               ? "PLAIN and token_file need TLS: remove tls = false, or add "
+                 "allow_insecure = true to send the secret unencrypted"
                : NULL;
 }
 
@@ -119,6 +120,9 @@ static struct credentials mirrors_take_login(struct settings_work *work,
         .user = mirrors_take_text(work, slots, MIRROR_FIELD_USER),
         .mechanism = mirrors_take_text(work, slots, MIRROR_FIELD_MECHANISM),
         .token_file = mirrors_take_text(work, slots, MIRROR_FIELD_TOKEN_FILE)};
+    (void)settings_store(work, &settings_of_mirror[MIRROR_FIELD_ALLOW_INSECURE],
+                         &slots[MIRROR_FIELD_ALLOW_INSECURE],
+                         &c.allow_insecure);
     if (servers != NULL && credentials_choose_tls(&c, servers, &why)) {
         settings_fields_refuse(work, &slots[MIRROR_FIELD_SERVERS], "%s",
                                why.text);
@@ -159,6 +163,7 @@ static void mirrors_take_one(struct settings_work *work,
         mirrors_take_names(work, slots, MIRROR_FIELD_EXCEPT),
         mirrors_take_names(work, slots, MIRROR_FIELD_GROUPS),
         JSON_BOOL("uses_tls", c.uses_tls),
+        JSON_BOOL("allow_insecure", c.allow_insecure),
         JSON_OBJECT("variables",
                     JSON_WORD("SSL_CERT_FILE", getenv("SSL_CERT_FILE")),
                     JSON_WORD("SSL_CERT_DIR", getenv("SSL_CERT_DIR"))),

@@ -685,6 +685,10 @@ const struct setting settings_of_mirror[MIRROR_FIELDS] = {
     TEXT("tls", TABLE, "{ ca = \"kafka-ca.crt\" }",
          "{} trusts the system's CAs; false turns TLS off. By default, PLAIN, "
          "tokens and logins on other machines use TLS."),
+    {"allow_insecure", SETTING_FLAG, "false", 0, 1, .bytes = sizeof(bool),
+     .example = "true",
+     .about = "Allows PLAIN and tokens without TLS, where others can read "
+              "them. A login then does not turn TLS on."},
     TEXT("user", TEXT, "mirror", "The login at the source."),
     TEXT("password", SECRET, "secret(\"file:kafka.pw\")", "Its password."),
     TEXT(

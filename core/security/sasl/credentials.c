@@ -73,16 +73,18 @@ static bool credentials_is_loopback(struct str host)
 
 bool credentials_need_tls(const struct credentials *c)
 {
+    bool sends_secret = c->token_file != NULL ||
+                        mechanism_find(str_of(c->mechanism)) == MECHANISM_PLAIN;
+
     return c->ca_file != NULL || c->cert_file != NULL ||
-           c->token_file != NULL ||
-           mechanism_find(str_of(c->mechanism)) == MECHANISM_PLAIN;
+           (sends_secret && !c->allow_insecure);
 }
 
 enum err credentials_choose_tls(struct credentials *c, const char *servers,
                                 struct why *why)
 {
-    bool guards_login =
-        c->user != NULL && strcasestr(servers, "PLAINTEXT://") == NULL;
+    bool guards_login = c->user != NULL && !c->allow_insecure &&
+                        strcasestr(servers, "PLAINTEXT://") == NULL;
     enum err err;
 
     c->uses_tls |=

@@ -14,6 +14,7 @@ struct credentials {
     const char *profile; /* their name, for messages */
     bool is_mirror;      /* profile is the name of a mirror */
     bool uses_tls;
+    bool allow_insecure;   /* PLAIN and a token may be sent without TLS */
     const char *ca_file;   /* NULL: the CAs of the system */
     const char *cert_file; /* a client certificate, with key_file */
     const char *key_file;
@@ -39,7 +40,8 @@ MUST_USE enum err credentials_parse_server(struct str text, struct str *host,
 /* Whether they cannot work without TLS. */
 bool credentials_need_tls(const struct credentials *c);
 /* Sets uses_tls if they need it, if the list of servers says so, or if a login
- * goes to another machine. Errors: ERR_INVALID (not an address). */
+ * goes to another machine without allow_insecure.
+ * Errors: ERR_INVALID (not an address). */
 MUST_USE enum err credentials_choose_tls(struct credentials *c,
                                          const char *servers, struct why *why);
 

@@ -68,6 +68,7 @@ static enum err profile_parse(const struct jsontree *object,
 {
     struct credentials *credentials = &out->credentials;
     const struct jsontree *tls = jsontree_member(object, "tls");
+    const struct jsontree *insecure = jsontree_member(object, "allow_insecure");
 
     out->name = credentials->profile = arena_str(arena, object->name).ptr;
     for (size_t i = 0; i < ARRAY_COUNT(profile_members); i++) {
@@ -77,6 +78,8 @@ static enum err profile_parse(const struct jsontree *object,
     }
     /* A typing error in this member must not switch TLS off. */
     credentials->uses_tls = tls->kind != JSONTREE_BOOL || tls->whole != 0;
+    credentials->allow_insecure =
+        insecure->kind == JSONTREE_BOOL && insecure->whole != 0;
     if (out->servers == NULL ||
         (credentials->user == NULL) != (credentials->password == NULL) ||
         (credentials->cert_file == NULL) != (credentials->key_file == NULL)) {
@@ -211,6 +214,9 @@ void profile_file_write_members(const struct profile *profile,
                                 struct json *object)
 {
     JSON_ADD(object, JSON_BOOL("tls", profile->credentials.uses_tls));
+    if (profile->credentials.allow_insecure) {
+        JSON_ADD(object, JSON_BOOL("allow_insecure", true));
+    }
     for (size_t i = 0; i + 1 < ARRAY_COUNT(profile_members); i++) {
         const char *text;
 

@@ -4,7 +4,8 @@
  * 2. SaslAuthenticate carries each message of that mechanism.
  * 3. The last answer says how long the login lasts.
  *
- * PLAIN and OAUTHBEARER send the secret itself, so they need TLS. */
+ * PLAIN and OAUTHBEARER send the secret itself, so they need TLS or
+ * allow_insecure. */
 #include "tools/client/login.h"
 
 #include "base/mechanism.h"
@@ -39,7 +40,7 @@ static enum mechanism login_choose(const struct credentials *credentials,
     offered &= credentials->token_file != NULL
                    ? MECHANISM_BIT(MECHANISM_OAUTHBEARER)
                    : scram | MECHANISM_BIT(MECHANISM_PLAIN);
-    if (!credentials->uses_tls) {
+    if (!credentials->uses_tls && !credentials->allow_insecure) {
         offered &= scram;
     }
     if (credentials->mechanism != NULL) {
@@ -67,6 +68,25 @@ static enum err login_handshake(struct login *login, int timeout_ms,
     return err ? err
                : EXCHANGE_ASK(sasl_handshake, &x, &request, response,
                               login->why);
+}
+
+/* The end of a refusal: names allow_insecure if that would permit one of the
+ * offered mechanisms. */
+static const char *login_insecure_advice(const struct credentials *credentials,
+                                         uint32_t offered)
+{
+    struct credentials allowed = *credentials;
+
+    allowed.allow_insecure = true;
+    if (login_choose(credentials, offered) != MECHANISM_COUNT ||
+        login_choose(&allowed, offered) == MECHANISM_COUNT) {
+        return "";
+    }
+    return CREDENTIALS_SAY(credentials,
+                           "; PLAIN and OAUTHBEARER are only used with TLS, "
+                           "unless you add allow_insecure = true",
+                           "; PLAIN and OAUTHBEARER are only used with TLS, "
+                           "unless you add the profile with --allow-insecure");
 }
 
 /* The broker has refused the mechanism, and listed its own. */
@@ -97,9 +117,7 @@ static enum err login_switch(struct login *login,
                         "profile \"%s\"%s"),
         connection->address, mechanism_name(login->mechanism), list.ptr,
         login->credentials->profile,
-        login->credentials->uses_tls
-            ? ""
-            : "; PLAIN and OAUTHBEARER are only used with TLS");
+        login_insecure_advice(login->credentials, offered));
 }
 
 static enum err login_begin(struct login *login)
@@ -278,9 +296,9 @@ enum err login_run(struct connection *connection, struct why *why)
 
     if (login.mechanism == MECHANISM_COUNT) {
         return why_set(why, ERR_SASL_AUTHENTICATION_FAILED,
-                       "profile \"%s\" has no usable mechanism, because PLAIN "
-                       "and OAUTHBEARER are only used with TLS: add it again",
-                       login.credentials->profile);
+                       "profile \"%s\" has no usable mechanism: add it again%s",
+                       login.credentials->profile,
+                       login_insecure_advice(login.credentials, UINT32_MAX));
     }
     err = login_begin(&login);
     err = err ? err : login_prove(&login);

@@ -72,6 +72,8 @@ static struct mirror mirror_read_input(struct arena *arena)
             .profile = jsontree_bytes(input, "name", arena).ptr,
             .is_mirror = true,
             .uses_tls = jsontree_member(input, "uses_tls")->whole != 0,
+            .allow_insecure =
+                jsontree_member(input, "allow_insecure")->whole != 0,
             .ca_file = jsontree_bytes(input, "ca_file", arena).ptr,
             .cert_file = jsontree_bytes(input, "cert_file", arena).ptr,
             .key_file = jsontree_bytes(input, "key_file", arena).ptr,

@@ -24,9 +24,10 @@ static const char *profile_find_misuse(const struct args *args,
 {
     const char *name = args_value(args, "mechanism");
     enum mechanism mechanism = mechanism_find(str_of(name));
-    bool needs_tls = args_has(args, "tls") || args_has(args, "ca") ||
-                     args_has(args, "cert") || args_has(args, "token-file") ||
-                     mechanism == MECHANISM_PLAIN;
+    bool needs_tls =
+        args_has(args, "tls") || args_has(args, "ca") || args_has(args, "cert");
+    bool sends_secret =
+        args_has(args, "token-file") || mechanism == MECHANISM_PLAIN;
 
     if (args->operands[0][0] == '\0' ||
         !text_is_utf8(str_of(args->operands[0]))) {
@@ -56,8 +57,12 @@ static const char *profile_find_misuse(const struct args *args,
         return "--cert is missing";
     }
     if (needs_tls && args_has(args, "no-tls")) {
-        return "--no-tls does not go with --tls, --ca, --cert, --token-file or "
-               "PLAIN";
+        return "--no-tls does not go with --tls, --ca or --cert";
+    }
+    if (sends_secret && args_has(args, "no-tls") &&
+        !args_has(args, "allow-insecure")) {
+        return "PLAIN and --token-file need TLS: use TLS, or add "
+               "--allow-insecure to send the secret unencrypted";
     }
     return NULL;
 }
@@ -122,6 +127,7 @@ static struct profile profile_of_args(const struct args *args)
         .name = args->operands[0],
         .servers = args_value(args, "server"),
         .credentials = {.uses_tls = args_has(args, "tls"),
+                        .allow_insecure = args_has(args, "allow-insecure"),
                         .ca_file = profile_path(args, "ca"),
                         .cert_file = profile_path(args, "cert"),
                         .key_file = profile_path(

@@ -184,6 +184,9 @@ static const struct args_option profile_add_options[] = {
      "use TLS; --ca, --cert, --token-file and a --user on\nanother machine "
      "imply it"},
     {"no-tls", NULL, "do not use TLS, not even for a login"},
+    {"allow-insecure", NULL,
+     "allow PLAIN and a token without TLS, where others\ncan read them; a "
+     "login then does not imply TLS"},
     CLI_JSON,
     CLI_IGNORED_PROFILE,
 };
