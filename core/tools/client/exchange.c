@@ -311,13 +311,16 @@ enum err exchange_connect(struct connection *connection, struct why *why)
 {
     enum err err = ERR_CLOSED;
 
+    /* The login may end during a throttle. */
+    exchange_await_throttle(connection);
     if (connection_is_open(connection)) {
         err = connection->login_due_ms == 0 ||
                       connection_now_ms() < connection->login_due_ms
                   ? ERR_NONE
                   : login_run(connection, why);
     }
-    if (err == ERR_CLOSED) {
+    /* Kafka refuses a second login that follows the last one within 1 s. */
+    if (err == ERR_CLOSED || err == ERR_SASL_AUTHENTICATION_FAILED) {
         err = exchange_open(connection, why);
     }
     if (err == ERR_UNSUPPORTED_SASL_MECHANISM) {

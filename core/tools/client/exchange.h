@@ -35,7 +35,8 @@ struct exchange {
 };
 
 /* Connects if it is not connected: starts TLS, asks for the versions and logs
- * in, as its credentials say. It logs in again shortly before a login ends.
+ * in, as its credentials say. It first waits for a throttle. It logs in again
+ * shortly before a login ends, and connects anew if the broker refuses that.
  * Errors: those of connection_dial(), connection_start_tls(), login_run() and
  *         mismatch_explain(); ERR_MALFORMED (that is not Kafka). */
 MUST_USE enum err exchange_connect(struct connection *connection,
