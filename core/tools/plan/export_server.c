@@ -136,23 +136,74 @@ server_take_configs(struct export *export, struct export_topic *topic,
     }
 }
 
+/* Removes a config from the list, and returns it. Its value is null if the list
+ * lacks it. */
+static struct describe_configs_response_resource
+server_remove_config(struct describe_configs_response_result *result,
+                     const char *name)
+{
+    for (int32_t i = 0; i < result->configs_count; i++) {
+        struct describe_configs_response_resource found = result->configs[i];
+
+        if (str_eq(found.name, str_of(name))) {
+            result->configs[i] = result->configs[--result->configs_count];
+            return found;
+        }
+    }
+    return (struct describe_configs_response_resource){
+        .name = str_of(name), .config_source = CONFIGS_SOURCE_DEFAULT};
+}
+
+/* Kafka before 4.0 has one limit for timestamps in both directions. It applies
+ * where the newer config of a direction is missing or has no limit (KIP-937).
+ * Returns the configs with only the newer two. */
+static struct describe_configs_response_result
+server_split_timestamp_limit(struct describe_configs_response_result result,
+                             struct arena *arena)
+{
+    static const char *const names[] = {"message.timestamp.before.max.ms",
+                                        "message.timestamp.after.max.ms"};
+    struct describe_configs_response_resource old =
+        server_remove_config(&result, "message.timestamp.difference.max.ms");
+    size_t count = (size_t)result.configs_count;
+
+    if (str_is_null(old.value)) {
+        return result;
+    }
+    result.configs =
+        memcpy(arena_array(arena, count + ARRAY_COUNT(names), sizeof(old)),
+               result.configs, count * sizeof(old));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        struct describe_configs_response_resource limit =
+            server_remove_config(&result, names[i]);
+        int64_t ms;
+
+        if (!str_to_i64(limit.value, &ms) || ms == INT64_MAX) {
+            limit.value = old.value;
+            limit.config_source = MIN(limit.config_source, old.config_source);
+        }
+        result.configs[result.configs_count++] = limit;
+    }
+    return result;
+}
+
 /* The broker may answer in any order. */
 static enum err
 server_take_results(struct export *export, struct export_topic *topic,
                     const struct describe_configs_response *response,
-                    struct why *why)
+                    struct arena *scratch, struct why *why)
 {
     for (int32_t i = 0; i < response->results_count; i++) {
-        const struct describe_configs_response_result *result =
-            &response->results[i];
+        struct describe_configs_response_result result = response->results[i];
 
-        if (!str_eq(result->resource_name, topic->name)) {
+        if (!str_eq(result.resource_name, topic->name)) {
             continue;
         }
-        if (result->error_code != 0) {
-            return server_refused(topic->name, result->error_code, why);
+        if (result.error_code != 0) {
+            return server_refused(topic->name, result.error_code, why);
         }
-        server_take_configs(export, topic, result);
+        result = server_split_timestamp_limit(result, scratch);
+        server_take_configs(export, topic, &result);
         return ERR_NONE;
     }
     return why_set(why, ERR_MALFORMED,
@@ -178,7 +229,7 @@ static enum err server_read_configs(struct export *export,
     err = configs_ask_all(client, names, count, &arena, &response, why);
     for (size_t i = 0; err == ERR_NONE && i < count; i++) {
         err = server_take_results(export, &export->topics[first + i], &response,
-                                  why);
+                                  &arena, why);
     }
     arena_reset(&arena);
     return err;
