@@ -1,6 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <!-- The jars that javac needs to check all Java files of the tests. `run` takes
-       the versions from ../it. -->
+       most versions from ../it. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>tidemark.tests</groupId>
   <artifactId>lint</artifactId>
@@ -15,6 +15,18 @@
         <exclusion>
           <groupId>org.rocksdb</groupId>
           <artifactId>rocksdbjni</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <!-- For SlowStore.java, which runs in this version. -->
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-storage-api</artifactId>
+      <version>3.7.2</version>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
         </exclusion>
       </exclusions>
     </dependency>
