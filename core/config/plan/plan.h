@@ -316,6 +316,7 @@ struct plan_input {
     bool is_for_broker;
     bool allow_delete;  /* --allow-delete */
     bool force;         /* --force: also topics that somebody reads */
+    bool lacks_mirrors; /* those of the file are not in force */
     bool confirms_loss; /* a person will be asked about deleted records */
     int64_t now_ms;     /* since 1970 */
     /* Fills in what the state does not tell; NULL: nobody does. */

@@ -59,6 +59,7 @@ struct subjects_plan plan_look_at_subjects(struct plan_look *look,
                                  .registry = look->state.registry,
                                  .level = (int)look->state.schema_version,
                                  .allow_delete = allow_delete,
+                                 .lacks_mirrors = plan_look_lacks_mirrors(look),
                                  .after = &look->registry},
         &look->arena);
 }

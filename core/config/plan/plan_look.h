@@ -62,6 +62,8 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
  * readers that the items would affect. */
 void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
                         size_t count, struct arena *arena);
+/* Whether the file has mirrors that some broker does not run yet. */
+bool plan_look_lacks_mirrors(const struct plan_look *look);
 /* Adds the settings of the file that are not in force. */
 void plan_look_at_settings(const struct plan_look *look, struct plan *plan);
 /* Adds the differences in security, and their warnings. Call

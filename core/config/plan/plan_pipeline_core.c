@@ -2,7 +2,10 @@
 #include "config/plan/plan_private.h"
 
 #include "base/array.h"
+#include "base/jsontree.h"
+#include "base/must.h"
 #include "metadata/model/feature_core.h"
+#include "metadata/model/mirror_core.h"
 #include "plugin/host/traits_core.h"
 
 bool plan_is_set_by_pipeline(const struct plan_work *work, struct str topic,
@@ -140,6 +143,36 @@ static enum err plan_check_level(const struct state *state,
                                             STR_ARG(spec->plugin));
 }
 
+/* A new pipeline would run at once, and then no mirror could copy its targets.
+ */
+static enum err plan_check_mirrors(const struct plan_work *work,
+                                   const struct pipeline *pipeline,
+                                   struct why *why)
+{
+    const struct settings *settings = work->input->settings;
+
+    for (size_t m = 0; work->input->lacks_mirrors && m < settings->mirror_count;
+         m++) {
+        struct jsontree *mirror;
+
+        must(jsontree_parse(settings->mirrors[m].input, work->arena, &mirror,
+                            NULL) == ERR_NONE);
+        for (int32_t i = 0; i < pipeline->targets_count; i++) {
+            if (mirror_matches(jsontree_member(mirror, "topics"),
+                               pipeline->targets[i]) &&
+                !mirror_matches(jsontree_member(mirror, "except"),
+                                pipeline->targets[i])) {
+                return why_set(why, ERR_INVALID,
+                               "mirror \"%s\" may copy its target \"%.*s\": "
+                               "put `mirrors` in force first, with SIGHUP",
+                               settings->mirrors[m].name.ptr,
+                               STR_ARG(pipeline->targets[i]));
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
 /* Completes the item of a declared pipeline. False: nothing differs. */
 static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
 {
@@ -163,6 +196,7 @@ static bool plan_fill_pipeline(struct plan_work *work, struct plan_item *item)
         (state_allows_pipelines(state, &why) ||
          plan_check_level(state, wanted->processor, &why) ||
          pipeline_check(&work->graph, pipeline, &why) ||
+         (now == NULL && plan_check_mirrors(work, pipeline, &why)) ||
          state_check_moved_pipeline(state, pipeline, &why))) {
         plan_refuse(work, item, &why);
         return true;

@@ -287,6 +287,24 @@ static void running_note(struct plan *plan, const struct plan_running *row,
     }
 }
 
+bool plan_look_lacks_mirrors(const struct plan_look *look)
+{
+    struct settings_difference difference;
+    struct arena scratch = {0};
+    bool lacks = false;
+
+    for (const struct plan_running *row = look->running; row; row = row->next) {
+        lacks = lacks ||
+                (str_eq(row->name, STR_LIT("mirrors")) &&
+                 settings_running_differs(look->settings, row->name, row->value,
+                                          &scratch, &difference) &&
+                 running_counts(look, row, &difference));
+    }
+    arena_reset(&scratch);
+    return lacks && look->settings->mirror_count > 0 &&
+           look->state.schema_version >= STATE_SCHEMA_OF_STANDBYS;
+}
+
 void plan_look_at_settings(const struct plan_look *look, struct plan *plan)
 {
     const char *listeners = NULL;

@@ -565,6 +565,11 @@ static bool subjects_delete(struct subjects_work *work, bool is_last)
     return work->plan.count > before;
 }
 
+static int32_t subjects_last_id(const struct registry *registry)
+{
+    return registry == NULL ? 0 : registry->last_id;
+}
+
 struct subjects_plan subjects_compare(const struct subjects_input *input,
                                       struct arena *arena)
 {
@@ -592,6 +597,14 @@ struct subjects_plan subjects_compare(const struct subjects_input *input,
                    0);
     for (size_t i = 0; i < count; i++) {
         subjects_visit(&work, &all[i], 0);
+    }
+    if (input->lacks_mirrors &&
+        subjects_last_id(input->registry) < STATE_SCHEMA_ID_GAP &&
+        subjects_last_id(work.registry) > subjects_last_id(input->registry)) {
+        subjects_tell(
+            &work, wanted, SUBJECT_ERROR, NULL,
+            STR_LIT("a new schema could take an id of the mirror's source: put "
+                    "`mirrors` in force first, with SIGHUP"));
     }
     if (input->after != NULL) {
         *input->after = registry_ref(work.registry);

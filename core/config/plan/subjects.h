@@ -48,6 +48,7 @@ struct subjects_input {
     const struct registry *registry;
     int level; /* the cluster's feature level; 0: there is no cluster to ask */
     bool allow_delete;
+    bool lacks_mirrors; /* those of the file are not in force */
     /* For a broker, which must not undo later changes. NULL: for an apply. */
     const struct declared *declared;
     bool keeps_settings; /* even an edit replaces no stored level or mode */

@@ -15,11 +15,25 @@ struct share_survey {
     struct survey survey;
 };
 
+/* For another cluster's mirror, an added partition starts at 0 even before a
+ * worker has read it. The copy could not tell that it was added. */
+static int32_t share_offsets_first_added(const struct share_offsets *offsets,
+                                         const struct state *state,
+                                         struct str group_id,
+                                         struct uuid topic_id)
+{
+    return offsets->has_finished && !offsets->is_worker
+               ? offsets_first_partitions(&state->offsets, group_id, topic_id)
+               : INT32_MAX;
+}
+
 static void share_offsets_list_all(
-    const struct state *state, const struct offsets_group *all,
-    struct arena *arena,
+    const struct share_offsets *offsets, const struct state *state,
+    const struct offsets_group *all,
     struct describe_share_group_offsets_response_group *group)
 {
+    struct arena *arena = offsets->ask.arena;
+
     group->topics_count = all->count;
     group->topics =
         arena_array(arena, (size_t)all->count, sizeof(*group->topics));
@@ -27,15 +41,31 @@ static void share_offsets_list_all(
         const struct offsets_topic *from = &all->topics[t];
         struct describe_share_group_offsets_response_topic *out =
             &group->topics[t];
+        const struct topic *topic =
+            topics_find_id(&state->topics, from->topic_id);
+        int32_t end =
+            (topic_is_view(topic) ? topics_find(&state->topics, topic->view_of)
+                                  : topic)
+                ->partitions_count;
+        int32_t added =
+            MIN(share_offsets_first_added(offsets, state, group->group_id,
+                                          from->topic_id),
+                end);
 
         out->topic_id = from->topic_id;
-        out->topic_name = arena_str(
-            arena, topics_find_id(&state->topics, from->topic_id)->name);
-        out->partitions_count = from->count;
+        out->topic_name = arena_str(arena, topic->name);
         out->partitions =
-            arena_array(arena, (size_t)from->count, sizeof(*out->partitions));
+            arena_array(arena, (size_t)(from->count + end - added),
+                        sizeof(*out->partitions));
         for (int32_t i = 0; i < from->count; i++) {
-            out->partitions[i].partition_index = from->items[i].partition;
+            out->partitions[out->partitions_count++].partition_index =
+                from->items[i].partition;
+        }
+        for (int32_t p = added; p < end; p++) {
+            if (offsets_find(&state->offsets, group->group_id, from->topic_id,
+                             p) == NULL) {
+                out->partitions[out->partitions_count++].partition_index = p;
+            }
         }
     }
 }
@@ -58,6 +88,11 @@ share_offsets_fill(const struct share_survey *s, struct uuid topic_id,
     const struct stored_queue *queue = offset == NULL ? NULL : offset->queue;
 
     out->start_offset = offset == NULL ? -1 : offset->offset;
+    if (out->start_offset < 0 &&
+        p->id >= share_offsets_first_added(s->offsets, state,
+                                           s->group->group_id, topic_id)) {
+        out->start_offset = 0;
+    }
     out->leader_epoch = queue == NULL ? 0 : queue->next_epoch;
     if (s->offsets->is_worker && offset != NULL &&
         offset->leader_epoch == MIRROR_OFFSET_EPOCH) {
@@ -114,7 +149,7 @@ share_offsets_survey(struct share_offsets *offsets,
         return ERR_UNKNOWN_SERVER_ERROR;
     }
     if (group->topics_count < 0) {
-        share_offsets_list_all(state, all, arena, group);
+        share_offsets_list_all(offsets, state, all, group);
     }
     s = ARENA_NEW(arena, struct share_survey);
     *s = (struct share_survey){

@@ -104,8 +104,9 @@ void tls_explain_client(const struct tls *tls, const char *prefix,
                verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
         why_set(why, ERR_CLOSED,
                 "its certificate is not for \"%s\": connect to a name that "
-                "the certificate has, or add this name to the listener's "
-                "`tls.names`",
+                "the certificate has, or add this name to it (in Tidemark, to "
+                "the listener's "
+                "`tls.names`)",
                 tls->host);
     } else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED ||
                verdict == X509_V_ERR_CERT_NOT_YET_VALID) {

@@ -129,6 +129,8 @@ uint64_t registry_mirror_key(struct str mirror);
 /* mirror_key: 0 has no conflict. */
 bool registry_has_conflict(const struct registry *registry, uint64_t mirror_key,
                            int32_t id);
+#define REGISTRY_CONFLICT_REMEDY                                               \
+    "register a changed version of the schema, which gets a new id"
 
 /* "AVRO", "PROTOBUF" or "JSON". */
 const char *registry_type_name(enum registry_type type);

@@ -89,7 +89,7 @@ static enum err guard_deletion(const struct state *state, struct str name,
         struct pipeline_graph one = {.pipelines = &all.pipelines[i],
                                      .count = 1};
 
-        if (!is_copy ||
+        if (!is_copy || state_pipeline_has_run(state, all.pipelines[i]) ||
             state_find_awaited_copy(state, all.pipelines[i]) == NULL) {
             err = pipeline_check_deletion(&one, name, why);
         }

@@ -238,6 +238,9 @@ static enum err plugin_attach_pipeline_topics(struct plugin_attach *attach,
     }
     pipeline.processor = plugin_attach_processor(lineup);
     wanted = internal_topics_of_pipeline(&pipeline, state);
+    if (wanted.topic == NULL) { /* its source was a copy, and is deleted */
+        return plugin_attach_skip(&attach->change);
+    }
     wanted.committed = lineup->committed;
     wanted.committed_count = lineup->committed_count;
     wanted.by = lineup->by;

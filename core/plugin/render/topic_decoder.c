@@ -71,6 +71,33 @@ static bool catalog_takes_copies(struct topic_catalog catalog,
     return takes;
 }
 
+/* The key of a mirror that has copied the topic's records, or those that a
+ * pipeline has passed on to it. 0: there is none. */
+static uint64_t catalog_find_mirror(struct topic_catalog catalog,
+                                    const struct topic *topic, int32_t hops)
+{
+    const struct pipelines *all = catalog_pipelines(catalog);
+    uint64_t key = 0;
+
+    if (topic == NULL || hops > pipelines_count(all) + CATALOG_HOPS_MAX) {
+        return 0;
+    }
+    if (topic->settings.mirror != MIRROR_NONE) {
+        return registry_mirror_key(topic_mirror(topic).name);
+    }
+    for (int32_t i = 0; key == 0 && i < pipelines_count(all); i++) {
+        if (pipeline_writes(all->items[i], topic->name)) {
+            key = catalog_find_mirror(
+                catalog, catalog_resolve(catalog, all->items[i]->from),
+                hops + 1);
+        }
+    }
+    return key != 0 ? key
+                    : catalog_find_mirror(catalog,
+                                          catalog_find_origin(catalog, topic),
+                                          hops + 1);
+}
+
 struct decoder topic_decoder_of(struct topic_catalog catalog, struct str name,
                                 const struct registry *registry)
 {
@@ -78,11 +105,11 @@ struct decoder topic_decoder_of(struct topic_catalog catalog, struct str name,
     struct decoder decoder = {.registry = registry,
                               .topic = at == NULL ? STR_NULL : at->name};
 
+    if (registry_count(registry, REGISTRY_CONFLICTS) > 0) {
+        decoder.mirror_key = catalog_find_mirror(catalog, at, 0);
+    }
     for (int i = 0; at != NULL && i < CATALOG_HOPS_MAX; i++) {
         decoder.is_off |= !at->settings.decode;
-        if (at->settings.mirror != MIRROR_NONE) {
-            decoder.mirror_key = registry_mirror_key(topic_mirror(at).name);
-        }
         if (catalog_takes_copies(catalog, at)) {
             decoder.topic = STR_NULL;
         }

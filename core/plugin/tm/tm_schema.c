@@ -203,8 +203,9 @@ static void schema_push(lua_State *lua, const struct registry *registry,
 static int tm_schema_of(lua_State *lua)
 {
     struct str bytes = tm_format_optional(lua, 1);
-    const struct registry *registry =
-        decoder_resolve(&tm_host_of(lua)->schemas.decoder, bytes).registry;
+    struct decoder known =
+        decoder_resolve(&tm_host_of(lua)->schemas.decoder, bytes);
+    const struct registry *registry = known.registry;
     const struct registry_schema *schema;
     struct str message = STR_NULL;
     struct why why;
@@ -219,6 +220,13 @@ static int tm_schema_of(lua_State *lua)
     if (schema == NULL) {
         why_set(&why, ERR_INVALID, "schema id %d is unknown",
                 registry_id(bytes));
+        return tm_format_fail(lua, &why);
+    }
+    if (registry_has_conflict(registry, known.mirror_key, schema->id)) {
+        why_set(&why, ERR_INVALID,
+                "schema id %d has two meanings in this topic, because a mirror "
+                "has copied it; " REGISTRY_CONFLICT_REMEDY,
+                schema->id);
         return tm_format_fail(lua, &why);
     }
     if (!lua_toboolean(lua, 2)) {

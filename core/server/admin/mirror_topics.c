@@ -86,12 +86,16 @@ void mirror_topics_list(struct admin_call *call)
         return;
     }
     count = mirror_waits_list(call->options->workers, &call->arena, &awaited);
-    ADMIN_ROW(call, JSON_NUMBER("index", image->index),
-              JSON_NUMBER("level", image->feature_level),
-              JSON_TEXTS("awaited", awaited, count),
-              JSON_NUMBER("resume_round", worker->resume_round),
-              JSON_BOOL("is_controller", image->controller_id == self),
-              JSON_NUMBER("asked_round", worker->asked_round));
+    ADMIN_ROW(
+        call, JSON_NUMBER("index", image->index),
+        JSON_NUMBER("level", image->feature_level),
+        JSON_TEXTS("awaited", awaited, count),
+        /* A restarted worker must not repeat it. */
+        JSON_NUMBER("resume_round", worker->resume_round > worker->checked_round
+                                        ? worker->resume_round
+                                        : 0),
+        JSON_BOOL("is_controller", image->controller_id == self),
+        JSON_NUMBER("asked_round", worker->asked_round));
     if (jsontree_number(call->request, "index") == (int64_t)image->index) {
         admin_done(call);
     } else {

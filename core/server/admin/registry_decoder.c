@@ -137,6 +137,7 @@ void registry_decoder(struct admin_call *call)
     const struct jsontree *id = admin_member(call, "id");
     const struct jsontree *versions = admin_member(call, "versions");
     struct str subject = admin_text(call, "subject");
+    struct str topic = admin_text(call, "topic");
     struct decoder_answer *answer =
         ARENA_NEW(&call->arena, struct decoder_answer);
     const struct registry *registry;
@@ -145,21 +146,25 @@ void registry_decoder(struct admin_call *call)
     if (!admin_require_topic(call, ACL_DESCRIBE)) {
         return;
     }
-    decoder = api_decoder(controller_image(call->options->controller),
-                          admin_text(call, "topic"), &call->arena);
+    decoder = api_decoder(controller_image(call->options->controller), topic,
+                          &call->arena);
     registry = decoder.registry;
     *answer = (struct decoder_answer){
         .call = call,
         .registry = registry,
-        /* A writer needs the versions of this cluster. */
-        .mirror_key = subject.len > 0 ? 0 : decoder.mirror_key,
+        /* Another subject is for a value that goes to another topic. */
+        .mirror_key =
+            subject.len == 0 ||
+                    str_eq(subject, arena_printf(&call->arena, "%.*s-value",
+                                                 STR_ARG(topic)))
+                ? decoder.mirror_key
+                : 0,
         .is_for_writer =
             subject.len > 0 || (versions != NULL && versions->whole != 0)};
     ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(registry)),
               JSON_NUMBER("last_id", registry == NULL ? 0 : registry->last_id),
               JSON_BOOL("decodes", !decoder.is_off),
-              JSON_BOOL("checks_subjects",
-                        str_eq(decoder.topic, admin_text(call, "topic"))),
+              JSON_BOOL("checks_subjects", str_eq(decoder.topic, topic)),
               JSON_BOOL("gives_subjects", true));
     if (id != NULL && id->whole == (int32_t)id->whole) {
         decoder_write_schema(answer, (int32_t)id->whole);

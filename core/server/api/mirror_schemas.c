@@ -31,7 +31,8 @@ static void schemas_list_index(const struct registry *registry,
         schemas_add(out,
                     &(struct registry_schema){
                         schema->id, schema->type, schema->fingerprint,
-                        .text = str_sub(schema->text.ptr, 0)},
+                        .text = str_sub(schema->text.ptr, 0),
+                        .references = schema->references},
                     arena);
     }
     for (int32_t i = 0; (v = registry_at(registry, REGISTRY_VERSIONS, i));

@@ -132,7 +132,8 @@ static void walk_add_warnings(const struct mirror_walk *walk,
         .cause = "overtaken",
         .subject = last,
         .text = "the copy was behind for longer than delete.retention.ms, so "
-                "it may have deleted keys and aborted records",
+                "it may still hold aborted records, and keys that the source "
+                "has deleted",
         .remedy = last ? last
                        : "delete the topic here to copy it anew, or accept "
                          "that by promoting it with --force",

@@ -36,15 +36,13 @@ static struct waits_topics waits_topics_of(const struct workers *workers,
     return found;
 }
 
-/* Whether a mirror without topics has come less far with its source. */
-static bool waits_lack_contact(const struct workers *workers,
-                               enum mirror_contact wanted)
+bool mirror_waits_for_schemas(const struct workers *workers)
 {
     if (waits_state(workers)->schema_version < STATE_SCHEMA_OF_STANDBYS) {
         return false;
     }
     for (struct mirror_worker *it = workers->mirrors; it; it = it->next) {
-        if (it->is_wanted && it->waiting.last.contact < wanted) {
+        if (it->is_wanted && it->waiting.last.contact == MIRROR_UNTRIED) {
             struct waits_topics topics = waits_topics_of(workers, it);
 
             if (!topics.has_copy && !topics.has_promoted) {
@@ -55,18 +53,12 @@ static bool waits_lack_contact(const struct workers *workers,
     return false;
 }
 
-bool mirror_waits_for_schemas(const struct workers *workers)
-{
-    return waits_lack_contact(workers, MIRROR_ANSWERED);
-}
-
 void mirror_waits_update(struct workers *workers)
 {
     bool awaited = workers->awaited_source;
 
-    controller_await_mirror(workers->task.controller,
-                            waits_lack_contact(workers, MIRROR_UNREACHED));
     workers->awaited_source = mirror_waits_for_schemas(workers);
+    controller_await_mirror(workers->task.controller, workers->awaited_source);
     if (awaited && !workers->awaited_source && workers->is_started) {
         workers->options.source_answered(workers->options.arg);
     }

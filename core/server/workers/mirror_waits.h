@@ -11,8 +11,8 @@ struct pipeline;
 struct workers;
 struct workers_entry;
 
-/* Whether declared schemas must wait, because a mirror without copies has had
- * no answer from its source. */
+/* Whether declared schemas must wait, because a mirror without copies has not
+ * tried its source yet. */
 bool mirror_waits_for_schemas(const struct workers *workers);
 /* After a change of the mirrors or their reports: holds or frees schema ids. */
 void mirror_waits_update(struct workers *workers);

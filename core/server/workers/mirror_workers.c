@@ -134,7 +134,11 @@ void mirror_workers_announce(struct workers *workers,
                              const struct settings *settings)
 {
     for (size_t i = 0; i < settings->mirror_count; i++) {
-        if (mirror_workers_find(workers, settings->mirrors[i].name) == NULL) {
+        const struct mirror_worker *it =
+            mirror_workers_find(workers, settings->mirrors[i].name);
+
+        if (it == NULL ||
+            !str_eq(str_of(it->input), settings->mirrors[i].input)) {
             mirror_workers_add(workers, &settings->mirrors[i])->is_announced =
                 true;
         }
@@ -175,12 +179,13 @@ void mirror_workers_set(struct workers *workers,
 struct mirror_worker *mirror_workers_find(const struct workers *workers,
                                           struct str name)
 {
-    struct mirror_worker *it = workers->mirrors;
+    struct mirror_worker *found = NULL;
 
-    while (it != NULL && !(it->is_wanted && str_eq(str_of(it->name), name))) {
-        it = it->next;
+    /* An announced change comes before the entry that is still in force. */
+    for (struct mirror_worker *it = workers->mirrors; it; it = it->next) {
+        found = it->is_wanted && str_eq(str_of(it->name), name) ? it : found;
     }
-    return it;
+    return found;
 }
 
 const struct mirror_fault *mirror_workers_failure(const struct workers *workers,

@@ -37,6 +37,13 @@ enum err record_encoder_open(struct record_encoder *encoder,
 
     encoder->value = record_encoder_find(decoder, name, true);
     registry_ref(encoder->value.registry);
+    if (encoder->value.newest == NULL && encoder->value.versions > 0) {
+        return why_set(
+            why, ERR_NOT_FOUND,
+            "--encode: the id of \"%s\" has two meanings in this topic, "
+            "because a mirror has copied it; " REGISTRY_CONFLICT_REMEDY,
+            name.ptr);
+    }
     if (encoder->value.newest == NULL) {
         return why_set(
             why, ERR_NOT_FOUND,

@@ -162,3 +162,24 @@ struct str configs_value(const struct describe_configs_response_result *configs,
     }
     return STR_NULL;
 }
+
+struct str
+configs_translate(const struct describe_configs_response_result *there,
+                  struct str name)
+{
+    const struct str no_limit = STR_LIT("9223372036854775807");
+    struct str value = configs_value(there, name);
+    struct str both =
+        configs_value(there, STR_LIT("message.timestamp.difference.max.ms"));
+
+    if (str_eq(name, STR_LIT("delete.retention.ms")) &&
+        str_eq(value, STR_LIT("-1"))) {
+        return no_limit;
+    }
+    return (str_eq(name, STR_LIT("message.timestamp.before.max.ms")) ||
+            str_eq(name, STR_LIT("message.timestamp.after.max.ms"))) &&
+                   !str_is_null(both) &&
+                   (str_is_null(value) || str_eq(value, no_limit))
+               ? both
+               : value;
+}

@@ -58,5 +58,11 @@ MUST_USE enum err configs_ask_all(struct client *client,
 /* The value of one of them; null: it is not there. */
 struct str configs_value(const struct describe_configs_response_result *configs,
                          struct str name);
+/* The same for another product's answer, in our terms. For Redpanda, -1 turns a
+ * limit off. Kafka before 4.0 has one limit for timestamps in both directions,
+ * which counts unless a newer one is set (KIP-937). */
+struct str
+configs_translate(const struct describe_configs_response_result *there,
+                  struct str name);
 
 #endif

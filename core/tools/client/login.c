@@ -156,7 +156,8 @@ static enum err login_refused(const struct login *login, struct str reason)
             login->why, ERR_SASL_AUTHENTICATION_FAILED,
             CREDENTIALS_SAY(
                 credentials,
-                "%s refused the token of mirrors.%s (%.*s); renew \"%s\"",
+                "%s refused the token of mirrors.%s (%.*s); renew \"%s\", or "
+                "log in with `user` and `password`",
                 "%s refused the token of profile \"%s\" (%.*s): put a "
                 "valid token into \"%s\""),
             login->connection->address, credentials->profile, STR_ARG(reason),

@@ -82,6 +82,7 @@ struct source_reader {
     int64_t trim_due_ms;
     int32_t wait_ms; /* of a fetch; these two adapt to the source */
     int32_t bytes_max;
+    bool has_had_batches;
     int32_t empty_answers; /* in a row, although records were due */
 };
 

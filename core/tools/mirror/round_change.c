@@ -112,30 +112,6 @@ static void changes_copy_config(struct changes *changes,
     }
 }
 
-/* The source's value of one of our configs, in our terms; null: it has none.
- * For Redpanda, -1 turns a limit off. Older Kafka has one limit for timestamps
- * in both directions, which counts unless a newer one is set. */
-static struct str
-changes_translate(const struct describe_configs_response_result *there,
-                  struct str name)
-{
-    const struct str no_limit = STR_LIT("9223372036854775807");
-    struct str value = configs_value(there, name);
-    struct str both =
-        configs_value(there, STR_LIT("message.timestamp.difference.max.ms"));
-
-    if (str_eq(name, STR_LIT("delete.retention.ms")) &&
-        str_eq(value, STR_LIT("-1"))) {
-        return no_limit;
-    }
-    return (str_eq(name, STR_LIT("message.timestamp.before.max.ms")) ||
-            str_eq(name, STR_LIT("message.timestamp.after.max.ms"))) &&
-                   !str_is_null(both) &&
-                   (str_is_null(value) || str_eq(value, no_limit))
-               ? both
-               : value;
-}
-
 static void
 changes_copy_configs(struct changes *changes, struct round_topic *topic,
                      const struct describe_configs_response_result *there,
@@ -147,7 +123,7 @@ changes_copy_configs(struct changes *changes, struct round_topic *topic,
 
     for (size_t i = 0; i < topic_config_count(); i++) {
         struct str name = str_of(topic_config_at(i)->name);
-        struct str value = changes_translate(there, name);
+        struct str value = configs_translate(there, name);
 
         if (mirror_copies_config(name) &&
             (!str_is_null(value) || changes_find_config(there, name) != NULL) &&

@@ -130,16 +130,18 @@ static void lacks_end(struct lacks_list *list, enum err err)
 
     if (list->count > LACKS_NAMES_MAX) {
         round_note_lack(round, STR_NULL,
-                        arena_printf(&round->arena, "further %ss: %d",
-                                     list->noun, list->count - LACKS_NAMES_MAX),
+                        arena_printf(&round->arena,
+                                     "%d more of the source's %ss",
+                                     list->count - LACKS_NAMES_MAX, list->noun),
                         LACKS_REMEDY);
     }
     if (err && err != ERR_SECURITY_DISABLED && err != ERR_UNSUPPORTED) {
         round_note_lack(
             round, STR_NULL,
-            arena_printf(&round->arena,
-                         "perhaps %ss, which were not compared: %s", list->noun,
-                         err_text(err)),
+            arena_printf(
+                &round->arena,
+                "perhaps some %ss, because they could not be compared: %s",
+                list->noun, err_text(err)),
             err != ERR_CLUSTER_AUTHORIZATION_FAILED ? "try again"
             : !round->is_tidemark
                 ? "allow the mirror's login to describe the source's cluster"

@@ -52,8 +52,9 @@ struct round {
     struct map skipped;  /* "TOPIC CONFIG" of the refused values in the log */
     struct map compared; /* a set: see round_resume.c */
     int64_t compared_until_ms;
-    struct map masks;   /* by topic; see round_lacks.c */
-    bool lacks_configs; /* the source does not offer DescribeConfigs */
+    size_t compared_next; /* in the listing */
+    struct map masks;     /* by topic; see round_lacks.c */
+    bool lacks_configs;   /* the source does not offer DescribeConfigs */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */

@@ -64,6 +64,22 @@ static bool queues_are_equal(
                    (size_t)b->finished_count * sizeof(int64_t)) == 0);
 }
 
+/* Whether the source may have other records at the copy's last offsets. With
+ * the next record, a reader confirms the source's leader epoch or stops. */
+static bool queues_may_diverge(const struct round_topic *topic, int32_t index)
+{
+    int64_t our_end = topic->at[ROUND_OURS][index];
+    int64_t end = topic->at[ROUND_END][index];
+    int32_t their_epoch = topic->source->partitions[index].leader_epoch;
+    int32_t our_epoch =
+        topic->copy != NULL && index < topic->copy->partitions_count
+            ? topic->copy->facts[index].epoch
+            : -1;
+
+    return end >= 0 && (end < our_end || (end > our_end && our_epoch >= 0 &&
+                                          their_epoch > our_epoch));
+}
+
 static void queues_copy_partition(
     struct round *round, const struct round_topic *topic,
     const struct describe_share_group_offsets_response_partition *in,
@@ -84,7 +100,7 @@ static void queues_copy_partition(
         it->is_own = true;
         return;
     }
-    if (our_end < 0 || (end >= 0 && end < our_end)) { /* it may have diverged */
+    if (our_end < 0 || queues_may_diverge(topic, in->partition_index)) {
         it->is_behind = true;
         return;
     }
@@ -134,7 +150,7 @@ queues_copy_topic(struct round *round, struct round_queue *queue,
     if (round->is_tidemark && !round->has_ranges) {
         ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "no_ranges",
                    .text = "the source gives only the start of each queue, so "
-                           "finished jobs behind an open one would run again",
+                           "jobs after the oldest open one would all run again",
                    .remedy = "upgrade the source");
     }
     round_note_standing(round, topic, &it);
@@ -166,6 +182,32 @@ static enum err queues_store(struct round *round,
                                          : err;
 }
 
+static void queues_note_lack(struct round *round, struct str name,
+                             const char *remedy)
+{
+    round_note_lack(round, STR_NULL,
+                    arena_printf(&round->arena,
+                                 "the progress of the queue \"%.*s\", which "
+                                 "would begin at its `start`",
+                                 STR_ARG(name)),
+                    remedy);
+}
+
+/* The records and other groups are still copied if a queue cannot be read. */
+static void queues_fail_to_read(struct round *round, struct str name,
+                                enum err err)
+{
+    if (err == ERR_UNSUPPORTED || err == ERR_GROUP_AUTHORIZATION_FAILED) {
+        queues_note_lack(
+            round, name,
+            err == ERR_UNSUPPORTED
+                ? "upgrade the source, or declare start = \"earliest\""
+                : "allow the mirror's login to describe it");
+    } else {
+        round_fail_group(round, NULL, name, "read the source's", err);
+    }
+}
+
 static void
 queues_copy(struct round *round, struct round_queue *queue,
             const struct describe_share_group_offsets_response_group *ours)
@@ -173,8 +215,7 @@ queues_copy(struct round *round, struct round_queue *queue,
     struct str name = queue->theirs->group_id;
     enum err err = client_error(ours->error_code);
 
-    round_fail_group(round, NULL, name, "read the source's",
-                     client_error(queue->theirs->error_code));
+    queues_fail_to_read(round, name, client_error(queue->theirs->error_code));
     for (int32_t t = 0; t < ours->topics_count; t++) {
         const struct describe_share_group_offsets_response_topic *topic =
             &ours->topics[t];
@@ -212,13 +253,8 @@ queues_choose(struct round *round, const struct list_groups_response *listed,
             continue;
         }
         if (!mirror_matches(round->mirror->groups, one->group_id)) {
-            round_note_lack(
-                round, STR_NULL,
-                arena_printf(&round->arena,
-                             "the progress of the queue \"%.*s\", which "
-                             "would begin at its `start`",
-                             STR_ARG(one->group_id)),
-                "add it to the mirror's `groups`");
+            queues_note_lack(round, one->group_id,
+                             "add it to the mirror's `groups`");
             continue;
         }
         *ARRAY_PUSH_LEAN(&round->arena, request.groups, request.groups_count) =
@@ -247,11 +283,13 @@ void round_copy_queues(struct round *round, int32_t node,
         struct str name = request.groups->group_id;
 
         err = queues_ask(round, round->source, node, &request, &theirs);
-        round_fail_group(round, NULL, name, "read the source's", err);
-        err =
-            err ? err
-                : queues_ask(round, round->local, CLIENT_ANY, &request, &ours);
-        round_fail_group(round, NULL, name, "store the", err);
+        for (int32_t i = 0; err && i < request.groups_count; i++) {
+            queues_fail_to_read(round, request.groups[i].group_id, err);
+        }
+        if (!err) {
+            err = queues_ask(round, round->local, CLIENT_ANY, &request, &ours);
+            round_fail_group(round, NULL, name, "store the", err);
+        }
     }
     for (int32_t i = 0; !err && i < ours.groups_count; i++) {
         (void)map_put(&here, ours.groups[i].group_id, &ours.groups[i]);

@@ -14,7 +14,8 @@
 #include <inttypes.h>
 
 enum {
-    RESUME_ROUND_MS = 5000,   /* then the next round goes on */
+    RESUME_ROUND_MS = 500,    /* then the next round goes on */
+    RESUME_COMMAND_MS = 5000, /* the same for `mirror resume` */
     RESUME_AGAIN_MS = 600000, /* for a source that looks unchanged */
     RESUME_FETCH_BYTES = 1 << 20,
     RESUME_EMPTY_ANSWERS_MAX = 5, /* a quota empties some */
@@ -101,6 +102,10 @@ static enum err resume_compare_partition(struct resume *r, int32_t p)
         err = why_set(&r->why, ERR_INVALID,
                       "it ends before offset %" PRId64 ", where the copy ends",
                       end);
+    } else if (sides[0].count == 0 && r->theirs.first[p] < end &&
+               !r->round->is_resume) {
+        err = why_set(&r->why, ERR_INVALID,
+                      "the copy has no record left to compare");
     }
     err = err ? err : resume_read(r, &r->ours, p, &sides[0]);
     err = err ? err : resume_read(r, &r->theirs, p, &sides[1]);
@@ -123,8 +128,10 @@ static enum err resume_look(struct resume *r)
 
     if (source == NULL || !round_sort_partitions(source) ||
         source->partitions_count < r->copy->partitions_count) {
-        return why_set(&r->why, ERR_INVALID,
-                       MIRROR_REPLACED ": it lacks the topic or a partition");
+        return why_set(
+            &r->why, ERR_INVALID,
+            MIRROR_REPLACED
+            ": it shows the mirror no such topic, or fewer partitions");
     }
     if (!uuid_is_zero(source_id) && !uuid_eq(source_id, source->topic_id)) {
         return why_set(&r->why, ERR_INVALID, MIRROR_ANEW);
@@ -187,6 +194,17 @@ static enum err resume_store(struct resume *r)
     return err ? ERR_BUSY : ERR_NONE;
 }
 
+static void resume_tell(struct round *round, struct str topic, enum err err,
+                        const char *reason)
+{
+    JSON_ADD(&round->resumed,
+             JSON_OBJECT(NULL, JSON_TEXT("topic", topic),
+                         JSON_WORD("result", !err                 ? "resumed"
+                                             : err == ERR_INVALID ? "stopped"
+                                                                  : "unknown"),
+                         JSON_WORD("reason", err ? reason : NULL)));
+}
+
 static void resume_topic(struct round *round, const struct mirror_topic *copy,
                          const struct metadata_response_topic *source)
 {
@@ -215,12 +233,7 @@ static void resume_topic(struct round *round, const struct mirror_topic *copy,
         r.why = why;
         err = ERR_BUSY;
     }
-    JSON_ADD(&round->resumed,
-             JSON_OBJECT(NULL, JSON_TEXT("topic", copy->name),
-                         JSON_WORD("result", !err                 ? "resumed"
-                                             : err == ERR_INVALID ? "stopped"
-                                                                  : "unknown"),
-                         JSON_WORD("reason", err ? r.why.text : NULL)));
+    resume_tell(round, copy->name, err, r.why.text);
     arena_reset(&r.arena);
 }
 
@@ -245,29 +258,43 @@ static bool resume_is_wanted(const struct round *round,
             resume_has_words(copy->config.reason, MIRROR_ANEW));
 }
 
-/* The copies that wait come first, because they hold up the whole mirror. */
+/* The copies that wait come first, because they hold up the whole mirror. If
+ * the time ends, the next round begins with the topic that was left out. */
 static void resume_all(struct round *round)
 {
     const struct mirror_listing *listing = &round->listing;
-    int64_t deadline_ms = client_now_ms() + RESUME_ROUND_MS;
+    int64_t deadline_ms =
+        client_now_ms() +
+        (round->is_resume ? RESUME_COMMAND_MS : RESUME_ROUND_MS);
+    size_t first = round->compared_next;
     struct map sources = {0};
+    bool is_late = false;
 
     for (size_t i = 0; i < 2 * listing->topics_count; i++) {
-        const struct mirror_topic *copy =
-            &listing->topics[i % listing->topics_count];
+        size_t at = (first + i) % listing->topics_count;
+        const struct mirror_topic *copy = &listing->topics[at];
 
-        if ((copy->config.state == MIRROR_COPYING) ==
-                (i < listing->topics_count) &&
-            resume_is_wanted(round, copy) &&
-            mirror_chooses(round->mirror, copy->name) &&
-            client_now_ms() < deadline_ms) {
-            for (int32_t t = (int32_t)map_count(&sources);
-                 t < round->metadata.topics_count; t++) {
-                (void)map_put(&sources, round->metadata.topics[t].name,
-                              &round->metadata.topics[t]);
-            }
-            resume_topic(round, copy, map_find(&sources, copy->name));
+        if ((copy->config.state == MIRROR_COPYING) !=
+                (i < listing->topics_count) ||
+            !resume_is_wanted(round, copy) ||
+            !mirror_chooses(round->mirror, copy->name)) {
+            continue;
         }
+        if (!is_late && client_now_ms() >= deadline_ms) {
+            is_late = true;
+            round->compared_next = at;
+        }
+        if (is_late) {
+            resume_tell(round, copy->name, ERR_BUSY,
+                        "other topics took the time, so run the command again");
+            continue;
+        }
+        for (int32_t t = (int32_t)map_count(&sources);
+             t < round->metadata.topics_count; t++) {
+            (void)map_put(&sources, round->metadata.topics[t].name,
+                          &round->metadata.topics[t]);
+        }
+        resume_topic(round, copy, map_find(&sources, copy->name));
     }
     map_fini(&sources);
 }

@@ -121,8 +121,7 @@ static void schema_copy_warn_of_conflicts(const struct schema_diff *diff,
                          diff->wrong_id)
                 .ptr,
             "an id never changes its meaning, so copy into an empty cluster, "
-            "or "
-            "accept that by promoting with --force");
+            "or accept that by promoting with --force");
     }
     if (v != NULL) {
         schema_copy_warn(
@@ -241,12 +240,13 @@ static enum err schema_copy_all(const struct mirror *mirror,
         bool is_read = !schema_copy_read_index(local, &schemas.local,
                                                &has_changed, &(struct why){""});
 
-        schema_copy_warn(
-            MIRROR_UNSAFE, "schemas_refused",
-            arena_printf(&schemas.arena,
-                         "schemas of the source are missing: %s", why->text)
-                .ptr,
-            "correct that, or accept it by promoting with --force");
+        schema_copy_warn(MIRROR_UNSAFE, "schemas_refused",
+                         arena_printf(&schemas.arena,
+                                      "schemas of the source are missing: %s",
+                                      why->text)
+                             .ptr,
+                         "correct that in this cluster, or accept it by "
+                         "promoting with --force");
         return is_read ? ERR_NONE : err;
     }
     return err;

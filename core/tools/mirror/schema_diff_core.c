@@ -5,12 +5,25 @@
 #include "metadata/model/mirror_core.h"
 #include "metadata/state/schema_ids_core.h"
 
-enum { DIFF_ROWS_MAX = 1000 }; /* of one kind in a step */
+enum {
+    DIFF_ROWS_MAX = 1000, /* of one kind in a step */
+    /* Mirrors in both directions skip after each new schema, so only the first
+     * skip may be large. */
+    DIFF_ID_GAP = 10000,
+};
+
+enum diff_owner {
+    DIFF_COPIED_TOPIC, /* the subject is its TOPIC-key or TOPIC-value */
+    DIFF_OTHER_TOPIC,
+    DIFF_NO_TOPIC,
+};
 
 struct diffing {
     const struct schema_diff_input *in;
     struct arena *arena;
     struct schema_diff out;
+    struct str *references; /* of the source's schemas that have some */
+    int32_t references_count;
 };
 
 #define DIFF_PUSH(d, list)                                                     \
@@ -24,8 +37,8 @@ static const struct registry_schema *diff_find(const struct registry *registry,
                          &(struct registry_schema){.id = id});
 }
 
-/* False for TOPIC-key and TOPIC-value of a topic that is not copied. */
-static bool diff_concerns(const struct diffing *d, struct str subject)
+static enum diff_owner diff_owner_of(const struct diffing *d,
+                                     struct str subject)
 {
     const char *dash = memrchr(subject.ptr, '-', subject.len);
     struct str topic =
@@ -33,10 +46,14 @@ static bool diff_concerns(const struct diffing *d, struct str subject)
     struct str suffix =
         str_sub(subject.ptr + topic.len, subject.len - topic.len);
 
-    return !(str_eq(suffix, STR_LIT("-key")) ||
-             str_eq(suffix, STR_LIT("-value"))) ||
-           (mirror_matches(d->in->topics, topic) &&
-            !mirror_matches(d->in->except, topic));
+    if (!str_eq(suffix, STR_LIT("-key")) &&
+        !str_eq(suffix, STR_LIT("-value"))) {
+        return DIFF_NO_TOPIC;
+    }
+    return mirror_matches(d->in->topics, topic) &&
+                   !mirror_matches(d->in->except, topic)
+               ? DIFF_COPIED_TOPIC
+               : DIFF_OTHER_TOPIC;
 }
 
 static bool diff_concerns_id(const struct diffing *d, int32_t id)
@@ -48,18 +65,44 @@ static bool diff_concerns_id(const struct diffing *d, int32_t id)
 
     while ((use = registry_at(source, REGISTRY_USES, place++)) != NULL &&
            use->schema_id == id) {
-        if (diff_concerns(d, use->subject)) {
+        if (diff_owner_of(d, use->subject) != DIFF_OTHER_TOPIC) {
             return true;
         }
     }
     return false;
 }
 
+static void diff_put_conflict(struct diffing *d, int32_t id, bool warns)
+{
+    const struct schema_diff_input *in = d->in;
+
+    if (d->out.wrong_id == 0 && warns) {
+        d->out.wrong_id = id;
+    }
+    if (!registry_has_conflict(in->local, registry_mirror_key(in->mirror),
+                               id)) {
+        *DIFF_PUSH(d, change.conflicts) =
+            (struct command_change_registry_conflict){id, in->mirror};
+    }
+}
+
+/* Keeps the next local ids above those that the source gives out. */
+static void diff_skip_ids(struct diffing *d, int32_t highest)
+{
+    int32_t last_id = d->in->local == NULL ? 0 : d->in->local->last_id;
+    int32_t from = MAX(highest, last_id);
+    int32_t gap = DIFF_ID_GAP + (int32_t)(d->in->random % DIFF_ID_GAP);
+
+    if (last_id < STATE_SCHEMA_ID_GAP) {
+        d->out.change.last_id = schema_ids_beyond(from, d->in->random);
+    } else if (last_id < INT32_MAX && last_id - highest < DIFF_ID_GAP / 2) {
+        d->out.change.last_id = MIN(from, INT32_MAX - gap) + gap;
+    }
+}
+
 static void diff_schemas(struct diffing *d)
 {
     const struct schema_diff_input *in = d->in;
-    uint64_t key = registry_mirror_key(in->mirror);
-    int32_t last_id = in->local == NULL ? 0 : in->local->last_id;
     const struct registry_schema *theirs;
     int32_t highest = 0;
 
@@ -68,36 +111,71 @@ static void diff_schemas(struct diffing *d)
         const struct registry_schema *ours = diff_find(in->local, theirs->id);
 
         highest = theirs->id;
-        if (ours == NULL && d->out.missing_count < DIFF_ROWS_MAX) {
+        if (theirs->references.len > strlen("[]")) {
+            *ARRAY_PUSH_LEAN(d->arena, d->references, d->references_count) =
+                theirs->references;
+        }
+        if (ours != NULL && !str_eq(ours->fingerprint, theirs->fingerprint)) {
+            diff_put_conflict(d, theirs->id, diff_concerns_id(d, theirs->id));
+        } else if ((ours == NULL ||
+                    (str_is_null(ours->text) && !str_is_null(theirs->text))) &&
+                   d->out.missing_count < DIFF_ROWS_MAX) {
             *DIFF_PUSH(d, missing) = theirs->id;
         }
-        if (ours == NULL || str_eq(ours->fingerprint, theirs->fingerprint)) {
-            continue;
-        }
-        if (d->out.wrong_id == 0 && diff_concerns_id(d, theirs->id)) {
-            d->out.wrong_id = theirs->id;
-        }
-        if (!registry_has_conflict(in->local, key, theirs->id)) {
-            *DIFF_PUSH(d, change.conflicts) =
-                (struct command_change_registry_conflict){theirs->id,
-                                                          in->mirror};
-        }
     }
-    if (last_id < INT32_MAX && last_id - highest < STATE_SCHEMA_ID_GAP / 2) {
-        d->out.change.last_id =
-            schema_ids_beyond(MAX(highest, last_id), in->random);
+    diff_skip_ids(d, highest);
+}
+
+/* If the source is a standby too, its copies may use an id in another sense
+ * than its registry does. */
+static void diff_conflicts(struct diffing *d)
+{
+    const struct registry_conflict *conflict;
+
+    for (int32_t i = 0;
+         (conflict = registry_at(d->in->source, REGISTRY_CONFLICTS, i)); i++) {
+        const struct registry_schema *theirs =
+            diff_find(d->in->source, conflict->id);
+        const struct registry_schema *ours =
+            diff_find(d->in->local, conflict->id);
+
+        if (ours == NULL || theirs == NULL ||
+            str_eq(ours->fingerprint, theirs->fingerprint)) {
+            diff_put_conflict(d, conflict->id, true);
+        }
     }
 }
 
-static bool diff_source_has(const struct diffing *d, int32_t local_id)
+/* The source's nth version of the subject, from 0; NULL behind the last one. */
+static const struct registry_version *
+diff_their_version(const struct diffing *d, struct str subject, int32_t n)
 {
-    const struct registry_schema key = {
-        .fingerprint = diff_find(d->in->local, local_id)->fingerprint};
-    const struct registry_schema *found =
-        registry_at(d->in->source, REGISTRY_FINGERPRINTS,
-                    registry_seek(d->in->source, REGISTRY_FINGERPRINTS, &key));
+    const struct registry *source = d->in->source;
+    const struct registry_version *v = registry_at(
+        source, REGISTRY_VERSIONS,
+        registry_seek(source, REGISTRY_VERSIONS,
+                      &(struct registry_version){.subject = subject}) +
+            n);
 
-    return found != NULL && str_eq(found->fingerprint, key.fingerprint);
+    return v != NULL && str_eq(v->subject, subject) ? v : NULL;
+}
+
+/* Whether the source has the schema of our version in the same subject. Both
+ * clusters have then registered it from one file. */
+static bool diff_source_has(const struct diffing *d,
+                            const struct registry_version *ours)
+{
+    struct str fingerprint =
+        diff_find(d->in->local, ours->schema_id)->fingerprint;
+    const struct registry_version *v;
+
+    for (int32_t n = 0; (v = diff_their_version(d, ours->subject, n)); n++) {
+        if (str_eq(diff_find(d->in->source, v->schema_id)->fingerprint,
+                   fingerprint)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Whether both sides have the same schema under this id, and ours is live. */
@@ -120,29 +198,92 @@ static void diff_put_version(struct diffing *d,
     }
 }
 
-/* A local version gives way if the source has its schema too: both clusters
- * have then registered it from one file. */
+/* Whether the source's version replaces ours, which has another id. For one
+ * schema with two ids, mirrors must agree on one, or they would take turns. */
+static bool diff_replaces(const struct diffing *d,
+                          const struct registry_version *theirs,
+                          const struct registry_version *ours)
+{
+    if (!str_eq(diff_find(d->in->local, ours->schema_id)->fingerprint,
+                diff_find(d->in->source, theirs->schema_id)->fingerprint)) {
+        return true;
+    }
+    return theirs->schema_id < ours->schema_id ||
+           (ours->schema_id > STATE_SCHEMA_ID_GAP &&
+            diff_find(d->in->source, ours->schema_id) == NULL &&
+            diff_owner_of(d, ours->subject) == DIFF_COPIED_TOPIC);
+}
+
+static bool diff_is_referenced(const struct diffing *d, struct str subject)
+{
+    for (int32_t i = 0; i < d->references_count; i++) {
+        if (memmem(d->references[i].ptr, d->references[i].len, subject.ptr,
+                   subject.len)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The source's first version of the subject that is another schema here. */
+static const struct registry_version *diff_find_clash(const struct diffing *d,
+                                                      struct str subject)
+{
+    const struct registry_version *v;
+
+    for (int32_t n = 0; (v = diff_their_version(d, subject, n)); n++) {
+        const struct registry_version *ours =
+            registry_find(d->in->local, REGISTRY_VERSIONS, v);
+
+        if (ours != NULL &&
+            !(ours->schema_id == v->schema_id &&
+              diff_is_copied(d, v->schema_id)) &&
+            !diff_source_has(d, ours)) {
+            return v;
+        }
+    }
+    return NULL;
+}
+
+/* Whether the subject here gets the source's versions and levels. It must not
+ * if it may be an unrelated one of the same name. */
+static bool diff_follows(struct diffing *d, struct str subject)
+{
+    enum diff_owner owner = diff_owner_of(d, subject);
+    const struct registry_version *clash;
+
+    if (owner == DIFF_OTHER_TOPIC && !diff_is_referenced(d, subject)) {
+        return false;
+    }
+    clash = diff_find_clash(d, subject);
+    if (d->out.wrong_version == NULL) {
+        d->out.wrong_version = clash;
+    }
+    return clash == NULL || owner == DIFF_COPIED_TOPIC;
+}
+
 static void diff_versions(struct diffing *d)
 {
     const struct schema_diff_input *in = d->in;
     const struct registry_version *v;
+    struct str subject = STR_NULL;
+    bool follows = false;
 
     for (int32_t i = 0; (v = registry_at(in->source, REGISTRY_VERSIONS, i));
          i++) {
         const struct registry_version *ours =
             registry_find(in->local, REGISTRY_VERSIONS, v);
 
-        if (!diff_is_copied(d, v->schema_id)) {
-            continue;
+        if (i == 0 || !str_eq(v->subject, subject)) {
+            subject = v->subject;
+            follows = diff_follows(d, subject);
         }
-        if (ours == NULL || (ours->schema_id == v->schema_id
-                                 ? v->is_deleted && !ours->is_deleted
-                                 : diff_source_has(d, ours->schema_id))) {
+        if (follows && diff_is_copied(d, v->schema_id) &&
+            (ours == NULL ||
+             (ours->schema_id == v->schema_id
+                  ? v->is_deleted && !ours->is_deleted
+                  : diff_source_has(d, ours) && diff_replaces(d, v, ours)))) {
             diff_put_version(d, v, v->is_deleted);
-        } else if (ours->schema_id != v->schema_id &&
-                   d->out.wrong_version == NULL &&
-                   diff_concerns(d, v->subject)) {
-            d->out.wrong_version = v;
         }
     }
     /* The source has deleted these permanently. Copied records may need them.
@@ -157,29 +298,13 @@ static void diff_versions(struct diffing *d)
     }
 }
 
-/* Whether the first version of the subject is the same on both sides. */
-static bool diff_is_shared(const struct diffing *d, struct str subject)
+static struct str diff_choose(struct str ours, struct str theirs, bool replaces)
 {
-    const struct registry *source = d->in->source;
-    const struct registry_version *first = registry_at(
-        source, REGISTRY_VERSIONS,
-        registry_seek(source, REGISTRY_VERSIONS,
-                      &(struct registry_version){.subject = subject}));
-    const struct registry_version *ours =
-        first == NULL || !str_eq(first->subject, subject)
-            ? NULL
-            : registry_find(d->in->local, REGISTRY_VERSIONS, first);
-
-    return ours != NULL && ours->schema_id == first->schema_id &&
-           diff_is_copied(d, first->schema_id);
+    return theirs.len > 0 && (replaces || ours.len == 0) ? theirs : ours;
 }
 
-static struct str diff_choose(struct str ours, struct str theirs, bool follows)
-{
-    return theirs.len > 0 && (follows || ours.len == 0) ? theirs : ours;
-}
-
-/* The mode stays, because READONLY or IMPORT is a state of one cluster. */
+/* A level that is set here changes only for a copied topic, because other
+ * subjects may have several sources. The mode is a state of one cluster. */
 static void diff_subjects(struct diffing *d)
 {
     const struct registry_subject *theirs;
@@ -192,16 +317,17 @@ static void diff_subjects(struct diffing *d)
             registry_find(d->in->local, REGISTRY_SUBJECTS, theirs);
         struct registry_subject ours =
             found != NULL ? *found : (struct registry_subject){0};
-        bool follows = diff_is_shared(d, theirs->name);
+        bool replaces = diff_owner_of(d, theirs->name) == DIFF_COPIED_TOPIC;
         struct command_change_registry_subject row = {
             theirs->name,
-            diff_choose(ours.compatibility, theirs->compatibility, follows),
+            diff_choose(ours.compatibility, theirs->compatibility, replaces),
             ours.mode,
             .normalize =
-                diff_choose(ours.normalize, theirs->normalize, follows)};
+                diff_choose(ours.normalize, theirs->normalize, replaces)};
 
-        if (found == NULL || !str_eq(row.compatibility, ours.compatibility) ||
-            !str_eq(row.normalize, ours.normalize)) {
+        if ((found == NULL || !str_eq(row.compatibility, ours.compatibility) ||
+             !str_eq(row.normalize, ours.normalize)) &&
+            diff_follows(d, theirs->name)) {
             *DIFF_PUSH(d, change.subjects) = row;
         }
     }
@@ -210,11 +336,12 @@ static void diff_subjects(struct diffing *d)
 struct schema_diff schema_diff_next(const struct schema_diff_input *input,
                                     struct arena *arena)
 {
-    struct diffing d = {
-        input, arena, {.change.revision = registry_revision(input->local)}};
+    struct diffing d = {input, arena,
+                        .out.change.revision = registry_revision(input->local)};
     const struct command_change_registry *change = &d.out.change;
 
     diff_schemas(&d);
+    diff_conflicts(&d);
     if (d.out.missing_count == 0) {
         diff_versions(&d);
         diff_subjects(&d);

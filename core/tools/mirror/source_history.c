@@ -67,10 +67,10 @@ history_judge_epoch(struct source_reader *reader, struct copied_partition *p,
         copier_stop(reader->copier, p, &why);
     } else if (!err && in->end_offset >= 0 && in->end_offset < p->convert.end) {
         (void)why_set(&why, ERR_INVALID,
-                      MIRROR_REPLACED ": its leader epoch %d ends at offset "
-                                      "%" PRId64
-                                      ", and in the copy at %" PRId64,
-                      p->stored.epoch, in->end_offset, p->convert.end);
+                      MIRROR_REPLACED ": its leader epoch %d shows that it has "
+                                      "lost the copy's offsets %" PRId64
+                                      " to %" PRId64,
+                      p->stored.epoch, in->end_offset, p->convert.end - 1);
         copier_stop(reader->copier, p, &why);
     }
 }

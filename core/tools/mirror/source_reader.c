@@ -328,30 +328,36 @@ source_explain_silence(struct source_reader *reader, bool is_throttled)
  * at once (KAFKA-9677). */
 static void source_adapt(struct source_reader *reader, bool is_throttled)
 {
-    bool has_batches = false;
+    size_t bytes = 0;
+    bool has_batches;
     bool is_owed = false;
 
     for (size_t i = 0; i < reader->count; i++) {
-        has_batches |= reader->partitions[i]->batches.len > 0;
+        bytes += reader->partitions[i]->batches.len;
         is_owed |= source_owes_records(reader->partitions[i]);
     }
+    has_batches = bytes > 0;
+    reader->has_had_batches |= has_batches;
     if (is_throttled && !has_batches) {
         reader->bytes_max = MAX(reader->bytes_max / 2, SOURCE_BYTES_MIN);
     } else if (!is_throttled && has_batches) {
         reader->bytes_max =
             MIN(reader->bytes_max + reader->bytes_max / 16, SOURCE_BYTES_MAX);
     }
-    if (is_owed && !is_throttled) {
+    /* A full answer has no room for some partitions. */
+    if (is_owed && !is_throttled && bytes < (size_t)reader->bytes_max / 2) {
         reader->wait_ms = MIN(reader->wait_ms * 2, SOURCE_WAIT_MS_MAX);
     } else if (!is_owed && !has_batches) {
         reader->wait_ms = SOURCE_WAIT_MS;
     }
+    /* A working quota empties many answers, so only a long stall counts. */
     reader->empty_answers =
-        is_owed && !has_batches ? MIN(reader->empty_answers + 1, 2) : 0;
+        is_owed && !has_batches && !(is_throttled && reader->has_had_batches)
+            ? MIN(reader->empty_answers + 1, 2)
+            : 0;
     for (size_t i = 0; reader->empty_answers > 0 && i < reader->count; i++) {
         struct copied_partition *p = reader->partitions[i];
 
-        /* A quota empties single answers all the time. */
         if (source_owes_records(p) && !p->is_stuck &&
             (reader->empty_answers > 1 || p->source_end < 0)) {
             copier_note(reader->copier, p,

@@ -9,10 +9,15 @@
 #include "tools/client/client_topic.h"
 #include "tools/client/fetch_once.h"
 #include "tools/client/place.h"
+#include "wire/marker.h"
 
 #include <inttypes.h>
 
-enum { FORCED_RETRY_MS = 100 };
+enum {
+    FORCED_RETRY_MS = 100,
+    FORCED_FETCH_BYTES = 4 << 20,
+    FORCED_FETCHES_MAX = 64, /* then all other offsets count as repeated */
+};
 
 struct forced_ends {
     struct metadata_response_topic *topic;
@@ -21,7 +26,7 @@ struct forced_ends {
 };
 
 struct forced_difference {
-    int64_t repeated; /* offsets, so at most as many records */
+    int64_t repeated; /* at most so many records */
     int64_t lacking;  /* at least so many offsets */
     bool is_unknown;
 };
@@ -65,22 +70,38 @@ static enum err forced_find_ends(struct worker *worker, struct str name,
                              &ends->committed);
 }
 
-/* A mark lies behind the first record of the pipeline's last batch. */
-static enum err forced_find_batch_end(struct worker *worker,
+/* Adds the records of transactions behind the mark, so not those of plain
+ * producers. A mark lies behind the first record of the pipeline's last batch.
+ */
+static enum err forced_count_repeated(struct worker *worker,
                                       const struct forced_ends *ends, int32_t p,
-                                      int64_t *mark)
+                                      int64_t mark,
+                                      struct forced_difference *out)
 {
     struct fetch_once fetch = {ends->topic->partitions[p].leader_id,
-                               ends->topic->name, p, *mark - 1, .max_bytes = 1};
-    struct arena arena = {0};
-    struct batch_header h;
-    enum err err = fetch_once(worker->client, &fetch, &arena, &worker->why);
+                               ends->topic->name, p, MAX(mark, ends->first[p]),
+                               .max_bytes = FORCED_FETCH_BYTES};
+    int64_t end = ends->committed[p];
+    enum err err = ERR_NONE;
 
-    if (!err && !batch_header_parse(fetch.batches.ptr, fetch.batches.len, &h) &&
-        h.base_offset < *mark) {
-        *mark = batch_last_offset(&h) + 1;
+    for (int fetches = 0;
+         !err && fetch.offset < end && fetches < FORCED_FETCHES_MAX;
+         fetches++) {
+        struct arena arena = {0};
+        struct batch_header h;
+
+        err = fetch_once(worker->client, &fetch, &arena, &worker->why);
+        for (struct str at = fetch.batches;
+             !err && fetch.offset < end && !batch_parse(at.ptr, at.len, &h);
+             at = str_sub(at.ptr + h.bytes, at.len - (size_t)h.bytes)) {
+            if (h.base_offset >= mark && batch_is_transactional_data(&h)) {
+                out->repeated += h.record_count;
+            }
+            fetch.offset = batch_last_offset(&h) + 1;
+        }
+        arena_reset(&arena);
     }
-    arena_reset(&arena);
+    out->repeated += MAX(end - fetch.offset, 0);
     return err;
 }
 
@@ -101,10 +122,7 @@ static enum err forced_compare(struct worker_output *output,
             out->is_unknown |= end > ends.first[p];
             continue;
         }
-        if (mark > ends.first[p] && mark < end) {
-            err = forced_find_batch_end(output->worker, &ends, p, &mark);
-        }
-        out->repeated += MAX(end - MAX(mark, ends.first[p]), 0);
+        err = forced_count_repeated(output->worker, &ends, p, mark, out);
         out->lacking += MAX(mark - end, 0);
     }
     return err;
@@ -127,21 +145,25 @@ static struct str forced_describe(struct str text, struct str topic,
     return d.lacking == 0
                ? text
                : arena_printf(arena,
-                              "%s, \"%s\" will lack the records of %" PRId64
-                              " or more offsets",
-                              text.ptr, topic.ptr, d.lacking);
+                              "%s, \"%s\" will lack the output that was not "
+                              "copied (at least %" PRId64 " offset%s)",
+                              text.ptr, topic.ptr, d.lacking,
+                              d.lacking == 1 ? "" : "s");
 }
 
 enum err worker_check_forced(struct worker *worker)
 {
     const struct history *history = &worker->history;
     bool has_checkpoint = history_last(history) != NULL;
+    bool continues = has_checkpoint;
     struct str text = STR_LIT("");
     enum err err = ERR_NONE;
 
-    /* It has run here, or starts anew. */
+    for (int32_t i = 0; i < worker->source.partition_count; i++) {
+        continues |= worker->committed[i].mark.offset >= 0;
+    }
     if (history->stored != NULL ||
-        (!has_checkpoint && worker->committed[0].mark.offset < 0)) {
+        !continues) { /* it has run here, or starts anew */
         return ERR_NONE;
     }
     for (struct worker_output *at = worker->outputs;

@@ -154,15 +154,15 @@ server_remove_config(struct describe_configs_response_result *result,
         .name = str_of(name), .config_source = CONFIGS_SOURCE_DEFAULT};
 }
 
-/* Kafka before 4.0 has one limit for timestamps in both directions. It applies
- * where the newer config of a direction is missing or has no limit (KIP-937).
- * Returns the configs with only the newer two. */
+/* Returns the configs with only the two newer limits of timestamps. */
 static struct describe_configs_response_result
 server_split_timestamp_limit(struct describe_configs_response_result result,
                              struct arena *arena)
 {
     static const char *const names[] = {"message.timestamp.before.max.ms",
                                         "message.timestamp.after.max.ms"};
+    const struct str values[] = {configs_translate(&result, str_of(names[0])),
+                                 configs_translate(&result, str_of(names[1]))};
     struct describe_configs_response_resource old =
         server_remove_config(&result, "message.timestamp.difference.max.ms");
     size_t count = (size_t)result.configs_count;
@@ -176,10 +176,9 @@ server_split_timestamp_limit(struct describe_configs_response_result result,
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         struct describe_configs_response_resource limit =
             server_remove_config(&result, names[i]);
-        int64_t ms;
 
-        if (!str_to_i64(limit.value, &ms) || ms == INT64_MAX) {
-            limit.value = old.value;
+        if (values[i].ptr != limit.value.ptr) {
+            limit.value = values[i];
             limit.config_source = MIN(limit.config_source, old.config_source);
         }
         result.configs[result.configs_count++] = limit;

@@ -38,6 +38,9 @@ static bool export_is_internal(struct export *export, const struct topic *topic,
     } else {
         return false;
     }
+    if (wanted.topic == NULL) { /* the pipeline's source was a copy */
+        return false;
+    }
     usual = internal_topics_describe(&wanted, is_state, &export->arena);
     for (int32_t i = 0; i < usual.configs_count; i++) {
         same += str_eq(topic_find_override(topic, usual.configs[i].name),

@@ -172,6 +172,7 @@ enum err planned_compare(struct planned *out, struct why *why)
         return err;
     }
     input.now_ms = out->look.now_ms;
+    input.lacks_mirrors = plan_look_lacks_mirrors(&out->look);
     out->input = input;
     if (out->look.state.plugins != NULL) {
         /* Brokers that do not answer are left out. */

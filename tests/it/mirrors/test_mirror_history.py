@@ -1,7 +1,10 @@
 """A copy deletes only what was deleted on purpose, and appends only to the
 history that it knows."""
+import os
 import pathlib
 import shutil
+import signal
+import subprocess
 import time
 
 import pytest
@@ -85,10 +88,15 @@ def test_a_source_on_an_empty_folder_only_makes_the_mirror_wait(
     source = source_with(tmp_path, start_broker)
     put(source, "a")
     copy = copy_of(source, tmp_path, start_broker)
+    copy.run("mirror", "resume", "old")
     (tmp_path / "other").mkdir()
     swap(source, tmp_path / "other")
     for topic in "t", "stray":
         source.run("topic", "create", topic, "--partitions", 1)
+    copy.mirrored("t", "`tidemark mirror resume old`", state="waiting")
+    worker = int(subprocess.check_output(["pgrep", "-P", copy.broker.pid()]))
+    os.kill(worker, signal.SIGKILL)  # its successor must not resume
+    copy.run("mirror", "promote", "old", "--dry-run", code=1)
     copy.mirrored("t", "`tidemark mirror resume old`", state="waiting")
     swap(source, tmp_path / "other")
     put(source, "b")
@@ -183,7 +191,7 @@ def test_a_copy_that_compaction_has_overtaken_goes_on_but_needs_force(
     assert "delete.retention.ms" in copy.run("doctor", code=1)
     assert "t: unsafe: " in copy.run("mirror", "promote", "old", "--yes",
                                      code=1)
-    assert "deleted keys" in copy.run("mirror", "promote", "old", "--force",
+    assert "may still hold" in copy.run("mirror", "promote", "old", "--force",
                                       "--yes")
 
 

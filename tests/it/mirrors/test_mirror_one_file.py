@@ -207,9 +207,9 @@ def test_a_new_pipeline_waits_for_the_answer_of_the_source(
 
 
 @pytest.mark.parametrize("behind,says,outputs", [
-    (None, "is running", [1, 2, 3]),
-    ("p.state", '"out" will get up to 2 records again', [1, 2, 2, 3]),
-    ("out", '"out" will lack the records of', [1, 3])])
+    (None, "is running", [1, 2, 9, 3]),
+    ("p.state", '"out" will get up to 1 record again', [1, 2, 2, 3]),
+    ("out", '"out" will lack the output', [1, 3])])
 def test_after_force_a_pipeline_goes_on_or_names_the_difference(
         tmp_path, start_broker, behind, says, outputs):
     main = site_with(tmp_path / "main", start_broker, SUMS)
@@ -226,6 +226,9 @@ def test_after_force_a_pipeline_goes_on_or_names_the_difference(
                 main.bootstrap, more=f'except = {{ "{behind}" }}'))
             standby.mirrored(behind, "paused")
             topics.remove(behind)
+    if behind is None:
+        main.send("out", "9")  # it is not the pipeline's
+        await_same(main.bootstrap, standby.bootstrap, "out")
     until(lambda: standby.rows("sql", "select 1 from offsets where offset = 2"))
     main.broker.kill()
     said = standby.run("mirror", "promote", "old", "--force", "--yes")
@@ -250,3 +253,42 @@ def test_a_pipeline_whose_state_was_not_copied_does_not_start(
     assert "mirror all three" in standby.run(
         "mirror", "promote", "old", "--force", "--yes")
     assert len(standby.read("out")) == 10
+
+
+def test_a_changed_mirror_comes_before_a_new_pipeline(tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        setting(main.bootstrap, '"src"'))
+    await_copied(standby, "src")
+    main.broker.stop()
+    wider = SUMS + setting(main.bootstrap)
+    (standby.path / "config.lua").write_text(wider)
+    assert "put `mirrors` in force first" in standby.run(
+        "apply", "--yes", code=1)
+    standby.reload(wider)
+    assert "until the source says" in standby.status(state="waiting")["error"]
+    main.broker.restart()
+    await_copied(standby, "out")
+
+
+def test_apply_gives_no_schema_an_id_before_the_mirror_is_in_force(
+        tmp_path, start_broker):
+    standby = site_with(tmp_path / "standby", start_broker, "")
+    main = site_with(tmp_path / "main", start_broker, "")
+    (standby.path / "config.lua").write_text(
+        'schemas = { a = { schema = [["int"]] } }\n' + setting(main.bootstrap))
+    assert "put `mirrors` in force first" in standby.run(
+        "apply", "--yes", code=1)
+    assert not schema_ids(standby)
+
+
+def test_a_waiting_pipeline_says_that_its_source_is_deleted(
+        tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SUMS + setting(main.bootstrap))
+    await_copied(standby, "src", "out", "p.state")
+    main.broker.stop()
+    standby.run("topic", "delete", "src", "--yes")
+    until(lambda: '"src" does not exist' in str(standby.status()["error"]))
+    assert "pipelines" in standby.run("export")

@@ -72,3 +72,18 @@ def test_a_trim_of_finished_jobs_is_no_loss_here(tmp_path, start_broker):
     assert not standby.rows("sql", "select * from losses")
     assert 'the progress of the queue "mail"' in standby.run(
         "mirror", "promote", "old", "--dry-run")
+
+
+def test_the_jobs_of_an_added_partition_are_not_skipped(tmp_path, start_broker):
+    main = Site(tmp_path / "main", start_broker, JOBS % "latest")
+    with share.Member(main.bootstrap, "mail", "jobs") as worker:
+        assert not worker.fetch()
+    until(lambda: main.rows("sql", "select 1 from offsets"))
+    grown = (JOBS % "latest").replace("partitions = 1", "partitions = 2")
+    main.apply(grown)
+    main.run("produce", "jobs", "--partition", 1, data="a\nb\nc\n")
+    standby = Site(tmp_path / "standby", start_broker,
+                   grown + setting(main.bootstrap))
+    standby.mirrored("jobs", state="copying", lag=0)
+    standby.run("mirror", "promote", "old", "--yes")
+    assert waiting_jobs(standby, 3) == [0, 1, 2]

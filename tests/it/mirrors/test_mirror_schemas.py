@@ -72,7 +72,7 @@ def test_many_large_schemas_and_references_are_copied(tmp_path, start_broker):
         assert standby.rows("sql", query) == main.rows("sql", query)
 
 
-def test_declared_schemas_wait_for_the_source_and_take_its_ids(
+def test_declared_schemas_take_the_ids_of_a_source_that_answers_late(
         tmp_path, start_broker):
     main = Site(tmp_path / "main", start_broker)
     main.run("topic", "create", "t", "--partitions", 1)
@@ -84,10 +84,10 @@ def test_declared_schemas_wait_for_the_source_and_take_its_ids(
     standby = Site(tmp_path / "standby", start_broker,
                    declared + setting(main.bootstrap))
     assert AdminRegistry(standby.data).register("early", CHARGED) > 100_000
-    assert len(versions(standby)) == 1
+    until(lambda: len(versions(standby)) == 3)
     main.broker.restart()
-    until(lambda: len(versions(standby)) == 4)
-    assert all(row in versions(standby) for row in versions(main))
+    until(lambda: all(row in versions(standby) for row in versions(main)))
+    assert len(versions(standby)) == 4
 
 
 def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
@@ -110,12 +110,30 @@ def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
     assert "t: unsafe: schema id 1" in standby.run(
         "mirror", "promote", "old", "--yes", code=1)
 
+    third = Site(tmp_path / "third", start_broker,
+                 setting(standby.bootstrap, '"t"'))
+    third.mirrored("t", "schema id 1", state="copying", lag=0)
+    assert "decoded" not in third.read("t")[0]
+    standby.apply(setting(main.bootstrap) + """
+        topics = { o = { partitions = 1 } }
+        pipelines = { p = { from = "t", to = "o" } }""")
+    assert "decoded" not in standby.read("o", 1)[0]
+
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    assert "two meanings" in standby.run(
+        "produce", "t", "--encode", data='{"charged": 7}', code=1)
+    standby.registry.register("t-value", {**CHARGED, "doc": "again"})
+    standby.run("produce", "t", "--encode", data='{"charged": 7}')
+    assert standby.read("t", 2)[1]["decoded"] == '{"charged":7}'
+
 
 def test_a_conflict_in_a_topic_that_is_not_copied_is_no_problem(
         tmp_path, start_broker):
     main, standby = pair(tmp_path, start_broker)
     main.registry.register("other-value", REFUNDED)
+    main.registry.register("other-value", {**REFUNDED, "doc": "second"})
     standby.registry.register("other-value", CHARGED)
     standby.reload(setting(main.bootstrap, '"t"'))
     assert standby.mirrored("t", state="copying")["problem"] is None
     assert "schema" not in standby.run("mirror", "status")
+    assert len(versions(standby)) == 1
