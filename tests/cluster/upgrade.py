@@ -4,6 +4,7 @@ the same."""
 import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -13,6 +14,7 @@ import clients
 import declaring
 import lanes
 import letters
+import mirror_round
 import power_cuts
 import recovery
 import securing
@@ -20,8 +22,9 @@ import pytest
 import share
 import slow
 from histories import Tally
+from mirrors import PRODUCER_BITS, log_of, setting
 from node import PROGRAM
-from pipelines import Operator
+from pipelines import SUM, Operator
 from proto_files import PROTO3, compile_file, encoded
 from registries import AdminRegistry, record
 from sifting import write_plugins
@@ -37,7 +40,7 @@ from lane_clients import Producing
 from metadata import (LIMIT, commit_until_the_log_is_cut, level, stored_levels,
                       wait_holds)
 from partitioning import producing, write_plugin
-from reports import rows, status
+from reports import get, rows, status
 from retention import trim
 from traffic import ONE_LOOP, Counter, count_busy
 
@@ -807,3 +810,143 @@ def test_a_range_of_decimals_waits_for_the_last_broker(new_cluster, tmp_path):
     Rolling(cluster).restart(cluster[3], PROGRAM)
     until("the level rises", lambda: stored_levels(cluster) == {NEW})
     assert "+ view v" in op.apply(config)
+
+
+MAIN = """topics = { src = { partitions = 1 }, out = { partitions = 1 },
+           jobs = { partitions = 1 } }
+groups = { mail = { queue = { start = "earliest" } } }
+pipelines = { p = { from = "src", to = "out", processor = "sum" } }
+"""
+COPIED = "src", "out", "p.state", "jobs"
+JOBS, FINISHED_JOBS = 100, [0, 1, 3, 4, 9]
+
+
+class Side(Operator):
+    """One broker that begins with the released program."""
+
+    def __init__(self, new_cluster, config):
+        self.cluster = new_cluster(1)
+        self.node = node = self.cluster[1]
+        super().__init__(node.folder, node.data)
+        (self.cluster.plugins / "sum.lua").write_text(SUM)
+        self.cluster.configure(config, peers=[])
+        node.settings |= {"listeners.2.bind": node.network.address(),
+                          "listeners.2.http": "true"}
+        node.program = RELEASED
+        self.connect = node.start().connect
+
+    def upgrade(self):
+        self.node.stop()
+        self.node.program = PROGRAM
+        self.node.start()
+        until("the level rises", lambda: stored_levels(self.cluster) == {NEW})
+
+    def declare(self, config):
+        self.cluster.configure(config, peers=[])
+        self.node.cli("apply", "--yes")
+
+    def mirror_status(self):
+        """What it prints, if it finds no problem."""
+        done = self.node.cli("mirror", "status", status=None)
+        return "" if done.returncode else done.stdout + done.stderr
+
+    def files(self):
+        """The ids of its topics, and the inodes of its segments."""
+        return ({t["Name"]: t["TopicId"]
+                 for t in self.node.metadata(*COPIED)["Topics"]},
+                {path: path.stat().st_ino for topic in COPIED
+                 for path in self.data.glob(f"log/{topic}-0*/*.log")})
+
+    def served_jobs(self):
+        return float(re.search(
+            r'^tidemark_topic_sent_records_total{topic="jobs".*} (.*)',
+            get(self.node, "/metrics")[1], re.M)[1])
+
+    def wait_copy_of(self, main):
+        for topic in COPIED:
+            until(f"{topic} is copied", lambda t=topic: (
+                found := log_of(self.node.bootstrap, t)) and found == log_of(
+                    main.node.bootstrap, t, bits=PRODUCER_BITS))
+        until("the group's offset is copied", lambda: mirror_round.stored(
+            self, "g", "jobs")[0] == mirror_round.stored(main, "g", "jobs")[0])
+        until("the status is clean", self.mirror_status)
+
+
+def released_pair(new_cluster):
+    """A main cluster with work of each kind, and its standby."""
+    main = Side(new_cluster, MAIN)
+    AdminRegistry(main.data).register("other-value", record(n="int"))
+    for number in range(JOBS):
+        main.cluster.produce("jobs", [b"%d" % number])
+    with share.Member(main.node.bootstrap, "mail", "jobs") as worker:
+        jobs = worker.take(10)
+        worker.acknowledge([jobs[i] for i in FINISHED_JOBS])
+    mirror_round.commit(main, "g", "jobs", 7)
+    main.send_ones(10)
+    main.check_sums(10)
+    standby = Side(new_cluster, setting(main.node.bootstrap))
+    standby.wait_copy_of(main)
+    return main, standby
+
+
+def take_over(main, standby):
+    """The standby gets the main cluster's file, and continues its work."""
+    main.send_ones(10)
+    main.check_sums(20)
+    mirror_round.commit(main, "g", "jobs", 8)
+    standby.wait_copy_of(main)
+    standby.declare(MAIN + setting(main.node.bootstrap))
+    standby.status(state="waiting")
+    main.declare(MAIN.replace('"sum"', '"sum", paused = true'))
+    main.status(state="paused")
+    main.send_ones(10)
+    until("the drill passes", lambda: not standby.node.cli(
+        "mirror", "promote", "old", "--dry-run", status=None).returncode)
+    assert 'Pipeline "p" is running.' in standby.run(
+        "mirror", "promote", "old", "--yes")
+    standby.send_ones(10)
+    standby.check_sums(40)
+    query = "select * from schema_versions"
+    assert standby.node.sql(query) == main.node.sql(query) != []
+    assert mirror_round.stored(standby, "g", "jobs")[0] == 8
+    waiting = [n for n in range(len(values(main.cluster, "jobs")))
+               if n not in FINISHED_JOBS]
+    with share.Member(standby.node.bootstrap, "mail", "jobs") as worker:
+        assert sorted(share.offsets(worker.take(len(waiting)))) == waiting
+        assert not worker.fetch()
+
+
+@only_if(OLD == 9)
+def test_a_standby_upgrades_without_copying_again(new_cluster):
+    main, standby = released_pair(new_cluster)
+    files, served = standby.files(), main.served_jobs()
+    assert len(files[1]) >= len(COPIED)
+    standby.upgrade()
+    until("the status names what the source does not give", lambda: all(
+        words in standby.mirror_status() for words in (
+            "does not give its schemas", "only the start of each queue")))
+    main.cluster.produce("jobs", [b"new"])
+    until("the job is copied", lambda: b"new" in values(
+        standby.cluster, "jobs"))
+    # After each new connection, the mirror compares the copy's last batch.
+    assert main.served_jobs() - served <= 5
+    assert standby.files() == files
+
+    main.upgrade()
+    until("the notes end", lambda: (
+        said := standby.mirror_status()) and "source" not in said)
+    assert standby.files() == files
+    take_over(main, standby)
+
+
+@only_if(OLD == 9)
+def test_a_released_standby_copies_from_a_new_source(new_cluster):
+    main, standby = released_pair(new_cluster)
+    files = standby.files()
+    main.upgrade()
+    main.cluster.produce("jobs", [b"new"])
+    mirror_round.commit(main, "g", "jobs", 9)
+    standby.wait_copy_of(main)
+    standby.upgrade()
+    assert standby.files() == files
+    take_over(main, standby)
