@@ -25,19 +25,18 @@ import chaos_topics
 import chaos_views
 import folders
 import network
-import txn
 from chaos_backup import Backups
-from chaos_check import Stored
 from chaos_faults import Faults
 from chaos_group import ReadingGroup
-from chaos_load import END, Witness, end_of, look_up, start_producers
+from chaos_load import END, Witness, offset_of, read_kept, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
 from chaos_queues import DelayedGroup, RawMember
+from chaos_standby import Standby
 from chaos_topics import (ALL_PARTITIONS, BALANCES, GROUP, GROUP_TOPIC, QUEUED,
                           REMINDERS, SOURCE, STATE, TARGETS, TOPICS,
                           VIEW_PARTITIONS, topic_of)
-from cluster import until
+from cluster import Cluster, until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
@@ -64,8 +63,9 @@ def fail_with(name, problems):
 class Run:
     """The life of one cluster."""
 
-    def __init__(self, cluster, seed):
+    def __init__(self, cluster, standby, seed):
         self.cluster, self.seed = cluster, seed
+        self.standby = Standby(cluster, standby, has_login=seed % 4 in (0, 3))
         self.began = time.monotonic()
         self.chance = random.Random(seed)
         self.producers, self.pipelines, self.group = [], [], None
@@ -73,7 +73,7 @@ class Run:
         self.deliveries = {topic: [] for topic in QUEUED}
         self.witness = Witness(cluster)
         self.backups = Backups(cluster, seed)
-        self.faults = Faults(cluster, self.chance, self.witness)
+        self.faults = Faults(cluster, self.chance, self.witness, self.standby)
         self.memory = []  # of broker 1, after each round that it ran through
         self.rounds = 0
         self.recovered_at = math.inf  # since the last fault
@@ -96,9 +96,11 @@ class Run:
     def watch(self):
         self.faults.follow_remedy()
         self.backups.step(may_begin=False)
-        for node in self.faults.unharmed():
-            assert node.alive(), (f"broker {node.id} has ended with status "
-                                  f"{node.process.returncode}:\n{node.told()}")
+        for node in self.faults.unharmed([*self.cluster,
+                                          *self.standby.cluster]):
+            assert node.alive() or not node.process, (
+                f"the broker in {node.folder} has ended with status "
+                f"{node.process.returncode}:\n{node.told()}")
         for worker in (*self.witness.fetchers, *self.producers,
                        *self.registrars, *self.members):
             if worker.error:
@@ -135,7 +137,8 @@ class Run:
             chaos_security.add_listener(node)
             node.spawn()
         self.wait_recovered()
-        chaos_security.add_user(self.cluster)
+        chaos_security.add_users(self.cluster)
+        self.standby.start()
         self.backups.prepare()
         self.producers += start_producers(self.cluster, self.chance)
         self.pipelines += start_pipelines(self.cluster)
@@ -212,8 +215,7 @@ class Run:
                 self.wait("a report", lambda n=before: waiting() < n, seconds)
 
     def end_offset(self, partition):
-        return self.cluster.at_leader(
-            *partition, lambda c: look_up(c, partition, END))["Offset"]
+        return offset_of(self.cluster, partition, END)
 
     def wait_read(self, topics):
         """Until the reader is at the end, so a transaction that hangs fails.
@@ -260,7 +262,15 @@ class Run:
         self.check_views()
         self.check_queues()
         self.check_backups()
+        self.wait_standby("it has caught up", self.standby.has_caught_up)
         return sum(unread.values())
+
+    def wait_standby(self, what, ready):
+        try:
+            self.wait(what, ready)
+        except TimeoutError:
+            pytest.fail(f"STANDBY: timed out waiting until {what}:\n"
+                        f"{self.standby.said}", pytrace=False)
 
     def check_backups(self):
         self.wait("the backup ends", lambda: not self.backups.process)
@@ -383,22 +393,63 @@ class Run:
             f"the memory of broker 1 grows, in KiB: {self.memory}")
 
     def read_again(self, partition, offset):
-        topic, index = partition
-        kept = {}
-        deadline = time.monotonic() + PATIENCE_S
-        while time.monotonic() < deadline:
-            part = self.cluster.at_leader(topic, index, lambda c, at=offset: (
-                txn.fetch(c, topic, at, index)))
-            kept |= {r[0]: Stored(partition, *r) for r in txn.visible(part)}
-            offset = end_of(part, offset)
-            if offset >= part["HighWatermark"]:
-                return kept
-        raise TimeoutError(f"readers of {partition} stay at offset {offset}")
+        return read_kept(self.cluster, partition, offset)
 
     def are_copies_equal(self, partition):
         ids = self.cluster.partition(*partition)["ReplicaNodes"]
         return len({tuple(self.cluster[i].on_disk(*partition))
                     for i in ids}) == 1
+
+    def send_last_records(self):
+        for producer in self.producers:
+            producer.probe_and_pause()
+        self.wait_reports(PATIENCE_S)
+
+    def leave_work(self):
+        """Stops all readers of the main cluster, and leaves them some records.
+        The Lua pipeline is paused while it may still have timers."""
+        for worker in self.faults.workers:
+            worker.kill()
+        for member in self.members:
+            member.finish()
+            member.member.close()
+        self.send_last_records()
+        node, processor = self.cluster[1], f'processor = "{chaos_ledger.NAME}"'
+        path = node.folder / "paused.lua"
+        path.write_text((node.folder / "config.lua").read_text().replace(
+            processor, f"{processor}, paused = true"))
+        node.cli("apply", "--yes", "--config", path)
+        self.send_last_records()
+
+    def promote_standby(self):
+        standby, promote = self.standby, ("mirror", "promote", "old")
+        self.wait_standby("the drill passes",
+                          lambda: standby.succeeds(*promote, "--dry-run"))
+        self.wait_standby("it has caught up", standby.has_caught_up)
+        fail_with("STANDBY", standby.differences())
+        assert standby.succeeds(*promote, "--yes"), standby.said
+
+    def check_promoted(self, finished_jobs):
+        """The standby does the work that the main cluster has left."""
+        standby, payments = self.standby, self.payments()
+
+        def problems():
+            found = chaos_ledger.check(payments, *map(
+                standby.stored, (BALANCES, REMINDERS, STATE)))
+            for pipeline in self.pipelines:
+                found += chaos_sum.check(
+                    pipeline.target, payments, standby.stored(pipeline.target),
+                    pipeline.outcomes.copy())
+            return found
+
+        for pipeline in self.pipelines:
+            pipeline.cluster = standby.cluster
+            for worker in pipeline.workers:
+                worker.recover()
+        fail_with("STANDBY", standby.skipped_jobs(finished_jobs, self.wait))
+        with contextlib.suppress(TimeoutError):  # the checker names the records
+            self.wait("the pipelines go on", lambda: not problems())
+        fail_with("STANDBY", problems())
 
     def finish(self):
         """The records that the reader saw are still there, on all copies."""
@@ -417,10 +468,14 @@ class Run:
         for worker in (w for p in self.pipelines for w in p.workers):
             idle = chaos_sum.check_worker(worker.name, worker.pipeline.outcomes)
             assert self.rounds < BUSY_ROUNDS or not idle, idle
+        finished_jobs = set(self.witness.stored(QUEUED))
+        self.leave_work()
         for producer in self.producers:
             producer.finish()
             producer.client.finish(PATIENCE_S)
         schemas = chaos_schemas.check(self.cluster, self.registrars)
+        self.promote_standby()
+        self.check_promoted(finished_jobs)
         self.say("clean after " + ", ".join(
             f"{count} x {name}" for name, count in
             sorted(self.faults.counts.items())))
@@ -440,37 +495,43 @@ class Run:
         shown = sum(len(self.witness.seen[view]) for view in VIEW_PARTITIONS)
         self.say(f"the views showed {shown} records")
         self.say(f"all brokers have the {schemas} registered schemas")
+        self.say("the standby took over; its mirror had "
+                 f"{'a' if self.standby.has_login else 'no'} login")
         self.say(f"{self.hangs.total()} watchdog exits" + "".join(
             f", {count} in {name}" for name, count in self.hangs.items()))
 
     def keep(self):
         """Saves the evidence beside the logs and data of the brokers."""
         cluster = self.cluster
-        for node in cluster:
+        for node in *cluster, *self.standby.cluster:
             if node.paused:
                 node.resume()
         status = cluster[1].cli("cluster", "status", status=None)
         faults = chaos_report.describe_faults(self.faults.history)
+        self.standby.succeeds("mirror", "status")
         read = self.witness.stored(TOPICS.values())
         for name, lines in {
                 "status.txt": [status.stdout, status.stderr],
+                "standby.txt": [self.standby.said],
                 "faults.txt": faults,
                 "sent.txt": map(chaos_report.describe_sent, self.sent()),
                 "read.txt": map(str, read)}.items():
             (cluster.folder / name).write_text("\n".join(lines) + "\n")
         cluster.kill()
         print("The last faults:", *faults[-15:], status.stdout, sep="\n")
-        self.say(f"FAILED; logs and data are in {cluster.keep()}")
+        self.say(f"FAILED; logs and data are in {cluster.keep()}, and those "
+                 f"of the standby in {self.standby.cluster.keep()}")
 
 
 def run_cluster(seed, end):
     """Even seeds have three brokers, and odd seeds five. Brokers have racks
-    unless 3 divides the seed."""
+    unless 3 divides the seed. The mirror logs in if seed % 4 is 0 or 3."""
     middle = (time.monotonic() + end) / 2
     with PoweredCluster(5 if seed % 2 else 3, chaos_topics.config(),
                         network.cuttable,
                         **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
-            contextlib.closing(Run(cluster, seed)) as run:
+            Cluster(3, **{"limits.loops": 1}) as standby, \
+            contextlib.closing(Run(cluster, standby, seed)) as run:
         for node in cluster if seed % 3 else ():
             node.settings["node.rack"] = f"r{node.id}"
         try:

@@ -22,7 +22,6 @@ from chaos_topics import (BALANCES, BOOKED, LATEST, REMINDERS, SOURCE, STATE,
                           Topic)
 from cluster import Cluster, until
 from node import PROGRAM, Node, die_with_parent
-from secure import PASSWORD
 
 STALL_S = 5  # longer than a segment takes to be closed and compacted
 
@@ -78,9 +77,7 @@ class Backups:
 
     def prepare(self) -> None:
         node, password = self.cluster[1], self.cluster.folder / "password"
-        password.write_text(PASSWORD)
         login = chaos_security.login(self.cluster)
-        node.cli("user", "add", "keeper", "--password-file", password)
         until("the login works", lambda: not backups.run(
             "profile", "add", "keeper", "--server", login["bootstrap.servers"],
             "--ca", login["ssl.ca.location"], "--user", "keeper",

@@ -26,6 +26,7 @@ from retention import DAY, set_clock
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
 WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of workers
+STANDBY_INTERVALS = (1, 3, 6, 10)  # and of the standby
 Active = collections.namedtuple("Active", "until name nodes end")
 
 
@@ -70,8 +71,9 @@ class Faults:
     """Only a power cut of all brokers restarts broker 1, so that its memory can
     be watched in the rounds without such cuts."""
 
-    def __init__(self, cluster, chance, witness):
+    def __init__(self, cluster, chance, witness, standby):
         self.cluster, self.chance, self.witness = cluster, chance, witness
+        self.standby = standby
         self.workers = []  # of the pipelines and the groups
         self.history = []  # (time, text)
         self.counts = collections.Counter()
@@ -93,6 +95,7 @@ class Faults:
         self.may_refuse = False
         end, due = time.monotonic() + seconds, 0
         worker_due = time.monotonic() + self.chance.choice(WORKER_INTERVALS)
+        standby_due = time.monotonic() + self.chance.choice(STANDBY_INTERVALS)
         while (now := time.monotonic()) < end:
             self.end_faults(now)
             watch()
@@ -104,6 +107,9 @@ class Faults:
             if now >= worker_due:
                 self.harm_worker()
                 worker_due = now + self.chance.choice(WORKER_INTERVALS)
+            if now >= standby_due:
+                self.standby.harm(self)
+                standby_due = now + self.chance.choice(STANDBY_INTERVALS)
             time.sleep(0.05)
         for node in self.cluster:
             node.volume.set()
@@ -125,7 +131,8 @@ class Faults:
                     self.cut_power, self.cut_all_power, self.cut_all_power)
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
-        of_brokers = [f for f in self.active if not f.name.startswith("worker")]
+        of_brokers = [f for f in self.active
+                      if not f.name.startswith(("worker", "standby"))]
         if len(of_brokers) >= limit or self.chance.random() < 0.15:
             self.chance.choice(changes)()
         elif self.chance.random() < 0.03:
@@ -148,8 +155,8 @@ class Faults:
             self.active.remove(fault)
             self.note(f"end of: {fault.name}")
 
-    def unharmed(self):
-        return [node for node in self.cluster
+    def unharmed(self, cluster=None):
+        return [node for node in cluster or self.cluster
                 if not any(node in fault.nodes for fault in self.active)]
 
     def restartable(self):
@@ -202,15 +209,18 @@ class Faults:
         self.crash("kill and slow disk", self.victims(), FAULT_CALLS="sync",
                    FAULT_HOW="slow", FAULT_MS=200, FAULT_AT=20, FAULT_TIMES=50)
 
-    def stop(self):
-        def restart(node):
+    def terminate(self, name, node):
+        def restart():
             # A broker that has only just started has no handler yet.
             assert node.ended(120) in (0, -15), node.told()
             node.spawn()
 
+        self.begin(name, node.id, [node], restart)
+        node.process.terminate()
+
+    def stop(self):
         for node in self.victims():
-            self.begin("stop", node.id, [node], lambda n=node: restart(n))
-            node.process.terminate()
+            self.terminate("stop", node)
 
     def pause(self):
         if nodes := self.unharmed():

@@ -18,6 +18,7 @@ from writer_process import WriterProcess
 
 BUSY_LANES = 3  # of a producer; the others are idle, and their records expire
 WAITING_MAX = 60  # records of a producer and lane that have no report
+READ_S = 180  # for a whole partition, however slow the machine is
 START, END = -2, -1  # for ListOffsets
 OFFSET_OUT_OF_RANGE = 1
 
@@ -203,3 +204,23 @@ def look_up(connection, partition, which):
         "Name": partition[0], "Partitions": [
             {"PartitionIndex": partition[1], "Timestamp": which}]}]
         )["Topics"][0]["Partitions"][0]
+
+
+def offset_of(cluster, partition, which):
+    return cluster.at_leader(
+        *partition, lambda c: look_up(c, partition, which))["Offset"]
+
+
+def read_kept(cluster, partition, offset):
+    """The committed records that the leader has now, by their offsets."""
+    topic, index = partition
+    kept = {}
+    deadline = time.monotonic() + READ_S
+    while time.monotonic() < deadline:
+        part = cluster.at_leader(topic, index, lambda c, at=offset: (
+            txn.fetch(c, topic, at, index)))
+        kept |= {r[0]: Stored(partition, *r) for r in txn.visible(part)}
+        offset = end_of(part, offset)
+        if offset >= part["HighWatermark"]:
+            return kept
+    raise TimeoutError(f"readers of {partition} stay at offset {offset}")
