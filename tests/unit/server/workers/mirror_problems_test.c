@@ -23,7 +23,8 @@ static void add(struct mirror_problems *all, const char *cause,
     struct json row = JSON_BEGIN(memtext_open(&line), JSON_NONE);
 
     mirror_fault_write(&row, &(struct mirror_fault){cause, subject, text,
-                                                    "wait; then look", 3});
+                                                    "wait; then look",
+                                                    .partition = 3});
     jsonwrite_end(&row);
     add_row(all, memtext_get(&line));
     memtext_free(&line);

@@ -129,7 +129,8 @@ static void deleted_offsets_abort_the_open_transactions_once(void **state)
         {.current_txn_start_offset = 0},
         {.current_txn_start_offset = -1},
         {.current_txn_start_offset = 3}};
-    struct convert convert = {5, 9, {-1, 0, 0}, producers, 3, 0, false, false};
+    struct convert convert = {
+        5, 9, {-1, 0, 0}, producers, .producers_count = 3};
 
     (void)state;
     add(9, 1, "k", 1);

@@ -180,7 +180,7 @@ static void words_fit_their_place(void **state)
 {
     assert_string_equal(complete("", "SEL"), "select ");
     assert_string_equal(complete("select * from ", "m"),
-                        "members migrations mirrors ");
+                        "members migrations mirror_partitions mirrors ");
     assert_string_equal(complete("select * from lag where ", "beh"),
                         "behind_ms ");
     assert_string_equal(complete("select * from lag where ", "client"), "");
