@@ -262,8 +262,13 @@ class Run:
         self.check_views()
         self.check_queues()
         self.check_backups()
-        self.wait_standby("it has caught up", self.standby.has_caught_up)
+        self.wait_standby("it has caught up", self.has_standby_recovered)
         return sum(unread.values())
+
+    def has_standby_recovered(self):
+        if self.rounds and self.standby.renew_overtaken():
+            self.say("deleting the standby's overtaken copy")
+        return self.standby.has_caught_up()
 
     def wait_standby(self, what, ready):
         try:

@@ -10,8 +10,8 @@ import chaos_security
 import chaos_topics
 import share
 from chaos_load import END, START, offset_of, read_kept
-from chaos_topics import (ALL_PARTITIONS, QUEUED, TOPICS, VIEW_PARTITIONS,
-                          topic_of)
+from chaos_topics import (ALL_PARTITIONS, LATEST, QUEUED, TOPICS,
+                          VIEW_PARTITIONS, topic_of)
 from mirrors import setting
 
 LETTERS = [(f"{name}.dlq", index) for topic in QUEUED
@@ -20,6 +20,8 @@ QUEUES = {**{topic.name: topic for topic in QUEUED},
           chaos_jobs.DELAYED: TOPICS[chaos_jobs.ORDERED]}
 SCHEMAS = "select * from schema_versions join schemas on id = schema_id"
 OFFSETS = 'select group_id, topic, "partition", "offset" from offsets'
+OVERTAKEN = (f'topic "{LATEST.name}": the copy was behind for longer than '
+             "delete.retention.ms")
 
 
 def latest(copies):
@@ -86,6 +88,12 @@ class Standby:
                 <= {row["topic"] for row in rows} and
                 {(row["state"], row["lag"], row["problem"]) for row in rows}
                 == {("copying", 0, None)} and self.succeeds("mirror", "status"))
+
+    def renew_overtaken(self):
+        """Faults can outlast the tombstones of one topic. Then it follows the
+        remedy in the status, and returns true."""
+        return (not self.succeeds("mirror", "status") and OVERTAKEN in self.said
+                and self.succeeds("topic", "delete", LATEST.name, "--yes"))
 
     def compare(self, what, ask):
         """The differences in the lists that ask(cluster) returns, as lines."""
