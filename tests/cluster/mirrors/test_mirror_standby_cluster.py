@@ -72,6 +72,10 @@ def number_of(value):
     return int(re.search(rb"#(\d+)#", value)[1])
 
 
+def ends(lanes):
+    return sum(lane[-1][0] + 1 for lane in lanes if lane)
+
+
 class Site:
     """A cluster with the shop's file. Only the logins can read and write."""
 
@@ -101,9 +105,10 @@ class Site:
                 node.spawn(**self.disks[node])
         self.cluster.wait_brokers()
 
-    def mirror(self):
+    def mirror(self, more=""):
         return setting(self.servers, more=f"""tls = {{ ca = "{self.ca}" }},
-            user = "mirror", password = secret("file:{self.password}")""")
+            user = "mirror", password = secret("file:{self.password}"),
+            {more}""")
 
     def run(self, *args, **more):
         node = self.cluster.running()[0]
@@ -313,14 +318,14 @@ def wait_counted(site, numbers):
 
 
 def check_counts(site, says=""):
-    """The output differs from the orders only as far as the pipeline said."""
+    """The output repeats or lacks orders only as far as the pipeline said. It
+    may have orders that were not copied."""
     outputs = collections.Counter(site.numbers("counts"))
     orders = set(site.numbers("orders"))
     bound = re.search(r'"counts" will get up to (\d+) record', says)
     assert outputs.total() - len(outputs) <= (int(bound[1]) if bound else 0)
     assert orders <= outputs.keys() or '"counts" will lack' in says
     if not says:
-        assert orders == outputs.keys()
         counts = collections.defaultdict(list)
         for lane in site.read("counts"):
             for _, customer, value in lane:
@@ -345,10 +350,12 @@ def let_pipeline_go_on(site):
     return row["error"]
 
 
-@pytest.mark.parametrize("sync_ms", [
-    0, pytest.param(20, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("sync_ms,behind", [
+    (0, None), *(pytest.param(*case, marks=pytest.mark.slow) for case in (
+        (20, None), (20, "counts"), (20, "count.state"), (20, "orders")))])
 def test_the_standby_takes_over_from_a_lost_cluster(
-        new_cluster, running, sync_ms):
+        new_cluster, running, sync_ms, behind):
+    """behind: a topic whose copy ends well before the others."""
     main, done = Site(new_cluster, 1), set()
     mailer = running(Mailer(main, done))
     customers = running(Customers(main, 0))
@@ -367,6 +374,13 @@ def test_the_standby_takes_over_from_a_lost_cluster(
     until("the queue's progress is copied", lambda: standby.rows(
         "sql", "select * from queue_positions where next_offset > 0"))
 
+    if behind:
+        standby.cluster.configure(
+            SHOP + main.mirror(f'except = {{ "{behind}" }}'))
+        for node in standby.cluster:
+            node.reload()
+        customers.wait_more(200)
+
     # A silent broker lets the partitions of the copy end at different times.
     silent = standby.cluster.others(standby.cluster.controller())[0]
     silent.pause()
@@ -378,7 +392,7 @@ def test_the_standby_takes_over_from_a_lost_cluster(
     mailer.member.disconnect()
     copied = set(analyst.seen)
     print(standby.run("mirror", "promote", "old", "--force", "--yes").stdout)
-    kept = standby.read("orders")
+    kept = {topic: standby.read(topic) for topic in ("orders", "counts")}
     says = let_pipeline_go_on(standby)
 
     later = send_orders(standby, 1_000_000)
@@ -391,8 +405,11 @@ def test_the_standby_takes_over_from_a_lost_cluster(
     assert (done & copied) - repeated, "all finished jobs ran again"
     assert copied <= set(standby.numbers("orders"))
     main.start()
-    for copy, whole in zip(kept, main.read("orders"), strict=True):
+    for copy, whole in zip(kept["orders"], main.read("orders"), strict=True):
         assert copy == whole[:len(copy)]
+    if lacks := re.search(r"will lack the records of (\d+)", says):
+        until("the main cluster has the missing output", lambda: int(
+            lacks[1]) <= ends(main.read("counts")) - ends(kept["counts"]))
 
 
 @pytest.mark.slow
