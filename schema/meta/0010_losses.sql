@@ -59,7 +59,7 @@ create table mirror_partitions (
     promoted_end   integer not null,
     is_masked      integer not null,
     is_overtaken   integer not null,
-    is_forced      integer not null,
+    cut_epoch      integer not null,
     primary key (topic, partition)
 ) without rowid;
 

@@ -475,7 +475,7 @@ static enum err db_load_mirror_facts(struct db_loader *loader,
                          .promoted_end = sqlite3_column_int64(row, 7),
                          .is_masked = db_i32(row, 8) != 0,
                          .is_overtaken = db_i32(row, 9) != 0,
-                         .is_forced = db_i32(row, 10) != 0});
+                         .cut_epoch = db_i32(row, 10)});
     return ERR_NONE;
 }
 

@@ -262,7 +262,7 @@ static bool losses_cut_number(struct str *text, struct str mark, int64_t *out)
 
 struct loss_gap losses_read_gap(struct str metadata)
 {
-    struct loss_gap gap;
+    struct loss_gap gap = {0};
 
     return losses_cut_number(&metadata, STR_LIT("-"), &gap.end) &&
                    losses_cut_number(&metadata, STR_LIT(LOSS_GAP_MARK),

@@ -61,7 +61,7 @@ void mirror_facts_put(struct sorted_list *list,
     const int64_t numbers[] = {
         facts->index,          facts->epoch,        facts->epoch_offset,
         facts->complete_at_ms, facts->gap_end,      facts->promoted_end,
-        facts->is_masked,      facts->is_overtaken, facts->is_forced};
+        facts->is_masked,      facts->is_overtaken, facts->cut_epoch};
     int32_t place = mirror_facts_seek(list, facts->topic_id, facts->index);
     const void *before = sorted_list_at(list, place);
     struct command_note_copies_partition *copy =
@@ -102,6 +102,5 @@ bool mirror_facts_merge(struct command_note_copies_partition *facts,
     facts->gap_end = MAX(facts->gap_end, news->gap_end);
     facts->is_masked |= news->is_masked;
     facts->is_overtaken |= news->is_overtaken;
-    facts->is_forced |= news->is_forced;
     return true;
 }

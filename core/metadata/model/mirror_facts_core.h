@@ -11,7 +11,8 @@
  *   is_masked       a plugin of the source has changed copied records
  *   is_overtaken    the source's compaction may have removed tombstones or
  *                   markers before they were copied
- *   is_forced       it was promoted with --force; only in partition 0 */
+ *   cut_epoch       the leader epoch here that a promotion with --force ended
+ */
 #ifndef MODEL_MIRROR_FACTS_CORE_H
 #define MODEL_MIRROR_FACTS_CORE_H
 

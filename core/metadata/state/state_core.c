@@ -225,7 +225,7 @@ static enum err state_alter_topic(struct state_step *step,
         state_settle_topic(step, after->replication_factor);
         state_time_codec(step, c->at_ms);
         if (str_eq(c->source, STR_LIT(MIRROR_BY_FORCE))) {
-            state_note_forced(step, result->topic_after);
+            state_note_forced(step);
         }
     }
     return err;

@@ -2,6 +2,7 @@
  * part of state_core.c. */
 #include "metadata/model/mirror_core.h"
 #include "metadata/model/mirror_facts_core.h"
+#include "metadata/state/draft_core.h"
 #include "metadata/state/state_private.h"
 
 static void state_put_facts(struct state_step *step, const struct topic *topic,
@@ -20,7 +21,7 @@ static void state_put_facts(struct state_step *step, const struct topic *topic,
     rows_i64(rows, facts->promoted_end);
     rows_i64(rows, facts->is_masked);
     rows_i64(rows, facts->is_overtaken);
-    rows_i64(rows, facts->is_forced);
+    rows_i64(rows, facts->cut_epoch);
     mirror_facts_put(&step->state->mirror_facts, facts);
 }
 
@@ -49,15 +50,29 @@ enum err state_note_copies(struct state_step *step,
     return ERR_NONE;
 }
 
-void state_note_forced(struct state_step *step, const struct topic *topic)
+/* A pipeline's checkpoint may lie beyond the copy's end. A new leader epoch
+ * keeps that end visible after producers have written past it. */
+void state_note_forced(struct state_step *step)
 {
-    struct command_note_copies_partition facts =
-        mirror_facts_find(&step->state->mirror_facts, topic->id, 0);
+    const struct topic *before = step->result->topic_before;
+    const struct topic *topic = step->result->topic_after;
+    struct draft *draft;
 
-    if (step->state->schema_version >= STATE_SCHEMA_OF_STANDBYS) {
-        facts.is_forced = true;
-        state_put_facts(step, topic, &facts);
+    if (step->state->schema_version < STATE_SCHEMA_OF_STANDBYS ||
+        !mirror_is_read_only(before->settings.mirror)) {
+        return;
     }
+    draft = draft_new(step, topic, &step->state->arena);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct command_note_copies_partition facts =
+            mirror_facts_find(&step->state->mirror_facts, topic->id, i);
+        struct election e = draft_election(draft, i);
+
+        facts.cut_epoch = before->partitions[i].leader_epoch;
+        state_put_facts(step, topic, &facts);
+        election_renew(&e);
+    }
+    draft_commit(draft);
 }
 
 void state_forget_facts(struct state_step *step, const struct topic *topic)

@@ -85,7 +85,7 @@ bool state_is_copied(const struct state *state, const struct topic *topic,
 enum err state_note_copies(struct state_step *step,
                            const struct command_note_copies *c);
 /* After a promotion with --force. */
-void state_note_forced(struct state_step *step, const struct topic *topic);
+void state_note_forced(struct state_step *step);
 /* After the topic was deleted. */
 void state_forget_facts(struct state_step *step, const struct topic *topic);
 

@@ -38,7 +38,7 @@ struct str avro_decimal_text(struct str bytes, int scale,
     uint8_t size[AVRO_DECIMAL_BYTES_MAX]; /* the absolute value */
     unsigned carry = is_negative;
     size_t zeros = 0;
-    char *end = into + AVRO_LOGICAL_TEXT_BYTES - AVRO_SCALE_MAX;
+    char *end = into + (AVRO_LOGICAL_TEXT_BYTES - AVRO_SCALE_MAX);
     char *at = end; /* the digits are written backwards */
 
     must(bytes.len <= sizeof(size));

@@ -113,7 +113,16 @@ static void pipelines_write(struct admin_call *call, const struct pipeline *p)
     if (worker != NULL) {
         pipelines_add_worker(call, &row, p, worker);
     } else {
-        JSON_ADD(&row, JSON_WORD("state", p->is_paused ? "paused" : "waiting"));
+        bool has_source =
+            image_find_topic(controller_image(call->options->controller),
+                             p->from) != NULL;
+
+        JSON_ADD(
+            &row, JSON_WORD("state", p->is_paused ? "paused" : "waiting"),
+            JSON_IF(!has_source,
+                    JSON_WORD("error",
+                              "its source does not exist: let the mirror copy "
+                              "it, or create it with `tidemark apply`")));
     }
     admin_end_row(call, &row);
 }

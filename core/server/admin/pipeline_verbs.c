@@ -14,17 +14,23 @@ static void pipeline_write_topic(struct admin_call *call,
     const struct state *state = controller_state(call->options->controller);
     char id[UUID_TEXT_BYTES];
     char origin[UUID_TEXT_BYTES];
+    int32_t *cut_epochs = arena_array(
+        &call->arena, (size_t)topic->partitions_count, sizeof(*cut_epochs));
+    size_t cuts = 0;
 
+    /* Partitions that were added after a forced promotion have none. */
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        cut_epochs[i] =
+            mirror_facts_find(&state->mirror_facts, topic->id, i).cut_epoch;
+        cuts += cut_epochs[i] >= 0;
+    }
     uuid_text(topic->id, id);
     uuid_text(topic_mirror(topic).source_id, origin);
-    ADMIN_ROW(
-        call, JSON_TEXT("topic", topic->name), JSON_WORD("id", id),
-        JSON_WORD("origin", origin),
-        JSON_NUMBER("partitions", topic->partitions_count),
-        JSON_BOOL("has_plugins", !uuid_is_zero(topic->lanes_id)),
-        JSON_BOOL(
-            "is_forced",
-            mirror_facts_find(&state->mirror_facts, topic->id, 0).is_forced));
+    ADMIN_ROW(call, JSON_TEXT("topic", topic->name), JSON_WORD("id", id),
+              JSON_WORD("origin", origin),
+              JSON_NUMBER("partitions", topic->partitions_count),
+              JSON_BOOL("has_plugins", !uuid_is_zero(topic->lanes_id)),
+              JSON_INT32S("cut_epochs", cut_epochs, cuts));
 }
 
 void pipeline_checkpoint(struct admin_call *call)

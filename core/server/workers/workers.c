@@ -80,7 +80,7 @@ static bool workers_is_ours(const struct workers *workers, int32_t host)
 struct workers_survey {
     const struct image *image;
     uint64_t fingerprint;
-    bool lacks_topic; /* usually the controller is about to create it */
+    bool lacks_topic; /* the controller is about to create it */
     bool is_offline;  /* a partition has no leader */
 };
 
@@ -192,16 +192,6 @@ static void workers_follow(struct workers_entry *entry,
         entry->must_renew = false;
         entry->fingerprint = survey.fingerprint;
         workers_renew(entry, pipeline);
-    }
-    if (!pipeline->is_paused &&
-        image_find_topic(image, pipeline->from) == NULL) {
-        struct why why;
-
-        (void)why_set(&why, ERR_NOT_FOUND,
-                      "its source \"%.*s\" does not exist: let the mirror copy "
-                      "it, or create it with `tidemark apply`",
-                      STR_ARG(pipeline->from));
-        workers_status_wait(entry, why.text);
     }
     if (!pipeline->is_paused && !survey.lacks_topic &&
         worker_process_is_due(process) && !mirror_waits_hold(entry, pipeline) &&

@@ -56,7 +56,7 @@ static enum err local_log_read_last(struct client *local,
         return why_set(why, ERR_BUSY,
                        "the copy's last record is not replicated here yet");
     }
-    return err;
+    return ERR_NONE;
 }
 
 static enum err local_log_read_producers(struct client *local,

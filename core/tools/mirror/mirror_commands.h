@@ -34,7 +34,7 @@ void promote_report_lacks(struct cli *cli, const struct map *chosen,
 /* Prints the groups and queues of a check. Returns whether there are any. */
 bool promote_report_groups(struct cli *cli, const struct map *chosen,
                            const struct jsontree *check);
-/* The names of the pipelines that wait for a mirror, as a set. */
+/* The names of the pipelines that are paused or wait for a mirror, as a set. */
 struct map promote_report_find_waiting(struct cli *cli);
 /* Waits a while for their start, and prints how each of them stands. */
 void promote_report_pipelines(struct cli *cli, const struct map *waiting);

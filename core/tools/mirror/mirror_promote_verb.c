@@ -193,8 +193,8 @@ static bool promote_agree(struct promote *p)
         }
     }
     if (p->is_forced) {
-        puts("Records that are not copied yet will be missing, and open "
-             "transactions are aborted.");
+        puts("Records that are not copied yet will be missing, also those that "
+             "the source got\nafter that time. Open transactions are aborted.");
         promote_report_lacks(&p->cli, &p->chosen, NULL);
     }
     return args_has(p->cli.args, "dry-run") ||
@@ -231,15 +231,23 @@ static void promote_store(struct promote *p, const struct map *waiting)
         return;
     }
     promote_print_check(p);
-    printf("Promoted %zu topic%s. Revoke the right to write at the source, and "
+    printf("Promoted %zu topic%s. %s, and "
            "start the clients\nwith this cluster's address. When all topics "
            "have moved, remove \"%s\" from `mirrors`.\n",
-           p->count, p->count == 1 ? "" : "s", p->mirror);
+           p->count, p->count == 1 ? "" : "s",
+           p->is_forced ? "Keep producers away from the source"
+                        : "Revoke the right to write at the source",
+           p->mirror);
     (void)fflush(stdout);
     if (!p->is_forced) { /* this round stores the source's final ends */
         (void)mirror_check_ask(&later, false);
     }
     promote_report_pipelines(&p->cli, waiting);
+    if (p->is_forced && map_count(waiting) > 0) {
+        puts("A pipeline's output and state may include the effects of records "
+             "that were not\ncopied. The broker's log then names their "
+             "offsets.");
+    }
 }
 
 int mirror_verb_promote(const struct args *args)

@@ -57,7 +57,8 @@ struct map promote_report_find_waiting(struct cli *cli)
     void *row;
 
     for (size_t at = 0; map_next(&all, &at, &name, &row);) {
-        if (!report_is(row, "waiting") || jsontree_number(row, "broker") < 0) {
+        if (!report_is(row, "paused") && (!report_is(row, "waiting") ||
+                                          jsontree_number(row, "broker") < 0)) {
             (void)map_remove(&all, name);
         }
     }
@@ -68,6 +69,7 @@ struct map promote_report_find_waiting(struct cli *cli)
 static bool report_is_settled(const struct jsontree *row, int64_t waited_ms)
 {
     return row == NULL || report_is(row, "running") ||
+           report_is(row, "paused") ||
            jsontree_member(row, "loss")->text.len > 0 ||
            (!report_is(row, "starting") && waited_ms > REPORT_FAILURE_MS);
 }

@@ -8,6 +8,8 @@
 #include "wire/describe_user_scram_credentials.h"
 
 #define LACKS_REMEDY "use the source's config file here"
+#define LACKS_BY_HAND                                                          \
+    LACKS_REMEDY ", or repeat the command that has added it there"
 
 enum { LACKS_NAMES_MAX = 10 }; /* of users, and of ACLs */
 
@@ -118,7 +120,7 @@ static void lacks_add(struct lacks_list *list, struct str text)
         round_note_lack(list->round, STR_NULL,
                         arena_printf(&list->round->arena, "the %s %.*s",
                                      list->noun, STR_ARG(text)),
-                        LACKS_REMEDY);
+                        LACKS_BY_HAND);
     }
 }
 
@@ -133,7 +135,7 @@ static void lacks_end(struct lacks_list *list, enum err err)
                         arena_printf(&round->arena,
                                      "%d more of the source's %ss",
                                      list->count - LACKS_NAMES_MAX, list->noun),
-                        LACKS_REMEDY);
+                        LACKS_BY_HAND);
     }
     if (err && err != ERR_SECURITY_DISABLED && err != ERR_UNSUPPORTED) {
         round_note_lack(

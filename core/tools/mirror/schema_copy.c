@@ -162,6 +162,7 @@ static enum err schema_copy_step(const struct mirror *mirror,
             .schema_ids = diff.missing, .schema_ids_count = diff.missing_count};
         struct command answer;
 
+        must(source != NULL); /* without it, no schema is missing */
         err = schema_copy_ask(source, request, &arena, &answer, why);
         if (!err && (answer.type != COMMAND_CHANGE_REGISTRY ||
                      answer.change_registry.schemas_count == 0 ||

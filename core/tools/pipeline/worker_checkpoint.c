@@ -2,6 +2,7 @@
  * output with it, and makes the next one. history_core.h decides. */
 #include "tools/pipeline/worker_private.h"
 
+#include "base/array.h"
 #include "base/must.h"
 #include "metadata/state/state_checkpoints_core.h"
 #include "tools/client/ask.h"
@@ -32,13 +33,19 @@ static void worker_take_facts(void *arg, const struct jsontree *row,
     }
     if (str_eq(name, worker->source.topic)) {
         worker_take_ids(row, &worker->positions);
+        for (const struct jsontree *at =
+                 jsontree_member(row, "cut_epochs")->first;
+             at != NULL; at = at->next) {
+            *ARRAY_PUSH_LEAN(&worker->arena, worker->cut_epochs,
+                             worker->cut_epochs_count) = (int32_t)at->whole;
+        }
     }
     for (struct worker_output *at = worker->outputs; at <= worker->state_output;
          at++) {
         if (str_eq(name, at->topic)) {
             worker_take_ids(row, &at->ends);
             at->has_plugins = jsontree_member(row, "has_plugins")->whole != 0;
-            at->is_forced = jsontree_member(row, "is_forced")->whole != 0;
+            at->is_forced = jsontree_member(row, "cut_epochs")->first != NULL;
             at->ends.count = (int32_t)jsontree_number(row, "partitions");
             at->ends.marks = arena_array(&worker->arena, (size_t)at->ends.count,
                                          sizeof(*at->ends.marks));

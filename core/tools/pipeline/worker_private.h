@@ -67,6 +67,8 @@ struct worker {
     struct transactor transactor;
 
     struct receiver source;
+    int32_t *cut_epochs; /* of the source: see mirror_facts_core.h */
+    int32_t cut_epochs_count;
     struct history_offset *committed; /* by partition */
     struct clock_partition *clock;    /* by partition */
     struct wall_core wall;

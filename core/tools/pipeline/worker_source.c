@@ -175,6 +175,24 @@ static enum err worker_seek_marks(struct worker *worker)
     return err;
 }
 
+/* After `promote --force`, a copied checkpoint may be ahead of the copied
+ * source. With this epoch, the receiver returns to the end of the copy. */
+static void worker_date_copied_marks(struct worker *worker)
+{
+    for (int32_t i = 0;
+         worker->history.stored == NULL &&
+         i < MIN(worker->cut_epochs_count, worker->positions.count);
+         i++) {
+        struct checkpoint_mark *mark = &worker->positions.marks[i];
+        const struct history_offset *committed = &worker->committed[i];
+
+        if (mark->offset >= 0 && mark->epoch < 0 &&
+            (committed->is_by_worker || committed->mark.offset < 0)) {
+            mark->epoch = worker->cut_epochs[i];
+        }
+    }
+}
+
 enum err worker_source_seek(struct worker *worker)
 {
     struct history *history = &worker->history;
@@ -202,6 +220,7 @@ enum err worker_source_seek(struct worker *worker)
             STR_LIT("offsets of its group were deleted, so it continues at the "
                     "checkpoint in its state"));
     }
+    worker_date_copied_marks(worker);
     err = worker_seek_unread(worker);
     return err ? err : worker_seek_marks(worker);
 }

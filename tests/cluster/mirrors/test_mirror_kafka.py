@@ -12,6 +12,7 @@ import acls
 import calls
 import records
 import secure
+import share
 import txn
 from cluster import Cluster, until
 from kafka_source import Kafka, offset
@@ -413,3 +414,18 @@ def test_copying_goes_on_after_kafka_was_away(kafka, copies):
     wait_state(copies, topic, "copying")
     copies[1].wait_in_sync()
     copies[1][1].cli("cluster", "verify")
+
+
+def test_a_share_group_keeps_its_start_offset(kafka, copies):
+    topic = kafka.create("jobs")
+    with kafka.connect() as connection:
+        share.configure(connection, "mail", start="earliest")
+    kafka.produce(topic, [b"%d" % n for n in range(5)])
+    with share.Member(kafka.bootstrap, "mail", topic) as worker:
+        worker.acknowledge(worker.take(5)[:2])
+    for copy in copies:
+        until("the start offset is copied", lambda c=copy: c[1].cli(
+            "sql", "--json", "select 1 from offsets where group_id = 'mail' "
+            "and offset = 2").stdout)
+        with share.Member(copy[1].bootstrap, "mail", topic) as worker:
+            assert share.offsets(worker.take(3)) == [2, 3, 4]

@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import re
+import shutil
 import subprocess
 import time
 
@@ -224,3 +225,38 @@ def test_slow_tiered_storage_is_copied(mirror, tmp_path):
         copy = mirror(kafka.bootstrap, topic)
         await_copy(copy, topic, 25)
         assert [copy.read(topic, index) for index in (0, 1)] == written
+
+
+def test_leader_epochs_and_the_cluster_id_reveal_another_history(
+        tmp_path, mirror):
+    def put_back():
+        kafka.kill()
+        shutil.rmtree(kafka.data / "t-0")
+        shutil.copytree(tmp_path / "old-disk", kafka.data / "t-0")
+        kafka.start()
+
+    with OldKafka(tmp_path / "kafka", KAFKA_3) as kafka:
+        kafka.produce(kafka.create("t"), [b"a"])
+        shutil.copytree(kafka.data / "t-0", tmp_path / "old-disk")
+        kafka.produce("t", [b"lost"])
+        copy = mirror(kafka.bootstrap, "t")
+        await_copy(copy, "t", 2)
+        copy[1].stop()
+        put_back()
+        kafka.produce("t", [b"other"] * 3)
+        copy.start()
+        until("it stops", lambda: row(copy, "t").get("state") == "stopped")
+        assert "leader epoch" in row(copy, "t")["problem"]
+
+        kafka.produce(kafka.create("u"), [b"a"])
+        second = mirror(kafka.bootstrap, "u")
+        await_copy(second, "u", 1)
+        kafka.kill()
+        shutil.rmtree(kafka.data)
+        kafka.format()
+        kafka.start()
+        kafka.produce(kafka.create("u"), [b"x", b"y"])
+        until("it waits", lambda: "cluster id" in str(row(second, "u")))
+        assert row(second, "u")["state"] == "waiting"
+    assert copy.read("t") == [(0, b"a"), (1, b"lost")]
+    assert second.read("u") == [(0, b"a")]

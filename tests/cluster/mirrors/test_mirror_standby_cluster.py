@@ -423,9 +423,6 @@ def test_a_planned_failover_and_the_way_back_lose_nothing(new_cluster, running):
         new.wait_copying()
         mailer.finish()
         mailer.member.close()
-        old.cluster.configure(SHOP.replace(
-            'processor = "count"', 'processor = "count", paused = true'))
-        old.run("apply", "--yes")
         later = send_orders(old, first + 1000)
         sent |= later.sent
         until("the drill passes", lambda site=new: not site.run(

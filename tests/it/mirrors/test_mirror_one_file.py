@@ -73,9 +73,7 @@ def move(old, new, total):
     """Promotes `new`, which mirrors `old` and has 10 waiting jobs."""
     await_copied(new, "orders", "counts", "count.state", "orders.dlq")
     assert "promote old" in new.status("count", state="waiting")["error"]
-    old.reload((old.path / "config.lua").read_text().replace(
-        'processor = "count"', 'processor = "count", paused = true'))
-    old.status("count", state="paused")
+    old.status("count", state="running", lag=0)
     said = new.run("mirror", "promote", "old", "--yes")
     assert 'Pipeline "count" is running.' in said
     assert "would lack nothing" in said
@@ -126,7 +124,7 @@ def test_the_file_applies_to_existing_copies_and_masks_at_once(
     assert "readers here see the hidden fields" in standby.run(
         "mirror", "status")
     until(lambda: "hidden fields" in standby.broker.log())
-    drill = standby.run("mirror", "promote", "old", "--dry-run", code=1)
+    drill = standby.run("mirror", "promote", "old", "--dry-run")
     for lack in ('the partitioner by-field of topic "orders"',
                  "the serializers schema,redact", 'the view "names"',
                  'the pipeline "count"'):
@@ -290,5 +288,28 @@ def test_a_waiting_pipeline_says_that_its_source_is_deleted(
     await_copied(standby, "src", "out", "p.state")
     main.broker.stop()
     standby.run("topic", "delete", "src", "--yes")
-    until(lambda: '"src" does not exist' in str(standby.status()["error"]))
+    until(lambda: "source does not exist" in str(standby.status()["error"]))
     assert "pipelines" in standby.run("export")
+
+
+def test_a_checkpoint_beyond_the_copied_source_skips_no_new_record(
+        tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    paused = SUMS.replace('"sum"', '"sum", paused = true')
+    standby = site_with(tmp_path / "standby", start_broker,
+                        paused + setting(main.bootstrap))
+    main.send_ones(1, keys=1)
+    await_same(main.bootstrap, standby.bootstrap, "src")
+    behind = setting(main.bootstrap, more='except = { "src" }')
+    standby.reload(paused + behind)
+    standby.mirrored("src", "paused")
+    main.send_ones(2, keys=1)
+    main.check_sums(3, keys=1)
+    for topic in "out", "p.state":
+        await_same(main.bootstrap, standby.bootstrap, topic)
+    main.broker.kill()
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    standby.send_ones(4, keys=1)
+    standby.broker.restart()
+    standby.reload(SUMS + behind)
+    standby.check_sums(7, keys=1)

@@ -79,8 +79,8 @@ def test_declared_schemas_take_the_ids_of_a_source_that_answers_late(
     for subject, schema in ("a", REFUNDED), ("t-value", CHARGED):
         AdminRegistry(main.data).register(subject, schema)
     main.broker.stop()
-    declared = (f'schemas = {{ ["t-value"] = {{ schema = [[{json.dumps(CHARGED)}'
-                ']] }, own = { schema = [["int"]] } }\n')
+    declared = f"""schemas = {{ own = {{ schema = [["int"]] }},
+        ["t-value"] = {{ schema = [[{json.dumps(CHARGED)}]] }} }}\n"""
     standby = Site(tmp_path / "standby", start_broker,
                    declared + setting(main.bootstrap))
     assert AdminRegistry(standby.data).register("early", CHARGED) > 100_000
@@ -124,7 +124,7 @@ def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
         "produce", "t", "--encode", data='{"charged": 7}', code=1)
     standby.registry.register("t-value", {**CHARGED, "doc": "again"})
     standby.run("produce", "t", "--encode", data='{"charged": 7}')
-    assert standby.read("t", 2)[1]["decoded"] == '{"charged":7}'
+    assert standby.read("t")[1]["decoded"] == '{"charged":7}'
 
 
 def test_a_conflict_in_a_topic_that_is_not_copied_is_no_problem(

@@ -26,6 +26,7 @@ def test_a_standby_takes_over_with_only_committed_records(
     (tmp_path / "data").symlink_to(standby.data)
     await_same(main.bootstrap, standby.bootstrap, "orders")
     standby.mirrored("orders", state="copying")
+    reader.warning = "Watching the source .*\n"
     reader.follow(text)
     standby.send("orders", "local")
     assert [row["offset"] for row in standby.read("orders")] == [2, 4]
