@@ -230,7 +230,8 @@ def test_slow_tiered_storage_is_copied(mirror, tmp_path):
 def test_leader_epochs_and_the_cluster_id_reveal_another_history(
         tmp_path, mirror):
     def put_back():
-        kafka.kill()
+        kafka.process.terminate()  # after a kill, its epoch would stay
+        kafka.process.wait()
         shutil.rmtree(kafka.data / "t-0")
         shutil.copytree(tmp_path / "old-disk", kafka.data / "t-0")
         kafka.start()
