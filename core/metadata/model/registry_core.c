@@ -188,7 +188,16 @@ bool registry_has_conflict(const struct registry *registry, uint64_t mirror_key,
                            int32_t id)
 {
     const struct registry_conflict key = {.id = id, .mirror_key = mirror_key};
+    const struct registry_conflict *at;
 
+    for (int32_t i = 0;
+         mirror_key == REGISTRY_ANY_MIRROR &&
+         (at = registry_at(registry, REGISTRY_CONFLICTS, i)) != NULL;
+         i++) {
+        if (at->id == id) {
+            return true;
+        }
+    }
     return mirror_key != 0 &&
            registry_find(registry, REGISTRY_CONFLICTS, &key) != NULL;
 }

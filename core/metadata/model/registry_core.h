@@ -126,6 +126,7 @@ registry_find_schema(const struct registry *registry, int32_t id);
 
 /* Stands for a mirror's name where a text would need an owner. Never 0. */
 uint64_t registry_mirror_key(struct str mirror);
+enum { REGISTRY_ANY_MIRROR = 2 }; /* a key that no name has */
 /* mirror_key: 0 has no conflict. */
 bool registry_has_conflict(const struct registry *registry, uint64_t mirror_key,
                            int32_t id);

@@ -85,12 +85,18 @@ static uint64_t catalog_find_mirror(struct topic_catalog catalog,
     if (topic->settings.mirror != MIRROR_NONE) {
         return registry_mirror_key(topic_mirror(topic).name);
     }
-    for (int32_t i = 0; key == 0 && i < pipelines_count(all); i++) {
-        if (pipeline_writes(all->items[i], topic->name)) {
-            key = catalog_find_mirror(
-                catalog, catalog_resolve(catalog, all->items[i]->from),
-                hops + 1);
+    for (int32_t i = 0; i < pipelines_count(all); i++) {
+        uint64_t found =
+            !pipeline_writes(all->items[i], topic->name)
+                ? 0
+                : catalog_find_mirror(
+                      catalog, catalog_resolve(catalog, all->items[i]->from),
+                      hops + 1);
+
+        if (found != 0 && key != 0 && found != key) {
+            return REGISTRY_ANY_MIRROR;
         }
+        key = found != 0 ? found : key;
     }
     return key != 0 ? key
                     : catalog_find_mirror(catalog,

@@ -14,14 +14,15 @@ static void pipeline_write_topic(struct admin_call *call,
     const struct state *state = controller_state(call->options->controller);
     char id[UUID_TEXT_BYTES];
     char origin[UUID_TEXT_BYTES];
+    const struct topic *stored = topics_resolve(&state->topics, topic);
     int32_t *cut_epochs = arena_array(
-        &call->arena, (size_t)topic->partitions_count, sizeof(*cut_epochs));
+        &call->arena, (size_t)stored->partitions_count, sizeof(*cut_epochs));
     size_t cuts = 0;
 
     /* Partitions that were added after a forced promotion have none. */
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
+    for (int32_t i = 0; i < stored->partitions_count; i++) {
         cut_epochs[i] =
-            mirror_facts_find(&state->mirror_facts, topic->id, i).cut_epoch;
+            mirror_facts_find(&state->mirror_facts, stored->id, i).cut_epoch;
         cuts += cut_epochs[i] >= 0;
     }
     uuid_text(topic->id, id);

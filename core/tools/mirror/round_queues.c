@@ -102,7 +102,10 @@ static void queues_copy_partition(
     }
     if (our_end < 0 || queues_may_diverge(topic, in->partition_index)) {
         it->is_behind = true;
-        return;
+        if (ours != NULL && ours->start_offset >= 0) {
+            return;
+        }
+        our_end = 0; /* without a start, the queue might begin at the end */
     }
     wanted = queues_limit(in, our_end);
     it->is_behind |= wanted.start_offset < MIN(in->start_offset, end);

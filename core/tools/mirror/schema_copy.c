@@ -26,7 +26,8 @@ static struct {
     struct client *client;
     const struct registry *source; /* both are indexes; NULL: not read yet */
     const struct registry *local;
-    struct arena arena; /* of the warnings */
+    bool has_source_changed; /* since the last complete run */
+    struct arena arena;      /* of the warnings */
     const struct mirror_fault *warnings;
 } schemas = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -141,9 +142,13 @@ static enum err schema_copy_step(const struct mirror *mirror,
                                  struct connection *source, bool *is_done,
                                  struct why *why)
 {
-    struct schema_diff_input input = {schemas.source, schemas.local,
-                                      mirror->name,   mirror->topics,
-                                      mirror->except, 0};
+    struct schema_diff_input input = {schemas.source,
+                                      schemas.local,
+                                      mirror->name,
+                                      mirror->topics,
+                                      mirror->except,
+                                      0,
+                                      schemas.has_source_changed};
     struct command command = {.type = COMMAND_CHANGE_REGISTRY};
     struct command_change_registry *change = &command.change_registry;
     struct arena arena = {0};
@@ -216,6 +221,7 @@ static enum err schema_copy_all(const struct mirror *mirror,
     enum err err = client_connect(schemas.client, CLIENT_ANY, &local, why);
 
     err = err ? err : schema_copy_read_source(source, &has_changed, &note, why);
+    schemas.has_source_changed |= has_changed;
     err =
         err ? err
             : schema_copy_read_index(local, &schemas.local, &has_changed, why);
@@ -279,6 +285,7 @@ enum err schema_copy_run(const struct mirror *mirror, struct connection *source,
         schema_copy_replace(&schemas.local,
                             NULL); /* so the next run compares */
     } else {
+        schemas.has_source_changed = false;
         schemas.copied = revision == INT64_MAX || schemas.source != NULL
                              ? registry_revision(schemas.source)
                              : revision;

@@ -199,19 +199,18 @@ static void diff_put_version(struct diffing *d,
 }
 
 /* Whether the source's version replaces ours, which has another id. For one
- * schema with two ids, mirrors must agree on one, or they would take turns. */
+ * schema with two ids, mirrors in both directions agree on the lower one. */
 static bool diff_replaces(const struct diffing *d,
                           const struct registry_version *theirs,
                           const struct registry_version *ours)
 {
-    if (!str_eq(diff_find(d->in->local, ours->schema_id)->fingerprint,
-                diff_find(d->in->source, theirs->schema_id)->fingerprint)) {
-        return true;
-    }
-    return theirs->schema_id < ours->schema_id ||
-           (ours->schema_id > STATE_SCHEMA_ID_GAP &&
-            diff_find(d->in->source, ours->schema_id) == NULL &&
-            diff_owner_of(d, ours->subject) == DIFF_COPIED_TOPIC);
+    const struct registry *source = d->in->source;
+
+    return d->in->has_source_changed && diff_source_has(d, ours) &&
+           (theirs->schema_id < ours->schema_id ||
+            diff_owner_of(d, ours->subject) == DIFF_COPIED_TOPIC ||
+            !str_eq(diff_find(d->in->local, ours->schema_id)->fingerprint,
+                    diff_find(source, theirs->schema_id)->fingerprint));
 }
 
 static bool diff_is_referenced(const struct diffing *d, struct str subject)
@@ -279,10 +278,9 @@ static void diff_versions(struct diffing *d)
             follows = diff_follows(d, subject);
         }
         if (follows && diff_is_copied(d, v->schema_id) &&
-            (ours == NULL ||
-             (ours->schema_id == v->schema_id
-                  ? v->is_deleted && !ours->is_deleted
-                  : diff_source_has(d, ours) && diff_replaces(d, v, ours)))) {
+            (ours == NULL || (ours->schema_id == v->schema_id
+                                  ? v->is_deleted && !ours->is_deleted
+                                  : diff_replaces(d, v, ours)))) {
             diff_put_version(d, v, v->is_deleted);
         }
     }
@@ -317,7 +315,8 @@ static void diff_subjects(struct diffing *d)
             registry_find(d->in->local, REGISTRY_SUBJECTS, theirs);
         struct registry_subject ours =
             found != NULL ? *found : (struct registry_subject){0};
-        bool replaces = diff_owner_of(d, theirs->name) == DIFF_COPIED_TOPIC;
+        bool replaces = d->in->has_source_changed &&
+                        diff_owner_of(d, theirs->name) == DIFF_COPIED_TOPIC;
         struct command_change_registry_subject row = {
             theirs->name,
             diff_choose(ours.compatibility, theirs->compatibility, replaces),

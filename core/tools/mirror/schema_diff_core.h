@@ -18,6 +18,9 @@ struct schema_diff_input {
     const struct jsontree *topics; /* the patterns of the mirror */
     const struct jsontree *except;
     uint32_t random;
+    /* Only then it replaces a version or a level. Otherwise two mirrors could
+     * take turns for ever. */
+    bool has_source_changed;
 };
 
 /* Nothing is left to do if it has neither a change nor missing ids. */

@@ -292,10 +292,13 @@ def test_a_waiting_pipeline_says_that_its_source_is_deleted(
     assert "pipelines" in standby.run("export")
 
 
+@pytest.mark.parametrize("source", ["src", "view"])
 def test_a_checkpoint_beyond_the_copied_source_skips_no_new_record(
-        tmp_path, start_broker):
-    main = site_with(tmp_path / "main", start_broker, SUMS)
-    paused = SUMS.replace('"sum"', '"sum", paused = true')
+        tmp_path, start_broker, source):
+    config = SUMS.replace('from = "src"', f'from = "{source}"') + (
+        'views = { view = { from = "src" } }\n')
+    main = site_with(tmp_path / "main", start_broker, config)
+    paused = config.replace('"sum"', '"sum", paused = true')
     standby = site_with(tmp_path / "standby", start_broker,
                         paused + setting(main.bootstrap))
     main.send_ones(1, keys=1)
@@ -311,5 +314,5 @@ def test_a_checkpoint_beyond_the_copied_source_skips_no_new_record(
     standby.run("mirror", "promote", "old", "--force", "--yes")
     standby.send_ones(4, keys=1)
     standby.broker.restart()
-    standby.reload(SUMS + behind)
+    standby.reload(config + behind)
     standby.check_sums(7, keys=1)

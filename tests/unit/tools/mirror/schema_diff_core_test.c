@@ -50,8 +50,8 @@ struct copied {
 };
 
 /* The mirror copies only the topic "t". */
-static struct copied copy(const struct registry *source,
-                          const struct registry **local)
+static struct copied run(const struct registry *source,
+                         const struct registry **local, bool has_source_changed)
 {
     struct arena arena = {0};
     struct jsontree *topics;
@@ -65,7 +65,7 @@ static struct copied copy(const struct registry *source,
     for (;; out.steps++) {
         struct schema_diff diff = schema_diff_next(
             &(struct schema_diff_input){source, *local, STR_LIT("m"), topics,
-                                        except, UINT32_MAX},
+                                        except, UINT32_MAX, has_source_changed},
             &arena);
 
         assert_true(out.steps < STEPS_MAX);
@@ -87,6 +87,29 @@ static struct copied copy(const struct registry *source,
             return out;
         }
     }
+}
+
+static struct copied copy(const struct registry *source,
+                          const struct registry **local)
+{
+    return run(source, local, true);
+}
+
+static void two_mirrors_do_not_take_turns(void **state)
+{
+    const struct registry *a = NULL;
+    const struct registry *b = NULL;
+    const struct registry *local = NULL;
+
+    add(&a, "t-value", 1, 1, "x");
+    add(&b, "t-value", 1, 2, "x");
+    (void)copy(a, &local);
+    (void)copy(b, &local);
+    assert_int_equal(id_of(local, "t-value", 1), 2);
+    assert_int_equal(run(a, &local, false).steps, 0);
+    registry_unref(a);
+    registry_unref(b);
+    registry_unref(local);
 }
 
 static void two_sources_agree_on_one_id_of_a_schema(void **state)
@@ -180,6 +203,7 @@ static void a_schema_that_the_source_revives_is_copied(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(two_mirrors_do_not_take_turns),
         cmocka_unit_test(two_sources_agree_on_one_id_of_a_schema),
         cmocka_unit_test(mirrors_in_both_directions_replace_no_version),
         cmocka_unit_test(mirrors_in_both_directions_do_not_use_up_the_ids),
