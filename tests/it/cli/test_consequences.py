@@ -58,6 +58,7 @@ PREVIEWED = {
 HARMLESS = {
     "it changes no record, and the meaning of no id":
         "schema import, schema register",
+    "it lets a copy go on only after comparing its records": "mirror resume",
     "they only add": "topic create, produce, cluster join",
     "they change a login or a rate, and no right":
         "user passwd, user forget-passwords, cluster renew-ca, quota set, "
