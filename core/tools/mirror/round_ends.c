@@ -197,19 +197,26 @@ static void round_add_warnings(struct round *round, struct round_topic *topic)
 {
     mirror_warnings_add(&round->arena, &topic->warnings, round->warnings);
     if (round_lacks_oldest(topic)) {
-        ROUND_WARN(round, topic, .severity = MIRROR_UNSAFE,
-                   .cause = "lacks_oldest",
-                   .text = "the source has old records that the copy lacks",
-                   .remedy = "delete the topic here to copy it anew, or accept "
-                             "that by promoting it with --force");
+        round_warn(round, &topic->warnings,
+                   (struct mirror_fault){
+                       .severity = MIRROR_UNSAFE,
+                       .cause = "lacks_oldest",
+                       .text = "the source has old records that the copy lacks",
+                       .remedy =
+                           "delete the topic here to copy it anew, or accept "
+                           "that by promoting it with --force"});
     }
     round_warn_of_masks(round, topic);
     if (round->lacks_configs) {
-        ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "no_configs",
-                   .text = "the source reports no configs, so the copy has no "
-                           "limit of retention",
-                   .remedy = "declare the configs, and apply them after the "
-                             "promotion");
+        round_warn(
+            round, &topic->warnings,
+            (struct mirror_fault){
+                .severity = MIRROR_NOTE,
+                .cause = "no_configs",
+                .text = "the source reports no configs, so the copy has no "
+                        "limit of retention",
+                .remedy = "declare the configs, and apply them after the "
+                          "promotion"});
     }
 }
 

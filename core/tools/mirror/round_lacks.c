@@ -52,23 +52,31 @@ void round_warn_of_masks(struct round *round, struct round_topic *topic)
     const struct round_masks *masks = map_find(&round->masks, topic->name);
 
     if (round_lacks_mask(round, topic)) {
-        ROUND_WARN(
-            round, topic, .severity = MIRROR_WARNING, .cause = "no_mask",
-            .subject = masks->theirs,
-            .text = arena_printf(&round->arena,
+        round_warn(
+            round, &topic->warnings,
+            (struct mirror_fault){
+                .severity = MIRROR_WARNING,
+                .cause = "no_mask",
+                .subject = masks->theirs,
+                .text =
+                    arena_printf(&round->arena,
                                  "the source has the mask %s and the copy has "
                                  "none, so readers here see the hidden fields",
                                  masks->theirs)
                         .ptr,
-            .remedy = "declare the source's serializers here too");
+                .remedy = "declare the source's serializers here too"});
     } else if (masks != NULL && lacks_is_masked(topic->copy)) {
         /* The broker has this warning too, but not the name. */
-        ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "masked",
-                   .text = arena_printf(&round->arena,
-                                        MIRROR_MASKED ", by %s at the source",
-                                        masks->theirs)
-                               .ptr,
-                   .remedy = MIRROR_MASKED_REMEDY);
+        round_warn(
+            round, &topic->warnings,
+            (struct mirror_fault){.severity = MIRROR_NOTE,
+                                  .cause = "masked",
+                                  .text = arena_printf(&round->arena,
+                                                       MIRROR_MASKED
+                                                       ", by %s at the source",
+                                                       masks->theirs)
+                                              .ptr,
+                                  .remedy = MIRROR_MASKED_REMEDY});
     }
 }
 
@@ -192,7 +200,8 @@ static enum err
 lacks_ask_users(struct round *round, struct client *client,
                 struct describe_user_scram_credentials_response *out)
 {
-    struct describe_user_scram_credentials_request all = {.users_count = -1};
+    /* For a null list, Kafka never sends its refusal. */
+    struct describe_user_scram_credentials_request all = {.users_count = 0};
     struct exchange x = {.arena = &round->arena};
     struct why why;
     enum err err = client_exchange(

@@ -75,10 +75,9 @@ struct round {
     struct map views; /* struct round_view, by name */
 };
 
-/* Gives the topic a copy of the warning, unless it has one like it. */
-#define ROUND_WARN(round, topic, ...)                                          \
-    mirror_warnings_add(&(round)->arena, &(topic)->warnings,                   \
-                        &(struct mirror_fault){.partition = -1, __VA_ARGS__})
+/* Adds a copy of the warning, unless the list has one like it. */
+void round_warn(struct round *round, const struct mirror_fault **list,
+                struct mirror_fault warning);
 
 /* Sorts the partitions. False: there are none, or their numbers have gaps. */
 bool round_sort_partitions(const struct metadata_response_topic *topic);

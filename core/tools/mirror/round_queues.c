@@ -151,10 +151,14 @@ queues_copy_topic(struct round *round, struct round_queue *queue,
                          queue->change.topics_count) = out;
     }
     if (round->is_tidemark && !round->has_ranges) {
-        ROUND_WARN(round, topic, .severity = MIRROR_NOTE, .cause = "no_ranges",
-                   .text = "the source gives only the start of each queue, so "
+        round_warn(round, &topic->warnings,
+                   (struct mirror_fault){
+                       .severity = MIRROR_NOTE,
+                       .cause = "no_ranges",
+                       .text =
+                           "the source gives only the start of each queue, so "
                            "jobs after the oldest open one would all run again",
-                   .remedy = "upgrade the source");
+                       .remedy = "upgrade the source"});
     }
     round_note_standing(round, topic, &it);
 }

@@ -184,10 +184,14 @@ static enum err topics_meet_source(struct round *round, struct why *why)
     round->is_tidemark = source->is_tidemark;
     round->has_ranges = source->known_level >= STATE_SCHEMA_OF_STANDBYS;
     if (!round->listing.stores_facts) {
-        ROUND_WARN(round, round, .severity = MIRROR_NOTE, .cause = "level",
-                   .text = "this cluster copies schemas and the progress of "
+        round_warn(round, &round->warnings,
+                   (struct mirror_fault){
+                       .severity = MIRROR_NOTE,
+                       .cause = "level",
+                       .text =
+                           "this cluster copies schemas and the progress of "
                            "queues only from feature level 10 on",
-                   .remedy = "finish its upgrade");
+                       .remedy = "finish its upgrade"});
     } else if (topics_need_schemas(&round->listing)) {
         err =
             schema_copy_run(round->mirror, source, cluster_id, INT64_MAX, why);

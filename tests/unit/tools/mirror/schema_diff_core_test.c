@@ -1,6 +1,7 @@
 /* Mirrors copy between registries until nothing is left to do. */
 #include "tools/mirror/schema_diff_core.h"
 
+#include "base/must.h"
 #include "lib/fixture.h"
 #include "wire/commands.h"
 
@@ -153,9 +154,11 @@ static void mirrors_in_both_directions_do_not_use_up_the_ids(void **state)
     for (int32_t i = 0; i < 200; i++) {
         const struct registry **side = &sides[i % 2];
 
+        must(*side != NULL);
         add(side, "s", i + 1, (*side)->last_id + 1, "x");
         assert_int_equal(copy(*side, &sides[1 - i % 2]).wrong_id, 0);
     }
+    must(sides[0] != NULL);
     assert_in_range(sides[0]->last_id, 1, INT32_MAX / 100);
     registry_unref(sides[0]);
     registry_unref(sides[1]);
