@@ -88,13 +88,6 @@ static void round_run(struct round *round, int64_t asked)
     round->topics_count = 0;
 }
 
-void round_warn(struct round *round, const struct mirror_fault **list,
-                struct mirror_fault warning)
-{
-    warning.partition = -1;
-    mirror_warnings_add(&round->arena, list, &warning);
-}
-
 void *round_main(void *arg)
 {
     struct round round = {.mirror = arg,

@@ -76,8 +76,13 @@ struct round {
 };
 
 /* Adds a copy of the warning, unless the list has one like it. */
-void round_warn(struct round *round, const struct mirror_fault **list,
-                struct mirror_fault warning);
+static inline void round_warn(struct round *round,
+                              const struct mirror_fault **list,
+                              struct mirror_fault warning)
+{
+    warning.partition = -1;
+    mirror_warnings_add(&round->arena, list, &warning);
+}
 
 /* Sorts the partitions. False: there are none, or their numbers have gaps. */
 bool round_sort_partitions(const struct metadata_response_topic *topic);
