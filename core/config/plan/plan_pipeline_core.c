@@ -158,10 +158,7 @@ static enum err plan_check_mirrors(const struct plan_work *work,
         must(jsontree_parse(settings->mirrors[m].input, work->arena, &mirror,
                             NULL) == ERR_NONE);
         for (int32_t i = 0; i < pipeline->targets_count; i++) {
-            if (mirror_matches(jsontree_member(mirror, "topics"),
-                               pipeline->targets[i]) &&
-                !mirror_matches(jsontree_member(mirror, "except"),
-                                pipeline->targets[i])) {
+            if (mirror_chooses(mirror, pipeline->targets[i])) {
                 return why_set(why, ERR_INVALID,
                                "mirror \"%s\" may copy its target \"%.*s\": "
                                "put `mirrors` in force first, with SIGHUP",

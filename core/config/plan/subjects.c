@@ -565,11 +565,6 @@ static bool subjects_delete(struct subjects_work *work, bool is_last)
     return work->plan.count > before;
 }
 
-static int32_t subjects_last_id(const struct registry *registry)
-{
-    return registry == NULL ? 0 : registry->last_id;
-}
-
 struct subjects_plan subjects_compare(const struct subjects_input *input,
                                       struct arena *arena)
 {
@@ -599,8 +594,8 @@ struct subjects_plan subjects_compare(const struct subjects_input *input,
         subjects_visit(&work, &all[i], 0);
     }
     if (input->lacks_mirrors &&
-        subjects_last_id(input->registry) < STATE_SCHEMA_ID_GAP &&
-        subjects_last_id(work.registry) > subjects_last_id(input->registry)) {
+        registry_last_id(input->registry) < STATE_SCHEMA_ID_GAP &&
+        registry_last_id(work.registry) > registry_last_id(input->registry)) {
         subjects_tell(
             &work, wanted, SUBJECT_ERROR, NULL,
             STR_LIT("a new schema could take an id of the mirror's source: put "

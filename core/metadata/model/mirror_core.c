@@ -106,3 +106,9 @@ bool mirror_matches(const struct jsontree *patterns, struct str name)
     }
     return false;
 }
+
+bool mirror_chooses(const struct jsontree *setting, struct str topic)
+{
+    return mirror_matches(jsontree_member(setting, "topics"), topic) &&
+           !mirror_matches(jsontree_member(setting, "except"), topic);
+}

@@ -62,6 +62,8 @@ MUST_USE enum err topic_check_mirror(const struct topic *topic,
 struct str mirror_of_source(struct str source);
 /* Whether a pattern of the array is this name, or its start and a "*". */
 bool mirror_matches(const struct jsontree *patterns, struct str name);
+/* Whether the setting's `topics` has this name and its `except` has not. */
+bool mirror_chooses(const struct jsontree *setting, struct str topic);
 /* Whether this topic config follows the source. */
 bool mirror_copies_config(struct str name);
 

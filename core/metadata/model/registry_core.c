@@ -123,6 +123,11 @@ int64_t registry_revision(const struct registry *registry)
     return registry == NULL ? 0 : registry->revision;
 }
 
+int32_t registry_last_id(const struct registry *registry)
+{
+    return registry == NULL ? 0 : registry->last_id;
+}
+
 uint64_t registry_digest(const struct registry *registry)
 {
     uint64_t digest = 0;

@@ -85,6 +85,7 @@ struct registry {
 const struct registry *registry_ref(const struct registry *registry);
 void registry_unref(const struct registry *registry);
 int64_t registry_revision(const struct registry *registry);
+int32_t registry_last_id(const struct registry *registry);
 /* The share of the state's digest; 0 for NULL. */
 uint64_t registry_digest(const struct registry *registry);
 

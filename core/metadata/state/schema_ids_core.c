@@ -6,11 +6,6 @@
 
 enum { SCHEMA_IDS_RANDOM_END = 5000000 };
 
-static int32_t schema_ids_last(const struct state *state)
-{
-    return state->registry == NULL ? 0 : state->registry->last_id;
-}
-
 int32_t schema_ids_beyond(int32_t id, uint32_t random)
 {
     int32_t gap =
@@ -43,12 +38,13 @@ bool schema_ids_lack_random(const struct state *state)
 {
     return schema_ids_were_recovered(state) &&
            registry_revision(state->registry) == 1 &&
-           schema_ids_last(state) == STATE_SCHEMA_ID_GAP;
+           registry_last_id(state->registry) == STATE_SCHEMA_ID_GAP;
 }
 
 struct command schema_ids_skip(const struct state *state, uint32_t random)
 {
-    int32_t from = schema_ids_lack_random(state) ? 0 : schema_ids_last(state);
+    int32_t from =
+        schema_ids_lack_random(state) ? 0 : registry_last_id(state->registry);
 
     return (struct command){
         .type = COMMAND_CHANGE_REGISTRY,
@@ -58,7 +54,8 @@ struct command schema_ids_skip(const struct state *state, uint32_t random)
 
 bool schema_ids_promotion_skips(const struct state *state, struct str mirror)
 {
-    const struct registry_schema last = {.id = schema_ids_last(state)};
+    const struct registry_schema last = {.id =
+                                             registry_last_id(state->registry)};
 
     return last.id < STATE_SCHEMA_ID_GAP ||
            registry_find(state->registry, REGISTRY_SCHEMAS, &last) != NULL ||
@@ -74,7 +71,7 @@ void schema_ids_follow_import(const struct state *state,
     for (int32_t i = 0; i < change->schemas_count; i++) {
         highest = MAX(highest, change->schemas[i].id);
     }
-    if (highest > (int64_t)schema_ids_last(state) + 1 &&
+    if (highest > (int64_t)registry_last_id(state->registry) + 1 &&
         (schema_ids_were_recovered(state) ||
          schema_ids_were_promoted(state, STR_NULL))) {
         change->last_id = schema_ids_beyond(highest, random);

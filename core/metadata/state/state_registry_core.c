@@ -99,7 +99,7 @@ enum err state_change_registry(struct state_step *step,
 enum err state_skip_schema_ids(struct state_step *step)
 {
     const struct registry *registry = step->state->registry;
-    int32_t last_id = registry == NULL ? 0 : registry->last_id;
+    int32_t last_id = registry_last_id(registry);
     const struct command_change_registry skip = {
         .revision = registry_revision(registry),
         .last_id = MIN(last_id, INT32_MAX - STATE_SCHEMA_ID_GAP) +

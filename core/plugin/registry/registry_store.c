@@ -141,7 +141,7 @@ static int store_last_id(lua_State *lua)
 {
     const struct registry *registry = store_of(lua)->registry;
 
-    lua_pushinteger(lua, registry == NULL ? 0 : registry->last_id);
+    lua_pushinteger(lua, registry_last_id(registry));
     return 1;
 }
 

@@ -162,7 +162,7 @@ void registry_decoder(struct admin_call *call)
         .is_for_writer =
             subject.len > 0 || (versions != NULL && versions->whole != 0)};
     ADMIN_ROW(call, JSON_NUMBER("revision", registry_revision(registry)),
-              JSON_NUMBER("last_id", registry == NULL ? 0 : registry->last_id),
+              JSON_NUMBER("last_id", registry_last_id(registry)),
               JSON_BOOL("decodes", !decoder.is_off),
               JSON_BOOL("checks_subjects", str_eq(decoder.topic, topic)),
               JSON_BOOL("gives_subjects", true));

@@ -86,7 +86,7 @@ enum err mirror_schemas_read(struct api_request *r,
     struct command answer = {
         .type = COMMAND_CHANGE_REGISTRY,
         .change_registry = {.revision = registry_revision(registry),
-                            .last_id = registry ? registry->last_id : 0}};
+                            .last_id = registry_last_id(registry)}};
 
     *out = STR_LIT("");
     if (image->auth->mode == AUTH_MODE_ENFORCE && !caller->has_logged_in &&

@@ -65,7 +65,8 @@ static void report_parse(struct work *work)
         return;
     }
     next->problem = mirror_fault_read(&next->arena, row);
-    next->contact = (enum mirror_contact)jsontree_member(row, "contact")->whole;
+    next->has_tried_source =
+        jsontree_member(row, "has_tried_source")->whole != 0;
     /* A failed round has no topics, and keeps the last known lags. */
     for (size_t at = 0;
          next->problem != NULL &&

@@ -9,13 +9,6 @@
 #include "cluster/controller/controller_task.h"
 #include "server/workers/mirror_fault.h"
 
-/* How far the worker has come with the source, if the mirror has no copy. */
-enum mirror_contact {
-    MIRROR_UNTRIED,
-    MIRROR_UNREACHED, /* new schema ids have skipped ahead instead */
-    MIRROR_ANSWERED,  /* its schemas are copied, if it offers them */
-};
-
 struct mirror_finding {
     const struct mirror_fault *problem; /* NULL: none */
     int64_t lag; /* the last known one, as `offsets`; -1: unknown */
@@ -30,7 +23,7 @@ struct mirror_row {
     struct str line;
     const struct mirror_fault *problem; /* of the whole round; NULL: none */
     struct map topics;                  /* a finding for each topic */
-    enum mirror_contact contact;
+    bool has_tried_source; /* its schemas are copied, or new ids skip ahead */
     int64_t wall_ms;
     int64_t fresh_until_ms;
     struct arena arena;

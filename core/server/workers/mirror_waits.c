@@ -42,7 +42,7 @@ bool mirror_waits_for_schemas(const struct workers *workers)
         return false;
     }
     for (struct mirror_worker *it = workers->mirrors; it; it = it->next) {
-        if (it->is_wanted && it->waiting.last.contact == MIRROR_UNTRIED) {
+        if (it->is_wanted && !it->waiting.last.has_tried_source) {
             struct waits_topics topics = waits_topics_of(workers, it);
 
             if (!topics.has_copy && !topics.has_promoted) {
@@ -72,11 +72,7 @@ waits_find_adopter(const struct workers *workers, const struct topic *topic)
     for (struct mirror_worker *it = workers->mirrors;
          it != NULL && topic != NULL && topic->settings.mirror == MIRROR_NONE;
          it = it->next) {
-        if (it->is_wanted &&
-            mirror_matches(jsontree_member(it->setting, "topics"),
-                           topic->name) &&
-            !mirror_matches(jsontree_member(it->setting, "except"),
-                            topic->name) &&
+        if (it->is_wanted && mirror_chooses(it->setting, topic->name) &&
             !mirror_report_find(&it->waiting, topic->name).is_absent) {
             struct waits_topics topics = waits_topics_of(workers, it);
 

@@ -128,7 +128,8 @@ void copier_report(struct copier *copier)
     }
     pthread_mutex_unlock(&copier->lock);
     jsonwrite_end(&list);
-    JSON_ADD(&row, JSON_NUMBER("contact", (int)copier->contact));
+    JSON_ADD(&row,
+             JSON_BOOL("has_tried_source", copier->contact != MIRROR_UNTRIED));
     jsonwrite_end_row(&row);
     mirror_print(memtext_get(&text));
     memtext_free(&text);
@@ -186,7 +187,7 @@ static void copier_follow(struct copier_search *search)
     for (size_t t = 0; t < search->listing->topics_count; t++) {
         const struct mirror_topic *topic = &search->listing->topics[t];
         bool is_copied = topic->config.state == MIRROR_COPYING &&
-                         mirror_chooses(copier->mirror, topic->name);
+                         mirror_chooses(copier->mirror->setting, topic->name);
 
         for (int32_t i = 0; is_copied && i < topic->partitions_count; i++) {
             if (topic->leads[i]) {

@@ -6,11 +6,17 @@
 #ifndef MIRROR_COPIER_PRIVATE_H
 #define MIRROR_COPIER_PRIVATE_H
 
-#include "server/workers/mirror_report.h"
 #include "tools/mirror/convert_core.h"
 #include "tools/mirror/mirror_private.h"
 
 #include <pthread.h>
+
+/* How far the worker has come with the source, if the mirror has no copy. */
+enum mirror_contact {
+    MIRROR_UNTRIED,
+    MIRROR_UNREACHED, /* new schema ids have skipped ahead instead */
+    MIRROR_ANSWERED,  /* its schemas are copied, if it offers them */
+};
 
 struct copier {
     const struct mirror *mirror;

@@ -28,12 +28,6 @@ struct client *mirror_open_local(void)
                              STR_LIT("the worker's broker"));
 }
 
-bool mirror_chooses(const struct mirror *mirror, struct str topic)
-{
-    return mirror_matches(mirror->topics, topic) &&
-           !mirror_matches(mirror->except, topic);
-}
-
 void mirror_start_thread(void *(*run)(void *arg), void *arg)
 {
     pthread_t thread;
@@ -65,8 +59,8 @@ static struct mirror mirror_read_input(struct arena *arena)
         .client_id =
             arena_printf(arena, MIRROR_ID_PREFIX "%.*s", STR_ARG(name)),
         .servers = jsontree_bytes(input, "servers", arena).ptr,
+        .setting = input,
         .topics = jsontree_member(input, "topics"),
-        .except = jsontree_member(input, "except"),
         .groups = jsontree_member(input, "groups"),
         .credentials = {
             .profile = jsontree_bytes(input, "name", arena).ptr,

@@ -23,8 +23,8 @@ struct mirror {
     struct str client_id;
     const char *servers;
     struct credentials credentials;
-    const struct jsontree *topics; /* three arrays of patterns */
-    const struct jsontree *except;
+    const struct jsontree *setting; /* for mirror_chooses() */
+    const struct jsontree *topics;  /* two arrays of patterns */
     const struct jsontree *groups;
 };
 
@@ -56,9 +56,6 @@ struct mirror_listing {
 /* New clients, each for one thread. */
 struct client *mirror_open_source(const struct mirror *mirror);
 struct client *mirror_open_local(void);
-
-/* Whether `topics` has this name and `except` has not. */
-bool mirror_chooses(const struct mirror *mirror, struct str topic);
 
 /* Brings the listing up to date; that is cheap if nothing has changed.
  * Errors: those of ask(); the listing then stays as it was. */

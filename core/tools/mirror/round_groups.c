@@ -219,7 +219,7 @@ struct round_topic *round_find_read(struct round *round, struct str name,
 
     if (topic == NULL || topic->at[ROUND_END] == NULL ||
         topic->copy->config.state != MIRROR_COPYING ||
-        !mirror_chooses(round->mirror, topic->name)) {
+        !mirror_chooses(round->mirror->setting, topic->name)) {
         return NULL;
     }
     *id = view != NULL ? view->id : topic->copy->id;

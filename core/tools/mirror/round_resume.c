@@ -277,7 +277,7 @@ static void resume_all(struct round *round)
         if ((copy->config.state == MIRROR_COPYING) !=
                 (i < listing->topics_count) ||
             !resume_is_wanted(round, copy) ||
-            !mirror_chooses(round->mirror, copy->name)) {
+            !mirror_chooses(round->mirror->setting, copy->name)) {
             continue;
         }
         if (!is_late && client_now_ms() >= deadline_ms) {
@@ -318,7 +318,7 @@ enum err round_check_history(struct round *round, struct why *why)
         struct str stored = mirror_other_cluster(copy, cluster_id);
 
         if (copy->config.state == MIRROR_COPYING && !str_is_null(stored) &&
-            mirror_chooses(round->mirror, copy->name)) {
+            mirror_chooses(round->mirror->setting, copy->name)) {
             err = mirror_refuse_cluster(round->mirror, stored, cluster_id, why);
         }
     }

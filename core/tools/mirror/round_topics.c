@@ -32,7 +32,7 @@ static void topics_add(struct round *round, struct str name,
 {
     bool is_chosen = !topic_name_check(name, NULL) &&
                      !topic_name_is_reserved(name) &&
-                     mirror_chooses(round->mirror, name);
+                     mirror_chooses(round->mirror->setting, name);
 
     /* Until topics_pair(), by_name is only a set of names. */
     if ((is_chosen || map_find(&round->listing.by_name, name) != NULL) &&
@@ -88,7 +88,7 @@ static const struct mirror_fault *topics_judge(struct round *round,
             ROUND_TAKEN);
     }
     topic->source = source;
-    return mirror_chooses(round->mirror, topic->name)
+    return mirror_chooses(round->mirror->setting, topic->name)
                ? NULL
                : mirror_fault_new(
                      &round->arena, "paused", NULL,

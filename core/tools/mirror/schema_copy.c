@@ -142,13 +142,12 @@ static enum err schema_copy_step(const struct mirror *mirror,
                                  struct connection *source, bool *is_done,
                                  struct why *why)
 {
-    struct schema_diff_input input = {schemas.source,
-                                      schemas.local,
-                                      mirror->name,
-                                      mirror->topics,
-                                      mirror->except,
-                                      0,
-                                      schemas.has_source_changed};
+    struct schema_diff_input input = {.source = schemas.source,
+                                      .local = schemas.local,
+                                      .mirror = mirror->name,
+                                      .setting = mirror->setting,
+                                      .has_source_changed =
+                                          schemas.has_source_changed};
     struct command command = {.type = COMMAND_CHANGE_REGISTRY};
     struct command_change_registry *change = &command.change_registry;
     struct arena arena = {0};

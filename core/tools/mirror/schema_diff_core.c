@@ -50,10 +50,8 @@ static enum diff_owner diff_owner_of(const struct diffing *d,
         !str_eq(suffix, STR_LIT("-value"))) {
         return DIFF_NO_TOPIC;
     }
-    return mirror_matches(d->in->topics, topic) &&
-                   !mirror_matches(d->in->except, topic)
-               ? DIFF_COPIED_TOPIC
-               : DIFF_OTHER_TOPIC;
+    return mirror_chooses(d->in->setting, topic) ? DIFF_COPIED_TOPIC
+                                                 : DIFF_OTHER_TOPIC;
 }
 
 static bool diff_concerns_id(const struct diffing *d, int32_t id)
@@ -89,7 +87,7 @@ static void diff_put_conflict(struct diffing *d, int32_t id, bool warns)
 /* Keeps the next local ids above those that the source gives out. */
 static void diff_skip_ids(struct diffing *d, int32_t highest)
 {
-    int32_t last_id = d->in->local == NULL ? 0 : d->in->local->last_id;
+    int32_t last_id = registry_last_id(d->in->local);
     int32_t from = MAX(highest, last_id);
     int32_t gap = DIFF_ID_GAP + (int32_t)(d->in->random % DIFF_ID_GAP);
 

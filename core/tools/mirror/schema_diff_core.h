@@ -15,8 +15,7 @@ struct schema_diff_input {
     const struct registry *source;
     const struct registry *local;
     struct str mirror;
-    const struct jsontree *topics; /* the patterns of the mirror */
-    const struct jsontree *except;
+    const struct jsontree *setting; /* of the mirror */
     uint32_t random;
     /* Only then it replaces a version or a level. Otherwise two mirrors could
      * take turns for ever. */

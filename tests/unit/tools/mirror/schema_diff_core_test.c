@@ -55,18 +55,16 @@ static struct copied run(const struct registry *source,
                          const struct registry **local, bool has_source_changed)
 {
     struct arena arena = {0};
-    struct jsontree *topics;
-    struct jsontree *except;
+    struct jsontree *setting;
     struct copied out = {0};
 
-    assert_int_equal(jsontree_parse(STR_LIT("[\"t\"]"), &arena, &topics, NULL),
-                     ERR_NONE);
-    assert_int_equal(jsontree_parse(STR_LIT("[]"), &arena, &except, NULL),
-                     ERR_NONE);
+    assert_int_equal(
+        jsontree_parse(STR_LIT("{\"topics\":[\"t\"]}"), &arena, &setting, NULL),
+        ERR_NONE);
     for (;; out.steps++) {
         struct schema_diff diff = schema_diff_next(
-            &(struct schema_diff_input){source, *local, STR_LIT("m"), topics,
-                                        except, UINT32_MAX, has_source_changed},
+            &(struct schema_diff_input){source, *local, STR_LIT("m"), setting,
+                                        UINT32_MAX, has_source_changed},
             &arena);
 
         assert_true(out.steps < STEPS_MAX);
