@@ -173,19 +173,3 @@ struct str lineup_text(const struct lineup *lineup, struct arena *arena)
     }
     return text;
 }
-
-struct str lineup_masks_text(const struct lineup *lineup, struct arena *arena)
-{
-    struct str text = STR_LIT("");
-
-    for (int32_t i = 0; i < lineup_count(lineup); i++) {
-        const struct attachment *a = &lineup->items[i];
-
-        if ((a->flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
-            a->mode != ATTACHMENT_SHADOW) {
-            text = arena_printf(arena, "%s%s%.*s", text.ptr,
-                                text.len > 0 ? "," : "", STR_ARG(a->plugin));
-        }
-    }
-    return text;
-}

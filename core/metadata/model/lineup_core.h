@@ -114,7 +114,5 @@ bool lineup_uses(const struct lineup *lineup, struct str plugin,
                  int32_t generation);
 /* The plugins of the items: "json-schema,redact". */
 struct str lineup_text(const struct lineup *lineup, struct arena *arena);
-/* The same for the items that change records on fetch. */
-struct str lineup_masks_text(const struct lineup *lineup, struct arena *arena);
 
 #endif

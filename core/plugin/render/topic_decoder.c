@@ -83,7 +83,10 @@ static uint64_t catalog_find_mirror(struct topic_catalog catalog,
         return 0;
     }
     if (topic->settings.mirror != MIRROR_NONE) {
-        return registry_mirror_key(topic_mirror(topic).name);
+        key = registry_mirror_key(topic_mirror(topic).name);
+    }
+    if (mirror_is_read_only(topic->settings.mirror)) {
+        return key;
     }
     for (int32_t i = 0; i < pipelines_count(all); i++) {
         uint64_t found =

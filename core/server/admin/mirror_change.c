@@ -170,26 +170,78 @@ static void change_skipped(struct controller_change *skip)
 }
 
 /* A writable topic could not store its dead letters in a read-only copy. */
-static void change_check_letters(struct changes *all)
+static void change_check_letters(struct changes *all,
+                                 const struct topics *topics,
+                                 const struct map *chosen)
 {
-    const struct topics *topics =
-        &controller_state(all->call->options->controller)->topics;
-    struct map chosen = {0};
-
-    for (struct change *one = all->first; one != NULL; one = one->next) {
-        (void)map_put(&chosen, one->topic, one);
-    }
     for (struct change *one = all->first; one != NULL; one = one->next) {
         char into[TOPIC_NAME_BYTES_MAX];
         struct str name = topic_name_of_dead_letters(one->topic, into);
 
         if (topic_has_dead_letters(topics_find(topics, one->topic)) &&
             topic_check_mirror(topics_find(topics, name), NULL) &&
-            map_find(&chosen, name) == NULL) {
+            map_find(chosen, name) == NULL) {
             why_set(&all->why, ERR_INVALID,
                     "nothing was promoted: the plugins of topic \"%.*s\" write "
                     "to the copy \"%.*s\"; promote both together",
                     STR_ARG(one->topic), STR_ARG(name));
+        }
+    }
+}
+
+/* If a waiting pipeline's source and outputs ended at different times, it would
+ * process some records twice. */
+static void change_check_pipeline(struct changes *all,
+                                  const struct state *state,
+                                  const struct pipeline *pipeline,
+                                  const struct map *chosen)
+{
+    const struct topics *topics = &state->topics;
+    const struct topic *topic =
+        topics_resolve(topics, topics_find(topics, pipeline->from));
+    struct arena *arena = &all->call->arena;
+    struct str missing = STR_LIT("");
+    bool has_chosen = false;
+
+    for (int32_t next = 0;; next++) {
+        struct str output = pipeline_output_at(pipeline, next, arena);
+
+        if (topic != NULL && map_find(chosen, topic->name) != NULL) {
+            has_chosen = true;
+        } else if (topic_check_mirror(topic, NULL) &&
+                   str_eq(topic_mirror(topic).name, all->next.name)) {
+            missing =
+                arena_printf(arena, "%s %s", missing.ptr, topic->name.ptr);
+        }
+        if (str_is_null(output)) {
+            break;
+        }
+        topic = topics_find(topics, output);
+    }
+    if (has_chosen && missing.len > 0) {
+        why_set(&all->why, ERR_INVALID,
+                "nothing was promoted, because pipeline \"%.*s\" needs all its "
+                "topics at once: add%s",
+                STR_ARG(pipeline->name), missing.ptr);
+    }
+}
+
+/* Refuses to separate topics that depend on each other. */
+static void change_check_together(struct changes *all)
+{
+    const struct state *state =
+        controller_state(all->call->options->controller);
+    const struct pipelines *pipelines = state->topics.pipelines;
+    struct map chosen = {0};
+
+    for (struct change *one = all->first; one != NULL; one = one->next) {
+        (void)map_put(&chosen, one->topic, one);
+    }
+    change_check_letters(all, &state->topics, &chosen);
+    for (int32_t i = 0;
+         i < pipelines_count(pipelines) && all->why.text[0] == '\0'; i++) {
+        if (state_find_awaited_copy(state, pipelines->items[i]) != NULL) {
+            change_check_pipeline(all, state, pipelines->items[i], &chosen);
         }
     }
     map_fini(&chosen);
@@ -211,7 +263,7 @@ static void change_promote(struct admin_call *call)
          name != NULL && all->why.text[0] == '\0'; name = name->next) {
         change_add(all, name->text, (struct uuid){0});
     }
-    change_check_letters(all);
+    change_check_together(all);
     if (all->first != NULL && all->why.text[0] == '\0' &&
         schema_ids_promotion_skips(controller_state(call->options->controller),
                                    all->next.name)) {

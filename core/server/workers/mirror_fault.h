@@ -11,6 +11,8 @@
 
 /* A cause that gives way to any other, because it does not know the reason. */
 #define MIRROR_NO_PROGRESS "no_progress"
+/* The only cause that applies to a promoted topic. */
+#define MIRROR_LATE_WRITES "late_writes"
 
 #define MIRROR_MASKED "the copy has masked values"
 #define MIRROR_MASKED_REMEDY                                                   \

@@ -166,7 +166,11 @@ static struct mirror_status *walk_judge(const struct mirror_walk *walk,
     walk_add_warnings(walk, topic, it);
     if (config.state == MIRROR_PROMOTED) { /* it needs no source */
         it->state = MIRROR_IS_PROMOTED;
-        it->problem = shared == NULL ? it->problem : NULL;
+        it->problem =
+            shared == NULL && it->problem != NULL &&
+                    strcmp(it->problem->cause, MIRROR_LATE_WRITES) == 0
+                ? it->problem
+                : NULL;
     } else if (config.state == MIRROR_STOPPED) {
         const char *reason = arena_str(walk->arena, config.reason).ptr;
 

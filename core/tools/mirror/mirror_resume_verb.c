@@ -2,38 +2,53 @@
 #include "tools/cli/print.h"
 #include "tools/mirror/mirror_commands.h"
 
-/* Prints the topics that are new in `seen`. Returns how many have got an
- * answer.
- */
-static int resume_print(struct cli *cli, const struct jsontree *check,
-                        struct map *seen)
+static bool resume_is(const struct jsontree *row, const char *result)
 {
-    struct arena *arena = cli->args->arena;
-    int count = 0;
+    return str_eq(jsontree_member(row, "result")->text, str_of(result));
+}
+
+static void resume_print(const struct args *args, const struct jsontree *row)
+{
+    struct str reason = jsontree_bytes(row, "reason", args->arena);
+
+    if (args_has(args, "json")) {
+        JSON_WRITE(stdout, JSON_TREE(NULL, row));
+    } else {
+        print_field(stdout,
+                    arena_printf(args->arena, "%s: %s%s%s",
+                                 jsontree_bytes(row, "topic", args->arena).ptr,
+                                 jsontree_bytes(row, "result", args->arena).ptr,
+                                 reason.len > 0 ? ": " : "",
+                                 reason.len > 0 ? reason.ptr : ""));
+    }
+    putchar('\n');
+}
+
+/* Notes the rows of a round by topic, and prints the new answers. Returns
+ * whether another round can answer more. */
+static bool resume_take(const struct args *args, const struct jsontree *check,
+                        struct map *rows)
+{
+    bool has_news = false;
+    bool has_unknown = false;
 
     for (struct jsontree *at = jsontree_member(check, "resumed")->first;
          at != NULL; at = at->next) {
-        struct str topic = jsontree_bytes(at, "topic", arena);
-        struct str result = jsontree_bytes(at, "result", arena);
-        struct str reason = jsontree_bytes(at, "reason", arena);
+        struct str topic = jsontree_member(at, "topic")->text;
+        const struct jsontree *earlier = map_find(rows, topic);
 
-        if (map_put(seen, arena_printf(arena, "%s %s", topic.ptr, result.ptr),
-                    at) != NULL) {
+        if (earlier != NULL && !resume_is(earlier, "unknown")) {
             continue;
         }
-        count += !str_eq(result, STR_LIT("unknown"));
-        cli_take_code(cli, reason.len > 0 ? ARGS_FAILED : ARGS_DONE);
-        if (args_has(cli->args, "json")) {
-            JSON_WRITE(stdout, JSON_TREE(NULL, at));
+        (void)map_put(rows, topic, at);
+        if (resume_is(at, "unknown")) {
+            has_unknown = true;
         } else {
-            print_field(stdout,
-                        arena_printf(arena, "%s: %s%s%s", topic.ptr, result.ptr,
-                                     reason.len > 0 ? ": " : "",
-                                     reason.len > 0 ? reason.ptr : ""));
+            has_news = true;
+            resume_print(args, at);
         }
-        putchar('\n');
     }
-    return count;
+    return has_news && has_unknown;
 }
 
 /* A round compares for some seconds, so many topics need several. */
@@ -41,24 +56,34 @@ int mirror_verb_resume(const struct args *args)
 {
     struct cli cli = {.args = args};
     struct mirror_check check = {0};
-    struct map seen = {0};
+    struct map rows = {0};
+    bool has_stopped = false;
+    struct str topic;
+    void *row;
 
     if (mirror_verb_read(&cli) != NULL) {
         fputs("Comparing the last records with the source ...\n", stderr);
         do {
             check = mirror_check_ask(&cli, true);
-        } while (resume_print(&cli, check.row, &seen) > 0 &&
-                 check.problem != NULL);
+        } while (resume_take(args, check.row, &rows));
+    }
+    for (size_t at = 0; map_next(&rows, &at, &topic, &row);) {
+        if (resume_is(row, "unknown")) {
+            resume_print(args, row);
+        }
+        has_stopped |= resume_is(row, "stopped");
+        cli_take_code(&cli,
+                      resume_is(row, "resumed") ? ARGS_DONE : ARGS_FAILED);
     }
     if (check.problem != NULL) {
         cli_fail(&cli, "the mirror is still waiting: %s", check.problem);
-    } else if (cli_is_ok(&cli) && map_count(&seen) == 0 &&
-               !args_has(args, "json")) {
-        puts("Nothing to do: no copy waits for a comparison.");
-    } else if (!cli_is_ok(&cli) && map_count(&seen) > 0) {
+    } else if (has_stopped) {
         fputs("`tidemark mirror status` has the remedy for a stopped topic.\n",
               stderr);
+    } else if (cli_is_ok(&cli) && map_count(&rows) == 0 &&
+               !args_has(args, "json")) {
+        puts("Nothing to do: no copy waits for a comparison.");
     }
-    map_fini(&seen);
+    map_fini(&rows);
     return cli_end(&cli);
 }

@@ -273,7 +273,7 @@ void round_report_topic(struct round *round, struct round_topic *topic,
     if (topic->copy != NULL && ends >= 0 &&
         round_has_late_writes(round, topic, ends)) {
         topic->problem = mirror_fault_new(
-            &round->arena, "late_writes", NULL,
+            &round->arena, MIRROR_LATE_WRITES, NULL,
             "the source got writes after the promotion, which are not copied",
             "move its producers, and then remove the mirror");
     }

@@ -253,13 +253,6 @@ void round_note_standing(struct round *round, const struct round_topic *topic,
     }
 }
 
-static bool round_is_pipeline(const struct round *round, struct str group)
-{
-    return round->is_tidemark && group.len > strlen(PIPELINE_ID_PREFIX) &&
-           memcmp(group.ptr, PIPELINE_ID_PREFIX, strlen(PIPELINE_ID_PREFIX)) ==
-               0;
-}
-
 /* part: the group's first partition in a topic, or in a view of it. */
 static void round_copy_topic(struct round *round, struct round_group *group,
                              const struct group_partition *part)
@@ -291,7 +284,7 @@ static void round_copy_topic(struct round *round, struct round_group *group,
         /* A pipeline is no client that one can stop. While it works, its
          * commits and its output prevent a promotion. */
         if (round->is_check && str_is_null(it.member) &&
-            !round_is_pipeline(round, it.group)) {
+            (!round->is_tidemark || str_is_null(pipeline_of_group(it.group)))) {
             it.member = round_find_member(round, group, part);
         }
         fingerprint_int(&it.hash, part->committed);

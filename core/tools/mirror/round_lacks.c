@@ -16,7 +16,8 @@ enum { LACKS_NAMES_MAX = 10 }; /* of users, and of ACLs */
 /* The plugins with on_fetch() of a topic that has some at the source. */
 struct round_masks {
     bool has_ours;
-    char theirs[]; /* their names */
+    bool exempts_mirror; /* so even a masked copy gets hidden fields */
+    char theirs[];       /* their names */
 };
 
 void round_note_lack(struct round *round, struct str topic, struct str text,
@@ -44,7 +45,8 @@ bool round_lacks_mask(const struct round *round,
 {
     const struct round_masks *masks = map_find(&round->masks, topic->name);
 
-    return masks != NULL && !masks->has_ours && !lacks_is_masked(topic->copy);
+    return masks != NULL && !masks->has_ours &&
+           (masks->exempts_mirror || !lacks_is_masked(topic->copy));
 }
 
 void round_warn_of_masks(struct round *round, struct round_topic *topic)
@@ -93,7 +95,9 @@ void round_compare_plugins(struct round *round, const struct round_topic *topic,
         struct round_masks *noted = mem_zalloc(sizeof(*noted) + masks.len + 1);
 
         noted->has_ours = configs_value(here, STR_LIT(TOPIC_MASKS)).len > 0;
-        memcpy(noted->theirs, masks.ptr, masks.len);
+        noted->exempts_mirror = masks.ptr[0] == TOPIC_MASKS_EXEMPT[0];
+        memcpy(noted->theirs, masks.ptr + noted->exempts_mirror,
+               masks.len - noted->exempts_mirror);
         (void)map_put(&round->masks, topic->name, noted);
     }
     for (size_t i = 0; topic->copy != NULL && i < ARRAY_COUNT(kinds); i++) {

@@ -197,7 +197,8 @@ static void diff_put_version(struct diffing *d,
 }
 
 /* Whether the source's version replaces ours, which has another id. For one
- * schema with two ids, mirrors in both directions agree on the lower one. */
+ * schema with two ids, the lower one wins unless the subject's topic is copied.
+ */
 static bool diff_replaces(const struct diffing *d,
                           const struct registry_version *theirs,
                           const struct registry_version *ours)

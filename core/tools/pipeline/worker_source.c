@@ -146,6 +146,17 @@ void worker_source_note_cut(struct worker *worker,
     part->lost = 0;
 }
 
+/* Whether the mark is beyond the end that `promote --force` gave the copy.
+ * Unlike after another cut, the missing records can never return. */
+static bool worker_is_beyond_copy(const struct worker *worker, int32_t i,
+                                  struct checkpoint_mark end)
+{
+    struct checkpoint_mark mark = worker->positions.marks[i];
+
+    return worker->history.stored == NULL && i < worker->cut_epochs_count &&
+           mark.epoch == worker->cut_epochs[i] && mark.offset > end.offset;
+}
+
 /* An offset without an epoch gets the present one, so that a later cut shows.
  * An earlier cut shows only while the log is too short. */
 static enum err worker_seek_marks(struct worker *worker)
@@ -161,7 +172,8 @@ static enum err worker_seek_marks(struct worker *worker)
 
         part->position = mark.offset;
         part->epoch = mark.epoch;
-        if (mark.epoch < 0 && ends[i].offset >= 0) {
+        if (ends[i].offset >= 0 &&
+            (mark.epoch < 0 || worker_is_beyond_copy(worker, i, ends[i]))) {
             part->position = MIN(mark.offset, ends[i].offset);
             part->epoch = ends[i].epoch;
             part->cut_offset = part->position;
@@ -176,7 +188,7 @@ static enum err worker_seek_marks(struct worker *worker)
 }
 
 /* After `promote --force`, a copied checkpoint may be ahead of the copied
- * source. With this epoch, the receiver returns to the end of the copy. */
+ * source. This epoch reveals where the copy has ended. */
 static void worker_date_copied_marks(struct worker *worker)
 {
     for (int32_t i = 0;

@@ -202,6 +202,10 @@ server_take_results(struct export *export, struct export_topic *topic,
             return server_refused(topic->name, result.error_code, why);
         }
         result = server_split_timestamp_limit(result, scratch);
+        for (int32_t c = 0; c < result.configs_count; c++) {
+            result.configs[c].value =
+                configs_translate(&result, result.configs[c].name);
+        }
         server_take_configs(export, topic, &result);
         return ERR_NONE;
     }

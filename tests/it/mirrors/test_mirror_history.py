@@ -9,7 +9,9 @@ import time
 
 import pytest
 
+from mirror_round import check
 from mirrors import QUICK, Site, await_same, log_of, put, roll, seen, setting
+from proxy import Proxy
 from txn import Producer
 from waiting import until
 
@@ -161,6 +163,48 @@ def test_leader_epochs_reveal_an_old_disk_and_the_right_one_ends_the_stop(
     swap(source, tmp_path / "disk")
     put(source, "d")
     assert [value for _, value in seen(copy, count=4)] == list("abcd")
+
+
+def test_a_copy_without_records_does_not_resume_by_itself(
+        tmp_path, start_broker):
+    source = source_with(tmp_path, start_broker)
+    put(source, "a")
+    save(source, tmp_path / "disk")
+    put(source, "bc")
+    copy = copy_of(source, tmp_path, start_broker)
+    source.run("topic", "trim", "t", "--before", 3, "--yes")
+    until(lambda: log_of(copy.bootstrap, "t")[0] == 3)
+    swap(source, tmp_path / "disk")
+    copy.mirrored("t", state="stopped")
+    put(source, "xyz")
+    check(copy, "t")
+    copy.mirrored("t", state="stopped")
+    assert "t: resumed" in copy.run("mirror", "resume", "old")
+    assert seen(copy, count=1) == [(3, "z")]
+
+
+def test_resume_goes_on_until_a_slow_source_has_answered_for_all_topics(
+        tmp_path, start_broker):
+    source = Site(tmp_path / "source", start_broker)
+    for topic in "abc":
+        source.run("topic", "create", topic, "--partitions", 1)
+        source.send(topic, topic)
+
+    def rename(answer):
+        proxy.redirect(answer)
+        answer["ClusterId"] = "restored"
+
+    with Proxy(source.bootstrap) as proxy:
+        copy = Site(tmp_path / "copy", start_broker, setting(proxy.bootstrap))
+        for topic in "abc":
+            copy.mirrored(topic, state="copying", lag=0)
+        proxy.answers["Metadata"] = rename
+        copy.mirrored("a", "cluster id", state="waiting")
+        copy.broker.restart()
+        proxy.answers["Fetch"] = lambda _: time.sleep(2.6)  # a round has 5 s
+        said = copy.run("mirror", "resume", "old")
+        del proxy.answers["Fetch"]
+    assert sorted(said.splitlines()) == [f"{t}: resumed" for t in "abc"]
 
 
 @pytest.mark.parametrize("tombstone_ms", [100, 3_600_000])

@@ -19,6 +19,12 @@ COUNT = """return { api = 2, needs = { "state" }, on_record = function(record)
   tm.state.set(name, count)
   tm.emit { key = name, value = tostring(count) }
 end }"""
+TICK = """local function tick(key, count)
+  tm.state.set(key, count + 1, tm.time.now() + 100)
+  tm.emit { key = key, value = tostring(count + 1) }
+end
+return { api = 2, needs = { "state", "time" }, on_due = tick,
+  on_record = function(record) tick(record.key, 0) end }"""
 ORDER = record("Order", customer="string", email="string")
 SHOP = """topics = {
   orders = { partitions = 3, partitioner = { "by-field", field = "customer" },
@@ -43,6 +49,7 @@ def site_with(path, start, config, **settings):
     (path / "plugins").mkdir(parents=True, exist_ok=True)
     (path / "plugins" / "count.lua").write_text(COUNT)
     (path / "plugins" / "sum.lua").write_text(SUM)
+    (path / "plugins" / "tick.lua").write_text(TICK)
     (path / "order.avsc").write_text(json.dumps(ORDER))
     return Site(path, start, config, **settings)
 
@@ -160,6 +167,37 @@ def test_a_masked_copy_is_named_also_after_a_restart(tmp_path, start_broker):
     assert "hidden fields" not in standby.broker.log()
     standby.reload("")
     until(lambda: "masked" not in standby.run("mirror", "status"))
+
+
+def test_a_masked_copy_needs_a_mask_once_the_mirror_is_exempt(
+        tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SHOP)
+    order(main, 5)
+    standby = Site(tmp_path / "standby", start_broker,
+                   setting(main.bootstrap, '"orders"'))
+    until(lambda: "values, by redact at" in standby.run("mirror", "status"))
+    main.apply(EXEMPT)
+    assert "the mask redact and the copy has none" in standby.run(
+        "mirror", "promote", "old", "--dry-run")
+
+
+def test_a_pipeline_with_timers_is_paused_for_a_planned_promotion(
+        tmp_path, start_broker):
+    config = SUMS.replace('"sum"', '"tick"')
+    main = site_with(tmp_path / "main", start_broker, config)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        config + setting(main.bootstrap))
+    main.send_ones(1)
+    standby.read("out", 2)
+    standby.run("mirror", "promote", "old", "--yes", code=1)
+    main.apply(config.replace('"tick"', '"tick", paused = true'))
+    main.status(state="paused")
+    count = len(main.read("out"))
+    until(lambda: len(standby.read("out")) == count)
+    standby.run("mirror", "promote", "old", "--yes")
+    until(lambda: len(standby.read("out")) > count + 2)
+    ticks = standby.values("out")
+    assert ticks == [str(i + 1) for i in range(len(ticks))]
 
 
 def test_a_codec_begins_at_the_promotion(tmp_path, start_broker):
@@ -292,6 +330,22 @@ def test_a_waiting_pipeline_says_that_its_source_is_deleted(
     assert "pipelines" in standby.run("export")
 
 
+def copy_all_but_the_source(main, standby, config):
+    """Kills the main cluster after three records, of which the standby has one
+    and all output. Returns the standby's `mirrors`."""
+    main.send_ones(1, keys=1)
+    await_same(main.bootstrap, standby.bootstrap, "src")
+    behind = setting(main.bootstrap, more='except = { "src" }')
+    standby.reload(config + behind)
+    standby.mirrored("src", "paused")
+    main.send_ones(2, keys=1)
+    main.check_sums(3, keys=1)
+    for topic in "out", "p.state":
+        await_same(main.bootstrap, standby.bootstrap, topic)
+    main.broker.kill()
+    return behind
+
+
 @pytest.mark.parametrize("source", ["src", "view"])
 def test_a_checkpoint_beyond_the_copied_source_skips_no_new_record(
         tmp_path, start_broker, source):
@@ -301,18 +355,36 @@ def test_a_checkpoint_beyond_the_copied_source_skips_no_new_record(
     paused = config.replace('"sum"', '"sum", paused = true')
     standby = site_with(tmp_path / "standby", start_broker,
                         paused + setting(main.bootstrap))
-    main.send_ones(1, keys=1)
-    await_same(main.bootstrap, standby.bootstrap, "src")
-    behind = setting(main.bootstrap, more='except = { "src" }')
-    standby.reload(paused + behind)
-    standby.mirrored("src", "paused")
-    main.send_ones(2, keys=1)
-    main.check_sums(3, keys=1)
-    for topic in "out", "p.state":
-        await_same(main.bootstrap, standby.bootstrap, topic)
-    main.broker.kill()
+    behind = copy_all_but_the_source(main, standby, paused)
     standby.run("mirror", "promote", "old", "--force", "--yes")
     standby.send_ones(4, keys=1)
     standby.broker.restart()
     standby.reload(config + behind)
     standby.check_sums(7, keys=1)
+
+
+def test_a_forced_pipeline_stores_the_end_of_its_source_at_once(
+        tmp_path, start_broker):
+    """So the next standby copies no checkpoint that would skip records."""
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SUMS + setting(main.bootstrap))
+    copy_all_but_the_source(main, standby, SUMS)
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    until(lambda: "has lost offsets 1 to 2" in standby.broker.log())
+    until(lambda: standby.rows("sql", "select 1 from offsets where offset = 1"))
+    assert "is promoted: it is paused" not in standby.broker.log()
+
+
+@pytest.mark.parametrize("chosen,left", [
+    (["src"], "out"), (["out", "p.state", "p.dlq"], "src")])
+def test_the_topics_of_a_waiting_pipeline_are_promoted_together(
+        tmp_path, start_broker, chosen, left):
+    main = site_with(tmp_path / "main", start_broker, SUMS)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SUMS + setting(main.bootstrap))
+    main.run("topic", "create", "other", "--partitions", 1)
+    await_copied(standby, "src", "out", "p.state", "p.dlq", "other")
+    said = standby.run("mirror", "promote", "old", *chosen, "--yes", code=1)
+    assert re.search(f'pipeline "p" .*: add {left}', said)
+    standby.run("mirror", "promote", "old", "other", "--force", "--yes")

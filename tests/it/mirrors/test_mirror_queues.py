@@ -5,10 +5,12 @@ import pytest
 import share
 from mirror_round import check
 from mirrors import Site, setting
+from proxy import Proxy
 from waiting import until
 
 pytestmark = pytest.mark.ours
 
+GROUP_AUTHORIZATION_FAILED, UNKNOWN_SERVER_ERROR = 30, -1
 JOBS = """topics = { jobs = { partitions = 1 } }
 groups = { mail = { queue = { start = "%s" } } }
 """
@@ -87,3 +89,56 @@ def test_the_jobs_of_an_added_partition_are_not_skipped(tmp_path, start_broker):
     standby.mirrored("jobs", state="copying", lag=0)
     standby.run("mirror", "promote", "old", "--yes")
     assert waiting_jobs(standby, 3) == [0, 1, 2]
+
+
+def test_jobs_of_an_unconfirmed_leader_epoch_stay_open(tmp_path, start_broker):
+    """The source may have finished other records at the copy's offsets."""
+    config = (JOBS % "earliest").replace(
+        "= 1", '= 1, config = { ["tidemark.flush"] = "async" }')
+    main = Site(tmp_path / "main", start_broker, config)
+    main.send("jobs", *range(5))
+    withholds = []
+
+    def answer_fetch(answer):
+        for topic in answer["Responses"] if withholds else ():
+            topic["Partitions"][0]["Records"] = b""
+
+    with Proxy(main.bootstrap, answers={"Fetch": answer_fetch}) as proxy:
+        standby = Site(tmp_path / "standby", start_broker,
+                       config + setting(proxy.bootstrap))
+        standby.mirrored("jobs", state="copying", lag=0)
+        withholds.append(True)
+        main.broker.kill()  # so a new leader epoch begins
+        main.broker.restart()
+        main.send("jobs", 5)
+        with share.Member(main.bootstrap, "mail", "jobs") as worker:
+            worker.acknowledge(worker.take(6))
+        until(lambda: standby.rows("sql", "select 1 from offsets"))
+        assert not check(standby, "jobs")[1]["mail"]["is_copied"]
+        assert standby.rows("sql", "select offset from offsets") == [
+            {"offset": 0}]
+        withholds.clear()
+        until(lambda: standby.rows(
+            "sql", "select 1 from offsets where offset = 6"))
+
+
+@pytest.mark.parametrize("error,code,says", [
+    (GROUP_AUTHORIZATION_FAILED, 0, 'the progress of the queue "mail"'),
+    (UNKNOWN_SERVER_ERROR, 1, '"mail"')])
+def test_the_drill_names_a_queue_that_the_source_does_not_describe(
+        tmp_path, start_broker, error, code, says):
+    main = Site(tmp_path / "main", start_broker, JOBS % "earliest")
+    main.send("jobs", 1)
+    with share.Member(main.bootstrap, "mail", "jobs") as worker:
+        worker.acknowledge(worker.take(1))
+
+    def refuse(answer):
+        answer["Groups"][0].update(ErrorCode=error, Topics=[])
+
+    with Proxy(main.bootstrap,
+               answers={"DescribeShareGroupOffsets": refuse}) as proxy:
+        standby = Site(tmp_path / "standby", start_broker,
+                       JOBS % "latest" + setting(proxy.bootstrap))
+        assert standby.values("jobs", 1) == ["1"]
+        assert says in standby.run("mirror", "promote", "old", "--dry-run",
+                                   code=code)

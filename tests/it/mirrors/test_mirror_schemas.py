@@ -127,6 +127,48 @@ def test_an_id_with_another_meaning_is_not_decoded(tmp_path, start_broker):
     assert standby.read("t")[1]["decoded"] == '{"charged":7}'
 
 
+def test_a_target_of_two_mirrors_has_the_conflicts_of_both(
+        tmp_path, start_broker):
+    a, standby = pair(tmp_path, start_broker)
+    b = Site(tmp_path / "b", start_broker)
+    b.run("topic", "create", "u", "--partitions", 1)
+    for site, schemas in ((standby, {"t": CHARGED, "u": {**CHARGED, "doc": "2"}}),
+                          (a, {"t": REFUNDED}),
+                          (b, {"t": CHARGED, "u": REFUNDED})):
+        for topic, schema in schemas.items():
+            AdminRegistry(site.data).register(f"{topic}-value", schema)
+    a.send("t", {"value_base64": FORTY_TWO})
+    b.send("u", {"value_base64": "AAAAAAJU"})  # the same with the id 2
+    mirrors = setting(a.bootstrap, '"t"') + f"""
+        mirrors.b = {{ servers = "{b.bootstrap}", topics = {{ "u" }} }}"""
+    standby.reload(mirrors)
+    for number, topic in enumerate("tu", 1):
+        standby.mirrored(topic, f"schema id {number}", state="copying", lag=0)
+    standby.apply(mirrors + """
+        topics = { o = { partitions = 1 } }
+        pipelines = { p = { from = "t", to = "o" },
+                      q = { from = "u", to = "o" } }""")
+    assert ["decoded" in row for row in standby.read("o", 2)] == [False, False]
+
+
+def test_a_promoted_target_has_the_conflicts_of_its_pipeline(
+        tmp_path, start_broker):
+    main, standby = pair(tmp_path, start_broker)
+    main.registry.register("t-value", CHARGED)
+    standby.reload(setting(main.bootstrap))
+    standby.mirrored("t", state="copying")
+    standby.run("mirror", "promote", "old", "--force", "--yes")
+    b = Site(tmp_path / "b", start_broker)
+    b.run("topic", "create", "u", "--partitions", 1)
+    AdminRegistry(b.data).register("u-value", REFUNDED)
+    b.send("u", {"value_base64": FORTY_TWO})
+    mirrors = setting(b.bootstrap).replace("old", "b")
+    standby.reload(mirrors)
+    standby.mirrored("u", "schema id 1", state="copying", lag=0)
+    standby.apply(mirrors + 'pipelines = { p = { from = "u", to = "t" } }')
+    assert "decoded" not in standby.read("t", 1)[0]
+
+
 def test_a_conflict_in_a_topic_that_is_not_copied_is_no_problem(
         tmp_path, start_broker):
     main, standby = pair(tmp_path, start_broker)

@@ -222,6 +222,14 @@ def test_export_translates_the_old_limit_of_timestamps(with_old_limits, run):
         "three": {BEFORE: "5000", AFTER: "7000"}}
 
 
+def test_export_keeps_the_tombstones_of_redpanda_for_ever(old, run):
+    with with_configs(old, lambda _: {
+            "delete.retention.ms": ("-1", OF_TOPIC)}) as proxy:
+        run("profile", "add", "p", "--server", proxy.bootstrap)
+        assert f'"delete.retention.ms":"{NO_LIMIT}"' in run(
+            "export", "--profile", "p", "--json")
+
+
 def test_long_metadata_of_an_offset_is_copied(old, mirror):
     commit(old, "g", "t", 7, note="ü" * 3000)
     new = mirror(old.bootstrap)
