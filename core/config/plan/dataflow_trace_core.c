@@ -34,8 +34,7 @@ static struct str path_next_name(struct str *path)
     return STR_LIT("");
 }
 
-/* Whether `inner` is the same field as `outer`, or lies within it. */
-static bool path_contains(struct str outer, struct str inner)
+bool dataflow_path_contains(struct str outer, struct str inner)
 {
     struct str name;
 
@@ -60,7 +59,7 @@ static bool trace_mask_covers(const struct dataflow_node *node,
     case HIDDEN_FIELD:
         return str_is_null(mask->field)
                    ? !is_origin
-                   : path_contains(mask->field, hidden->field);
+                   : dataflow_path_contains(mask->field, hidden->field);
     case HIDDEN_BY_MASK:
         return is_view || str_is_null(mask->field);
     case HIDDEN_BY_VIEW:
@@ -120,8 +119,8 @@ static bool trace_passes_view(const struct dataflow_node *view,
     struct str path;
 
     while (hidden->kind == HIDDEN_FIELD && plan_next_text(&list, &path)) {
-        if (path_contains(path, hidden->field) ||
-            path_contains(hidden->field, path)) {
+        if (dataflow_path_contains(path, hidden->field) ||
+            dataflow_path_contains(hidden->field, path)) {
             return true;
         }
     }

@@ -39,6 +39,8 @@ const struct trail *dataflow_trace(const struct dataflow *flow,
 /* Whether the node masks the data, at a fetch or else before it is stored. */
 bool dataflow_masks(const struct dataflow_node *node,
                     const struct hidden *hidden, bool at_fetch);
+/* Whether `inner` is the same field as `outer`, or lies within it. */
+bool dataflow_path_contains(struct str outer, struct str inner);
 /* Whether a mask's `except` lists the reader or one of its roles. */
 bool dataflow_exempts(const struct auth *auth, const struct principal *reader,
                       struct str except);

@@ -9,10 +9,8 @@
 
 #define TOPIC_MIRROR "tidemark.mirror"
 
-/* A config that only mirrors see: the topic's plugins with on_fetch(). The mark
- * comes first if one of them exempts the caller. */
-#define TOPIC_MASKS        "tidemark.masks"
-#define TOPIC_MASKS_EXEMPT "!"
+/* A config that only mirrors see: see server/api/mirror_masks.h. */
+#define TOPIC_MASKS "tidemark.masks"
 
 #define MIRROR_ARGUMENT "--mirror" /* of a worker; its name follows */
 

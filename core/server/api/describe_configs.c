@@ -6,14 +6,11 @@
  * of the answer. Loggers and client metrics have no configs.
  *
  * Source: KIP-133, KIP-226 (sources), KIP-569 (types, documentation). */
-#include "server/api/session.h"
-#include "server/api/authorize.h"
 #include "server/api/configs.h"
 #include "server/api/dispatch.h"
 #include "server/api/lookup.h"
+#include "server/api/mirror_masks.h"
 #include "server/api/view_configs.h"
-#include "base/jsonscan.h"
-#include "config/plan/dataflow_trace_core.h"
 #include "metadata/model/mirror_core.h"
 
 static void
@@ -22,30 +19,6 @@ describe_configs_refuse(struct describe_configs_response_result *out,
 {
     out->error_code = err_wire(err);
     out->error_message = text;
-}
-
-/* The value of TOPIC_MASKS. */
-static struct str describe_configs_masks(const struct api_request *r,
-                                         const struct lineup *lineup)
-{
-    struct str names = STR_LIT("");
-    bool is_exempt = false;
-
-    for (int32_t i = 0; i < lineup_count(lineup); i++) {
-        const struct attachment *a = &lineup->items[i];
-
-        if ((a->flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
-            a->mode != ATTACHMENT_SHADOW) {
-            names = arena_printf(r->arena, "%s%s%.*s", names.ptr,
-                                 names.len > 0 ? "," : "", STR_ARG(a->plugin));
-            is_exempt |= dataflow_exempts(
-                authorize_auth(r), api_principal(r),
-                jsonscan_get(a->options, STR_LIT("except")).text);
-        }
-    }
-    return is_exempt
-               ? arena_printf(r->arena, TOPIC_MASKS_EXEMPT "%s", names.ptr)
-               : names;
 }
 
 static void describe_configs_topic(struct view_configs *views,
@@ -80,7 +53,7 @@ static void describe_configs_topic(struct view_configs *views,
                                .extra = view_configs_find(views, topic, ask)};
     if (str_is_null(shown.extra.name) && lookup_is_by_mirror(r)) {
         shown.extra.name = STR_LIT(TOPIC_MASKS);
-        shown.extra.value = describe_configs_masks(r, topic->serializers);
+        shown.extra.value = mirror_masks_describe(r, topic->serializers);
     }
     out->configs_count =
         configs_show_topic(r->api, &shown, ask, r->arena, &out->configs);

@@ -16,9 +16,9 @@
 
 #define MIRROR_MASKED "the copy has masked values"
 #define MIRROR_MASKED_REMEDY                                                   \
-    "for a standby, add the mirror's user to `except` of the mask, and "       \
-    "delete "                                                                  \
-    "the topic here to copy it anew"
+    "for a standby, first declare the mask here too. Then add the mirror's "   \
+    "user to its `except` at the source, delete the topic here to copy it "    \
+    "anew, and run `tidemark apply`"
 
 /* With all but the first, the copying goes on, and the fault is a warning. */
 enum mirror_severity {

@@ -245,8 +245,7 @@ static void promote_store(struct promote *p, const struct map *waiting)
     promote_report_pipelines(&p->cli, waiting);
     if (p->is_forced && map_count(waiting) > 0) {
         puts("A pipeline's output and state may include the effects of records "
-             "that were not\ncopied. The broker's log then names their "
-             "offsets.");
+             "that were not\ncopied.");
     }
 }
 

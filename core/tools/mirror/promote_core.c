@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/map.h"
+#include "metadata/model/pipeline_core.h"
 
 struct judge {
     struct arena *arena;
@@ -102,7 +103,10 @@ static void promote_judge_group(struct judge *p, const struct jsontree *row)
         reason = "has pending offsets at the source; wait for their commit";
     } else if (before == NULL || !str_eq(promote_text(p, before, "offsets"),
                                          promote_text(p, row, "offsets"))) {
-        reason = "still commits at the source; stop its consumers";
+        reason =
+            str_is_null(pipeline_of_group(promote_text(p, row, "group")))
+                ? "still commits at the source; stop its consumers"
+                : "still commits at the source; stop the topic's producers";
     } else if (!jsontree_member(row, "is_copied")->whole) {
         reason = "has offsets that are not copied yet; try again";
     } else {

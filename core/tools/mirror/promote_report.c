@@ -138,7 +138,7 @@ static void report_lacking_pipelines(struct cli *cli, const struct map *chosen,
             report_print(
                 count,
                 arena_printf(arena, "the pipeline \"%.*s\"", STR_ARG(name)),
-                STR_LIT("use the source's config file here"));
+                STR_LIT("apply the source's config file here"));
         }
     }
     map_fini(&known);

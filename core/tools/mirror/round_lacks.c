@@ -1,23 +1,21 @@
 /* round_lacks.c - finds what readers have at the source, and would lack here:
- * plugins, views, users and ACLs. A mirror copies none of them. */
+ * plugins, views, users, ACLs, and topics that the source hides from the
+ * mirror. */
 #include "tools/mirror/round_private.h"
 
-#include "base/mem.h"
+#include "base/array.h"
 #include "tools/client/acl_list.h"
 #include "tools/client/configs.h"
+#include "tools/client/place.h"
 #include "wire/describe_user_scram_credentials.h"
 
-#define LACKS_REMEDY "use the source's config file here"
+#define LACKS_REMEDY "apply the source's config file here"
 #define LACKS_BY_HAND                                                          \
     LACKS_REMEDY ", or repeat the command that has added it there"
 
-enum { LACKS_NAMES_MAX = 10 }; /* of users, and of ACLs */
-
-/* The plugins with on_fetch() of a topic that has some at the source. */
-struct round_masks {
-    bool has_ours;
-    bool exempts_mirror; /* so even a masked copy gets hidden fields */
-    char theirs[];       /* their names */
+enum {
+    LACKS_NAMES_MAX = 10,   /* of users, and of ACLs */
+    LACKS_ASKED_MAX = 1000, /* topics that may be hidden, in one round */
 };
 
 void round_note_lack(struct round *round, struct str topic, struct str text,
@@ -30,76 +28,14 @@ void round_note_lack(struct round *round, struct str topic, struct str text,
     }
 }
 
-static bool lacks_is_masked(const struct mirror_topic *copy)
-{
-    bool is_masked = false;
-
-    for (int32_t i = 0; copy != NULL && i < copy->partitions_count; i++) {
-        is_masked |= copy->facts[i].is_masked;
-    }
-    return is_masked;
-}
-
-bool round_lacks_mask(const struct round *round,
-                      const struct round_topic *topic)
-{
-    const struct round_masks *masks = map_find(&round->masks, topic->name);
-
-    return masks != NULL && !masks->has_ours &&
-           (masks->exempts_mirror || !lacks_is_masked(topic->copy));
-}
-
-void round_warn_of_masks(struct round *round, struct round_topic *topic)
-{
-    const struct round_masks *masks = map_find(&round->masks, topic->name);
-
-    if (round_lacks_mask(round, topic)) {
-        round_warn(
-            round, &topic->warnings,
-            (struct mirror_fault){
-                .severity = MIRROR_WARNING,
-                .cause = "no_mask",
-                .subject = masks->theirs,
-                .text =
-                    arena_printf(&round->arena,
-                                 "the source has the mask %s and the copy has "
-                                 "none, so readers here see the hidden fields",
-                                 masks->theirs)
-                        .ptr,
-                .remedy = "declare the source's serializers here too"});
-    } else if (masks != NULL && lacks_is_masked(topic->copy)) {
-        /* The broker has this warning too, but not the name. */
-        round_warn(
-            round, &topic->warnings,
-            (struct mirror_fault){.severity = MIRROR_NOTE,
-                                  .cause = "masked",
-                                  .text = arena_printf(&round->arena,
-                                                       MIRROR_MASKED
-                                                       ", by %s at the source",
-                                                       masks->theirs)
-                                              .ptr,
-                                  .remedy = MIRROR_MASKED_REMEDY});
-    }
-}
-
 void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here)
 {
     static const char *const kinds[] = {"serializers", "partitioner"};
     struct arena *arena = &round->arena;
-    struct str masks = configs_value(there, STR_LIT(TOPIC_MASKS));
 
-    mem_free(map_remove(&round->masks, topic->name));
-    if (masks.len > 0) {
-        struct round_masks *noted = mem_zalloc(sizeof(*noted) + masks.len + 1);
-
-        noted->has_ours = configs_value(here, STR_LIT(TOPIC_MASKS)).len > 0;
-        noted->exempts_mirror = masks.ptr[0] == TOPIC_MASKS_EXEMPT[0];
-        memcpy(noted->theirs, masks.ptr + noted->exempts_mirror,
-               masks.len - noted->exempts_mirror);
-        (void)map_put(&round->masks, topic->name, noted);
-    }
+    round_compare_masks(round, topic, there, here);
     for (size_t i = 0; topic->copy != NULL && i < ARRAY_COUNT(kinds); i++) {
         struct str name = arena_printf(arena, "tidemark.%s", kinds[i]);
         struct str theirs = configs_value(there, name);
@@ -253,4 +189,91 @@ void round_find_lacks(struct round *round)
     }
     lacks_compare_users(round);
     lacks_compare_acls(round);
+}
+
+/* This cluster's chosen topics that the source does not list. */
+static size_t lacks_find_unlisted(struct round *round, struct place_topic **out)
+{
+    struct map listed = {0};
+    size_t count = 0;
+
+    for (int32_t i = 0; i < round->metadata.topics_count; i++) {
+        (void)map_put(&listed, round->metadata.topics[i].name, round);
+    }
+    for (int32_t i = 0; i < round->here.topics_count; i++) {
+        const struct metadata_response_topic *topic = &round->here.topics[i];
+
+        if (!topic->is_internal && map_find(&listed, topic->name) == NULL &&
+            map_find(&round->by_name, topic->name) == NULL &&
+            mirror_chooses(round->mirror->setting, topic->name)) {
+            *ARRAY_PUSH_LEAN(&round->arena, *out, count) = (struct place_topic){
+                .topic = topic,
+                .offsets =
+                    arena_array(&round->arena, (size_t)topic->partitions_count,
+                                sizeof(int64_t))};
+        }
+    }
+    map_fini(&listed);
+    return count;
+}
+
+/* The names of those that never had a record, so that they could be adopted. */
+static size_t lacks_find_empty(struct round *round, struct str **out)
+{
+    struct place_topic *topics = NULL;
+    size_t topics_count = lacks_find_unlisted(round, &topics);
+    size_t count = 0;
+
+    if (topics_count == 0 || place_find_once(round->local, topics, topics_count,
+                                             PLACE_END, &round->arena, NULL)) {
+        return 0;
+    }
+    for (size_t i = 0; i < topics_count; i++) {
+        bool is_empty = true;
+
+        for (int32_t p = 0; p < topics[i].topic->partitions_count; p++) {
+            is_empty &= topics[i].offsets[p] == 0;
+        }
+        if (is_empty) {
+            *ARRAY_PUSH_LEAN(&round->arena, *out, count) =
+                topics[i].topic->name;
+        }
+    }
+    return count;
+}
+
+/* A source lists only the topics that the login may describe. Asked by name, it
+ * refuses the others, whether or not it has them. */
+void round_warn_of_hidden_topics(struct round *round)
+{
+    struct describe_configs_response answer;
+    struct str *names = NULL;
+    size_t count = lacks_find_empty(round, &names);
+    struct why why;
+
+    if (count == 0 || configs_ask_all(round->source, names,
+                                      MIN(count, (size_t)LACKS_ASKED_MAX),
+                                      &round->arena, &answer, &why)) {
+        return;
+    }
+    for (int32_t i = 0; i < answer.results_count; i++) {
+        enum err err = client_error(answer.results[i].error_code);
+
+        if (!err || err == ERR_TOPIC_AUTHORIZATION_FAILED) {
+            round_warn(
+                round, &round->warnings,
+                (struct mirror_fault){
+                    .severity = MIRROR_WARNING,
+                    .cause = "hidden_topic",
+                    .text = arena_printf(
+                                &round->arena,
+                                "the source may have the topic \"%.*s\" too, "
+                                "which the mirror may not read",
+                                STR_ARG(answer.results[i].resource_name))
+                                .ptr,
+                    .remedy = "allow the mirror's login to read it, or add it "
+                              "to the mirror's `except`"});
+            return;
+        }
+    }
 }

@@ -53,11 +53,12 @@ struct round {
     struct map compared; /* a set: see round_resume.c */
     int64_t compared_until_ms;
     size_t compared_next; /* in the listing */
-    struct map masks;     /* by topic; see round_lacks.c */
+    struct map masks;     /* by topic; see round_masks.c */
     bool lacks_configs;   /* the source does not offer DescribeConfigs */
     /* Of the current round: */
     struct arena arena;
     struct metadata_response metadata; /* the source's */
+    struct metadata_response here;     /* this cluster's */
     bool is_check;                     /* `mirror promote` has asked for it */
     bool is_resume;                    /* `mirror resume` has */
     bool is_tidemark;                  /* the source is */
@@ -145,12 +146,19 @@ void round_note_lack(struct round *round, struct str topic, struct str text,
 void round_compare_plugins(struct round *round, const struct round_topic *topic,
                            const struct describe_configs_response_result *there,
                            const struct describe_configs_response_result *here);
+/* Compares views, users and ACLs. */
+void round_find_lacks(struct round *round);
+/* Warns of an empty topic here that the source may hide from the mirror. */
+void round_warn_of_hidden_topics(struct round *round);
+
+/* Compares the masks of both sides. */
+void round_compare_masks(struct round *round, const struct round_topic *topic,
+                         const struct describe_configs_response_result *there,
+                         const struct describe_configs_response_result *here);
 /* Whether the copy shows fields that the source hides, as of the last time. */
 bool round_lacks_mask(const struct round *round,
                       const struct round_topic *topic);
 /* Warns of that, or of a copy with masked values. */
 void round_warn_of_masks(struct round *round, struct round_topic *topic);
-/* Compares views, users and ACLs. */
-void round_find_lacks(struct round *round);
 
 #endif

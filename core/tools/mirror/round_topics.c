@@ -100,18 +100,18 @@ static const struct mirror_fault *topics_judge(struct round *round,
 /* Reads this cluster's topics, and gives each topic its copy and problem. */
 static enum err topics_pair(struct round *round, struct why *why)
 {
-    struct metadata_response here;
+    struct metadata_response *here = &round->here;
     struct map locals = {0};
     enum err err = mirror_list(&round->listing, why);
 
     err = err ? err
-              : client_metadata(round->local, &topics_all, &round->arena, &here,
+              : client_metadata(round->local, &topics_all, &round->arena, here,
                                 why);
     if (err) {
         return err;
     }
-    for (int32_t i = 0; i < here.topics_count; i++) {
-        (void)map_put(&locals, here.topics[i].name, &here.topics[i]);
+    for (int32_t i = 0; i < here->topics_count; i++) {
+        (void)map_put(&locals, here->topics[i].name, &here->topics[i]);
     }
     for (size_t i = 0; i < round->topics_count; i++) {
         struct round_topic *topic = &round->topics[i];
@@ -150,8 +150,8 @@ static void topics_finish(struct round *round)
     round->topics_count = kept;
 }
 
-/* A mirror whose copies are all promoted leaves the registry alone. */
-static bool topics_need_schemas(const struct mirror_listing *listing)
+/* False once all copies are promoted or stopped. */
+static bool topics_are_followed(const struct mirror_listing *listing)
 {
     for (size_t i = 0; i < listing->topics_count; i++) {
         if (listing->topics[i].config.state == MIRROR_COPYING ||
@@ -192,7 +192,7 @@ static enum err topics_meet_source(struct round *round, struct why *why)
                            "this cluster copies schemas and the progress of "
                            "queues only from feature level 10 on",
                        .remedy = "finish its upgrade"});
-    } else if (topics_need_schemas(&round->listing)) {
+    } else if (topics_are_followed(&round->listing)) {
         err =
             schema_copy_run(round->mirror, source, cluster_id, INT64_MAX, why);
         round->warnings = schema_copy_warnings(&round->arena);
@@ -231,5 +231,8 @@ enum err round_follow_topics(struct round *round, struct why *why)
         }
     }
     topics_finish(round);
+    if (!err && topics_are_followed(&round->listing)) {
+        round_warn_of_hidden_topics(round);
+    }
     return err;
 }

@@ -181,6 +181,41 @@ def test_a_masked_copy_needs_a_mask_once_the_mirror_is_exempt(
         "mirror", "promote", "old", "--dry-run")
 
 
+def test_a_field_that_only_the_source_masks_is_named(tmp_path, start_broker):
+    def masking(fields):
+        return EXEMPT.replace('mask = { "email" }', fields)
+
+    main = site_with(tmp_path / "main", start_broker,
+                     masking('mask = { "email", "card.number" }'))
+    mirror = setting(main.bootstrap)
+    standby = site_with(tmp_path / "standby", start_broker, EXEMPT + mirror)
+    says = 'the source hides the field "card.number", but readers here see it'
+    until(lambda: says in standby.broker.log())
+    assert says in standby.run("doctor", code=1)
+    standby.apply(masking('mask = { "email" }, remove = { "card" }') + mirror)
+    until(lambda: "hides" not in standby.run("mirror", "status"))
+
+
+def test_doctor_names_a_standby_that_gets_masked_values(tmp_path, start_broker):
+    main = site_with(tmp_path / "main", start_broker, SHOP)
+    order(main, 5)
+    standby = site_with(tmp_path / "standby", start_broker,
+                        SHOP + setting(main.bootstrap))
+    until(lambda: "masked values" in standby.broker.log())
+    assert "masked values" in standby.run("doctor", code=1)
+
+    main.apply(EXEMPT)
+    for name in "names", "orders":
+        standby.run("topic", "delete", name, "--yes")
+    standby.mirrored("orders", state="copying", lag=0)
+    assert len(standby.rows(
+        "sql", "select 1 from records where topic = 'orders' "
+        "and instr(cast(value as blob), cast('a@b.example' as blob))")) == 5
+    assert "a@b.example" not in str(standby.read("orders"))
+    standby.run("apply", "--yes")
+    assert "masked" not in standby.run("mirror", "status")
+
+
 def test_a_pipeline_with_timers_is_paused_for_a_planned_promotion(
         tmp_path, start_broker):
     config = SUMS.replace('"sum"', '"tick"')

@@ -132,7 +132,8 @@ def test_a_target_of_two_mirrors_has_the_conflicts_of_both(
     a, standby = pair(tmp_path, start_broker)
     b = Site(tmp_path / "b", start_broker)
     b.run("topic", "create", "u", "--partitions", 1)
-    for site, schemas in ((standby, {"t": CHARGED, "u": {**CHARGED, "doc": "2"}}),
+    second = {**CHARGED, "doc": "again"}
+    for site, schemas in ((standby, {"t": CHARGED, "u": second}),
                           (a, {"t": REFUNDED}),
                           (b, {"t": CHARGED, "u": REFUNDED})):
         for topic, schema in schemas.items():

@@ -237,6 +237,24 @@ def test_long_metadata_of_an_offset_is_copied(old, mirror):
     new.mirrored("t", state="copying", lag=0)
 
 
+@pytest.mark.parametrize("described", ["t", "*"])
+def test_a_declared_topic_that_the_source_hides_is_named(
+        tmp_path, guarded, start_broker, described):
+    guarded.run("user", "add", "ann", "--password-file", "../password")
+    guarded.run("topic", "create", "jobs")
+    guarded.run("acl", "allow", "ann", "read", "--topic", "t")
+    guarded.run("acl", "allow", "ann", "describe_configs", "--topic", described)
+    login = LOGIN.replace(BOSS, "ann") + "allow_insecure = true"
+    new = Site(tmp_path / "new", start_broker,
+               "topics = { jobs = { partitions = 1 } }\n"
+               + setting(guarded.bootstrap, more=login))
+    new.mirrored("t", state="copying", lag=0)
+    says = 'the source may have the topic "jobs" too'
+    assert says in new.run("mirror", "promote", "old", "--dry-run")
+    new.send("jobs", "its own")
+    until(lambda: says not in new.run("mirror", "status"))
+
+
 def test_a_mirror_needs_allow_insecure_for_plain_without_tls(guarded, mirror):
     logins = []
     with Proxy(guarded.bootstrap, {"SaslAuthenticate": logins.append}) as proxy:
