@@ -1,4 +1,4 @@
-/* mirror_change.c - mirror.stop, mirror.resume and mirror.promote.
+/* mirror_change.c - the verbs that stop, resume and promote copies.
  *
  * This broker's state may be behind, so state_guard_mirrors() checks each
  * command again when it is applied. */
@@ -247,7 +247,8 @@ static void change_check_together(struct changes *all)
     map_fini(&chosen);
 }
 
-static void change_promote(struct admin_call *call)
+/* Prepares the commands, and checks them. */
+static struct changes *change_plan_promotion(struct admin_call *call)
 {
     struct changes *all = ARENA_NEW(&call->arena, struct changes);
     struct members members = admin_members(call, &all->why);
@@ -264,6 +265,21 @@ static void change_promote(struct admin_call *call)
         change_add(all, name->text, (struct uuid){0});
     }
     change_check_together(all);
+    return all;
+}
+
+static void change_try_promotion(struct admin_call *call)
+{
+    struct changes *all = change_plan_promotion(call);
+
+    all->first = NULL;
+    change_start(all);
+}
+
+static void change_promote(struct admin_call *call)
+{
+    struct changes *all = change_plan_promotion(call);
+
     if (all->first != NULL && all->why.text[0] == '\0' &&
         schema_ids_promotion_skips(controller_state(call->options->controller),
                                    all->next.name)) {
@@ -289,5 +305,7 @@ const struct admin_verb admin_mirror_change_verbs[] = {
      "Makes the \"topics\" of a \"mirror\" writable; \"force\": also stopped "
      "ones.",
      change_promote, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"mirror.try_promote", "Makes only the checks of mirror.promote.",
+     change_try_promotion, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {0},
 };

@@ -12,8 +12,10 @@ struct lineup;
  * on_fetch(), and otherwise a JSON object:
  *
  *   plugins    their names, such as "redact,blur"
- *   lists      arrays of the fields that their options name
- *   lists_all  they hide no other field
+ *   digest     a hash of those names and of all their fields
+ *   lists      arrays of the fields, but only of the plugins that exempt the
+ *              caller; all for a mirror's worker in this cluster
+ *   lists_all  `lists` has each field that they hide
  *   is_exempt  one of them has the caller in its option `except` */
 struct str mirror_masks_describe(const struct api_request *r,
                                  const struct lineup *serializers);

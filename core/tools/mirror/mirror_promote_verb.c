@@ -218,16 +218,34 @@ static void promote_print_check(struct promote *p)
     promote_report_lacks(&p->cli, &p->chosen, p->after);
 }
 
+static enum err promote_send(struct promote *p, const char *verb)
+{
+    return ask_change(p->cli.place,
+                      JSON_GROUP(JSON_WORD("verb", verb),
+                                 JSON_WORD("mirror", p->mirror),
+                                 JSON_TEXTS("topics", p->topics, p->count),
+                                 JSON_BOOL("force", p->is_forced)),
+                      NULL, NULL, &p->cli.why);
+}
+
+/* A dry run also works with an older broker, and without the right to promote.
+ */
+static void promote_try(struct promote *p)
+{
+    enum err err = promote_send(p, "mirror.try_promote");
+
+    if (err == ERR_UNKNOWN_VERB || err == ERR_DENIED ||
+        cli_check(&p->cli, err)) {
+        promote_print_check(p);
+        puts("The topics can be promoted. Nothing was changed.");
+    }
+}
+
 static void promote_store(struct promote *p, const struct map *waiting)
 {
-    struct json_member request = JSON_GROUP(
-        JSON_WORD("verb", "mirror.promote"), JSON_WORD("mirror", p->mirror),
-        JSON_TEXTS("topics", p->topics, p->count),
-        JSON_BOOL("force", p->is_forced));
     struct cli later = p->cli;
 
-    if (!cli_check(&p->cli, ask_change(p->cli.place, request, NULL, NULL,
-                                       &p->cli.why))) {
+    if (!cli_check(&p->cli, promote_send(p, "mirror.promote"))) {
         return;
     }
     promote_print_check(p);
@@ -267,8 +285,7 @@ int mirror_verb_promote(const struct args *args)
     if (cli_is_ok(&p.cli) && p.count == 0) {
         puts("Nothing to do: there is no copy, or it is promoted already.");
     } else if (cli_is_ok(&p.cli) && args_has(args, "dry-run")) {
-        promote_print_check(&p);
-        puts("The topics can be promoted. Nothing was changed.");
+        promote_try(&p);
     } else if (cli_is_ok(&p.cli)) {
         promote_store(&p, &waiting);
     }

@@ -24,7 +24,7 @@ static void resume_print(const struct args *args, const struct jsontree *row)
     putchar('\n');
 }
 
-/* Notes the rows of a round by topic, and prints the new answers. Returns
+/* Prints the new answers of a round, and notes their rows by topic. Returns
  * whether another round can answer more. */
 static bool resume_take(const struct args *args, const struct jsontree *check,
                         struct map *rows)
@@ -35,16 +35,15 @@ static bool resume_take(const struct args *args, const struct jsontree *check,
     for (struct jsontree *at = jsontree_member(check, "resumed")->first;
          at != NULL; at = at->next) {
         struct str topic = jsontree_member(at, "topic")->text;
-        const struct jsontree *earlier = map_find(rows, topic);
 
-        if (earlier != NULL && !resume_is(earlier, "unknown")) {
+        if (map_find(rows, topic) != NULL) {
             continue;
         }
-        (void)map_put(rows, topic, at);
         if (resume_is(at, "unknown")) {
             has_unknown = true;
         } else {
             has_news = true;
+            (void)map_put(rows, topic, at);
             resume_print(args, at);
         }
     }
@@ -67,10 +66,16 @@ int mirror_verb_resume(const struct args *args)
             check = mirror_check_ask(&cli, true);
         } while (resume_take(args, check.row, &rows));
     }
-    for (size_t at = 0; map_next(&rows, &at, &topic, &row);) {
-        if (resume_is(row, "unknown")) {
-            resume_print(args, row);
+    for (struct jsontree *at =
+             check.row ? jsontree_member(check.row, "resumed")->first : NULL;
+         at != NULL; at = at->next) {
+        topic = jsontree_member(at, "topic")->text;
+        if (map_find(&rows, topic) == NULL) { /* it is still unknown */
+            (void)map_put(&rows, topic, at);
+            resume_print(args, at);
         }
+    }
+    for (size_t at = 0; map_next(&rows, &at, &topic, &row);) {
         has_stopped |= resume_is(row, "stopped");
         cli_take_code(&cli,
                       resume_is(row, "resumed") ? ARGS_DONE : ARGS_FAILED);

@@ -11,6 +11,7 @@ enum { MASKS_TEXT_BYTES = 200 };
 /* The last comparison of a topic that has masks at the source. */
 struct round_masks {
     bool has_ours;
+    bool are_same;
     bool exempts_mirror; /* so even a masked copy gets hidden fields */
     char theirs[MASKS_TEXT_BYTES];     /* the names of the plugins */
     char open_field[MASKS_TEXT_BYTES]; /* only they hide it; or empty */
@@ -78,6 +79,8 @@ void round_compare_masks(struct round *round, const struct round_topic *topic,
     open = ours == NULL ? STR_LIT("") : masks_find_open(theirs, ours);
     noted = MEM_NEW(struct round_masks);
     noted->has_ours = ours != NULL;
+    noted->are_same = ours != NULL && jsontree_number(ours, "digest") ==
+                                          jsontree_number(theirs, "digest");
     noted->exempts_mirror = jsontree_member(theirs, "is_exempt")->whole != 0;
     snprintf(noted->theirs, sizeof(noted->theirs), "%.*s", STR_ARG(plugins));
     snprintf(noted->open_field, sizeof(noted->open_field), "%.*s",
@@ -129,12 +132,12 @@ static struct mirror_fault masks_warn_of_open(const struct round_masks *masks,
 }
 
 /* The broker has this warning too, but knows nothing of the source's masks. A
- * copy with its own mask was meant to get the stored values. */
+ * copy with the same masks was meant to get the stored values. */
 static struct mirror_fault masks_warn_of_values(const struct round_masks *masks,
                                                 struct arena *arena)
 {
     return (struct mirror_fault){
-        .severity = masks->has_ours ? MIRROR_WARNING : MIRROR_NOTE,
+        .severity = masks->are_same ? MIRROR_WARNING : MIRROR_NOTE,
         .cause = "masked",
         .text = arena_printf(arena, MIRROR_MASKED ", by %s at the source",
                              masks->theirs)

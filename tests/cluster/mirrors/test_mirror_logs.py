@@ -171,6 +171,9 @@ def test_a_restore_of_either_side_is_no_truncation(new_cluster, source,
     lost.configure(config, peers=[])
     lost.start()
     source.produce("t", [b"b"])
+    if lost is source:  # it has a new cluster id
+        until("it waits", lambda: "mirror resume" in copy[1].log.read_text())
+        run("mirror", "resume", "old", "--data", copy[1].data)
     wait_copied(source, copy)
 
 

@@ -6,6 +6,7 @@ import re
 import pytest
 
 import share
+from mirror_round import ask_round
 from mirrors import Site, await_same, setting
 from pipelines import SUM
 from registries import AdminRegistry, record
@@ -175,6 +176,7 @@ def test_a_masked_copy_needs_a_mask_once_the_mirror_is_exempt(
     order(main, 5)
     standby = Site(tmp_path / "standby", start_broker,
                    setting(main.bootstrap, '"orders"'))
+    await_copied(standby, "orders")
     until(lambda: "values, by redact at" in standby.run("mirror", "status"))
     main.apply(EXEMPT)
     assert "the mask redact and the copy has none" in standby.run(
@@ -194,6 +196,35 @@ def test_a_field_that_only_the_source_masks_is_named(tmp_path, start_broker):
     assert says in standby.run("doctor", code=1)
     standby.apply(masking('mask = { "email" }, remove = { "card" }') + mirror)
     until(lambda: "hides" not in standby.run("mirror", "status"))
+
+
+def test_masks_that_differ_on_purpose_or_are_huge_give_no_warning(
+        tmp_path, start_broker):
+    def topics(**masks):
+        return "topics = {" + "".join(
+            f"{name} = {{ partitions = 1, serializers = {{ {items} }} }},"
+            for name, items in masks.items()) + "}\n"
+
+    def mask(fields, exempt=""):
+        return (f'{{ "redact", on = "fetch", mask = {{ {fields} }}, '
+                f"except = {{ {exempt} }} }},")
+
+    everybody = '"User:ANONYMOUS"'
+    huge = mask(",".join(f'"customer.details.field_{i:04}"'
+                         for i in range(1200)), everybody)
+    main = Site(tmp_path / "main", start_broker, topics(
+        two=mask('"email"', everybody) + mask('"ssn"'), own=mask('"ssn"'),
+        big=huge))
+    standby = Site(tmp_path / "standby", start_broker, topics(
+        two=mask('"email"'), own=mask('"name"'), big=huge)
+        + setting(main.bootstrap))
+    for topic in "two", "own", "big":
+        main.send(topic, '{"ssn":1,"email":2}')
+        standby.read(topic, 1)
+    assert {(row["topic"], warning["cause"], warning["severity"])
+            for row in ask_round(standby)["topics"]
+            for warning in row.get("warnings", ())} == {
+        ("two", "masked", "note"), ("own", "masked", "note")}
 
 
 def test_doctor_names_a_standby_that_gets_masked_values(tmp_path, start_broker):
@@ -420,6 +451,7 @@ def test_the_topics_of_a_waiting_pipeline_are_promoted_together(
                         SUMS + setting(main.bootstrap))
     main.run("topic", "create", "other", "--partitions", 1)
     await_copied(standby, "src", "out", "p.state", "p.dlq", "other")
-    said = standby.run("mirror", "promote", "old", *chosen, "--yes", code=1)
-    assert re.search(f'pipeline "p" .*: add {left}', said)
+    for flag in "--dry-run", "--yes":
+        said = standby.run("mirror", "promote", "old", *chosen, flag, code=1)
+        assert re.search(f'pipeline "p" .*: add {left}', said)
     standby.run("mirror", "promote", "old", "other", "--force", "--yes")
