@@ -234,7 +234,8 @@ def test_a_standby_continues_only_if_its_copies_fit(
     site.run("topic", "alter", "p.state", "--config", "tidemark.flush=commit")
     new = Tally(site.path, site.data).declare()
     if behind in topics:
-        new.obey(new.stopped(f'"{behind}'), "cluster accept-loss")
+        says = "lack" if behind == "out" else "get up to 10 records again"
+        new.obey(new.stopped(f'"out" will {says}'), "cluster accept-loss")
         new.status(state="running")
     else:
         new.count_to(30)

@@ -129,7 +129,7 @@ def test_a_promotion_skips_the_sources_ids(tmp_path, start_broker, level):
                    setting(source.bootstrap), **{LEVEL: level})
     assert promote("a") == promote("b")  # many topics do not use up the ids
     first = register(standby, 1)
-    assert has_skipped(first, 0)
+    assert has_skipped(first, 0, skips=2)  # also at the first contact
     promote("c")
     assert has_skipped(register(standby, 2), first)
     AdminRegistry(standby.data).call(  # as `schema import` does
