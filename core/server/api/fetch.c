@@ -603,6 +603,7 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
     out->last_stable_offset = item->stable_offset;
     out->log_start_offset = item->log_start;
     out->is_masked = item->is_masked;
+    out->is_rendered = item->rendered != NULL && lookup_is_by_mirror(f->r);
     out->aborted_transactions_count = fetch_is_committed(f) ? 0 : -1;
     if (item->listed_count > 0 && item->range.bytes > 0) {
         out->aborted_transactions = item->listed;

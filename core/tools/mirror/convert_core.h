@@ -32,7 +32,7 @@ struct convert {
     int64_t epoch_offset; /* out: of the first batch with that epoch */
     bool has_gap; /* out: the source has compacted offsets of the last answer */
     int64_t withheld;  /* out: the withheld values of the last answer */
-    bool may_withhold; /* the source is Tidemark, so batches are searched */
+    bool may_withhold; /* search the batches for withheld values */
     bool was_cut;      /* the last answer had only a part of a batch */
 };
 

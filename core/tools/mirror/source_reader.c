@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "io/loop/cluster_time.h"
 #include "metadata/model/topic_core.h"
+#include "metadata/state/state_core.h"
 #include "wire/fetch.h"
 
 #include <inttypes.h>
@@ -231,7 +232,10 @@ static void source_take_batches(struct source_reader *reader,
     struct why why;
     enum err err;
 
-    p->convert.may_withhold = reader->source.is_tidemark;
+    /* An older Tidemark does not say which batches its plugins have seen. */
+    p->convert.may_withhold = in->is_rendered || (reader->source.is_tidemark &&
+                                                  reader->source.known_level <
+                                                      STATE_SCHEMA_OF_STANDBYS);
     err = convert_answer(
         &p->convert,
         str_sub(in->records.ptr, (size_t)MAX(in->records.bytes, 0)),
