@@ -10,9 +10,8 @@
 #include "server/api/lookup.h"
 #include "server/api/session.h"
 
-enum {
-    MASKS_LISTS_BYTES_MAX = 30000
-}; /* a config's value has at most 32 KiB */
+/* A config's value has at most 32 KiB. */
+enum { MASKS_LISTS_BYTES_MAX = 30000 };
 
 struct masks {
     struct str plugins;
