@@ -268,7 +268,7 @@ void round_warn_of_hidden_topics(struct round *round)
                     .text = arena_printf(
                                 &round->arena,
                                 "the source may have the topic \"%.*s\" too, "
-                                "which the mirror may not read",
+                                "but the mirror has no right to read it",
                                 STR_ARG(answer.results[i].resource_name))
                                 .ptr,
                     .remedy = "allow the mirror's login to read it, or add it "

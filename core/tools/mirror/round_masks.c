@@ -14,7 +14,7 @@ struct round_masks {
     bool are_same;
     bool exempts_mirror; /* so even a masked copy gets hidden fields */
     char theirs[MASKS_TEXT_BYTES];     /* the names of the plugins */
-    char open_field[MASKS_TEXT_BYTES]; /* only they hide it; or empty */
+    char open_field[MASKS_TEXT_BYTES]; /* shown only here; or empty */
 };
 
 /* NULL: the topic has no mask. */
@@ -76,11 +76,12 @@ void round_compare_masks(struct round *round, const struct round_topic *topic,
         return;
     }
     plugins = jsontree_member(theirs, "plugins")->text;
-    open = ours == NULL ? STR_LIT("") : masks_find_open(theirs, ours);
     noted = MEM_NEW(struct round_masks);
     noted->has_ours = ours != NULL;
     noted->are_same = ours != NULL && jsontree_number(ours, "digest") ==
                                           jsontree_number(theirs, "digest");
+    open = ours == NULL || noted->are_same ? STR_LIT("")
+                                           : masks_find_open(theirs, ours);
     noted->exempts_mirror = jsontree_member(theirs, "is_exempt")->whole != 0;
     snprintf(noted->theirs, sizeof(noted->theirs), "%.*s", STR_ARG(plugins));
     snprintf(noted->open_field, sizeof(noted->open_field), "%.*s",
