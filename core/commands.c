@@ -65,6 +65,9 @@ static const struct args_option cli_delete_options[] = {
 static const struct args_option cli_reset_options[] = {
     {"to", "POSITION", "where the group goes on"},
     {"shift", "N", "so many records on; -N: back"},
+    {"as-of", "TIME",
+     "where the group was then, by the table lag_history;\n"
+     "a time or a duration, as for --to"},
     {"topic", "TOPIC",
      "all partitions of this topic; may be repeated\n"
      "(default: all that the group has committed)"},

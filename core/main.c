@@ -58,6 +58,9 @@ int main(int argc, char **argv)
     if (job_is_meant(argc, argv)) {
         return job_main(groups, ARRAY_COUNT(groups));
     }
+    if (job_lag_is_meant(argc, argv)) {
+        return job_lag_main();
+    }
     if (worker_is_meant(argc, argv)) {
         return worker_main();
     }

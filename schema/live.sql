@@ -170,12 +170,6 @@ create temp table history_latest (
     value real
 );
 
-create temp view history as
-select cast(p.key as integer) as at, s.metric, s.topic, s.group_id,
-    cast(p.value as real) as value
-from history_latest s
-cross join json_each(live_history(s.metric, s.topic, s.group_id)) p;
-
 -- The rows that several brokers have for a plugin are added up. Brokers of an
 -- older release lack the counters from split_batches on.
 -- @verb plugin.stats

@@ -294,6 +294,12 @@ struct settings {
     } storage;
 
     struct {
+        int64_t every_ms;
+        int64_t keep_ms; /* 0: it is off */
+        int64_t bytes;
+    } history;
+
+    struct {
         int32_t partitions;
         int16_t replication_factor; /* -1: min(3, brokers) */
         /* What topics get that do not say otherwise; what storage.segment,

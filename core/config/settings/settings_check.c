@@ -170,9 +170,10 @@ static bool settings_store_number(struct settings_work *work,
     }
     if (setting->type == SETTING_DURATION &&
         settings_check_months(work, given,
-                              settings_ends_with(setting->path, "retention")) &&
+                              settings_ends_with(setting->path, "retention") ||
+                                  strcmp(setting->path, "history.keep") == 0) &&
         base == work->out) {
-        number = setting->max; /* the audit log keeps its rows */
+        number = setting->max; /* so that no rows are deleted */
     }
     settings_put(setting, base, number);
     return true;

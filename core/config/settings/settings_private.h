@@ -42,7 +42,7 @@ struct setting_config_given {
 };
 
 enum {
-    SETTINGS_SCALARS_MAX = 72,
+    SETTINGS_SCALARS_MAX = 88,
     SETTINGS_LISTENERS_MAX = 16,
     LISTENER_NAME = 0, /* the places of their fields in the table */
     LISTENER_BIND,

@@ -165,6 +165,16 @@ const struct setting settings_scalars[] = {
             365 * (int64_t)DAY, NULL, "7d",
             "Pause between two rounds of the background scan."),
 
+    SETTING("history.every", DURATION, history.every_ms, "1m", SECOND, HOUR,
+            NULL, "10s", "Time between two samples of the table lag_history."),
+    SETTING("history.keep", DURATION, history.keep_ms, "7d", 0,
+            3650 * (int64_t)DAY, NULL, "30d",
+            "How long a broker keeps these samples, and the rebalances; 0: it "
+            "takes none."),
+    SETTING("history.size", SIZE, history.bytes, "256MiB", MIB,
+            (int64_t)MIB << 20, NULL, "1GiB",
+            "Most bytes of data/history.db. The oldest samples go first."),
+
     SETTING("defaults.partitions", INT, defaults.partitions, "1", 1, 100000,
             "num.partitions", "3",
             "Number of partitions of a topic that is created without one."),
@@ -846,7 +856,7 @@ const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
     "cluster",     "groups",    "strict",      "security",       "views",
-    "pipelines",   "schemas",   "mirrors",
+    "pipelines",   "schemas",   "mirrors",     "history",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 

@@ -240,7 +240,7 @@ void settings_take_file(struct settings_work *work, const struct value *root)
 {
     static const char *const sections[] = {"node",    "storage",     "defaults",
                                            "limits",  "coordinator", "plugins",
-                                           "cluster", "security"};
+                                           "cluster", "security",    "history"};
 
     for (size_t i = 0; i < root->table.count; i++) {
         struct str key = root->table.keys[i];

@@ -23,6 +23,7 @@ struct console;
 struct coordinator;
 struct history;
 struct issuer;
+struct lag_history;
 struct net;
 struct plugin_manager;
 struct registry_calls;
@@ -66,6 +67,7 @@ struct admin_options {
     struct console *console;
     struct registry_calls *registry;
     struct history *history;
+    struct lag_history *lag_history; /* NULL: it is off */
     struct admin_http *http;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;

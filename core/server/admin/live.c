@@ -201,10 +201,6 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists the members of consumer groups, with their partitions.",
      live_members, ADMIN_CONTROLLER,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
-    {"live.rebalances",
-     "Lists the last rebalances of consumer groups, the oldest first.",
-     live_rebalances, ADMIN_ALL,
-     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"live.rates",
      "Lists how fast groups read their partitions, and how fast these grow; "
      "\"group\": a text, all groups without it.",

@@ -35,7 +35,6 @@ bool live_certificate(const struct admin_options *options, size_t listener,
 /* The verbs, each in the file of its name. */
 void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
-void live_rebalances(struct admin_call *call);
 void live_rates(struct admin_call *call); /* live_members.c */
 void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);

@@ -1,4 +1,4 @@
-/* live_members.c - the verbs live.members, live.rebalances and live.rates. */
+/* live_members.c - the verbs live.members and live.rates. */
 #include "server/admin/live.h"
 
 #include "coordinator/group/assigned.h"
@@ -65,30 +65,6 @@ void live_members(struct admin_call *call)
     walk->coordinator = call->options->coordinator;
     call->own = walk;
     admin_rows(call, live_members_row, live_members_end);
-}
-
-static bool live_rebalances_row(struct admin_call *call)
-{
-    uint64_t *at = call->own;
-    const struct rebalance *rebalance =
-        rebalances_next(coordinator_rebalances(call->options->coordinator), at);
-
-    if (rebalance == NULL) {
-        return false;
-    }
-    ADMIN_ROW(call, JSON_NUMBER_OR_NULL("at", rebalance->at_ms),
-              JSON_TEXT("group_id", rebalance->group_id),
-              JSON_NUMBER_OR_NULL("generation", rebalance->generation),
-              JSON_WORD("reason", rebalance->reason),
-              JSON_NUMBER("members", rebalance->members),
-              JSON_NUMBER_OR_NULL("duration_ms", rebalance->duration_ms));
-    return true;
-}
-
-void live_rebalances(struct admin_call *call)
-{
-    call->own = ARENA_NEW(&call->arena, uint64_t);
-    admin_rows(call, live_rebalances_row, admin_done);
 }
 
 /* Records in 1,000 seconds, because jsontree keeps no fractions. */

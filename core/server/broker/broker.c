@@ -25,6 +25,8 @@
 #include "security/audit/change_audit.h"
 #include "cluster/controller/digest_check.h"
 #include "cluster/controller/hold_expiry.h"
+#include "server/lag_history/lag_history.h"
+#include "server/metrics/activity.h"
 #include "server/metrics/history.h"
 #include "security/sasl/issuer.h"
 #include "config/settings/settings_create.h"
@@ -364,6 +366,7 @@ static void broker_open_admin(struct server *server)
         .workers = server->workers,
         .scrub = server->scrub,
         .history = server->history,
+        .lag_history = server->lag_history,
         .http = server->http,
         .topic_defaults = settings_create_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),
@@ -404,6 +407,34 @@ static void broker_serve_worker(void *arg, int socket,
 {
     admin_adopt(((struct server *)arg)->admin, socket, principal,
                 STR_LIT(ADMIN_SOCKET), false);
+}
+
+static void broker_serve_sampler(void *arg, int socket)
+{
+    broker_serve_worker(arg, socket,
+                        &(struct principal){.name = STR_LIT("User:lag_history"),
+                                            .has_logged_in = true,
+                                            .is_admin_socket = true});
+}
+
+static void broker_open_histories(struct server *server)
+{
+    const struct settings *settings = server->settings;
+
+    server->activity = activity_open(server->controller, server->replicas);
+    server->history =
+        history_open(server->controller, server->replicas, server->activity);
+    server->lag_history = lag_history_open(&(struct lag_history_options){
+        .controller = server->controller,
+        .coordinator = server->coordinator,
+        .activity = server->activity,
+        .data_folder = settings->node.data_dir,
+        .every_ms = settings->history.every_ms,
+        .keep_ms = settings->history.keep_ms,
+        .bytes_max = settings->history.bytes,
+        .reserve_bytes = folder_reserve_bytes(server->folder),
+        .serve = broker_serve_sampler,
+        .arg = server});
 }
 
 static void broker_source_answered(void *arg)
@@ -494,7 +525,7 @@ static void broker_metadata_ready(void *arg,
         .data_folder = settings->node.data_dir,
         .bytes_per_second = settings->storage.scan_bytes_per_second,
         .pause_ms = settings->storage.scan_pause_ms});
-    server->history = history_open(server->controller, server->replicas);
+    broker_open_histories(server);
     server->registry = registry_calls_open(server->controller);
     broker_show_settings(server);
     server->issuer = broker_open_issuer(settings);

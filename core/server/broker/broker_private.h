@@ -53,7 +53,9 @@ struct server {
     struct controller_task *auto_balance;
     struct controller_task *hold_expiry;
     struct scrub *scrub;
+    struct activity *activity;
     struct history *history;
+    struct lag_history *lag_history;
     struct coordinator *coordinator;
     struct txn *txn;
     struct plugin_manager *plugins;

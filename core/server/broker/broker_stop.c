@@ -21,6 +21,8 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "server/broker/deadline.h"
+#include "server/lag_history/lag_history.h"
+#include "server/metrics/activity.h"
 #include "server/metrics/history.h"
 #include "plugin/view/view_skips.h"
 #include "storage/log/log_hurry.h"
@@ -189,14 +191,25 @@ static void broker_scrub_closed(void *arg)
     queues_close(((struct server *)arg)->queues, broker_queues_closed, arg);
 }
 
-static void broker_history_closed(void *arg)
+static void broker_activity_closed(void *arg)
 {
     scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
 }
 
+static void broker_lag_history_closed(void *arg)
+{
+    struct server *server = arg;
+
+    history_close(server->history);
+    activity_close(server->activity, broker_activity_closed, server);
+}
+
 static void broker_admin_closed(void *arg)
 {
-    history_close(((struct server *)arg)->history, broker_history_closed, arg);
+    struct server *server = arg;
+
+    server->admin = NULL; /* a sampler may still connect */
+    lag_history_close(server->lag_history, broker_lag_history_closed, server);
 }
 
 static void broker_http_closed(void *arg)

@@ -13,7 +13,7 @@
 #include "server/metrics/history_measure.h"
 #include "server/metrics/history_store_core.h"
 #include "cluster/rpc/mesh.h"
-#include "io/loop/wakeup.h"
+#include "server/metrics/activity.h"
 
 enum {
     HISTORY_BYTES_MAX = 4 << 20,
@@ -48,6 +48,7 @@ struct history_served {
 struct history {
     struct controller *controller;
     struct replicas *replicas;
+    struct activity *activity;
     struct env *env;
     int64_t run;
     int64_t opened_ms;
@@ -57,14 +58,9 @@ struct history {
     struct history_sampler sampler;
     struct history_round round;
     struct env_timer timer;
-    struct controller_watch watch;
-    struct mail woken;
-    bool is_armed; /* `woken` is in the wakeup, or on its way */
+    struct activity_waiter waiter;
     bool has_news; /* traffic or a command, since the last round has ended */
     bool is_asleep;
-
-    void (*closed)(void *arg); /* NULL: open */
-    void *closed_arg;
 };
 
 static void history_measure_here(struct history *history,
@@ -126,8 +122,10 @@ static void history_set_timer(struct history *history, int64_t last_step)
                   MIN(delay_ms, (int64_t)HISTORY_STEP_MS + HISTORY_EARLY_MS));
 }
 
-static void history_hear_news(struct history *history)
+static void history_hear_news(struct activity_waiter *waiter)
 {
+    struct history *history = container_of(waiter, struct history, waiter);
+
     history->has_news = true;
     if (history->is_asleep) {
         int64_t step = history_step_now(history);
@@ -139,46 +137,15 @@ static void history_hear_news(struct history *history)
     }
 }
 
-static void history_free(struct history *history)
-{
-    void (*closed)(void *) = history->closed;
-    void *arg = history->closed_arg;
-
-    mem_free(history);
-    closed(arg);
-}
-
-static void history_hear_traffic(struct mail *mail)
-{
-    struct history *history = container_of(mail, struct history, woken);
-
-    history->is_armed = false;
-    if (history->closed != NULL) {
-        history_free(history);
-    } else {
-        history_hear_news(history);
-    }
-}
-
-static void history_hear_command(struct controller_watch *watch,
-                                 const struct state_result *result)
-{
-    (void)result;
-    history_hear_news(container_of(watch, struct history, watch));
-}
-
-/* It sleeps only if the wakeup has been armed for a whole step. So a signal
- * that the arming has missed shows in the counters of the sample. */
+/* It sleeps only after it has awaited activity for a whole step. So traffic
+ * that the wait has missed shows in the counters of the sample. */
 static void history_plan_next(struct history *history, int64_t step,
                               bool is_idle)
 {
     history->is_asleep = is_idle && !history->has_news &&
                          !controller_is_clustered(history->controller);
     history->has_news = false;
-    if (!history->is_armed) {
-        history->is_armed = true;
-        wakeup_arm(replicas_traffic_wakeup(history->replicas), &history->woken);
-    }
+    activity_await(history->activity, &history->waiter);
     if (!history->is_asleep) {
         history_set_timer(history, step);
     }
@@ -283,16 +250,19 @@ static void history_begin_round(struct env_timer *timer)
 /* ---- life ---- */
 
 struct history *history_open(struct controller *controller,
-                             struct replicas *replicas)
+                             struct replicas *replicas,
+                             struct activity *activity)
 {
     struct history *history = MEM_NEW(struct history);
 
     history->controller = controller;
     history->replicas = replicas;
+    history->activity = activity;
     history->env = loop_env(controller_loop(controller));
     history->opened_ms = env_now_ms(history->env);
     env_random(history->env, &history->run, sizeof(history->run));
     list_init(&history->served);
+    list_init(&history->waiter.node);
     mesh_handle(
         controller_mesh(controller), MESH_HISTORY,
         &(struct mesh_handler){.request = history_serve, .arg = history});
@@ -305,10 +275,8 @@ void history_start(struct history *history)
         return;
     }
     history->store = history_store_open(HISTORY_BYTES_MAX);
-    history->has_news = true; /* the wakeup was not armed */
-    history->woken.deliver = history_hear_traffic;
-    history->watch.applied = history_hear_command;
-    controller_watch(history->controller, &history->watch);
+    history->has_news = true; /* it has not awaited activity yet */
+    history->waiter.notify = history_hear_news;
     history->timer.fire = history_begin_round;
     env_timer_set(history->env, &history->timer, 0);
 }
@@ -321,7 +289,7 @@ const struct history_store *history_read(struct history *history)
     return history->store;
 }
 
-void history_close(struct history *history, void (*done)(void *arg), void *arg)
+void history_close(struct history *history)
 {
     mesh_handle(controller_mesh(history->controller), MESH_HISTORY, NULL);
     while (!list_is_empty(&history->served)) {
@@ -332,16 +300,11 @@ void history_close(struct history *history, void (*done)(void *arg), void *arg)
         mesh_refuse(served->request, ERR_STOPPING);
     }
     if (history->store != NULL) {
-        controller_unwatch(&history->watch);
+        list_remove(&history->waiter.node);
         env_timer_stop(history->env, &history->timer);
     }
     history_end_round(&history->round);
     history_sampler_fini(&history->sampler);
     history_store_close(history->store);
-    history->closed = done;
-    history->closed_arg = arg;
-    if (!history->is_armed ||
-        wakeup_disarm(replicas_traffic_wakeup(history->replicas))) {
-        history_free(history);
-    }
+    mem_free(history);
 }

@@ -6,18 +6,19 @@
 #ifndef HISTORY_HISTORY_H
 #define HISTORY_HISTORY_H
 
+struct activity;
 struct controller;
 struct history;
 struct history_store;
 struct replicas;
 
-/* Sets no timer, and takes next to no memory. Both arguments are borrowed. */
+/* Sets no timer, and takes next to no memory. The arguments are borrowed. */
 struct history *history_open(struct controller *controller,
-                             struct replicas *replicas);
+                             struct replicas *replicas,
+                             struct activity *activity);
 /* Takes samples from now on. A second call does nothing. */
 void history_start(struct history *history);
-/* done: perhaps at once. */
-void history_close(struct history *history, void (*done)(void *arg), void *arg);
+void history_close(struct history *history);
 
 /* The samples up to now, borrowed for this turn. NULL: it was not started. */
 const struct history_store *history_read(struct history *history);

@@ -1,15 +1,20 @@
 /* group_reset_verb.c - group reset: other offsets for a group.
  *
- * --to and --shift choose an offset for each partition; --from-file and
- * --from-sql bring a list (offset_list.h), perhaps for several groups. */
+ * --to, --shift and --as-of choose an offset for each partition; --from-file
+ * and --from-sql bring a list (offset_list.h), perhaps for several groups. */
 #include "tools/cli/cli_private.h"
 #include "tools/group/group_change.h"
+#include "base/array.h"
+#include "tools/group/offset_history.h"
 #include "tools/group/offset_list.h"
+#include "io/loop/cluster_time.h"
 #include "tools/cli/print.h"
 #include "tools/client/place.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
+
+enum { RESET_CLOCKS_DIFFER_MS = 60000 }; /* of this machine and a broker */
 
 struct reset {
     struct cli cli;
@@ -17,6 +22,7 @@ struct reset {
     struct str group; /* null: the list names groups */
     struct place to;
     int64_t shift;
+    int64_t as_of_ms;
     int64_t partition; /* -1: all */
     int64_t outside; /* entries of the list that lie outside their partition */
     struct offset_entry first_outside;
@@ -25,7 +31,8 @@ struct reset {
 /* Exactly one option must say where the group goes on. */
 static void reset_check_how(struct cli *cli)
 {
-    static const char *const names[] = {"to", "shift", "from-file", "from-sql"};
+    static const char *const names[] = {"to", "shift", "as-of", "from-file",
+                                        "from-sql"};
     const char *how = NULL;
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -43,7 +50,28 @@ static void reset_check_how(struct cli *cli)
     }
 }
 
-/* The options that only choose partitions of --to and --shift. */
+/* A time in the future was probably meant in another zone. */
+static void reset_take_as_of(struct reset *reset, const char *text)
+{
+    int64_t now_ms = cluster_time_now_ms();
+    struct place place;
+
+    if (place_parse(text, now_ms, &place, NULL) || place.kind == PLACE_LAST ||
+        place.number < (place.kind == PLACE_OFFSET ? PLACE_TIME_MIN : 0)) {
+        cli_misuse(&reset->cli,
+                   "--as-of: expected a time such as '2026-11-25 02:00' or a "
+                   "duration such as 2h (ago), got \"%s\"",
+                   text);
+    } else if (place.number > now_ms + RESET_CLOCKS_DIFFER_MS) {
+        cli_misuse(&reset->cli,
+                   "--as-of: \"%s\" is in the future; a time is UTC unless it "
+                   "has a zone, such as +01:00",
+                   text);
+    }
+    reset->as_of_ms = place.number;
+}
+
+/* The options that only choose partitions of --to, --shift and --as-of. */
 static void reset_options(struct reset *reset, bool from_list)
 {
     struct cli *cli = &reset->cli;
@@ -51,8 +79,8 @@ static void reset_options(struct reset *reset, bool from_list)
     const char *to = args_value(args, "to");
 
     if (from_list && (args_has(args, "topic") || args_has(args, "partition"))) {
-        cli_misuse(cli, "--topic and --partition go with --to and "
-                        "--shift; a list names its partitions");
+        cli_misuse(cli, "--topic and --partition go with --to, "
+                        "--shift and --as-of; a list names its partitions");
     }
     if (!from_list && args->operand_count == 0) {
         cli_misuse(cli, "GROUP is missing");
@@ -60,6 +88,9 @@ static void reset_options(struct reset *reset, bool from_list)
     if (to != NULL &&
         place_parse(to, (int64_t)time(NULL) * 1000, &reset->to, &cli->why)) {
         cli_misuse(cli, "--to: %s", cli->why.text);
+    }
+    if (args_has(args, "as-of")) {
+        reset_take_as_of(reset, args_value(args, "as-of"));
     }
     reset->shift = cli_number(cli, "shift", -INT64_MAX / 2, INT64_MAX / 2, 0);
     reset->partition = cli_number(cli, "partition", 0, INT32_MAX, -1);
@@ -160,29 +191,32 @@ static enum err reset_choose(const struct reset *reset,
     return err;
 }
 
-/* --to and --shift */
-static enum err reset_plan(struct reset *reset, struct why *why)
+/* The question for the topics of --topic. */
+static struct group_question reset_question(const struct reset *reset)
 {
     struct group_question question = {.group = reset->group, .time_ms = -1};
     const char *const *topics =
         args_values(reset->cli.args, "topic", &question.topics_count);
     struct str *names =
         arena_array(reset->change.arena, question.topics_count, sizeof(*names));
-    struct group_changed *group;
-    enum err err;
 
     for (size_t i = 0; i < question.topics_count; i++) {
         names[i] = str_of(topics[i]);
     }
     question.topics = names;
-    if (reset->to.kind == PLACE_OFFSET ? reset->to.number >= PLACE_TIME_MIN
-                                       : reset->to.kind == PLACE_TIME) {
-        question.time_ms = reset->to.number; /* below 0: nothing to search */
-    }
-    err = group_change_ask(&reset->change, &question, &group, why);
-    if (!err && group->offsets == NULL) {
+    return question;
+}
+
+/* Adds the group to the change, with the partitions that the options leave. */
+static enum err reset_ask(struct reset *reset,
+                          const struct group_question *question,
+                          struct group_changed **out, struct why *why)
+{
+    enum err err = group_change_ask(&reset->change, question, out, why);
+
+    if (!err && (*out)->offsets == NULL) {
         return why_set(why, ERR_GROUP_ID_NOT_FOUND,
-                       group->exists
+                       (*out)->exists
                            ? "group \"%.*s\" has committed no offsets: say "
                              "with --topic what it shall read"
                            : "group \"%.*s\" does not exist; `tidemark group "
@@ -190,10 +224,157 @@ static enum err reset_plan(struct reset *reset, struct why *why)
                              "of a new one",
                        STR_ARG(reset->group));
     }
-    if (!err && reset->partition >= 0) {
-        err = reset_choose_partition(reset, group, why);
+    return err || reset->partition < 0
+               ? err
+               : reset_choose_partition(reset, *out, why);
+}
+
+/* --to and --shift */
+static enum err reset_plan(struct reset *reset, struct why *why)
+{
+    struct group_question question = reset_question(reset);
+    struct group_changed *group;
+    enum err err;
+
+    if (reset->to.kind == PLACE_OFFSET ? reset->to.number >= PLACE_TIME_MIN
+                                       : reset->to.kind == PLACE_TIME) {
+        question.time_ms = reset->to.number; /* below 0: nothing to search */
     }
+    err = reset_ask(reset, &question, &group, why);
     return err ? err : reset_choose(reset, group, why);
+}
+
+/* Asks with a change of its own, so that the group does not become a part of
+ * the reset. */
+static enum err reset_probe(struct reset *reset, struct str name,
+                            struct arena *arena, struct group_changed **out,
+                            struct why *why)
+{
+    struct group_change probe = {.cli = &reset->cli, .arena = arena};
+
+    return group_change_ask(
+        &probe, &(struct group_question){.group = name, .time_ms = -1}, out,
+        why);
+}
+
+/* Names the topics that the group read then, or has offsets in now. */
+static enum err reset_list_topics(struct reset *reset,
+                                  const struct offset_history *history,
+                                  struct group_question *question,
+                                  struct why *why)
+{
+    struct arena *arena = reset->change.arena;
+    struct str *names = NULL;
+    struct group_changed *now;
+    enum err err = reset_probe(reset, reset->group, arena, &now, why);
+
+    for (const struct past_topic *t = history->topics; t; t = t->next) {
+        if (t->fate == TOPIC_WAS_DELETED) {
+            fprintf(stderr, "note: skipped \"%.*s\", which was deleted since\n",
+                    STR_ARG(t->name));
+        } else {
+            *ARRAY_PUSH_LEAN(arena, names, question->topics_count) = t->name;
+        }
+    }
+    for (const struct group_offset *o = now->offsets; o; o = o->next) {
+        if ((o->next == NULL || !str_eq(o->topic, o->next->topic)) &&
+            offset_history_find_topic(history, o->topic) == NULL) {
+            *ARRAY_PUSH_LEAN(arena, names, question->topics_count) = o->topic;
+        }
+    }
+    question->topics = names;
+    return err;
+}
+
+/* then: the partition's offset in the sample; -1: it had none. */
+static enum err reset_choose_past(const struct past_topic *topic, int64_t then,
+                                  struct group_offset *o, struct why *why)
+{
+    enum err err = group_offset_choose(o, then, why);
+
+    if (!err && topic != NULL && topic->fate != TOPIC_IS_SAME) {
+        return why_set(
+            why, ERR_INVALID,
+            "topic \"%.*s\" was deleted and created again since "
+            "then, so its old offsets mean nothing; choose the other "
+            "topics with --topic, and reset this one with --to",
+            STR_ARG(o->topic));
+    }
+    if (!err && then >= 0 && o->wanted != then) {
+        return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
+                       "the group was at offset %" PRId64 " of \"%.*s-%" PRId32
+                       "\", but %s %" PRId64
+                       "; reset that partition with --to, "
+                       "and choose the others with --topic and --partition",
+                       then, STR_ARG(o->topic), o->partition,
+                       then < o->first ? "its records were deleted up to offset"
+                                       : "the partition ends at offset",
+                       o->wanted);
+    }
+    return err;
+}
+
+/* A partition that the group read neither then nor now stays as it is. */
+static enum err reset_choose_all_past(const struct reset *reset,
+                                      const struct offset_history *history,
+                                      struct group_changed *group,
+                                      struct why *why)
+{
+    bool is_named = args_has(reset->cli.args, "topic") || reset->partition >= 0;
+    struct group_offset **place = &group->offsets;
+    char time[PRINT_TIME_BYTES];
+    int64_t to_start = 0;
+    enum err err = ERR_NONE;
+
+    while (!err && *place != NULL) {
+        struct group_offset *o = *place;
+        const struct past_topic *topic =
+            offset_history_find_topic(history, o->topic);
+        const int64_t *then = past_topic_find(topic, o->partition);
+
+        err = reset_choose_past(topic, then == NULL ? -1 : *then, o, why);
+        if (then == NULL && o->committed < 0 && !is_named) {
+            *place = o->next;
+        } else {
+            to_start += then == NULL || *then < 0;
+            place = &o->next;
+        }
+    }
+    if (!err) {
+        fprintf(stderr, "note: these are the offsets of the sample at %s\n",
+                print_time(history->at_ms, time));
+    }
+    if (!err && to_start > 0) {
+        fprintf(stderr,
+                "note: %" PRId64 " partition%s had no offset then, and so go%s "
+                "to the start\n",
+                to_start, to_start == 1 ? "" : "s", to_start == 1 ? "es" : "");
+    }
+    return err;
+}
+
+/* --as-of */
+static enum err reset_plan_past(struct reset *reset, struct why *why)
+{
+    struct offset_history history = {.arena = reset->change.arena};
+    struct group_question question = reset_question(reset);
+    struct group_changed *group;
+    enum err err = offset_history_read(&history, reset->cli.place, reset->group,
+                                       reset->as_of_ms, why);
+
+    if (err == ERR_INVALID) {
+        err = why_set(why, err,
+                      "--as-of: %s. Choose a time with samples, or go by the "
+                      "times of the records with --to",
+                      arena_str(history.arena, str_of(why->text)).ptr);
+    }
+    if (!err && question.topics_count == 0) {
+        err = reset_list_topics(reset, &history, &question, why);
+    }
+    err = err ? err : reset_ask(reset, &question, &group, why);
+    err = err ? err : reset_choose_all_past(reset, &history, group, why);
+    offset_history_fini(&history);
+    return err;
 }
 
 /* Sets the offsets that the list names in a group, and takes the others out.
@@ -253,18 +434,13 @@ static enum err reset_plan_group(struct reset *reset,
     return err ? err : reset_take(reset, list, group, entry, count, why);
 }
 
-/* struct offset_list's has_group. It asks with a change of its own, so that the
- * group does not become a part of the reset. */
+/* struct offset_list's has_group */
 static enum err reset_has_group(void *arg, struct str name, bool *exists,
                                 struct why *why)
 {
-    struct reset *reset = arg;
     struct arena arena = {0};
-    struct group_change probe = {.cli = &reset->cli, .arena = &arena};
     struct group_changed *group;
-    enum err err = group_change_ask(
-        &probe, &(struct group_question){.group = name, .time_ms = -1}, &group,
-        why);
+    enum err err = reset_probe(arg, name, &arena, &group, why);
 
     *exists = !err && group->exists;
     arena_reset(&arena);
@@ -343,7 +519,9 @@ int group_verb_reset(const struct args *args)
     reset_options(&reset, from_list);
     if (cli_find_place(cli) &&
         cli_check(cli, from_list ? reset_plan_list(&reset, &cli->why)
-                                 : reset_plan(&reset, &cli->why))) {
+                       : args_has(args, "as-of")
+                           ? reset_plan_past(&reset, &cli->why)
+                           : reset_plan(&reset, &cli->why))) {
         group_change_run(&reset.change);
     }
     return cli_end(cli);

@@ -12,4 +12,8 @@ bool job_is_meant(int argc, char **argv);
  * line. groups: the commands of the program. */
 int job_main(const struct args_group *groups, size_t count);
 
+/* The same two for the child that takes a sample for `lag_history`. */
+bool job_lag_is_meant(int argc, char **argv);
+int job_lag_main(void);
+
 #endif

@@ -1,21 +1,22 @@
-/* history_live.h - the SQL function behind the table `history`.
+/* history_live.h - the table `history`, and a function for one of its series:
  *
  *   live_history(metric, topic, group_id)   a JSON object of times and values
  *
- * It asks the broker once in a query for each series. The view calls it only
- * for the series that the query's conditions leave. */
+ * A query asks the broker once for each series that its conditions leave. */
 #ifndef SQL_HISTORY_LIVE_H
 #define SQL_HISTORY_LIVE_H
 
-#include "tools/sql/source.h"
+#include "tools/sql/time_table.h"
 
-struct sqlite3;
 struct history_live;
 
-/* Adds the function. source: borrowed until the end. */
-struct history_live *history_live_open(struct sqlite3 *db,
-                                       const struct sql_source *source);
-/* The next call asks the broker anew. */
+/* context: borrowed until the end. */
+struct history_live *history_live_open(struct time_context *context);
+/* Errors: those of time_table_register(). */
+MUST_USE enum err history_live_register(struct sqlite3 *db,
+                                        struct history_live *live,
+                                        struct why *why);
+/* The next call asks the broker anew. live: NULL is accepted. */
 void history_live_forget(struct history_live *live);
 /* After the connection was closed. live: NULL is accepted. */
 void history_live_close(struct history_live *live);

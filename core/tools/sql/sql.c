@@ -14,6 +14,7 @@
 #include "tools/sql/filter.h"
 #include "tools/sql/group_live.h"
 #include "tools/sql/history_live.h"
+#include "tools/sql/lag_history_live.h"
 #include "tools/sql/live.h"
 #include "tools/sql/mistake.h"
 #include "tools/sql/partition_live.h"
@@ -46,6 +47,8 @@ struct sql {
     struct partition_live *partitions;
     struct group_live *groups;
     struct history_live *history;
+    struct lag_reader *lag_history;
+    struct time_context times; /* of these two */
     struct permit permit;
     struct records_place read;
     struct decimal_watch watch;
@@ -146,6 +149,20 @@ static int sql_supply_tables(sqlite3 *db)
     return rc;
 }
 
+static enum err sql_define_histories(struct sql *sql, struct why *why)
+{
+    enum err err;
+
+    sql->times = (struct time_context){.source = sql->source,
+                                       .viewer = sql->options.viewer,
+                                       .filter = sql->filter,
+                                       .permit = &sql->permit};
+    sql->history = history_live_open(&sql->times);
+    sql->lag_history = lag_reader_open(&sql->times);
+    err = history_live_register(sql->db, sql->history, why);
+    return err ? err : lag_history_register(sql->db, sql->lag_history, why);
+}
+
 /* Functions and live tables. */
 static enum err sql_define(struct sql *sql, struct why *why)
 {
@@ -176,7 +193,6 @@ static enum err sql_define(struct sql *sql, struct why *why)
     patterns_register(sql->db, &sql->warning);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
-    sql->history = history_live_open(sql->db, sql->source);
     records.source = sql->source;
     records.partitions = sql->partitions;
     records_time_register(sql->db, &records);
@@ -186,7 +202,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
         SQLITE_OK) {
         return sql_error(sql, "could not define the live tables", why);
     }
-    err = records_register(sql->db, &records, why);
+    err = sql_define_histories(sql, why);
+    err = err ? err : records_register(sql->db, &records, why);
     if (err) {
         return err;
     }
@@ -282,6 +299,7 @@ void sql_close(struct sql *sql)
         partition_live_close(sql->partitions);
         group_live_close(sql->groups);
         history_live_close(sql->history);
+        lag_reader_close(sql->lag_history);
         filter_close(sql->filter);
         mem_free(sql);
     }
@@ -386,6 +404,9 @@ static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
     if (sql->warning.text[0] != '\0') {
         sink->warn(sql->warning.text);
     }
+    if (sql->times.warning.text[0] != '\0') {
+        sink->warn(sql->times.warning.text);
+    }
     if (partition_live_take_unknown_lag(sql->partitions)) {
         sink->warn(
             "no leader answers for some partitions, so their lag is NULL and "
@@ -442,6 +463,8 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
 static enum err sql_begin(struct sql *sql, struct why *why)
 {
     sql->now_ms = cluster_time_now_ms();
+    sql->times.now_ms = sql->now_ms;
+    sql->times.warning.text[0] = '\0';
     sql->read.column = NULL;
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;
@@ -468,6 +491,7 @@ static void sql_end(struct sql *sql)
     partition_live_forget(sql->partitions);
     group_live_forget(sql->groups);
     history_live_forget(sql->history);
+    lag_reader_forget(sql->lag_history);
 }
 
 enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,

@@ -16,6 +16,8 @@ static const struct table_rule table_rules[] = {
     {"group_configs", BY_ROW, false},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},
+    {"history", BY_ROW, false},
+    {"lag_history", BY_ROW, false},
     {"loss_checks", BY_ROW, false},
     {"losses", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */

@@ -1,0 +1,439 @@
+/* lag_history.c - when samples are taken, and their way to the file.
+ *
+ * A round is a timer, a child, and a job on a disk thread. It begins shortly
+ * before a whole step of the wall clock, and its sample gets the time of that
+ * step. So the samples of all brokers have the same times, and no sample has an
+ * offset that was committed after its time.
+ *
+ * A single broker sets no timer after a step without activity. The steps until
+ * the next activity repeat the last sample. In a cluster the timer always runs,
+ * because only a sample sees the traffic of the other brokers. */
+#include "server/lag_history/lag_history.h"
+
+#include "base/array.h"
+#include "base/mem.h"
+#include "base/trace.h"
+#include "cluster/controller/controller.h"
+#include "coordinator/group/member_walk.h"
+#include "base/jsonwrite.h"
+#include "io/loop/child.h"
+#include "server/metrics/activity.h"
+
+enum {
+    LAG_LEAD_MS = 2000, /* before the step; at most half of it */
+    LAG_CHILD_MS = 30000,
+    LAG_FAILURES_TO_WARN = 2, /* an election or a stop can fail one round */
+};
+
+struct lag_round {
+    struct arena arena;
+    struct child *child; /* NULL: none runs */
+    struct writer output;
+    struct work work;
+    struct lag_db_update update;
+    uint64_t next_rebalance; /* for history->next_rebalance, once written */
+    int64_t idle_until_ms;   /* 0: the broker was not asleep */
+    int64_t last_ms;         /* of the file's period after the job; 0: none */
+    bool is_last;            /* the job closes the file */
+    enum err err;
+    struct why why;
+};
+
+struct lag_history {
+    struct lag_history_options options;
+    struct env *env;
+    char *path;
+    struct lag_db db; /* the jobs'; they have one key */
+    struct env_timer timer;
+    struct lag_round round;
+    bool has_round;
+
+    struct activity_waiter waiter;
+    int quiet_rounds; /* that have begun since the last activity */
+    bool is_asleep;
+    bool had_groups;       /* when the last round began */
+    int64_t idle_until_ms; /* the end of the last sleep, until it is written */
+    uint64_t next_rebalance; /* the first that is unfinished or not stored */
+    int failures;            /* of rounds in a row */
+
+    void (*closed)(void *arg); /* NULL: open */
+    void *closed_arg;
+};
+
+static void lag_begin_round(struct env_timer *timer);
+static void lag_start_write(struct lag_history *history);
+
+/* ---- time ---- */
+
+static int64_t lag_lead_ms(const struct lag_history *history)
+{
+    return MIN(history->options.every_ms / 2, (int64_t)LAG_LEAD_MS);
+}
+
+/* The last step whose round was due. */
+static int64_t lag_step_due(const struct lag_history *history)
+{
+    int64_t every_ms = history->options.every_ms;
+
+    return (env_wall_ms(history->env) + lag_lead_ms(history)) / every_ms *
+           every_ms;
+}
+
+/* last_ms: the time of the last sample; 0: unknown. If the round for the step
+ * behind it is overdue, and that step is still ahead, it begins at once. */
+static void lag_set_timer(struct lag_history *history, int64_t last_ms)
+{
+    int64_t every_ms = history->options.every_ms;
+    int64_t now_ms = env_wall_ms(history->env);
+    int64_t step_ms = last_ms + every_ms;
+
+    if (step_ms <= now_ms || step_ms > now_ms + 3 * every_ms) {
+        step_ms = lag_step_due(history) + every_ms;
+    }
+    history->timer.fire = lag_begin_round;
+    env_timer_set(history->env, &history->timer,
+                  MAX(step_ms - lag_lead_ms(history) - now_ms, (int64_t)0));
+}
+
+/* ---- sleep ---- */
+
+static bool lag_has_groups(const struct lag_history *history)
+{
+    const struct state *state = controller_state(history->options.controller);
+
+    return offsets_group_count(&state->offsets) > 0 ||
+           groups_count(&state->groups) > 0;
+}
+
+static void lag_await_activity(struct lag_history *history)
+{
+    history->had_groups = lag_has_groups(history);
+    history->waiter.ignores_traffic = !history->had_groups;
+    activity_await(history->options.activity, &history->waiter);
+}
+
+/* The time up to which the last sample is known to hold without a round. */
+static int64_t lag_idle_until(const struct lag_history *history)
+{
+    return history->is_asleep ? lag_step_due(history) : history->idle_until_ms;
+}
+
+/* The sleep is stored at once, because a kill would turn it into a gap. */
+static void lag_wake(struct lag_history *history)
+{
+    history->quiet_rounds = 0;
+    if (history->is_asleep) {
+        history->idle_until_ms = lag_idle_until(history);
+        history->is_asleep = false;
+        history->has_round = true;
+        lag_start_write(history);
+    }
+}
+
+static void lag_hear_activity(struct activity_waiter *waiter)
+{
+    struct lag_history *history =
+        container_of(waiter, struct lag_history, waiter);
+
+    if (history->had_groups || lag_has_groups(history)) {
+        lag_wake(history);
+    } else {
+        lag_await_activity(history);
+    }
+}
+
+/* ---- the write ---- */
+
+static void lag_write_run(struct work *work)
+{
+    struct lag_history *history =
+        container_of(work, struct lag_history, round.work);
+    const struct lag_history_options *options = &history->options;
+    struct lag_round *round = &history->round;
+    enum err err;
+
+    lag_db_extend(&history->db, round->idle_until_ms);
+    err = disk_free_bytes(history->env->disk, options->data_folder) <
+                  options->reserve_bytes
+              ? why_set(&round->why, ERR_FULL,
+                        "the disk is full down to its reserve")
+              : lag_db_write(&history->db, &round->update, &round->why);
+    if (err == ERR_DAMAGED) {
+        trace(TRACE_WARN, "lag_history: %s", round->why.text);
+        err = lag_db_write(&history->db, &round->update, &round->why);
+    }
+    round->err = err ? err : round->err;
+    round->last_ms = history->db.period.last_ms;
+    if (round->is_last) {
+        lag_db_close(&history->db);
+    }
+}
+
+static void lag_free(struct lag_history *history)
+{
+    void (*closed)(void *arg) = history->closed;
+    void *arg = history->closed_arg;
+
+    arena_reset(&history->round.arena);
+    mem_free(history->path);
+    mem_free(history);
+    closed(arg);
+}
+
+static void lag_write_done(struct work *work)
+{
+    struct lag_history *history =
+        container_of(work, struct lag_history, round.work);
+    struct lag_round *round = &history->round;
+    int64_t last_ms = round->last_ms;
+
+    if (round->is_last) {
+        lag_free(history);
+        return;
+    }
+    history->idle_until_ms = 0;
+    history->failures = round->err ? history->failures + 1 : 0;
+    if (history->failures == LAG_FAILURES_TO_WARN && history->closed == NULL) {
+        trace(TRACE_WARN, "lag_history: samples are missing, will retry: %s",
+              round->why.text);
+    }
+    if (!round->err) {
+        history->next_rebalance = round->next_rebalance;
+    }
+    history->is_asleep = !round->err && !str_is_null(round->update.sample) &&
+                         !round->update.has_changes &&
+                         history->quiet_rounds >= 2 &&
+                         !controller_is_clustered(history->options.controller);
+    arena_reset(&round->arena);
+    *round = (struct lag_round){0};
+    history->has_round = history->closed != NULL;
+    if (history->closed != NULL) {
+        lag_start_write(history);
+    } else if (!history->is_asleep) {
+        lag_set_timer(history, last_ms);
+    }
+}
+
+/* A rebalance that is under way is stored again when it has finished. */
+static void lag_copy_rebalances(struct lag_history *history)
+{
+    const struct rebalances *all =
+        coordinator_rebalances(history->options.coordinator);
+    struct lag_round *round = &history->round;
+    struct lag_rebalance *copies = NULL;
+    uint64_t next = history->next_rebalance;
+    uint64_t first_open = UINT64_MAX;
+    const struct rebalance *it;
+    size_t count = 0;
+
+    while ((it = rebalances_next(all, &next)) != NULL) {
+        struct lag_rebalance copy = {next - 1, *it};
+
+        copy.it.group_id = arena_str(&round->arena, it->group_id);
+        *ARRAY_PUSH_LEAN(&round->arena, copies, count) = copy;
+        if (it->duration_ms < 0) {
+            first_open = MIN(first_open, copy.number);
+        }
+    }
+    round->next_rebalance = MIN(next, first_open);
+    round->update.rebalances = copies;
+    round->update.rebalances_count = count;
+}
+
+static void lag_start_write(struct lag_history *history)
+{
+    struct lag_round *round = &history->round;
+
+    lag_copy_rebalances(history);
+    round->idle_until_ms = lag_idle_until(history);
+    round->update.now_ms = env_expiry_now(history->env);
+    round->is_last = history->closed != NULL;
+    round->work = (struct work){.run = lag_write_run,
+                                .done = lag_write_done,
+                                .key = (uintptr_t)history,
+                                .may_be_slow = true};
+    env_work(history->env, &round->work);
+}
+
+/* ---- the child ---- */
+
+static void lag_child_started(void *arg)
+{
+    child_read(((struct lag_history *)arg)->round.child);
+}
+
+static void lag_child_connected(void *arg, int socket)
+{
+    const struct lag_history *history = arg;
+
+    history->options.serve(history->options.arg, socket);
+}
+
+/* The child keeps to LAG_SAMPLE_BYTES_MAX. */
+static void lag_child_output(void *arg, struct str bytes)
+{
+    struct lag_round *round = &((struct lag_history *)arg)->round;
+
+    writer_raw(&round->output, bytes.ptr, bytes.len);
+    child_read(round->child);
+}
+
+/* After exit code 1, the output is the reason. */
+static void lag_child_ended(void *arg, const char *failure)
+{
+    struct lag_history *history = arg;
+    struct lag_round *round = &history->round;
+    struct str output = writer_output(&round->output);
+
+    round->child = NULL;
+    env_timer_stop(history->env, &history->timer);
+    if (failure == NULL) {
+        round->update.sample = output;
+    } else if (strcmp(failure, "exit code 1") == 0 && output.len > 0) {
+        round->err = why_set(&round->why, ERR_CLOSED, "%.*s", STR_ARG(output));
+    } else {
+        round->err =
+            why_set(&round->why, ERR_CLOSED,
+                    "the process that reads `lag` has ended (%s)", failure);
+    }
+    lag_start_write(history);
+}
+
+static void lag_kill_child(struct env_timer *timer)
+{
+    child_kill(container_of(timer, struct lag_history, timer)->round.child);
+}
+
+static void lag_start_child(struct lag_history *history)
+{
+    static const char *const argv[] = {"tidemark", LAG_HISTORY_ARGUMENT, NULL};
+    struct lag_round *round = &history->round;
+
+    history->timer.fire = lag_kill_child;
+    env_timer_set(history->env, &history->timer, LAG_CHILD_MS);
+    round->child = child_start(&(struct child_options){
+        .loop = controller_loop(history->options.controller),
+        .argv = argv,
+        .input = JSON_PRINT(
+            &round->arena,
+            JSON_BYTES("data_folder", str_of(history->options.data_folder))),
+        .started = lag_child_started,
+        .connected = lag_child_connected,
+        .output = lag_child_output,
+        .ended = lag_child_ended,
+        .arg = history});
+}
+
+/* Without groups the sample is empty, unless this broker's metadata is old. */
+static void lag_begin_round(struct env_timer *timer)
+{
+    struct lag_history *history =
+        container_of(timer, struct lag_history, timer);
+    struct lag_round *round = &history->round;
+
+    history->has_round = true;
+    history->quiet_rounds = MIN(history->quiet_rounds + 1, 2);
+    lag_await_activity(history);
+    writer_init(&round->output, &round->arena, 4096);
+    if (history->had_groups) {
+        lag_start_child(history);
+        return;
+    }
+    if (controller_may_lead(history->options.controller)) {
+        writer_varlong(&round->output, env_wall_ms(history->env));
+        round->update.sample = writer_output(&round->output);
+    }
+    lag_start_write(history);
+}
+
+/* ---- reads ---- */
+
+static void lag_read_run(struct work *work)
+{
+    struct lag_history_read *read =
+        container_of(work, struct lag_history_read, work);
+    struct lag_db *db = &read->history->db;
+
+    lag_db_extend(db, read->idle_until_ms);
+    read->err = read->select(db, &read->it, &read->why);
+    read->has_period = db->period.every_ms > 0;
+    if (read->err == ERR_DAMAGED) {
+        trace(TRACE_WARN, "lag_history: %s", read->why.text);
+    }
+}
+
+/* If the read has found the file gone, there is no sample to repeat. */
+static void lag_read_done(struct work *work)
+{
+    struct lag_history_read *read =
+        container_of(work, struct lag_history_read, work);
+
+    if (!read->has_period) {
+        lag_wake(read->history);
+    }
+    read->done(read);
+}
+
+void lag_history_read(struct lag_history *history,
+                      struct lag_history_read *read)
+{
+    read->history = history;
+    read->idle_until_ms = lag_idle_until(history);
+    read->it.since_ms = env_wall_ms(history->env) - history->options.keep_ms -
+                        history->options.every_ms;
+    read->work = (struct work){.run = lag_read_run,
+                               .done = lag_read_done,
+                               .key = (uintptr_t)history,
+                               .may_be_slow = true};
+    env_work(history->env, &read->work);
+}
+
+/* ---- life ---- */
+
+struct lag_history *lag_history_open(const struct lag_history_options *options)
+{
+    struct lag_history *history;
+
+    if (options->keep_ms == 0) {
+        return NULL;
+    }
+    history = MEM_NEW(struct lag_history);
+    history->options = *options;
+    history->env = loop_env(controller_loop(options->controller));
+    history->path = mem_printf("%s/history.db", options->data_folder);
+    history->db = (struct lag_db){.path = history->path,
+                                  .every_ms = options->every_ms,
+                                  .keep_ms = options->keep_ms,
+                                  .bytes_max = options->bytes_max};
+    env_random(history->env, &history->db.run, sizeof(history->db.run));
+    history->waiter.notify = lag_hear_activity;
+    list_init(&history->waiter.node);
+    lag_await_activity(history);
+    history->is_asleep =
+        !history->had_groups && !controller_is_clustered(options->controller);
+    if (history->is_asleep) {
+        lag_db_begin_empty(&history->db,
+                           lag_step_due(history) + options->every_ms);
+    } else {
+        lag_set_timer(history, 0);
+    }
+    return history;
+}
+
+void lag_history_close(struct lag_history *history, void (*done)(void *arg),
+                       void *arg)
+{
+    if (history == NULL) {
+        done(arg);
+        return;
+    }
+    history->closed = done;
+    history->closed_arg = arg;
+    list_remove(&history->waiter.node);
+    env_timer_stop(history->env, &history->timer);
+    if (history->round.child != NULL) {
+        child_kill(history->round.child);
+    } else if (!history->has_round) {
+        lag_start_write(history);
+    }
+}

@@ -1,0 +1,63 @@
+/* lag_history.h - takes the samples of `lag_history`, and keeps the rebalances
+ * through restarts.
+ *
+ * Each broker stores the whole cluster's rows in data/history.db. A child
+ * process reads the table `lag`, and a disk thread writes the file, so no
+ * request waits for either. Control loop. */
+#ifndef LAG_HISTORY_LAG_HISTORY_H
+#define LAG_HISTORY_LAG_HISTORY_H
+
+#include "io/loop/env.h"
+#include "server/lag_history/lag_db.h"
+
+#define LAG_HISTORY_ARGUMENT "--lag-sample" /* the child's only one */
+
+struct activity;
+struct admin;
+struct controller;
+struct coordinator;
+struct lag_history;
+
+/* All is borrowed until the history is closed. */
+struct lag_history_options {
+    struct controller *controller;
+    const struct coordinator *coordinator;
+    struct activity *activity;
+    const char *data_folder;
+    int64_t every_ms;
+    int64_t keep_ms;
+    int64_t bytes_max;
+    uint64_t reserve_bytes; /* with less free space, nothing is written */
+    /* Serves the socket as admin.sock, or closes it. */
+    void (*serve)(void *arg, int socket);
+    void *arg;
+};
+
+/* Takes only memory. NULL: keep_ms is 0, which turns the history off. */
+struct lag_history *lag_history_open(const struct lag_history_options *options);
+/* Stores how long the broker ran, and frees all. No read may be under way.
+ * history: NULL is accepted. done: perhaps at once. */
+void lag_history_close(struct lag_history *history, void (*done)(void *arg),
+                       void *arg);
+
+/* Caller's memory, in use until done. */
+struct lag_history_read {
+    /* One of the lag_db_read_ functions. It runs on a disk thread. */
+    enum err (*select)(struct lag_db *db, struct lag_db_read *read,
+                       struct why *why);
+    struct lag_db_read it; /* since_ms is set from the retention */
+    void (*done)(
+        struct lag_history_read *read); /* later, on the control loop */
+    enum err err;                       /* out */
+    struct why why;
+
+    struct lag_history *history; /* private from here on */
+    struct work work;
+    int64_t idle_until_ms;
+    bool has_period;
+};
+
+void lag_history_read(struct lag_history *history,
+                      struct lag_history_read *read);
+
+#endif

@@ -1,0 +1,434 @@
+/* lag_reader.c - see lag_reader.h. */
+#include "tools/sql/lag_reader.h"
+
+#include "base/array.h"
+#include "base/jsonwrite.h"
+#include "base/mem.h"
+#include "tools/cli/print.h"
+#include "tools/sql/lag_timeline_core.h"
+#include "tools/sql/viewer.h"
+
+#include <stdlib.h>
+
+enum { LAG_GAP_SAMPLES = 2 };
+
+/* A period, as its broker lists it. */
+struct lag_listed {
+    int64_t broker; /* -1: the asked broker */
+    int64_t id;
+    int64_t first_ms;
+    struct lag_span span; /* the part that is kept and has passed */
+    bool is_gone;         /* it could not be read */
+};
+
+struct lag_reader {
+    struct time_context *context;
+    struct arena arena;         /* all from here on is of one query */
+    struct lag_listed *periods; /* the earlier ones have precedence */
+    size_t periods_count;
+    struct lag_timeline timeline;
+    bool has_local;
+    bool has_others;
+    bool is_off;        /* on the asked broker, like the next */
+    struct str problem; /* null: it could read its file */
+};
+
+/* ---- periods ---- */
+
+static void reader_take_period(void *arg, const struct jsontree *row)
+{
+    struct lag_reader *reader = arg;
+    bool is_local = jsontree_member(row, "local")->whole != 0;
+    struct lag_listed period = {
+        .broker = is_local ? -1 : jsontree_number(row, "broker"),
+        .id = jsontree_number(row, "period"),
+        .first_ms = jsontree_number(row, "first_at")};
+
+    if (jsontree_member(row, "is_off")->kind == JSONTREE_BOOL) {
+        reader->is_off = jsontree_member(row, "is_off")->whole != 0;
+        reader->problem =
+            arena_str(&reader->arena, jsontree_member(row, "problem")->text);
+    } else if (is_local != reader->has_others) {
+        period.span = (struct lag_span){
+            MAX(period.first_ms, jsontree_number(row, "kept_from")),
+            MIN(jsontree_number(row, "last_at"), reader->context->now_ms),
+            jsontree_number(row, "every_ms"), reader->periods_count};
+        *ARRAY_PUSH_LEAN(&reader->arena, reader->periods,
+                         reader->periods_count) = period;
+        lag_timeline_add(&reader->timeline, period.span, &reader->arena);
+    }
+}
+
+static enum err reader_list(struct lag_reader *reader, bool of_others,
+                            struct why *why)
+{
+    const struct sql_source *source = reader->context->source;
+    bool *has = of_others ? &reader->has_others : &reader->has_local;
+
+    if (*has) {
+        return ERR_NONE;
+    }
+    *has = true;
+    return source->ask(source->arg,
+                       of_others
+                           ? STR_LIT("{\"verb\":\"lag_history.all\"}")
+                           : STR_LIT("{\"verb\":\"lag_history.periods\"}"),
+                       reader_take_period, reader, why);
+}
+
+/* Lists the periods that a scan of these times needs. */
+static enum err reader_cover(struct lag_reader *reader, int64_t from_ms,
+                             int64_t to_ms, struct why *why)
+{
+    enum err err = reader_list(reader, false, why);
+    struct lag_gap gap;
+
+    return !err && lag_timeline_find_gap(&reader->timeline,
+                                         MAX(from_ms, (int64_t)0), to_ms,
+                                         reader->context->now_ms, 1, &gap)
+               ? reader_list(reader, true, why)
+               : err;
+}
+
+/* Another broker may have the samples of a period that could not be read. */
+static enum err reader_drop(struct lag_reader *reader, size_t period,
+                            struct why *why)
+{
+    reader->periods[period].is_gone = true;
+    reader->timeline.count = 0;
+    for (size_t i = 0; i < reader->periods_count; i++) {
+        if (!reader->periods[i].is_gone) {
+            lag_timeline_add(&reader->timeline, reader->periods[i].span,
+                             &reader->arena);
+        }
+    }
+    return reader_list(reader, true, why);
+}
+
+/* ---- gaps ---- */
+
+static void reader_explain_gap(const struct lag_reader *reader,
+                               const struct lag_gap *gap, struct why *why)
+{
+    const struct lag_timeline *timeline = &reader->timeline;
+    char times[2][PRINT_TIME_BYTES];
+    int64_t before_ms = gap->first_ms - (gap->first_ms > INT64_MIN);
+    int64_t after_ms = gap->last_ms + (gap->last_ms < INT64_MAX);
+    bool has_before = lag_timeline_find(timeline, &before_ms, true) != NULL;
+    bool has_after = lag_timeline_find(timeline, &after_ms, false) != NULL;
+    const char *before = print_time(before_ms, times[0]);
+    const char *after = has_after ? print_time(after_ms, times[1]) : "now";
+    const char *cause = reader->is_off
+                            ? "history.keep = 0 turns it off on this broker"
+                        : !str_is_null(reader->problem) ? reader->problem.ptr
+                                                        : NULL;
+
+    if (has_before) {
+        (void)why_set(why, ERR_INVALID,
+                      "lag_history has no samples between %s and %s: %s",
+                      before, after,
+                      cause ? cause
+                            : "the brokers that answer now were down then, or "
+                              "their logs say why they took none");
+    } else if (has_after) {
+        (void)why_set(why, ERR_INVALID, "lag_history begins at %s: %s", after,
+                      cause ? cause
+                            : "earlier samples were not taken, or are beyond "
+                              "history.keep or history.size");
+    } else {
+        (void)why_set(why, ERR_INVALID, "lag_history has no samples yet: %s",
+                      cause ? cause
+                            : "a broker takes one each minute, unless "
+                              "history.every says otherwise");
+    }
+}
+
+/* The scan has passed these times without a sample. */
+static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
+                           int64_t b_ms)
+{
+    struct lag_reader *reader = scan->reader;
+    struct lag_gap gap;
+    struct why why;
+
+    if (!scan->is_quiet &&
+        lag_timeline_find_gap(&reader->timeline, MIN(a_ms, b_ms),
+                              MAX(a_ms, b_ms), reader->context->now_ms,
+                              LAG_GAP_SAMPLES, &gap)) {
+        reader_explain_gap(reader, &gap, &why);
+        time_warn(reader->context, "%s", why.text);
+    }
+}
+
+/* A period between two samples has no rows, which looks like no lag. */
+static void scan_check_empty(const struct lag_scan *scan)
+{
+    int64_t at_ms = scan->scope.to_ms;
+    char time[PRINT_TIME_BYTES];
+    bool is_backward =
+        lag_timeline_find(&scan->reader->timeline, &at_ms, true) != NULL;
+
+    if (!scan->is_quiet && !scan->has_samples &&
+        (is_backward ||
+         lag_timeline_find(&scan->reader->timeline, &at_ms, false) != NULL)) {
+        time_warn(
+            scan->reader->context,
+            "lag_history has no sample in the asked period; the %s is at %s",
+            is_backward ? "last one before it" : "first one",
+            print_time(at_ms, time));
+    }
+}
+
+enum err lag_reader_find_sample(struct lag_reader *reader, int64_t *at_ms,
+                                struct why *why)
+{
+    int64_t asked_ms = MIN(MAX(*at_ms, (int64_t)0), reader->context->now_ms);
+    enum err err = reader_cover(reader, asked_ms, asked_ms, why);
+    const struct lag_span *span;
+    struct lag_gap gap = {asked_ms, asked_ms};
+
+    *at_ms = asked_ms;
+    span = lag_timeline_find(&reader->timeline, at_ms, true);
+    if (!err && (span == NULL || asked_ms - *at_ms >= span->every_ms)) {
+        err = reader_list(reader, true, why);
+        *at_ms = asked_ms;
+        span = lag_timeline_find(&reader->timeline, at_ms, true);
+    }
+    if (err || (span != NULL &&
+                !lag_timeline_find_gap(&reader->timeline, *at_ms, asked_ms,
+                                       reader->context->now_ms, LAG_GAP_SAMPLES,
+                                       &gap))) {
+        return err;
+    }
+    reader_explain_gap(reader, &gap, why);
+    return ERR_INVALID;
+}
+
+/* ---- the changes of a period ---- */
+
+struct lag_loading {
+    struct writer bytes;
+    bool is_gone;
+};
+
+static void scan_take_bytes(void *arg, const struct jsontree *row)
+{
+    struct lag_loading *loading = arg;
+
+    loading->is_gone |= jsontree_member(row, "is_gone")->whole != 0;
+    if (jsontree_number(row, "attached") > 0) {
+        writer_raw(&loading->bytes, row->text.ptr, row->text.len);
+    }
+}
+
+/* By group, and then in the order in which they came. */
+static int scan_compare_changes(const void *a, const void *b)
+{
+    struct str x = ((const struct lag_change *)a)->state;
+    struct str y = ((const struct lag_change *)b)->state;
+    int order = str_cmp(lag_rows_of(x).group_id, lag_rows_of(y).group_id);
+
+    return order != 0 ? order : (x.ptr > y.ptr) - (x.ptr < y.ptr);
+}
+
+static bool scan_shows_group(const struct lag_scan *scan, struct str id)
+{
+    const struct sql_viewer *viewer = scan->reader->context->viewer;
+
+    return viewer == NULL || viewer->may_describe(viewer->arg, ACL_GROUP, id);
+}
+
+/* False: the bytes are damaged. */
+static bool scan_parse(struct lag_scan *scan, struct str bytes)
+{
+    struct lag_change *changes = NULL;
+    size_t count = 0;
+    struct reader r;
+
+    reader_init(&r, bytes.ptr, bytes.len);
+    while (reader_left(&r) > 0) {
+        if (!lag_change_read(&r,
+                             ARRAY_PUSH_LEAN(&scan->arena, changes, count))) {
+            return false;
+        }
+    }
+    if (count > 1) {
+        qsort(changes, count, sizeof(*changes), scan_compare_changes);
+    }
+    for (size_t at = 0, end = 0; at < count; at = end) {
+        struct str id = lag_rows_of(changes[at].state).group_id;
+
+        while (end < count &&
+               str_eq(id, lag_rows_of(changes[end].state).group_id)) {
+            end++;
+        }
+        if (scan_shows_group(scan, id)) {
+            *ARRAY_PUSH_LEAN(&scan->arena, scan->loaded, scan->loaded_count) =
+                (struct lag_group){id, &changes[at], end - at, 0};
+        }
+    }
+    return true;
+}
+
+/* Errors: ERR_NOT_FOUND (the period is gone, or its broker does not answer),
+ * and those of the source. */
+static enum err scan_load(struct lag_scan *scan, size_t number, struct str only,
+                          struct why *why)
+{
+    const struct sql_source *source = scan->reader->context->source;
+    const struct lag_listed *period = &scan->reader->periods[number];
+    struct lag_loading loading = {0};
+    enum err err = ERR_NONE;
+
+    arena_reset(&scan->arena);
+    scan->period = scan->loaded_count = 0;
+    scan->loaded = NULL;
+    scan->loads++;
+    scan->only = arena_str(&scan->arena, only);
+    writer_init(&loading.bytes, &scan->arena, 4096);
+    if (period->id != 0) {
+        err = source->ask(
+            source->arg,
+            JSON_PRINT(
+                &scan->arena, JSON_WORD("verb", "lag_history.changes"),
+                JSON_IF(period->broker >= 0,
+                        JSON_NUMBER("broker", period->broker)),
+                JSON_NUMBER("period", period->id),
+                JSON_NUMBER("first_at", period->first_ms),
+                JSON_IF(!str_is_null(only),
+                        JSON_NUMBER("group_hash", lag_group_hash(only)))),
+            scan_take_bytes, &loading, why);
+    }
+    if (err && (period->broker < 0 || err != ERR_INVALID)) {
+        return err;
+    }
+    if (err || loading.is_gone ||
+        !scan_parse(scan, writer_output(&loading.bytes))) {
+        return ERR_NOT_FOUND;
+    }
+    scan->period = number + 1;
+    return ERR_NONE;
+}
+
+static int scan_compare_group(const void *id, const void *group)
+{
+    return str_cmp(*(const struct str *)id,
+                   ((const struct lag_group *)group)->id);
+}
+
+/* A join asks for one group after another, and so gets all at once. */
+static enum err scan_enter(struct lag_scan *scan, size_t number,
+                           struct why *why)
+{
+    struct str wanted = scan->scope.names[0];
+    enum err err = ERR_NONE;
+
+    if (scan->period != number + 1) {
+        err = scan_load(scan, number, wanted, why);
+    } else if (!str_is_null(scan->only) &&
+               (str_is_null(wanted) || !str_eq(scan->only, wanted))) {
+        err = scan_load(scan, number, STR_NULL, why);
+    }
+    scan->groups = scan->loaded;
+    scan->groups_count = scan->loaded_count;
+    if (!str_is_null(wanted) && scan->loaded_count > 0) {
+        scan->groups = bsearch(&wanted, scan->loaded, scan->loaded_count,
+                               sizeof(*scan->loaded), scan_compare_group);
+        scan->groups_count = scan->groups != NULL;
+    }
+    return err;
+}
+
+/* ---- scans ---- */
+
+enum err lag_scan_begin(struct lag_scan *scan, struct lag_reader *reader,
+                        const struct time_scope *scope, struct why *why)
+{
+    scan->reader = reader;
+    scan->scope = *scope;
+    scan->next_ms = scope->is_backward ? scope->to_ms : scope->from_ms;
+    scan->has_samples = false;
+    scan->groups_count = 0;
+    return reader_cover(reader, scope->from_ms, scope->to_ms, why);
+}
+
+enum err lag_scan_next(struct lag_scan *scan, struct why *why)
+{
+    const struct time_scope *scope = &scan->scope;
+    enum err err;
+
+    for (;;) {
+        int64_t at_ms = scan->next_ms;
+        const struct lag_span *span = lag_timeline_find(
+            &scan->reader->timeline, &at_ms, scope->is_backward);
+
+        if (span == NULL || at_ms < scope->from_ms || at_ms > scope->to_ms) {
+            scan_check_gap(scan, scan->next_ms,
+                           scope->is_backward ? scope->from_ms : scope->to_ms);
+            scan_check_empty(scan);
+            return ERR_NOT_FOUND;
+        }
+        scan->at_ms = at_ms;
+        scan->every_ms = span->every_ms;
+        err = scan_enter(scan, span->period, why);
+        if (err != ERR_NOT_FOUND) {
+            break;
+        }
+        err = reader_drop(scan->reader, span->period, why);
+        if (err) {
+            return err;
+        }
+    }
+    scan_check_gap(scan, scan->next_ms, scan->at_ms);
+    scan->next_ms = scan->at_ms + (scope->is_backward ? -1 : 1);
+    scan->has_samples = true;
+    return err;
+}
+
+const struct lag_change *lag_scan_state(const struct lag_scan *scan,
+                                        struct lag_group *group)
+{
+    while (group->known < group->count &&
+           group->changes[group->known].at_ms <= scan->at_ms) {
+        group->known++;
+    }
+    while (group->known > 0 &&
+           group->changes[group->known - 1].at_ms > scan->at_ms) {
+        group->known--;
+    }
+    return group->known == 0 ? NULL : &group->changes[group->known - 1];
+}
+
+void lag_scan_fini(struct lag_scan *scan)
+{
+    arena_reset(&scan->arena);
+}
+
+/* ---- life ---- */
+
+struct lag_reader *lag_reader_open(struct time_context *context)
+{
+    struct lag_reader *reader = MEM_NEW(struct lag_reader);
+
+    reader->context = context;
+    return reader;
+}
+
+struct time_context *lag_reader_context(const struct lag_reader *reader)
+{
+    return reader->context;
+}
+
+void lag_reader_forget(struct lag_reader *reader)
+{
+    if (reader != NULL) {
+        arena_reset(&reader->arena);
+        *reader = (struct lag_reader){.context = reader->context};
+    }
+}
+
+void lag_reader_close(struct lag_reader *reader)
+{
+    lag_reader_forget(reader);
+    mem_free(reader);
+}

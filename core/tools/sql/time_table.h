@@ -1,0 +1,67 @@
+/* time_table.h - SQLite's side of the virtual tables `history` and
+ * `lag_history`.
+ *
+ * Their first column is `at`, and columns of names follow it. A scan learns the
+ * period and the names that the query asks for. So it reads no other rows, and
+ * it can warn if it does not cover that period. SQLite checks all conditions
+ * again. */
+#ifndef SQL_TIME_TABLE_H
+#define SQL_TIME_TABLE_H
+
+#include "tools/sql/source.h"
+
+struct filter;
+struct permit;
+struct sql_viewer;
+struct sqlite3;
+struct sqlite3_context;
+
+enum { TIME_NAMES_MAX = 3 };
+
+/* The engine's, and borrowed by its tables. */
+struct time_context {
+    const struct sql_source *source;
+    const struct sql_viewer *viewer; /* NULL: all rows are shown */
+    struct filter *filter;           /* NULL: there is no viewer */
+    struct permit *permit;
+    int64_t now_ms;     /* when the query began */
+    struct why warning; /* the first one of the query; empty: none */
+};
+
+/* Sets the warning, unless there is one. */
+void time_warn(struct time_context *context, const char *format, ...)
+    PRINTF_LIKE(2, 3);
+
+struct time_scope {
+    int64_t from_ms; /* INT64_MIN: the query has no lower bound */
+    int64_t to_ms;   /* inclusive; never after the query's start */
+    struct str names[TIME_NAMES_MAX]; /* by column; null: any */
+    bool is_backward;
+};
+
+struct time_table {
+    const char *name;
+    const char *declaration; /* "create table ..." */
+    int names_count;
+    /* Rows come by `at` in either direction, and within a time ascending by so
+     * many of the following columns. -1: in no order. */
+    int sorted_count;
+    size_t scan_bytes; /* a scan begins as so many zeros */
+    /* May be called again on one scan. scope: valid until the next call. */
+    enum err (*begin)(void *scan, void *arg, const struct time_scope *scope,
+                      struct why *why);
+    /* Moves to the first or the next row. ERR_NOT_FOUND: there is none. */
+    enum err (*next)(void *scan, struct why *why);
+    void (*column)(void *scan, int column, struct sqlite3_context *result);
+    int64_t (*row_id)(const void *scan); /* NULL: it has a primary key */
+    void (*fini)(void *scan);            /* may be NULL */
+};
+
+/* Creates the table. All arguments are borrowed until the connection is closed.
+ * Errors: ERR_DISK. */
+MUST_USE enum err time_table_register(struct sqlite3 *db,
+                                      const struct time_table *type,
+                                      struct time_context *context, void *arg,
+                                      struct why *why);
+
+#endif
