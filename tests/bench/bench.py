@@ -17,6 +17,7 @@ import console
 import group_join
 import growth
 import machine
+import lag_history
 import mirror
 import nearest
 import one_test
@@ -79,6 +80,8 @@ CASES = {
     "records": records.run,
     "one_test": one_test.run,
     "scrub": scrub.run,
+    "lag_history_queries": lag_history.run_queries,
+    "lag_history_sampling": lag_history.run_sampling,
     "console_pages": console.run_pages,
     "console_beside": console.run_beside,
     **{name: partial(operator_goals.run, name)

@@ -19,6 +19,7 @@ import ask
 import calls
 import clients
 import load
+from lag_samples import QUICK, query, sampled
 from node import Closed
 from records import batch
 from volumes import BYTES, NOT_FOUND, NOT_LEADER, fill
@@ -117,6 +118,24 @@ def test_a_full_volume_under_a_broker_that_runs(node, volume):
         assert health(node) == {"status": "ok"}
         until(reserve.exists, 60, pause=0.1)  # looks more and more seldom
         assert node.alive()
+    node.stop()
+
+
+@pytest.mark.parametrize("volume", ["made up"], indirect=True)
+def test_the_history_of_lag_waits_for_space(node, volume):
+    node.settings |= QUICK
+    node.start(**volume.start)
+    with node.connect() as connection:
+        assert create(connection, "big") == create(connection, "small") == 0
+        assert commit(connection, "big") == commit(connection, "small") == 0
+        before = sampled(node.data)
+        produce_until_refused(connection, "big")
+        fill(volume)
+        until(lambda: "samples are missing" in node.told(), pause=0.2)
+        assert query(node.data, f"select count(*) from lag_history where at = {before}"
+                     ) == ([(2,)], "")
+        assert delete(connection, "big") == 0, node.told()
+        assert sampled(node.data)
     node.stop()
 
 

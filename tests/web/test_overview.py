@@ -9,6 +9,7 @@ import calls
 import records
 from brokers import HOSTILE, HTML, unique
 from browser import NARROW, card, overflow, row, tile
+from lag_samples import QUICK, sampled
 from waiting import until
 
 SOME = re.compile(r"^[1-9]")
@@ -127,3 +128,18 @@ def test_a_wrong_advertised_address_is_found_on_request(start_brokers, console):
         page.get_by_role("button", name="Check listeners").click()
         expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(
             address)
+
+
+def test_the_lag_chart_reaches_back_before_a_restart(start_brokers, console):
+    broker = start_brokers(**QUICK)
+    broker.run("produce", "orders", data="x\n" * 5000)
+    broker.run("group", "reset", "night", "--topic", "orders", "--to", "first", "--yes")
+    sampled(broker.data())
+    broker.run("group", "reset", "night", "--to", "end", "--yes")
+    broker.restart()
+    page = console(broker, "groups/night")
+    page.get_by_role("button", name="All", exact=True).click()
+    expect(card(page, "Over time")).to_contain_text("earlier lag every")
+    until(lambda: page.evaluate(
+        "Object.values(window.Chart?.instances ?? {}).some((chart) => "
+        "chart.data.datasets[0]?.data.some(({ y }) => y === 5000))"))

@@ -109,7 +109,8 @@ enum err replica_open(const struct replica_options *options,
         .failed = replica_log_failed,
         .failed_arg = replica,
         .damage_changed = replica_damage_changed,
-        .damage_arg = replica};
+        .damage_arg = replica,
+        .start_raised = replica->traffic};
     /* The manager syncs the logs together, before it gives them roles. */
     enum err err =
         options->wal != NULL && options->leader_epoch < 0

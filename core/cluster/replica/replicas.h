@@ -44,7 +44,7 @@ bool replicas_has(const struct replicas *replicas, struct uuid topic_id);
 /* Any loop. The records of these replicas that views have skipped. */
 struct view_skips *replicas_view_skips(const struct replicas *replicas);
 /* Any loop. Wakes the control loop when replica_traffic() of any replica
- * has grown. */
+ * has grown, or its start offset has risen. */
 struct wakeup *replicas_traffic_wakeup(struct replicas *replicas);
 
 #endif

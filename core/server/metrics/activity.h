@@ -1,7 +1,7 @@
 /* activity.h - wakes the samplers that sleep while the broker is idle.
  *
- * Only a command of the metadata, an append or a fetch can change their
- * numbers. Control loop. */
+ * Only a command of the metadata, or traffic, can change their numbers. Traffic
+ * is an append, a fetch, or a deletion of old records. Control loop. */
 #ifndef METRICS_ACTIVITY_H
 #define METRICS_ACTIVITY_H
 

@@ -289,6 +289,7 @@ static enum err log_open_as(struct env *env, const struct log_options *options,
     log->producers = options->producers;
     log->no_epochs = options->no_epochs;
     log->failed = options->failed;
+    log->start_raised = options->start_raised;
     log->failed_arg = options->failed_arg;
     retire_init(&log->retire, env, log_retired, log);
     log->close_timer.fire = log_close_fire;

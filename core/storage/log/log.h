@@ -20,6 +20,7 @@
 #include "storage/files/names.h"
 #include "storage/producer/producers.h"
 #include "io/loop/env.h"
+#include "io/loop/wakeup.h"
 #include "io/loop/watch.h"
 
 struct epochs;
@@ -105,6 +106,7 @@ struct log_options {
      */
     void (*damage_changed)(void *arg);
     void *damage_arg;
+    struct wakeup *start_raised; /* is signalled after that; may be NULL */
 };
 
 /* Opens the folder, made when absent, and recovers it. Blocks; on the owner

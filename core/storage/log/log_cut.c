@@ -19,6 +19,12 @@
 #include "storage/log/retain_core.h"
 #include "storage/log/log_rebuild.h"
 
+static void log_set_start(struct log *log, int64_t offset)
+{
+    atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    wakeup_signal(log->start_raised);
+}
+
 /* Segments that retention takes in one turn: each is five names, and a disk may
  * take its time for them while a loop waits. */
 enum { LOG_RETAIN_TURN = 16 };
@@ -280,7 +286,7 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     }
     segment->created_ms = env_wall_ms(log->env);
     log_push_segment(log, segment);
-    atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    log_set_start(log, offset);
     view_set_visible(&log->view, mark);
     log->epochs_changed |= log_cut_epochs(log, 0, 0);
     if (!log->defers_syncs) {
@@ -314,7 +320,7 @@ static void log_drop_oldest(struct log *log, uint32_t count)
     if (log_drop_segments(log, 0, count, false, &why)) {
         trace(TRACE_WARN, "%s", why.text);
     }
-    atomic_store_explicit(&log->view.start, start, memory_order_release);
+    log_set_start(log, start);
     log_publish(log);
     log_damage_trim(log);
     if (log_cut_epochs(log, start, INT64_MAX)) {
@@ -555,7 +561,7 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
         return ERR_NONE;
     }
     must(offset <= log_visible_end(log));
-    atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    log_set_start(log, offset);
     log_damage_trim(log);
     log_keep_trimmed_producers(log);
     return log_retain_some(log, 0, false, &next_ms, why);

@@ -133,6 +133,7 @@ struct log {
     struct log_producers *producers; /* borrowed; may be NULL */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
+    struct wakeup *start_raised;
     struct retire retire;
     struct view view;
     struct flush flush;

@@ -8,6 +8,7 @@ import time
 import pytest
 
 from calls import append, ask, commit, create, fetch, verb
+from lag_samples import query
 from records import batch
 from secure import BOSS, running
 from waiting import until
@@ -47,7 +48,7 @@ def shop():
             append(raw, topic, batch([b"x"] * count, timestamp=hour_ago))
             for group in (ODD, "payroll"):
                 assert commit(raw, group, topic, 3) == 0
-        secure.before = (rows(secure, "select * from history"),
+        secure.before = (query(secure.data, "select * from history")[0],
                          local(secure, "history.chart", span_ms=HOUR_MS))
         local(secure, "console.link")
 

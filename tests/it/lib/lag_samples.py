@@ -34,4 +34,4 @@ def sampled(folder):
         then, _ = query(folder, f"select {columns} from lag_history "
                                 f"where at = {at or 0}")
         return at and at > begun and now == then and at
-    return until(newest, 90)
+    return until(newest, 90, pause=0.4)

@@ -5,12 +5,13 @@ import time
 
 import pytest
 
-from calls import append, ask, commit, create
+from calls import append, ask, commit, committed, create, verb
 from commands import Groups
 from group_calls import leave, settle
 from lag_samples import QUICK, now_ms, query, sampled
 from launcher import switches
 from records import batch
+from secure import BOSS, running
 from waiting import until
 from wire import Connection
 
@@ -86,7 +87,7 @@ def test_retention_wakes_the_history(start_broker):
         fill(raw, "t", 0, 5, timestamp=now_ms())
         assert commit(raw, "g", "t", 1) == 0
     until(lambda: query(broker.dir(), "select lost from lag_history where at = "
-                        "(select max(at) from lag_history)")[0] == [(4,)], 60)
+                        "(select max(at) from lag_history)")[0] == [(4,)], 60, pause=0.5)
 
 
 def test_a_period_that_is_not_covered_warns(start_broker):
@@ -212,3 +213,26 @@ def test_the_table_history_says_what_it_lacks(start_broker):
     assert "history begins at" in query(broker.dir(), night)[1]
     for text in ("select * from history", "select * from history where at > ago('1s')"):
         assert query(broker.dir(), text)[1] == ""
+
+
+def test_a_user_sees_only_the_groups_and_topics_of_its_rights():
+    with running(**QUICK) as secure, secure.connect(BOSS) as raw:
+        secure.add_user("ann", "--read", "orders", "--group", "billing")
+        for topic, count in (("orders", 10), ("wages", 1000)):
+            create(raw, topic)
+            fill(raw, topic, 0, count)
+            for group in ("billing", "payroll"):
+                assert commit(raw, group, topic, 3) == 0
+        at = sampled(secure.data)
+        ann = secure.remote("ann")
+        assert ann.rows(f"select group_id, topic, lag from lag_history where at = {at}"
+                        ) == [{"group_id": "billing", "topic": "orders", "lag": 7}]
+        for names, lag in (("null, null", 7), ("'wages', null", 0), ("null, 'payroll'", 0)):
+            assert ann.rows(f"select live_lag_chart(600000, {names}) ->> '$.lag[#-1]' "
+                            "as lag") == [{"lag": lag}]
+        with secure.connect("ann") as own:
+            for name in ("periods", "all", "changes"):
+                assert verb(own, f"lag_history.{name}", period=1)[0]["denied"]
+        Groups(secure.data).run("reset", "billing", "--to", "end", "--topic", "orders", "--yes")
+        ann.run("group", "reset", "billing", "--as-of", at, "--yes", code=0)
+        assert committed(raw, "billing") == {("orders", 0): 3, ("wages", 0): 3}
