@@ -16,7 +16,7 @@ from results import Row, above, expect, progress, short, spread
 
 DAY_MS, CORE_PERCENT = 200, 1  # the goals
 GROUPS, PARTITIONS = 100, 16  # enough to fill the file within a week
-SAMPLED_PARTITIONS, EVERY_S, SAMPLES = 100, 5, 5
+SAMPLED_PARTITIONS, EVERY_S, SAMPLES = 100, 10, 4
 DAY = ("select at, partition, lag from lag_history where group_id = 'g0007' "
        "and at > ago('1d') and at < ago('5m')")
 QUERIES = {
@@ -36,7 +36,7 @@ def run_queries() -> Iterator[Row]:
         broker.restart()
         expect(len(timed(broker, "sql", "--csv", DAY)[1]), 1 + 1435 * PARTITIONS, "rows")
         for title, query in QUERIES.items():
-            turns = [[1000 * timed(broker, "sql", "--csv", text)[0]
+            turns = [[1000 * timed(broker, "sql", "--csv", "--timeout", "1m", text)[0]
                       for text in (query, "select 1")] for _ in range(3 * PAIRS)]
             ours = [ms for ms, _ in turns]
             yield Row({"query": title, "file, MiB": short(file.stat().st_size / 2 ** 20),

@@ -178,7 +178,7 @@ static enum err lag_db_open(struct lag_db *db, struct why *why)
     sqlite3_busy_timeout(db->sql, 1000); /* somebody may read it with sqlite3 */
     rc = rc ? rc
             : lag_exec(db, "pragma synchronous = full; pragma cache_size = "
-                           "-512; pragma cell_size_check = on");
+                           "-2048; pragma cell_size_check = on");
     rc = rc ? rc : lag_run(db, &version, "pragma user_version", NULL, 0);
     if (rc == SQLITE_OK && version == 0) {
         /* A file that was emptied lacks the changes of the current period. */
@@ -551,6 +551,9 @@ static enum err lag_db_select(struct lag_db *db, struct lag_db_read *read,
     enum err err = lag_db_open(db, why);
     int rc = err ? SQLITE_OK : select(db, read);
 
+    if (!err) { /* the cache holds a period, which is read group by group */
+        sqlite3_db_release_memory(db->sql);
+    }
     return rc == SQLITE_OK ? err : lag_db_fail(db, rc, why);
 }
 

@@ -102,6 +102,7 @@ bool lag_change_read(struct reader *r, struct lag_change *out)
     out->at_ms = reader_varlong(r);
     out->taken_ms = (int64_t)((uint64_t)out->at_ms - reader_uvarint(r));
     out->state = reader_bytes(r, true);
+    out->group_id = lag_rows_of(r->failed ? STR_LIT("") : out->state).group_id;
     crc = r->failed ? 0 : crc32c(0, begin, (size_t)(r->at - begin));
     return reader_u32(r) == crc && !r->failed;
 }

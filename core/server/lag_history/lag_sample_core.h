@@ -57,6 +57,7 @@ struct lag_change {
     int64_t at_ms;
     int64_t taken_ms; /* when the offsets were read; at most at_ms */
     struct str state;
+    struct str group_id; /* out of lag_change_read(): the state's */
 };
 
 /* Changes may follow each other in one text. */

@@ -224,11 +224,13 @@ static void scan_take_bytes(void *arg, const struct jsontree *row)
 /* By group, and then in the order in which they came. */
 static int scan_compare_changes(const void *a, const void *b)
 {
-    struct str x = ((const struct lag_change *)a)->state;
-    struct str y = ((const struct lag_change *)b)->state;
-    int order = str_cmp(lag_rows_of(x).group_id, lag_rows_of(y).group_id);
+    const struct lag_change *x = a;
+    const struct lag_change *y = b;
+    int order = str_cmp(x->group_id, y->group_id);
 
-    return order != 0 ? order : (x.ptr > y.ptr) - (x.ptr < y.ptr);
+    return order != 0 ? order
+                      : (x->state.ptr > y->state.ptr) -
+                            (x->state.ptr < y->state.ptr);
 }
 
 static bool scan_shows_group(const struct lag_scan *scan, struct str id)
@@ -256,10 +258,10 @@ static bool scan_parse(struct lag_scan *scan, struct str bytes)
         qsort(changes, count, sizeof(*changes), scan_compare_changes);
     }
     for (size_t at = 0, end = 0; at < count; at = end) {
-        struct str id = lag_rows_of(changes[at].state).group_id;
+        struct str id = changes[at].group_id;
 
         while (end < count &&
-               str_eq(id, lag_rows_of(changes[end].state).group_id)) {
+               str_eq(id, changes[end].group_id)) {
             end++;
         }
         if (scan_shows_group(scan, id)) {
