@@ -132,6 +132,7 @@ struct console *console_open(const struct console_options *options)
     list_init(&console->sites);
     list_init(&console->logins.list);
     list_init(&console->links.list);
+    list_init(&console->cached_by_age);
     list_init(&console->password_checks);
     return console;
 }
@@ -255,5 +256,7 @@ void console_free(struct console *console)
     }
     logins_clear(&console->logins);
     logins_clear(&console->links);
+    login_cache_trim(console, 0);
+    map_fini(&console->cached);
     mem_free(console);
 }

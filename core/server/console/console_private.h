@@ -2,8 +2,9 @@
 #ifndef CONSOLE_CONSOLE_PRIVATE_H
 #define CONSOLE_CONSOLE_PRIVATE_H
 
+#include "base/map.h"
 #include "base/trace.h"
-#include "server/console/password.h"
+#include "server/console/login_cache.h"
 #include "server/console/logins_core.h"
 #include "server/console/browser_core.h"
 #include "security/sasl/checks.h"
@@ -33,6 +34,8 @@ struct console {
     struct request_counts *counts;
     struct logins logins;
     struct logins links; /* not used yet; the csrf of each is its token */
+    struct map cached;   /* of login_cache.c */
+    struct list cached_by_age;
     struct list password_checks;
     struct checks checks;
     struct delays delays;

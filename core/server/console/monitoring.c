@@ -18,15 +18,11 @@ static void monitoring_refuse(struct http_conn *conn, int status,
 {
     char *line = mem_printf("%s\n", reason);
 
-    http_conn_send(
-        conn, &(struct http_answer){
-                  .status = status,
-                  .type = "text/plain; charset=utf-8",
-                  .fields = status == 401
-                                ? "WWW-Authenticate: Basic realm=\"Tidemark\", "
-                                  "charset=\"UTF-8\"\r\n"
-                                : NULL,
-                  .body = str_of(line)});
+    http_conn_send(conn, &(struct http_answer){
+                             .status = status,
+                             .type = "text/plain; charset=utf-8",
+                             .fields = status == 401 ? LOGIN_CHALLENGE : NULL,
+                             .body = str_of(line)});
     mem_free(line);
 }
 

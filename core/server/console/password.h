@@ -1,5 +1,5 @@
-/* password.h - logins by HTTP, for the console and the schema registry. Both
- * share the limits and the delays. Control loop, after console_serve(). */
+/* password.h - logins by HTTP, for the console, /sql and the schema registry.
+ * All share the limits and the delays. Control loop, after console_serve(). */
 #ifndef CONSOLE_PASSWORD_H
 #define CONSOLE_PASSWORD_H
 
@@ -20,7 +20,8 @@ struct password_result {
 
 /* Checks a password as SASL PLAIN does, and delays a failure. With a null user,
  * the password is a bearer token. Both are copied.
- * service: "console" or "registry". done: perhaps at once; it answers conn. */
+ * service: "console", "sql" or "registry".
+ * done: perhaps at once; it answers conn. */
 void password_check(
     struct console *console, const char *service, const struct http_conn *conn,
     struct str user, struct str password,

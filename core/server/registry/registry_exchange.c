@@ -19,7 +19,8 @@ enum {
 
 struct registry_exchange {
     struct registry_call call;
-    struct registry_login login;
+    struct registry_site *site;
+    struct program_login login;
     struct principal principal;
     const char *type; /* of the answer */
     size_t held_bytes;
@@ -51,7 +52,7 @@ static struct http_conn *exchange_free(struct registry_exchange *exchange)
 {
     struct http_conn *conn = exchange->login.conn;
 
-    exchange->login.site->http->held_bytes -= exchange->held_bytes;
+    exchange->site->http->held_bytes -= exchange->held_bytes;
     arena_reset(&exchange->arena);
     mem_free(exchange);
     return conn;
@@ -61,11 +62,7 @@ static void exchange_fail(struct registry_exchange *exchange, int status,
                           const char *message)
 {
     registry_exchange_refuse(exchange_free(exchange), status,
-                             status == 401
-                                 ? "WWW-Authenticate: Basic "
-                                   "realm=\"Tidemark\", charset=\"UTF-8\"\r\n"
-                                 : NULL,
-                             message);
+                             status == 401 ? LOGIN_CHALLENGE : NULL, message);
 }
 
 static void exchange_done(struct registry_call *call,
@@ -76,8 +73,7 @@ static void exchange_done(struct registry_call *call,
     const char *type = exchange->type;
 
     if (answer->body.len > HTTP_SERVER_SMALL_CONTENT_BYTES &&
-        http_server_unsent_bytes(exchange->login.site->server) >
-            HELD_BYTES_MAX) {
+        http_server_unsent_bytes(exchange->site->server) > HELD_BYTES_MAX) {
         exchange_fail(exchange, 503, EXCHANGE_BUSY);
     } else {
         http_conn_answer(exchange_free(exchange), answer->status, type,
@@ -92,9 +88,8 @@ static bool exchange_allows(struct registry_call *call,
     const struct registry_exchange *exchange =
         container_of(call, struct registry_exchange, call);
     struct registry_caller caller = {
-        exchange->login.site->http->parts->controller, &exchange->principal,
-        str_of(exchange->login.peer),
-        registry_login_mode(exchange->login.site)};
+        exchange->site->http->parts->controller, &exchange->principal,
+        str_of(exchange->login.peer), registry_login_mode(exchange->site)};
 
     return registry_rights_allow(&caller, right, subject, why);
 }
@@ -102,7 +97,7 @@ static bool exchange_allows(struct registry_call *call,
 static void exchange_call(void *arg, struct str content)
 {
     struct registry_exchange *exchange = arg;
-    struct registry_http *http = exchange->login.site->http;
+    struct registry_http *http = exchange->site->http;
     struct registry_call *call = &exchange->call;
     bool is_large = content.len > HTTP_SERVER_SMALL_CONTENT_BYTES;
     int refusal = http_conn_content_refusal(exchange->login.conn);
@@ -137,7 +132,7 @@ static void exchange_call(void *arg, struct str content)
     registry_call_start(http->parts->registry, call);
 }
 
-static void exchange_logged_in(struct registry_login *login,
+static void exchange_logged_in(struct program_login *login,
                                const struct principal *principal, int status,
                                const char *refusal)
 {
@@ -227,11 +222,12 @@ void registry_exchange_start(void *site, struct http_conn *conn,
         return;
     }
     exchange = MEM_NEW(struct registry_exchange);
+    exchange->site = site;
     exchange->type = exchange_answer_type(request->fields[HTTP_FIELD_ACCEPT]);
-    exchange->login = (struct registry_login){
-        .site = site, .conn = conn, .done = exchange_logged_in};
+    exchange->login = (struct program_login){
+        .service = "registry", .conn = conn, .done = exchange_logged_in};
     exchange->call.request = (struct registry_request){
         .method = str_of(request->is_head ? "GET" : request->method),
         .target = arena_str(&exchange->arena, request->target)};
-    registry_login_start(&exchange->login, request);
+    registry_login_start(site, &exchange->login, request);
 }

@@ -15,7 +15,6 @@ struct registry_http *registry_http_open(struct loop *loop,
     http->connections_max =
         (uint32_t)MIN(descriptors, (uint64_t)CONNECTIONS_MAX);
     list_init(&http->sites);
-    list_init(&http->logins_by_age);
     return http;
 }
 
@@ -82,8 +81,6 @@ static void registry_http_closed(void *arg)
     {
         mem_free(container_of(node, struct registry_site, node));
     }
-    registry_login_trim(http, 0);
-    map_fini(&http->logins);
     http->done(http->done_arg);
     mem_free(http);
 }

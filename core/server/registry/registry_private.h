@@ -4,14 +4,13 @@
 
 #include "config/settings/settings.h"
 #include "plugin/registry/registry_call.h"
+#include "server/console/login_cache.h"
 #include "server/registry/registry_http.h"
 
 struct registry_http {
     struct loop *loop;
     const struct admin_options *parts; /* NULL: the broker is starting */
     struct list sites;
-    struct map logins; /* the cache of registry_login.c */
-    struct list logins_by_age;
     uint32_t connections_max; /* of each site */
     size_t held_bytes;        /* by all requests that have their content */
     unsigned closing;         /* sites, and registry_http_close() itself */
@@ -37,25 +36,12 @@ void registry_exchange_refuse(struct http_conn *conn, int status,
 
 /* registry_login.c */
 
-/* Caller's memory, in use until done. */
-struct registry_login {
-    struct registry_site *site;
-    struct http_conn *conn;
-    /* Perhaps at once. Status 200 has a principal, and others have a refusal;
-     * both are valid until it returns. */
-    void (*done)(struct registry_login *login,
-                 const struct principal *principal, int status,
-                 const char *refusal);
-    char peer[PEERS_TEXT_BYTES]; /* out */
-    struct list node;
-};
-
-void registry_login_start(struct registry_login *login,
+/* Ends with login->done(), perhaps at once. */
+void registry_login_start(const struct registry_site *site,
+                          struct program_login *login,
                           const struct http_request *request);
 /* The stored mode. Without one, a listener with a login means "enforce". */
 enum auth_mode registry_login_mode(const struct registry_site *site);
-/* Drops the oldest logins. count: those that stay, with all running checks. */
-void registry_login_trim(struct registry_http *http, size_t count);
 
 /* registry_rights.c */
 
