@@ -1,9 +1,10 @@
 /* console_request.c - fuzzes what the console makes of a request: its header,
- * its guards, and the line that its content becomes. */
+ * its guards, and the line that its content becomes; also for /sql. */
 #include "server/console/browser_core.h"
 
 #include "base/jsontree.h"
 #include "base/must.h"
+#include "server/console/sql_call_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
@@ -49,6 +50,32 @@ static void read_content(struct str content, struct arena *arena)
     }
 }
 
+/* Each accepted request of /sql becomes one line of the verb `sql`. */
+static void read_sql(const struct http_request *request, struct str content,
+                     struct arena *arena)
+{
+    struct sql_asked asked;
+    struct jsontree *tree;
+    struct str line;
+    struct str text;
+    struct why why;
+
+    if (sql_call_read(request, arena, &asked, &why) != 200) {
+        return;
+    }
+    (void)sql_call_take(&asked, content, arena, &text);
+    if (sql_call_line(&asked, content, arena, &line, &why) != ERR_NONE) {
+        return;
+    }
+    must(memchr(line.ptr, '\n', line.len) == line.ptr + line.len - 1);
+    must(jsontree_parse(line, arena, &tree, &why) == ERR_NONE);
+    must(str_eq(jsontree_member(tree, "verb")->text, STR_LIT("sql")));
+    must(str_eq(jsontree_member(tree, "params")->text, asked.params));
+    text = jsontree_bytes(tree, "query", arena);
+    must(str_is_null(asked.query) ? !str_is_null(text)
+                                  : str_eq(text, asked.query));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct http_rules rules = {.own_host = "kafka.example", .takes_post = true};
@@ -65,6 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         200) {
         must(request.is_post || request.content_bytes == 0);
         read_fields(&request, &arena);
+        read_sql(&request, str_sub(text.ptr + end, text.len - end), &arena);
     }
     read_content(str_sub(text.ptr + end, text.len - end), &arena);
     arena_reset(&arena);

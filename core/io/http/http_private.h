@@ -83,7 +83,6 @@ void http_conn_next(struct http_conn *conn);
 void http_conn_watch(struct http_conn *conn);
 /* The answer has left: waits for the next request, or for the client's end. */
 void http_conn_answered(struct http_conn *conn);
-void http_conn_close(struct http_conn *conn);
 /* Frees a closed connection unless its handler has yet to answer. */
 void http_conn_free_maybe(struct http_conn *conn);
 

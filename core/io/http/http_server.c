@@ -19,6 +19,7 @@
 #include "base/must.h"
 #include "io/net/tls.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 enum {
@@ -74,8 +75,21 @@ void http_conn_close(struct http_conn *conn)
         list_remove(&conn->node);
         list_remove(&conn->due_node);
         env_timer_stop(conn->server->env, &conn->timer);
-        uv_close((uv_handle_t *)&conn->tcp, http_conn_closed);
+        /* HTTP/1.0 has no last chunk, so only a reset marks a cut answer. */
+        if (!conn->is_1_0 || (conn->body == NULL && conn->text == NULL) ||
+            uv_tcp_close_reset(&conn->tcp, http_conn_closed) != 0) {
+            uv_close((uv_handle_t *)&conn->tcp, http_conn_closed);
+        }
     }
+}
+
+bool http_conn_is_gone(const struct http_conn *conn)
+{
+    struct pollfd poller = {.events = POLLRDHUP};
+
+    return conn->is_closing ||
+           uv_fileno((const uv_handle_t *)&conn->tcp, &poller.fd) != 0 ||
+           poll(&poller, 1, 0) > 0;
 }
 
 static void http_conn_time_over(struct env_timer *timer)

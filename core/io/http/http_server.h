@@ -67,6 +67,9 @@ void http_conn_print_peer(const struct http_conn *conn,
                           char text[PEERS_TEXT_BYTES]);
 /* NULL: the connection is not encrypted. */
 struct tls *http_conn_tls(const struct http_conn *conn);
+/* Whether the client has closed its connection while it waits for an answer.
+ * The handler must still answer. */
+bool http_conn_is_gone(const struct http_conn *conn);
 /* The size of all answers that wait for their clients to read them. */
 size_t http_server_unsent_bytes(const struct http_server *server);
 
@@ -118,5 +121,8 @@ void http_conn_stream(struct http_conn *conn, const char *type,
 /* Sends the part that was asked for; copied. Only the last one may be empty,
  * and the body's end() may be called within this call. */
 void http_conn_give(struct http_conn *conn, struct str part, bool is_last);
+/* Closes the connection. Before the last part of a body, the client can tell
+ * that the body is incomplete. The body's end() follows in a later turn. */
+void http_conn_close(struct http_conn *conn);
 
 #endif

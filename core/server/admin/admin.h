@@ -99,7 +99,7 @@ void admin_close(struct admin *admin, void (*done)(void *arg), void *arg);
 enum admin_origin {
     ADMIN_FROM_CLIENT,
     ADMIN_FROM_CONSOLE,
-    /* A page of the console repeats a query that the audit log has already. */
+    /* The console or /sql repeats a query that the audit log has already. */
     ADMIN_FROM_REFRESH,
 };
 

@@ -377,11 +377,17 @@ static void job_run(struct job *job)
         .arg = job});
 }
 
-/* The audit log gets the query, or else the name of the topic or group. */
+/* The audit log gets the query with its parameters, or else the name of the
+ * topic or group. */
 static void job_audit(struct admin_call *call)
 {
     struct str subject = jsontree_bytes(call->request, "query", &call->arena);
+    struct str params = admin_text(call, "params");
 
+    if (subject.len > 0 && params.len > 0) {
+        subject = arena_printf(&call->arena, "%.*s\n-- params: %.*s",
+                               STR_ARG(subject), STR_ARG(params));
+    }
     subject = str_is_null(subject) ? admin_text(call, "topic") : subject;
     subject = str_is_null(subject) ? admin_text(call, "group") : subject;
     audit_record(controller_audit(call->options->controller),

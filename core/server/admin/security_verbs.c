@@ -158,7 +158,13 @@ static void security_verb_listeners(struct admin_call *call)
     const struct settings *settings = call->options->settings;
 
     for (size_t i = 0; i < settings->listener_count; i++) {
-        security_write_listener(call, &settings->listeners[i]);
+        const struct settings_listener *listener = &settings->listeners[i];
+
+        if (listener->console != CONSOLE_OFF &&
+            str_eq(admin_text(call, "with"), STR_LIT("consoles"))) {
+            ADMIN_ROW(call, JSON_WORD("console", listener->name));
+        }
+        security_write_listener(call, listener);
     }
     admin_done(call);
 }
@@ -180,7 +186,7 @@ const struct admin_verb admin_security_verbs[] = {
      security_verb_change, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"security.listeners",
      "Lists this broker's listeners for Kafka clients, with their TLS and "
-     "login.",
+     "login; \"with\":\"consoles\" adds the names of its consoles.",
      security_verb_listeners, ADMIN_HERE,
      ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
     {"security.renew_ca",

@@ -14,17 +14,23 @@
     "Referrer-Policy: same-origin\r\n"                                         \
     "X-Accel-Buffering: no\r\n"
 
-void console_refuse(struct http_conn *conn, int status, const char *reason)
+void console_refuse_with(struct http_conn *conn, int status, const char *fields,
+                         const char *reason)
 {
     struct memtext text;
 
     JSON_ROW(memtext_open(&text), JSON_WORD("error", reason));
-    http_conn_send(conn, &(struct http_answer){
-                             .status = status,
-                             .type = "application/json",
-                             .fields = status == 405 ? "Allow: POST\r\n" : NULL,
-                             .body = memtext_get(&text)});
+    http_conn_send(conn, &(struct http_answer){.status = status,
+                                               .type = "application/json",
+                                               .fields = fields,
+                                               .body = memtext_get(&text)});
     memtext_free(&text);
+}
+
+void console_refuse(struct http_conn *conn, int status, const char *reason)
+{
+    console_refuse_with(conn, status, status == 405 ? "Allow: POST\r\n" : NULL,
+                        reason);
 }
 
 bool console_read_content(struct http_conn *conn,
@@ -41,8 +47,7 @@ bool console_read_content(struct http_conn *conn,
         return false;
     }
     if (!http_conn_read_content(conn, done, arg)) {
-        console_refuse(conn, 503,
-                       "too many large requests are arriving: try again later");
+        console_refuse(conn, 503, CONSOLE_NO_ROOM);
         return false;
     }
     return true;
@@ -112,8 +117,10 @@ static void console_handle(void *arg, struct http_conn *conn,
 
     if (!str_is_null(name)) {
         console_call(site, name, conn, request);
+    } else if (str_eq(request->path, STR_LIT("/sql"))) {
+        sql_call_answer(site, conn, request);
     } else if (request->is_post) {
-        console_refuse(conn, 404, "the path of a call is /api/VERB");
+        console_refuse(conn, 404, "the path of a POST is /sql or /api/VERB");
     } else if (site->is_declared &&
                (str_eq(request->path, STR_LIT("/metrics")) ||
                 str_eq(request->path, STR_LIT("/health")))) {
@@ -132,6 +139,7 @@ struct console *console_open(const struct console_options *options)
     list_init(&console->sites);
     list_init(&console->logins.list);
     list_init(&console->links.list);
+    list_init(&console->sql_callers.list);
     list_init(&console->cached_by_age);
     list_init(&console->password_checks);
     return console;
@@ -256,6 +264,7 @@ void console_free(struct console *console)
     }
     logins_clear(&console->logins);
     logins_clear(&console->links);
+    logins_clear(&console->sql_callers);
     login_cache_trim(console, 0);
     map_fini(&console->cached);
     mem_free(console);

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/trace.h"
+#include "io/net/byte_stream.h"
 #include "server/console/login_cache.h"
 #include "server/console/logins_core.h"
 #include "server/console/browser_core.h"
@@ -14,6 +15,8 @@
 #define CONSOLE_NOT_BUILT                                                      \
     "this program was built without the web console: install libjs-chart.js, " \
     "libjs-codemirror and esbuild, and build it again"
+
+#define CONSOLE_NO_ROOM "too many large requests are arriving: try again later"
 
 /* A listener with a console. */
 struct site {
@@ -33,8 +36,9 @@ struct console {
     const struct admin_options *verbs; /* NULL: the broker is starting */
     struct request_counts *counts;
     struct logins logins;
-    struct logins links; /* not used yet; the csrf of each is its token */
-    struct map cached;   /* of login_cache.c */
+    struct logins links;       /* not used yet; the csrf of each is its token */
+    struct logins sql_callers; /* see sql_call_caller() */
+    struct map cached;         /* of login_cache.c */
     struct list cached_by_age;
     struct list password_checks;
     struct checks checks;
@@ -57,6 +61,9 @@ const char *console_trouble(const struct console *console);
 struct browser_site console_address(const struct site *site);
 /* Answers {"error":reason}. */
 void console_refuse(struct http_conn *conn, int status, const char *reason);
+/* The same with header fields, as in struct http_answer. */
+void console_refuse_with(struct http_conn *conn, int status, const char *fields,
+                         const char *reason);
 /* As http_conn_read_content(). False: the request was refused. */
 MUST_USE bool console_read_content(struct http_conn *conn,
                                    const struct http_request *request,
@@ -77,6 +84,18 @@ void login_answer_logout(struct login *login, struct http_conn *conn,
 void verb_call_answer(struct site *site, const struct login *login,
                       struct str name, struct http_conn *conn,
                       const struct http_request *request);
+void sql_call_answer(struct site *site, struct http_conn *conn,
+                     const struct http_request *request);
+
+/* verb_call.c */
+
+/* Sends a line to server/admin/ as this principal. Returns the stream of the
+ * answer; NULL: there are no descriptors left. */
+struct byte_stream *verb_call_open(struct console *console,
+                                   const struct principal *principal,
+                                   const char *peer, struct str line,
+                                   enum admin_origin origin,
+                                   const struct byte_stream_handler *handler);
 
 /* login_calls.c */
 

@@ -10,7 +10,6 @@
 #include "server/console/console_private.h"
 
 #include "base/mem.h"
-#include "io/net/byte_stream.h"
 
 #define CALL_DONE  "{\"done\":true}\n"
 #define CALL_ENDED "{\"error\":\"the login has ended: log in again\"}\n"
@@ -74,6 +73,24 @@ static void verb_call_got(void *arg, struct str piece)
     http_conn_give(call->conn, piece, false);
 }
 
+struct byte_stream *verb_call_open(struct console *console,
+                                   const struct principal *principal,
+                                   const char *peer, struct str line,
+                                   enum admin_origin origin,
+                                   const struct byte_stream_handler *handler)
+{
+    int fd;
+    struct byte_stream *stream =
+        byte_stream_open_pair(console->options.loop, handler, &fd);
+
+    if (stream != NULL && admin_serve_remote(console->admin, fd, principal,
+                                             str_of(peer), line.len, origin)) {
+        byte_stream_write(stream, line);
+        byte_stream_end(stream);
+    }
+    return stream;
+}
+
 /* False: there are no descriptors left. */
 static bool verb_call_send(struct verb_call *call, const struct login *login,
                            struct str line)
@@ -83,12 +100,7 @@ static bool verb_call_send(struct verb_call *call, const struct login *login,
     char peer[PEERS_TEXT_BYTES];
     struct principal principal;
     bool is_repeat = false;
-    int fd;
 
-    call->stream = byte_stream_open_pair(console->options.loop, &handler, &fd);
-    if (call->stream == NULL) {
-        return false;
-    }
     if ((call->verb->right & ADMIN_CONSOLE_CHANGES) == 0) {
         call->query = login_query_of(line);
         is_repeat =
@@ -97,13 +109,10 @@ static bool verb_call_send(struct verb_call *call, const struct login *login,
     }
     http_conn_print_peer(call->conn, peer);
     principal = login_principal(login, peer);
-    if (admin_serve_remote(
-            console->admin, fd, &principal, str_of(peer), line.len,
-            is_repeat ? ADMIN_FROM_REFRESH : ADMIN_FROM_CONSOLE)) {
-        byte_stream_write(call->stream, line);
-        byte_stream_end(call->stream);
-    }
-    return true;
+    call->stream = verb_call_open(
+        console, &principal, peer, line,
+        is_repeat ? ADMIN_FROM_REFRESH : ADMIN_FROM_CONSOLE, &handler);
+    return call->stream != NULL;
 }
 
 static void verb_call_refuse(struct verb_call *call, int status,

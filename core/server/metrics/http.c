@@ -107,7 +107,8 @@ void admin_http_answer(struct admin_http *http, struct http_conn *conn,
     }
     http_conn_answer(conn, 404, "text/plain; charset=utf-8",
                      STR_LIT("There is no such page. There are /metrics and "
-                             "/health.\n"));
+                             "/health. The console and /sql need a listener "
+                             "with console = true.\n"));
 }
 
 /* http_server_options.handle */

@@ -10,11 +10,13 @@
 #include "metadata/db/db.h"
 #include "metadata/model/topic_config_core.h"
 #include "security/acl/authorizer_core.h"
+#include "tools/sql/sql_out.h"
 #include "tools/sql/sql_remote.h"
+#include "tools/sql/tokens.h"
 #include "tools/sql/viewer.h"
 #include "tools/sql/sql_bounds.h"
 
-enum { QUERY_MEMORY_BYTES_MIN = 1 << 20 };
+enum { QUERY_MEMORY_BYTES_MIN = 1 << 20, QUERY_PART_BYTES = 32 << 10 };
 
 /* The last decision about one kind of name. Tables are sorted by name, so the
  * next row often has the same one. */
@@ -34,7 +36,38 @@ struct query {
     struct map granted; /* the requests to sql.require that have passed */
     int64_t rows_left;
     bool has_long_row;
+    bool is_stale;      /* the caller was told so */
+    enum err last_ask;  /* the result of the engine's last question */
+    struct sql *sql;    /* while it runs */
+    struct sql_out out; /* with "format"; otherwise out.out is NULL */
+    bool has_warned_early;
 };
+
+/* --- struct sql_source --- */
+
+static void query_tell_stale(struct query *query)
+{
+    if (!query->is_stale) {
+        query->is_stale = true;
+        JSON_WRITE(query->job->rows.out, JSON_BOOL("stale", true));
+        (void)job_end_row(query->job);
+    }
+}
+
+static enum err query_ask(void *arg, struct str request,
+                          void (*row)(void *row_arg,
+                                      const struct jsontree *row),
+                          void *row_arg, struct why *why)
+{
+    struct query *query = arg;
+    struct sql_source broker = sql_ask_source(query->job->folder);
+
+    query->last_ask = broker.ask(broker.arg, request, row, row_arg, why);
+    if (sql_ask_was_stale()) {
+        query_tell_stale(query);
+    }
+    return query->last_ask;
+}
 
 /* --- struct sql_viewer --- */
 
@@ -146,6 +179,85 @@ static void query_warn(const char *text)
     (void)job_end_row(query_job);
 }
 
+/* --- the sink for "format" --- */
+
+static ssize_t query_send_part(void *arg, const char *bytes, size_t count)
+{
+    struct query *query = arg;
+
+    /* After the first MiB, a warning can no longer become a status. */
+    if (query->sql != NULL && !query->has_warned_early &&
+        sql_warning(query->sql)[0] != '\0') {
+        query->has_warned_early = true;
+        query_warn(sql_warning(query->sql));
+    }
+    job_send_text(query->job, "body", str_sub(bytes, count));
+    return (ssize_t)count;
+}
+
+static void query_format_columns(void *arg, const struct str *names,
+                                 size_t count)
+{
+    sql_out_columns(arg, names, count);
+}
+
+static bool query_format_row(void *arg, const struct sql_value *values,
+                             size_t count)
+{
+    (void)count;
+    return sql_out_row(arg, values);
+}
+
+/* Requires exactly one query, and cuts the text at its end. */
+static enum err query_take_only(struct str *text, struct why *why)
+{
+    struct str rest = *text;
+    struct token token;
+    bool is_empty = true;
+    bool has_ended = false;
+
+    while ((token = token_take(&rest)).kind != TOKEN_END) {
+        if (!token_is(token, ";")) {
+            if (has_ended) {
+                return why_set(why, ERR_INVALID,
+                               "the request has several queries; send each one "
+                               "in a request of its own");
+            }
+            is_empty = false;
+        } else if (!is_empty && !has_ended) {
+            has_ended = true;
+            text->len = (size_t)(rest.ptr - text->ptr);
+        }
+    }
+    return is_empty ? why_set(why, ERR_INVALID,
+                              "the request has no query; send it as the "
+                              "content of a POST, or as query in the URL")
+                    : ERR_NONE;
+}
+
+static enum err query_open_format(struct query *query, struct str format,
+                                  struct str *text, struct why *why)
+{
+    bool is_json = str_eq(format, STR_LIT("json"));
+    FILE *out;
+
+    if (!is_json && !str_eq(format, STR_LIT("csv"))) {
+        return why_set(why, ERR_INVALID, "\"format\" must be json or csv");
+    }
+    out = fopencookie(query, "w",
+                      (cookie_io_functions_t){.write = query_send_part});
+    must(out != NULL);
+    setvbuf(out, arena_raw(&query->job->arena, QUERY_PART_BYTES), _IOFBF,
+            QUERY_PART_BYTES);
+    query->out =
+        (struct sql_out){.out = out,
+                         .format = is_json ? SQL_FORMAT_JSON : SQL_FORMAT_CSV,
+                         .csv_style = CSV_SAFE,
+                         .is_array = is_json,
+                         .rows_max = INT64_MAX};
+    return query_take_only(text, why);
+}
+
 /* --- the query --- */
 
 /* Reads the ACLs as they are now, and tells the caller if they may be old. */
@@ -156,8 +268,7 @@ static enum err query_read_rights(struct query *query, struct why *why)
     enum err err = ask_sync(job->folder, why);
 
     if (err == ERR_NOT_CONTROLLER) {
-        JSON_WRITE(job->rows.out, JSON_BOOL("stale", true));
-        (void)job_end_row(job);
+        query_tell_stale(query);
         err = ERR_NONE;
     }
     return err ? err : db_read_auth(path, &query->auth, why);
@@ -188,11 +299,24 @@ static enum err query_run(struct query *query, struct str text,
                                   .memory_bytes = memory_bytes,
                                   .viewer = &viewer};
     struct sql_sink sink = {query_columns, query_row, query, query_warn};
-    struct sql *sql = NULL;
-    enum err err = sql_open(&options, &sql, &mistake->why);
+    enum err err;
 
-    err = err ? err : sql_run(sql, text, &sink, mistake);
-    sql_close(sql);
+    if (query->out.out != NULL) {
+        struct str params =
+            jsontree_member(query->job->request, "params")->text;
+
+        options.params = str_is_null(params) ? STR_LIT("{}") : params;
+        sink = (struct sql_sink){query_format_columns, query_format_row,
+                                 &query->out, query_warn};
+    }
+    err = sql_open(&options, &query->sql, &mistake->why);
+    err = err ? err : sql_run(query->sql, text, &sink, mistake);
+    sql_close(query->sql);
+    query->sql = NULL;
+    /* SQLite reports a refusal of the broker like a mistake in the query. */
+    if (err == ERR_INVALID && query->last_ask != ERR_NONE) {
+        err = query->last_ask == ERR_DENIED ? ERR_DENIED : ERR_CLOSED;
+    }
     if (!err && query->has_long_row) {
         err = why_set(&mistake->why, ERR_INVALID,
                       "a row is too large for another machine: select fewer "
@@ -217,18 +341,24 @@ static void query_correct_remedy(struct why *why)
 void job_sql(struct job *job)
 {
     struct str text = jsontree_bytes(job->request, "query", &job->arena);
+    struct str format = jsontree_member(job->request, "format")->text;
     int64_t rows = jsontree_number(job->request, "rows");
     int64_t bytes = jsontree_number(job->request, "memory_bytes");
-    struct query query = {.job = job,
-                          .broker = sql_ask_source(job->folder),
-                          .rows_left = rows > 0 ? rows : INT64_MAX};
+    struct query query = {
+        .job = job,
+        .broker = {.data_folder = job->folder, .ask = query_ask, .arg = &query},
+        .rows_left = rows > 0 ? rows : INT64_MAX};
     struct sql_mistake mistake = {.at = SIZE_MAX};
     enum err err = str_is_null(text)
                        ? why_set(&mistake.why, ERR_INVALID,
                                  "the request needs a text as \"query\"")
-                       : query_read_rights(&query, &mistake.why);
+                       : ERR_NONE;
 
     query_job = job;
+    if (!err && !str_is_null(format)) {
+        err = query_open_format(&query, format, &text, &mistake.why);
+    }
+    err = err ? err : query_read_rights(&query, &mistake.why);
     bytes = bytes <= 0 ? sql_bounds_default_memory()
                        : MIN(MAX(bytes, (int64_t)QUERY_MEMORY_BYTES_MIN),
                              sql_bounds_default_memory());
@@ -239,6 +369,10 @@ void job_sql(struct job *job)
     if (err) {
         sql_remote_write_mistake(job->rows.out, err, &mistake);
         (void)job_end_row(job);
+    }
+    if (query.out.out != NULL) {
+        sql_out_end(&query.out, err != ERR_NONE);
+        must(fclose(query.out.out) == 0);
     }
     auth_unref(query.auth);
     map_fini(&query.granted);

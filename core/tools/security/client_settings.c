@@ -125,9 +125,10 @@ void client_settings_ask(struct security_client *job,
     const struct jsontree *best = NULL;
     const struct profile *profile;
 
-    for (const struct security_row *row =
-             security_client_list(job, "security.listeners", NULL, STR_NULL);
+    for (const struct security_row *row = security_client_list(
+             job, "security.listeners", "with", STR_LIT("consoles"));
          row != NULL; row = row->next) {
+        out->has_console |= jsontree_member(row->tree, "console")->text.len > 0;
         if (settings_rank(row->tree) >
             (best == NULL ? 0 : settings_rank(best))) {
             best = row->tree;

@@ -8,12 +8,13 @@
 struct client_settings {
     const char *user;
     const char *password; /* or a placeholder */
-    const char *server;   /* NULL: no listener accepts a password */
+    const char *server;   /* NULL: no Kafka listener accepts a password */
     const char *servers;  /* that one and those of the other brokers */
     const char *protocol; /* Kafka's security.protocol */
     const char *mechanism;
     const char *ca;         /* NULL: not the cluster's own CA */
     bool needs_certificate; /* the listener has a client_ca */
+    bool has_console;       /* it accepts a password, but no Kafka client */
 };
 
 /* Asks the broker for its listeners, and fills in all but user and password. */

@@ -231,7 +231,7 @@ static void user_print_login(const struct user_job *user, const char *result,
     }
     fflush(stdout); /* before any warning */
     if (cli_is_ok(&user->job.cli) && user->password != NULL &&
-        settings->server == NULL) {
+        settings->server == NULL && !settings->has_console) {
         print_warning("no listener of this broker accepts a password yet: "
                       "start it with `tidemark serve --secure`, or give a "
                       "listener `sasl = true`");

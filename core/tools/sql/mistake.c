@@ -155,6 +155,9 @@ static const char *mistake_word(struct str text, size_t at)
         return "sort the rows and pick one, as in: select lag from lag order "
                "by lag limit 1 offset (select count(*) / 2 from lag)";
     }
+    if (token.kind == TOKEN_WORD && token.text.ptr[0] == ':') {
+        return "a parameter stands for one value, not for a name or a list";
+    }
     if (token_is(token, "ilike")) {
         return "write like, which ignores the case of ASCII letters";
     }
@@ -246,6 +249,14 @@ static enum err mistake_in_query(sqlite3 *db, struct str text, size_t at,
     return err;
 }
 
+int mistake_code(enum err err)
+{
+    if (err == ERR_INVALID || err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        return SQLITE_ERROR;
+    }
+    return err == ERR_DENIED ? SQLITE_AUTH : SQLITE_PROTOCOL;
+}
+
 enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
                          const char *denied, struct sql_mistake *mistake)
 {
@@ -269,6 +280,10 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "a value is larger than a quarter of the memory that "
                        "the query may use" MISTAKE_MEMORY_REMEDY);
+    case SQLITE_AUTH:
+    case SQLITE_PROTOCOL:
+        return why_set(&mistake->why, rc == SQLITE_AUTH ? ERR_DENIED : ERR_DISK,
+                       "%s", sqlite3_errmsg(db));
     case SQLITE_ERROR:
     case SQLITE_RANGE:
     case SQLITE_MISMATCH:

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "tools/sql/decimal_watch.h"
+#include "tools/sql/mistake.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
 #include "tools/sql/records_plan.h"
@@ -127,13 +128,13 @@ static int records_close(sqlite3_vtab_cursor *it)
 }
 
 /* Ends the query with what cursor->why says. */
-static int records_fail(struct records_cursor *cursor)
+static int records_fail(struct records_cursor *cursor, enum err err)
 {
     sqlite3_vtab *table = cursor->cursor.pVtab;
 
     sqlite3_free(table->zErrMsg);
     table->zErrMsg = sqlite3_mprintf("%s", cursor->why.text);
-    return SQLITE_ERROR;
+    return mistake_code(err);
 }
 
 /* Begins to scan the partition, as far as the query wants any of it. */
@@ -213,7 +214,7 @@ static int records_next(sqlite3_vtab_cursor *it)
     }
     cursor->is_done = err != ERR_NONE;
     return err == ERR_NONE || err == ERR_NOT_FOUND ? SQLITE_OK
-                                                   : records_fail(cursor);
+                                                   : records_fail(cursor, err);
 }
 
 /* The right comes first, so its error does not tell whether the topic exists.
@@ -257,7 +258,7 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
     records_leave(cursor);
     err = records_plan_read(number, text, values, &cursor->query, &cursor->why);
     if (err) {
-        return records_fail(cursor);
+        return records_fail(cursor, err);
     }
     if (str_is_null(cursor->query.topic)) {
         cursor->is_done = true; /* no topic equals the value */
@@ -266,8 +267,8 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
     mem_free(cursor->topic);
     cursor->topic = str_dup(cursor->query.topic);
     cursor->partition = cursor->query.partition_first - 1;
-    return records_check_topic(cursor) ? records_fail(cursor)
-                                       : records_next(it);
+    err = records_check_topic(cursor);
+    return err ? records_fail(cursor, err) : records_next(it);
 }
 
 static int records_eof(sqlite3_vtab_cursor *it)
@@ -398,6 +399,7 @@ static int records_of_record(struct records_cursor *cursor,
     if (cursor->row == &cursor->scan.row &&
         records_scan_read(&cursor->scan, &record, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
+        sqlite3_result_error_code(context, mistake_code(ERR_DAMAGED));
         return SQLITE_ERROR;
     }
     switch (column) {

@@ -16,6 +16,7 @@
 #include "tools/sql/history_live.h"
 #include "tools/sql/live.h"
 #include "tools/sql/mistake.h"
+#include "tools/sql/params.h"
 #include "tools/sql/partition_live.h"
 #include "tools/sql/patterns.h"
 #include "tools/sql/permit.h"
@@ -106,7 +107,8 @@ static void sql_restrict(struct sql *sql, int64_t memory_bytes)
         int64_t value;
     } limits[] = {
         {SQLITE_LIMIT_LENGTH, memory_bytes / 4},
-        {SQLITE_LIMIT_SQL_LENGTH, SQL_TEXT_BYTES_MAX},
+        /* We add "explain" and conversions to the longest query too. */
+        {SQLITE_LIMIT_SQL_LENGTH, (int64_t)2 * SQL_TEXT_BYTES_MAX},
         {SQLITE_LIMIT_EXPR_DEPTH, SQL_DEPTH_MAX},
         {SQLITE_LIMIT_COMPOUND_SELECT, SQL_COMPOUND_MAX},
         {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, SQL_PATTERN_BYTES_MAX},
@@ -346,6 +348,29 @@ static bool sql_step(struct sql_query *query, const struct sql_sink *sink)
     return rc == SQLITE_ROW || rc == SQLITE_DONE;
 }
 
+/* Replaces the statement with one that has constants for its parameters. */
+static enum err sql_insert_params(struct sql *sql, struct sql_query *query,
+                                  struct why *why)
+{
+    struct str text = STR_NULL;
+    enum err err =
+        str_is_null(sql->options.params)
+            ? ERR_NONE
+            : params_insert(str_of(sqlite3_sql(query->statement)),
+                            sql->options.params, &query->arena, &text, why);
+
+    if (err || str_is_null(text)) {
+        return err;
+    }
+    sqlite3_finalize(query->statement);
+    return sqlite3_prepare_v2(sql->db, text.ptr, -1, &query->statement, NULL) ==
+                   SQLITE_OK
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID,
+                         "could not run the query with its parameters: %s",
+                         sqlite3_errmsg(sql->db));
+}
+
 /* Notes the names of the columns, then replaces the statement with its
  * rewritten form. mistake->at counts from the start of the statement. */
 static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
@@ -360,6 +385,10 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
         query->names[i] =
             arena_str(&query->arena,
                       str_of(sqlite3_column_name(query->statement, (int)i)));
+    }
+    err = sql_insert_params(sql, query, &mistake->why);
+    if (err) {
+        return err;
     }
     err = rewrite_query(query->statement, &query->arena, &query->rewritten,
                         mistake);
@@ -498,6 +527,11 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
         sql_end(sql);
     }
     return err;
+}
+
+const char *sql_warning(const struct sql *sql)
+{
+    return sql->warning.text;
 }
 
 bool sql_is_remote(const struct sql *sql)

@@ -24,6 +24,8 @@ struct sql_options {
      * bound of all engines counts. */
     int64_t memory_bytes;
     const struct sql_viewer *viewer; /* borrowed; NULL: all rows are shown */
+    /* A JSON object for params.h; borrowed. Null: parameters are NULL. */
+    struct str params;
     /* Only for a remote source. 0: the broker's limit; no limit of rows. */
     int64_t timeout_ms;
     int64_t rows_max; /* the sink gets one more, so that it can tell */
@@ -73,6 +75,8 @@ MUST_USE enum err sql_run(struct sql *sql, struct str text,
                           const struct sql_sink *sink,
                           struct sql_mistake *mistake);
 
+/* The warning that the running query has so far; empty: none. */
+const char *sql_warning(const struct sql *sql);
 /* Whether a broker runs the queries, and bounds them. */
 bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's

@@ -10,19 +10,25 @@ struct sql_answer {
     void *arg;
 };
 
+static bool sql_was_stale;
+
+bool sql_ask_was_stale(void)
+{
+    return sql_was_stale;
+}
+
 /* ask()'s row */
 static void sql_answer_row(void *arg, const struct jsontree *row,
                            struct str text)
 {
-    static bool has_warned;
     const struct sql_answer *answer = arg;
     struct jsontree own = *row;
 
     if (jsontree_number(row, "attached") >= 0) {
         own.text = text;
     }
-    if (!has_warned && jsontree_member(row, "stale")->whole != 0) {
-        has_warned = true;
+    if (!sql_was_stale && jsontree_member(row, "stale")->whole != 0) {
+        sql_was_stale = true;
         fputs("tidemark: the tables may be out of date; " ADMIN_NO_CONTROLLER
               "\n",
               stderr);

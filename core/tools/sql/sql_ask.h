@@ -6,5 +6,7 @@
 
 /* folder: the place of the broker (tools/client/ask.h); borrowed. */
 struct sql_source sql_ask_source(char *folder);
+/* Whether any answer to this process has said that the tables may be old. */
+bool sql_ask_was_stale(void);
 
 #endif

@@ -199,7 +199,9 @@ bool sql_out_row(struct sql_out *out, const struct sql_value *values)
         out_add(out, values);
         break;
     case SQL_FORMAT_JSON:
+        fputs(!out->is_array ? "" : out->rows == 1 ? "[" : ",\n", out->out);
         write_json(out->out, out->names, values, out->column_count);
+        fputs(out->is_array ? "" : "\n", out->out);
         break;
     case SQL_FORMAT_CSV:
         out_csv(out, values);
@@ -213,6 +215,9 @@ void sql_out_end(struct sql_out *out, bool has_failed)
     if (out->format == SQL_FORMAT_TABLE && out->columns != NULL &&
         (!has_failed || out->first != NULL)) {
         out_flush(out);
+    }
+    if (out->is_array && !has_failed) {
+        fputs(out->rows == 0 ? "[]\n" : "]\n", out->out);
     }
     arena_reset(&out->columns_arena);
     out->columns = NULL;

@@ -23,6 +23,7 @@ struct sql_out {
     FILE *out;
     enum sql_format format;
     enum csv_style csv_style;
+    bool is_array;    /* JSON: the rows of the only query form an array */
     int64_t rows_max; /* of all queries together */
     /* What a terminal shows in a line: a wider table is printed with a line for
      * each value. 0: it is not a terminal. */

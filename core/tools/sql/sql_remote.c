@@ -65,7 +65,8 @@ void sql_remote_write_mistake(FILE *out, enum err err,
 {
     JSON_WRITE(out, JSON_WORD("mistake", mistake->why.text),
                JSON_IF(mistake->at != SIZE_MAX, JSON_NUMBER("at", mistake->at)),
-               JSON_BOOL("is_denied", err == ERR_DENIED));
+               JSON_BOOL("is_denied", err == ERR_DENIED),
+               JSON_WORD("code", err_name(err)));
 }
 
 /* --- the caller's end --- */

@@ -4,10 +4,16 @@
  *   {"columns":["1","0.5","b","max(at)"]}
  *   {"row":[1,{"real":"0.5"},{"base64":"/w=="},1795600800000],"times":[3]}
  *   {"warning":"..."}
- *   {"mistake":"there is no column ...","at":7,"is_denied":false}
+ *   {"mistake":"there is no column ...","at":7,"is_denied":false,
+ *    "code":"INVALID"}
  *
  * Text that is not UTF-8 is {"text_base64":"..."}. "times" lists the values
- * that are computed from time columns. */
+ * that are computed from time columns. {"stale":true} says that the tables may
+ * be out of date.
+ *
+ * With "format":"json" or "csv", the request has one query, and "params" may be
+ * a text with a JSON object (params.h). The formatted result then replaces
+ * "columns" and "row", in parts: {"text":"body","base64":"..."}. */
 #ifndef SQL_SQL_REMOTE_H
 #define SQL_SQL_REMOTE_H
 

@@ -67,7 +67,7 @@ void write_json(FILE *out, const struct str *names,
     for (size_t i = 0; i < count; i++) {
         write_json_value(&row, names[i], &values[i]);
     }
-    jsonwrite_end_row(&row);
+    jsonwrite_end(&row);
 }
 
 /* Writes a time in UTC, in the form that spreadsheets read as a date in every

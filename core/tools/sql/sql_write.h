@@ -13,7 +13,7 @@ enum { WRITE_NUMBER_BYTES = 32 };
  * another "topic" is before it. In the arena. */
 struct str write_json_name(struct arena *arena, const struct str *names,
                            size_t column);
-/* An object and the end of the line. Bytes that are not UTF-8 become
+/* An object without a newline. Bytes that are not UTF-8 become
  * "NAME_base64". names: of write_json_name(). */
 void write_json(FILE *out, const struct str *names,
                 const struct sql_value *values, size_t count);

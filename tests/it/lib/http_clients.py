@@ -1,4 +1,4 @@
-"""Clients of a broker's HTTP listener: /metrics, /health and the console."""
+"""Clients of a broker's HTTP listener: /metrics, /health, /sql and the console."""
 import contextlib
 import http.client
 import json
@@ -6,9 +6,10 @@ import re
 import socket
 import ssl
 import sys
+import urllib.parse
 
 import clients
-from secure import PASSWORD
+from secure import PASSWORD, b64
 
 sys.path += map(str, clients.BUILD.glob("monitor/lib/*/site-packages"))
 from prometheus_client import parser  # noqa: E402
@@ -66,20 +67,23 @@ def value(metrics, name, **labels):
     return metrics[(f"tidemark_{name}", *sorted(labels.items()))]
 
 
+def basic(user, password=PASSWORD):
+    return {"Authorization": "Basic " + b64(f"{user}:{password}".encode())}
+
+
 class Site:
     """A client of one listener, with the secrets of at most one login."""
 
-    def __init__(self, port, ca=None):
-        self.port, self.ca = port, ca
+    def __init__(self, port, ca=None, host="127.0.0.1"):
+        self.port, self.ca, self.host = port, ca, host
         self.secrets = {}
         self.cookie = self.session = None
 
     def connect(self):
         if self.ca is None:
-            return http.client.HTTPConnection(
-                "127.0.0.1", self.port, timeout=60)
+            return http.client.HTTPConnection(self.host, self.port, timeout=60)
         return http.client.HTTPSConnection(
-            "127.0.0.1", self.port, timeout=60,
+            self.host, self.port, timeout=60,
             context=ssl.create_default_context(cafile=self.ca))
 
     def send(self, connection, verb, body, headers=None):
@@ -115,7 +119,7 @@ class Site:
         """A new client with that login."""
         answer = self.post("login", members, headers)
         assert answer.status == 200, answer.text
-        site = Site(self.port, self.ca)
+        site = Site(self.port, self.ca, self.host)
         site.session = json.loads(answer.text)
         site.cookie = answer.headers["Set-Cookie"]
         site.secrets = {"Cookie": site.cookie.split(";")[0],
@@ -135,9 +139,33 @@ class Site:
             with answer:
                 yield answer
 
+    @contextlib.contextmanager
+    def querying(self, query, login, headers=None, **options):
+        """A connection that has posted to /sql. Options go into the URL."""
+        if isinstance(options.get("params"), dict):
+            options["params"] = json.dumps(options["params"])
+        with contextlib.closing(self.connect()) as connection:
+            connection.request(
+                "POST", f"/sql?{urllib.parse.urlencode(options)}",
+                query if isinstance(query, bytes) else query.encode(),
+                {**login, **(headers or {})})
+            yield connection
+
+    def sql(self, query, login, headers=None, **options):
+        """The status, and the rows, the CSV or the text of the error."""
+        with self.querying(query, login, headers, **options) as connection:
+            answer = connection.getresponse()
+            text = answer.read().decode()
+        assert (answer.status == 401) == (
+            "WWW-Authenticate" in answer.headers), answer.headers
+        if answer.status != 200:
+            return answer.status, json.loads(text)["error"]
+        is_csv = answer.headers["Content-Type"].startswith("text/csv")
+        return 200, text if is_csv else json.loads(text)
+
     def send_raw(self, request):
         """All bytes until the server closes the connection."""
-        with socket.create_connection(("127.0.0.1", self.port), 60) as raw:
+        with socket.create_connection((self.host, self.port), 60) as raw:
             raw.sendall(request.encode())
             with raw.makefile("rb") as answer:
                 return answer.read()

@@ -1,0 +1,237 @@
+/* sql_call_core.c - see sql_call_core.h. tools/sql/sql_remote.h has the lines
+ * of the verb. */
+#include "server/console/sql_call_core.h"
+
+#include "base/base64.h"
+#include "base/jsonwrite.h"
+#include "base/text.h"
+#include "server/admin/admin_protocol.h"
+
+#define SQL_CALL_BODY  "{\"text\":\"body\",\"base64\":\""
+#define SQL_CALL_ALLOW "; add warnings=allow to the URL to get the rows anyway"
+
+enum sql_option {
+    OPTION_QUERY,
+    OPTION_PARAMS,
+    OPTION_FORMAT,
+    OPTION_WARNINGS,
+    OPTIONS
+};
+
+static bool sql_call_begins(struct str text, const char *start)
+{
+    return text.len >= strlen(start) &&
+           memcmp(text.ptr, start, strlen(start)) == 0;
+}
+
+/* --- the URL --- */
+
+/* -1: the text has no hexadecimal digit at this position. */
+static int sql_call_digit(struct str text, size_t at)
+{
+    int c = at < text.len ? text.ptr[at] : 0;
+
+    return c >= '0' && c <= '9'                     ? c - '0'
+           : (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10
+                                                    : -1;
+}
+
+/* Decodes a value of a form. Null: a % lacks its two digits. */
+static struct str sql_call_unescape(struct str text, struct arena *arena)
+{
+    char *bytes = arena_raw(arena, text.len);
+    size_t count = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        int high = sql_call_digit(text, i + 1);
+        int low = sql_call_digit(text, i + 2);
+
+        if (text.ptr[i] != '%') {
+            bytes[count++] = (char)(text.ptr[i] == '+' ? ' ' : text.ptr[i]);
+        } else if (high < 0 || low < 0) {
+            return STR_NULL;
+        } else {
+            bytes[count++] = (char)(high * 16 + low);
+            i += 2;
+        }
+    }
+    return str_sub(bytes, count);
+}
+
+/* item: NAME=VALUE */
+static enum err sql_call_read_option(struct str item, struct arena *arena,
+                                     struct str values[OPTIONS],
+                                     struct why *why)
+{
+    static const char *const names[OPTIONS] = {"query", "params", "format",
+                                               "warnings"};
+    struct str name = http_list_next(&item, '=');
+
+    for (int i = 0; i < OPTIONS; i++) {
+        if (!str_eq(name, str_of(names[i]))) {
+            continue;
+        }
+        if (!str_is_null(values[i])) {
+            return why_set(why, ERR_INVALID, "the URL has %s twice", names[i]);
+        }
+        values[i] = sql_call_unescape(item, arena);
+        return !str_is_null(values[i]) && text_is_utf8(values[i])
+                   ? ERR_NONE
+                   : why_set(why, ERR_INVALID,
+                             "%s in the URL is not percent-encoded UTF-8; "
+                             "write %% as %%25, or use curl's --url-query",
+                             names[i]);
+    }
+    return why_set(why, ERR_INVALID,
+                   "the URL has the unknown option \"%.*s\"; there are query, "
+                   "params, format and warnings, and an & in a value is %%26",
+                   (int)MIN(name.len, (size_t)100), name.ptr);
+}
+
+static enum err sql_call_read_url(struct str rest, struct arena *arena,
+                                  struct sql_asked *out, struct why *why)
+{
+    struct str values[OPTIONS] = {0};
+    enum err err = ERR_NONE;
+
+    (void)http_list_next(&rest, '?');
+    while (!err && rest.len > 0) {
+        struct str item = http_list_next(&rest, '&');
+
+        err = item.len == 0 ? ERR_NONE
+                            : sql_call_read_option(item, arena, values, why);
+    }
+    *out = (struct sql_asked){
+        .query = values[OPTION_QUERY],
+        .params = values[OPTION_PARAMS],
+        .is_csv = str_eq(values[OPTION_FORMAT], STR_LIT("csv")),
+        .allows_warnings = str_eq(values[OPTION_WARNINGS], STR_LIT("allow"))};
+    if (!err && !out->is_csv && !str_is_null(values[OPTION_FORMAT]) &&
+        !str_eq(values[OPTION_FORMAT], STR_LIT("json"))) {
+        return why_set(why, ERR_INVALID, "format must be json or csv");
+    }
+    if (!err && !out->allows_warnings &&
+        !str_is_null(values[OPTION_WARNINGS])) {
+        return why_set(why, ERR_INVALID, "warnings must be allow, or left out");
+    }
+    return err;
+}
+
+/* A browser remembers HTTP Basic, and adds it to the requests of any page. Only
+ * an address that its user has typed has no Origin and the site "none". */
+int sql_call_read(const struct http_request *request, struct arena *arena,
+                  struct sql_asked *out, struct why *why)
+{
+    struct str site = request->fields[HTTP_FIELD_SEC_FETCH_SITE];
+
+    if (!str_is_null(request->fields[HTTP_FIELD_ORIGIN]) ||
+        (!str_is_null(site) && !http_text_is(site, "none"))) {
+        (void)why_set(why, ERR_DENIED,
+                      "/sql does not serve web pages, and the request has "
+                      "Origin or Sec-Fetch-Site: send it from a server");
+        return 403;
+    }
+    return sql_call_read_url(request->target, arena, out, why) ? 400 : 200;
+}
+
+/* --- the query --- */
+
+/* Editors and PowerShell add a byte-order mark, or save UTF-16. */
+static struct str sql_call_decode(struct str content, struct arena *arena)
+{
+    struct text text = {.keeps_cr = true};
+    char *bytes = arena_raw(arena, TEXT_ROOM(content.len) + TEXT_ROOM(0));
+    size_t count = text_decode(&text, content.ptr, content.len, bytes);
+
+    return str_sub(bytes, count + text_decode_end(&text, bytes + count));
+}
+
+enum err sql_call_line(const struct sql_asked *asked, struct str content,
+                       struct arena *arena, struct str *line, struct why *why)
+{
+    struct str query = str_is_null(asked->query)
+                           ? sql_call_decode(content, arena)
+                           : asked->query;
+
+    if (!str_is_null(asked->query) && content.len > 0) {
+        return why_set(why, ERR_INVALID,
+                       "the request has a query in its URL and a content: send "
+                       "only one of them");
+    }
+    if (!text_is_utf8(query)) {
+        return why_set(why, ERR_INVALID,
+                       "line %d of the query is not UTF-8: encode it as UTF-8",
+                       text_line_at(query, text_utf8(query)));
+    }
+    if (sql_call_begins(query, "query=") || sql_call_begins(query, "{")) {
+        return why_set(why, ERR_INVALID,
+                       "send the query itself as the content, not a form or "
+                       "JSON; params and format go into the URL");
+    }
+    /* Escapes could make the line six times as long as the query. */
+    *line = arena_printf(
+        arena, "%s\n",
+        JSON_PRINT(arena, JSON_WORD("verb", "sql"),
+                   JSON_BASE64("query_base64", query),
+                   JSON_WORD("format", asked->is_csv ? "csv" : "json"),
+                   JSON_OPTIONAL(JSON_TEXT("params", asked->params)))
+            .ptr);
+    return ERR_NONE;
+}
+
+/* --- the answer --- */
+
+static int sql_call_take_row(const struct sql_asked *asked,
+                             const struct jsontree *row, struct arena *arena,
+                             struct str *text)
+{
+    const struct jsontree *first = row->first;
+    struct str code = jsontree_member(row, "code")->text;
+    bool is_mistake = str_eq(first->name, STR_LIT("mistake"));
+
+    if (is_mistake || str_eq(first->name, STR_LIT("error"))) {
+        *text = first->text;
+        if (str_eq(code, str_of(err_name(ERR_DENIED)))) {
+            return 403;
+        }
+        /* The line of the request is right, so an "error" is about a limit. */
+        return is_mistake && str_eq(code, str_of(err_name(ERR_INVALID))) ? 400
+                                                                         : 503;
+    }
+    if (!asked->allows_warnings && str_eq(first->name, STR_LIT("warning"))) {
+        *text = arena_printf(arena, "warning: %.*s" SQL_CALL_ALLOW,
+                             STR_ARG(first->text));
+        return 422;
+    }
+    if (!asked->allows_warnings && str_eq(first->name, STR_LIT("stale"))) {
+        *text = STR_LIT("warning: the tables may be out of "
+                        "date; " ADMIN_NO_CONTROLLER SQL_CALL_ALLOW);
+        return 422;
+    }
+    return str_eq(first->name, STR_LIT("done")) ? 200 : 0;
+}
+
+int sql_call_take(const struct sql_asked *asked, struct str line,
+                  struct arena *arena, struct str *text)
+{
+    size_t around = strlen(SQL_CALL_BODY "\"}");
+    struct jsontree *row;
+
+    *text = STR_LIT("");
+    if (line.len == 0 || line.ptr[line.len - 1] == ASK_CANCEL) {
+        return 0;
+    }
+    /* This runs on the control loop, so the body skips the JSON parser. */
+    if (line.len >= around && sql_call_begins(line, SQL_CALL_BODY)) {
+        if (base64_read(
+                str_sub(line.ptr + strlen(SQL_CALL_BODY), line.len - around),
+                arena, text)) {
+            return 0;
+        }
+    } else if (jsontree_parse_row(line, arena, &row, NULL) == ERR_NONE &&
+               row->first != NULL) {
+        return sql_call_take_row(asked, row, arena, text);
+    }
+    *text = STR_LIT("the query's process sent a malformed line");
+    return 503;
+}
