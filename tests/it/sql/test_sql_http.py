@@ -163,10 +163,10 @@ def test_a_parameter_stays_a_value(shop):
                 params=params) == [
                     {f":{name}": value for name, value in params.items()}]
     assert rows(shop, """select 1-:n, -:n, :n*:n, :t'a', ':n' as "b:n", :huge,
-        :yes /* :x */ -- :y""", params={
+        :yes as yes /* :x */ -- :y""", params={
         "n": -5, "t": "x", "huge": 10**30, "yes": True}) == [{
             "1-:n": 6, "-:n": 5, ":n*:n": 25, "a": "x", "b:n": ":n",
-            ":huge": 1e30, ":yes": 1}]
+            ":huge": 1e30, "yes": 1}]
     query = "select offset from records where topic = :t and key = :k"
     for offset, key in enumerate(("a\0b", "o'x")):
         assert rows(shop, query, params={"t": "orders", "k": key}) == [
