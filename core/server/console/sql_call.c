@@ -104,7 +104,7 @@ static void sql_call_take_lines(struct sql_call *call, struct str piece)
         } else {
             sql_call_finish(call, status, text);
         }
-        rewind(call->lines.out);
+        must(fseeko(call->lines.out, 0, SEEK_SET) == 0);
         piece = str_sub(end + 1, piece.len - bytes - 1);
     }
     fwrite(piece.ptr, 1, piece.len, call->lines.out);
@@ -135,7 +135,7 @@ static void sql_call_ask(struct http_body *body)
         http_conn_give(call->login.conn, part, true);
     } else if (part.len > 0) {
         http_conn_give(call->login.conn, part, false);
-        rewind(call->held.out);
+        must(fseeko(call->held.out, 0, SEEK_SET) == 0);
     } else if (call->status == 0) {
         byte_stream_read(call->stream);
     } else {

@@ -249,14 +249,6 @@ static enum err mistake_in_query(sqlite3 *db, struct str text, size_t at,
     return err;
 }
 
-int mistake_code(enum err err)
-{
-    if (err == ERR_INVALID || err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
-        return SQLITE_ERROR;
-    }
-    return err == ERR_DENIED ? SQLITE_AUTH : SQLITE_PROTOCOL;
-}
-
 enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
                          const char *denied, struct sql_mistake *mistake)
 {
@@ -280,7 +272,7 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "a value is larger than a quarter of the memory that "
                        "the query may use" MISTAKE_MEMORY_REMEDY);
-    case SQLITE_AUTH:
+    case SQLITE_AUTH: /* these two come from records.c */
     case SQLITE_PROTOCOL:
         return why_set(&mistake->why, rc == SQLITE_AUTH ? ERR_DENIED : ERR_DISK,
                        "%s", sqlite3_errmsg(db));

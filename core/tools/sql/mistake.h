@@ -10,9 +10,6 @@
 /* Ends a message about memory. A job replaces it at the broker's limit. */
 #define MISTAKE_MEMORY_REMEDY "; --memory allows more"
 
-/* The code with which a virtual table fails, so that mistake_explain() can tell
- * a denial and a fault of the cluster from a mistake in the query. */
-int mistake_code(enum err err);
 /* Explains the last error of the connection.
  * text: all queries. at: where the one that failed begins in it.
  * denied: of struct permit; empty: nothing was refused. */

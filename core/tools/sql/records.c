@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "tools/sql/decimal_watch.h"
-#include "tools/sql/mistake.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
 #include "tools/sql/records_plan.h"
@@ -127,6 +126,16 @@ static int records_close(sqlite3_vtab_cursor *it)
     return SQLITE_OK;
 }
 
+/* SQLite's code, by which mistake_explain() tells a denial and a fault of the
+ * cluster from a mistake in the query. */
+static int records_code(enum err err)
+{
+    if (err == ERR_INVALID || err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        return SQLITE_ERROR;
+    }
+    return err == ERR_DENIED ? SQLITE_AUTH : SQLITE_PROTOCOL;
+}
+
 /* Ends the query with what cursor->why says. */
 static int records_fail(struct records_cursor *cursor, enum err err)
 {
@@ -134,7 +143,7 @@ static int records_fail(struct records_cursor *cursor, enum err err)
 
     sqlite3_free(table->zErrMsg);
     table->zErrMsg = sqlite3_mprintf("%s", cursor->why.text);
-    return mistake_code(err);
+    return records_code(err);
 }
 
 /* Begins to scan the partition, as far as the query wants any of it. */
@@ -399,7 +408,7 @@ static int records_of_record(struct records_cursor *cursor,
     if (cursor->row == &cursor->scan.row &&
         records_scan_read(&cursor->scan, &record, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
-        sqlite3_result_error_code(context, mistake_code(ERR_DAMAGED));
+        sqlite3_result_error_code(context, records_code(ERR_DAMAGED));
         return SQLITE_ERROR;
     }
     switch (column) {

@@ -1,4 +1,4 @@
-"""Clients of a broker's HTTP listener: /metrics, /health, /sql and the console."""
+"""Clients of an HTTP listener: /metrics, /health, /sql and the console."""
 import contextlib
 import http.client
 import json

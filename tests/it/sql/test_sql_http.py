@@ -266,7 +266,8 @@ def test_other_listeners_say_what_is_missing(start_broker):
 
 def test_a_user_has_its_rights_of_this_moment(shop):
     shop.add_user("bob", "--read", "orders", "--group", "billing")
-    bob, wages = basic("bob"), "select offset from records where topic = 'wages'"
+    bob = basic("bob")
+    wages = "select offset from records where topic = 'wages'"
     assert rows(shop, "select topic, lag from lag", bob) == [
         {"topic": "orders", "lag": 2}]
     assert "wages" in refusal(shop, 403, wages, bob)
@@ -443,7 +444,8 @@ def test_the_guide_works_as_printed(tmp_path, start_broker):
         "broker1.example", "localhost"))
     port = re.search(r"HTTP at \S+:(\d+)", reader.broker.log())[1]
     text = text.replace("broker1.example:9644", f"localhost:{port}")
-    add, as_json, as_csv = re.findall(r"^    ((?:tidemark|curl) .*)", text, re.M)
+    add, as_json, as_csv = re.findall(
+        r"^    ((?:tidemark|curl) .*)", text, re.M)
     (tmp_path / "password").write_text(PASSWORD)
     (tmp_path / "lag.sql").write_text("-- all\nselect topic, lag\nfrom lag;\n")
     reader.run(f"{add} --password-file - < password\n"
