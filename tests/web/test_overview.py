@@ -1,6 +1,7 @@
 """The overview: first steps, numbers, charts, and problems in a cluster."""
 import re
 import socket
+import time
 
 import pytest
 from playwright.sync_api import expect
@@ -136,6 +137,7 @@ def test_the_lag_chart_reaches_back_before_a_restart(start_brokers, console):
     broker.run("group", "reset", "night", "--topic", "orders", "--to", "first", "--yes")
     sampled(broker.data())
     broker.run("group", "reset", "night", "--to", "end", "--yes")
+    time.sleep(10 - time.time() % 10)  # the first point in memory covers 10 s
     broker.restart()
     page = console(broker, "groups/night")
     page.get_by_role("button", name="All", exact=True).click()

@@ -143,7 +143,7 @@ static void reader_explain_gap(const struct lag_reader *reader,
     }
 }
 
-/* The scan has passed these times without a sample. */
+/* Warns of a gap between the two times. */
 static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
                            int64_t b_ms)
 {
@@ -228,9 +228,9 @@ static int scan_compare_changes(const void *a, const void *b)
     const struct lag_change *y = b;
     int order = str_cmp(x->group_id, y->group_id);
 
-    return order != 0 ? order
-                      : (x->state.ptr > y->state.ptr) -
-                            (x->state.ptr < y->state.ptr);
+    return order != 0
+               ? order
+               : (x->state.ptr > y->state.ptr) - (x->state.ptr < y->state.ptr);
 }
 
 static bool scan_shows_group(const struct lag_scan *scan, struct str id)
@@ -260,8 +260,7 @@ static bool scan_parse(struct lag_scan *scan, struct str bytes)
     for (size_t at = 0, end = 0; at < count; at = end) {
         struct str id = changes[at].group_id;
 
-        while (end < count &&
-               str_eq(id, changes[end].group_id)) {
+        while (end < count && str_eq(id, changes[end].group_id)) {
             end++;
         }
         if (scan_shows_group(scan, id)) {
@@ -343,15 +342,22 @@ static enum err scan_enter(struct lag_scan *scan, size_t number,
 
 /* ---- scans ---- */
 
+/* A period with a beginning is checked at once, so that a program gets the
+ * warning before any row. A scan without one may end early, as for max(at). */
 enum err lag_scan_begin(struct lag_scan *scan, struct lag_reader *reader,
                         const struct time_scope *scope, struct why *why)
 {
+    enum err err = reader_cover(reader, scope->from_ms, scope->to_ms, why);
+
     scan->reader = reader;
     scan->scope = *scope;
     scan->next_ms = scope->is_backward ? scope->to_ms : scope->from_ms;
     scan->has_samples = false;
     scan->groups_count = 0;
-    return reader_cover(reader, scope->from_ms, scope->to_ms, why);
+    if (!err && scope->from_ms > INT64_MIN) {
+        scan_check_gap(scan, scope->from_ms, scope->to_ms);
+    }
+    return err;
 }
 
 enum err lag_scan_next(struct lag_scan *scan, struct why *why)

@@ -555,7 +555,8 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
 
 const char *sql_warning(const struct sql *sql)
 {
-    return sql->warning.text;
+    return sql->warning.text[0] != '\0' ? sql->warning.text
+                                        : sql->times.warning.text;
 }
 
 bool sql_is_remote(const struct sql *sql)
