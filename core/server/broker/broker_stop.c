@@ -98,11 +98,18 @@ static void broker_replicas_closed(void *arg)
     plugin_manager_close(server->plugins, broker_stopped, server);
 }
 
-static void broker_audit_closed(void *arg)
+static void broker_lag_history_closed(void *arg)
 {
     struct server *server = arg;
 
     replicas_close(server->replicas, broker_replicas_closed, server);
+}
+
+static void broker_audit_closed(void *arg)
+{
+    struct server *server = arg;
+
+    lag_history_close(server->lag_history, broker_lag_history_closed, server);
 }
 
 static void broker_controller_closed(void *arg)
@@ -196,20 +203,14 @@ static void broker_activity_closed(void *arg)
     scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
 }
 
-static void broker_lag_history_closed(void *arg)
-{
-    struct server *server = arg;
-
-    history_close(server->history);
-    activity_close(server->activity, broker_activity_closed, server);
-}
-
 static void broker_admin_closed(void *arg)
 {
     struct server *server = arg;
 
     server->admin = NULL; /* a sampler may still connect */
-    lag_history_close(server->lag_history, broker_lag_history_closed, server);
+    lag_history_stop(server->lag_history);
+    history_close(server->history);
+    activity_close(server->activity, broker_activity_closed, server);
 }
 
 static void broker_http_closed(void *arg)

@@ -12,6 +12,7 @@ enum {
     LAG_DB_VERSION = 1,
     LAG_PERIOD_BYTES = 1 << 20, /* of changes; a query loads a whole period */
     LAG_PERIODS_MIN = 16,       /* in a full file, which loses one at a time */
+    LAG_DELETIONS_MAX = 8, /* of one write, whose journal has a copy of them */
     LAG_REBALANCES_MAX = 10000,
     LAG_REBALANCES_READ_BYTES = 4 << 20,
 };
@@ -217,7 +218,7 @@ struct lag_writing {
 };
 
 /* Reads the sample, and chooses its period. A period ends with a missing
- * sample, when the clock was set back, or when it is large enough. */
+ * sample, when the clock was set back, or when it is large or old enough. */
 static enum err lag_db_take(const struct lag_db *db, struct str sample,
                             struct lag_writing *w, struct why *why)
 {
@@ -247,6 +248,7 @@ static enum err lag_db_take(const struct lag_db *db, struct str sample,
     w->change.at_ms = at_ms;
     w->is_first = w->period.every_ms == 0 || at_ms < w->period.last_ms ||
                   at_ms > w->period.last_ms + every_ms ||
+                  at_ms > w->period.first_ms + db->keep_ms ||
                   db->changes_bytes >= enough;
     if (w->is_first) {
         w->period = (struct lag_period){0, at_ms, at_ms, every_ms};
@@ -378,35 +380,43 @@ static int lag_db_free_room(const struct lag_db *db, int64_t current,
     return rc;
 }
 
-static int lag_db_trim(const struct lag_db *db, int64_t current, int64_t now_ms)
+/* Deletes one period, or some rebalances, if the file has too much. */
+static int lag_db_trim_once(const struct lag_db *db, int64_t current,
+                            int64_t since_ms, bool *is_freed)
 {
-    int64_t since_ms = now_ms - db->keep_ms - db->every_ms;
-    bool is_freed = true;
-    int64_t found = 1;
+    int64_t found = 0;
+    int rc = lag_db_delete_period(db, current, since_ms, &found);
+
+    *is_freed = found != 0;
+    rc = rc ? rc : lag_exec(db, "pragma incremental_vacuum");
+    if (rc != SQLITE_OK || *is_freed) {
+        return rc;
+    }
+    rc = LAG_RUN(db, &found,
+                 "select page_count * page_size > ? from pragma_page_count, "
+                 "pragma_page_size",
+                 db->bytes_max);
+    return rc || !found ? rc : lag_db_free_room(db, current, is_freed);
+}
+
+static int lag_db_trim(const struct lag_db *db, int64_t current,
+                       struct lag_db_update *update)
+{
+    int64_t since_ms = update->now_ms - db->keep_ms - db->every_ms;
     int rc = LAG_RUN(db, NULL,
                      "delete from rebalances where at < ? or rowid <= (select "
                      "rowid from rebalances order by rowid desc limit 1 offset "
                      "?)",
                      since_ms, LAG_REBALANCES_MAX);
 
-    while (rc == SQLITE_OK && found != 0) {
-        rc = lag_db_delete_period(db, current, since_ms, &found);
-    }
-    while (rc == SQLITE_OK && is_freed) {
-        rc = lag_exec(db, "pragma incremental_vacuum");
-        rc = rc ? rc
-                : LAG_RUN(db, &found,
-                          "select page_count * page_size > ? from "
-                          "pragma_page_count, pragma_page_size",
-                          db->bytes_max);
-        is_freed = false;
-        rc = rc || !found ? rc : lag_db_free_room(db, current, &is_freed);
+    update->has_excess = true;
+    for (int i = 0; !rc && update->has_excess && i < LAG_DELETIONS_MAX; i++) {
+        rc = lag_db_trim_once(db, current, since_ms, &update->has_excess);
     }
     return rc;
 }
 
-static int lag_db_store(const struct lag_db *db,
-                        const struct lag_db_update *update,
+static int lag_db_store(const struct lag_db *db, struct lag_db_update *update,
                         struct lag_writing *w)
 {
     struct lag_period last = db->period;
@@ -424,7 +434,7 @@ static int lag_db_store(const struct lag_db *db,
     for (size_t i = 0; rc == SQLITE_OK && i < update->rebalances_count; i++) {
         rc = lag_db_insert_rebalance(db, &update->rebalances[i]);
     }
-    rc = rc ? rc : lag_db_trim(db, w->period.id, update->now_ms);
+    rc = rc ? rc : lag_db_trim(db, w->period.id, update);
     return rc ? rc : lag_exec(db, "commit");
 }
 

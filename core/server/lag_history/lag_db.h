@@ -48,6 +48,7 @@ struct lag_db_update {
     size_t rebalances_count;
     int64_t now_ms;   /* for the retention */
     bool has_changes; /* out: the sample differs from the last one */
+    bool has_excess;  /* out: the next write has more to delete */
 };
 
 /* Repeats the last sample up to this time. The next write stores that. */

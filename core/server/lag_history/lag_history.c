@@ -19,10 +19,21 @@
 #include "io/loop/child.h"
 #include "server/metrics/activity.h"
 
+#include <stdlib.h>
+
 enum {
     LAG_LEAD_MS = 2000, /* before the step; at most half of it */
     LAG_CHILD_MS = 30000,
+    LAG_DRIFT_MS = 2000,      /* of the wall clock; more is a jump */
     LAG_FAILURES_TO_WARN = 2, /* an election or a stop can fail one round */
+};
+
+/* The finished rebalances that are not stored yet. */
+struct lag_rebalances {
+    struct arena arena;
+    struct lag_rebalance *items;
+    size_t count;
+    uint64_t next; /* for history->next_rebalance, once they are stored */
 };
 
 struct lag_round {
@@ -31,10 +42,9 @@ struct lag_round {
     struct writer output;
     struct work work;
     struct lag_db_update update;
-    uint64_t next_rebalance; /* for history->next_rebalance, once written */
-    int64_t idle_until_ms;   /* 0: the broker was not asleep */
-    int64_t last_ms;         /* of the file's period after the job; 0: none */
-    bool is_last;            /* the job closes the file */
+    struct lag_rebalances rebalances;
+    int64_t idle_until_ms; /* 0: the broker was not asleep */
+    bool is_last;          /* the job closes the file */
     enum err err;
     struct why why;
 };
@@ -45,18 +55,27 @@ struct lag_history {
     char *path;
     struct lag_db db; /* the jobs'; they have one key */
     struct env_timer timer;
+    int64_t step_ms; /* for which the last round was meant; 0: none */
     struct lag_round round;
     bool has_round;
+    uint64_t next_rebalance; /* the first that is unfinished or not stored */
+    int failures;            /* of rounds in a row */
+    struct why failure;      /* of the last round; empty: it had none */
+
+    /* The wall clock less the monotonic one: at the start, and when it slept.
+     */
+    int64_t opened_clock_ms;
+    int64_t sleep_clock_ms;
 
     struct activity_waiter waiter;
     int quiet_rounds; /* that have begun since the last activity */
     bool is_asleep;
     bool had_groups;       /* when the last round began */
     int64_t idle_until_ms; /* the end of the last sleep, until it is written */
-    uint64_t next_rebalance; /* the first that is unfinished or not stored */
-    int failures;            /* of rounds in a row */
 
-    void (*closed)(void *arg); /* NULL: open */
+    bool is_stopped; /* the controller and the coordinator may be gone */
+    struct lag_rebalances last_rebalances;
+    void (*closed)(void *arg); /* NULL: nobody waits yet */
     void *closed_arg;
 };
 
@@ -70,26 +89,40 @@ static int64_t lag_lead_ms(const struct lag_history *history)
     return MIN(history->options.every_ms / 2, (int64_t)LAG_LEAD_MS);
 }
 
-/* The last step whose round was due. */
-static int64_t lag_step_due(const struct lag_history *history)
+/* The last step whose round was due at this time. */
+static int64_t lag_step_due(const struct lag_history *history, int64_t now_ms)
 {
     int64_t every_ms = history->options.every_ms;
 
-    return (env_wall_ms(history->env) + lag_lead_ms(history)) / every_ms *
-           every_ms;
+    return (now_ms + lag_lead_ms(history)) / every_ms * every_ms;
 }
 
-/* last_ms: the time of the last sample; 0: unknown. If the round for the step
- * behind it is overdue, and that step is still ahead, it begins at once. */
-static void lag_set_timer(struct lag_history *history, int64_t last_ms)
+static int64_t lag_clock_ms(const struct lag_history *history)
+{
+    return env_wall_ms(history->env) - env_now_ms(history->env);
+}
+
+/* The time, but without a jump ahead since the clock was read. Such a jump must
+ * neither delete samples nor repeat one into the future. */
+static int64_t lag_steady_ms(const struct lag_history *history,
+                             int64_t clock_ms)
+{
+    return env_now_ms(history->env) +
+           MIN(lag_clock_ms(history), clock_ms + LAG_DRIFT_MS);
+}
+
+/* A round that is a little overdue begins at once. A late sample gets the step
+ * behind its own, so a slow broker still has a sample for each step. */
+static void lag_set_timer(struct lag_history *history)
 {
     int64_t every_ms = history->options.every_ms;
     int64_t now_ms = env_wall_ms(history->env);
-    int64_t step_ms = last_ms + every_ms;
+    int64_t step_ms = history->step_ms + every_ms;
 
-    if (step_ms <= now_ms || step_ms > now_ms + 3 * every_ms) {
-        step_ms = lag_step_due(history) + every_ms;
+    if (step_ms + every_ms / 2 <= now_ms || step_ms > now_ms + 3 * every_ms) {
+        step_ms = lag_step_due(history, now_ms) + every_ms;
     }
+    history->step_ms = step_ms;
     history->timer.fire = lag_begin_round;
     env_timer_set(history->env, &history->timer,
                   MAX(step_ms - lag_lead_ms(history) - now_ms, (int64_t)0));
@@ -115,7 +148,10 @@ static void lag_await_activity(struct lag_history *history)
 /* The time up to which the last sample is known to hold without a round. */
 static int64_t lag_idle_until(const struct lag_history *history)
 {
-    return history->is_asleep ? lag_step_due(history) : history->idle_until_ms;
+    return history->is_asleep
+               ? lag_step_due(history,
+                              lag_steady_ms(history, history->sleep_clock_ms))
+               : history->idle_until_ms;
 }
 
 /* The sleep is stored at once, because a kill would turn it into a gap. */
@@ -123,9 +159,8 @@ static void lag_wake(struct lag_history *history)
 {
     history->quiet_rounds = 0;
     if (history->is_asleep) {
-        history->idle_until_ms = lag_idle_until(history);
+        history->step_ms = history->idle_until_ms = lag_idle_until(history);
         history->is_asleep = false;
-        history->has_round = true;
         lag_start_write(history);
     }
 }
@@ -163,7 +198,6 @@ static void lag_write_run(struct work *work)
         err = lag_db_write(&history->db, &round->update, &round->why);
     }
     round->err = err ? err : round->err;
-    round->last_ms = history->db.period.last_ms;
     if (round->is_last) {
         lag_db_close(&history->db);
     }
@@ -174,10 +208,33 @@ static void lag_free(struct lag_history *history)
     void (*closed)(void *arg) = history->closed;
     void *arg = history->closed_arg;
 
-    arena_reset(&history->round.arena);
     mem_free(history->path);
     mem_free(history);
     closed(arg);
+}
+
+static void lag_plan_next(struct lag_history *history)
+{
+    const struct lag_round *round = &history->round;
+
+    history->failures = round->err ? history->failures + 1 : 0;
+    history->failure = round->err ? round->why : (struct why){""};
+    if (history->failures == LAG_FAILURES_TO_WARN) {
+        trace(TRACE_WARN, "lag_history: samples are missing, will retry: %s",
+              round->why.text);
+    }
+    if (!round->err) {
+        history->next_rebalance = round->rebalances.next;
+    }
+    history->is_asleep = !round->err && !str_is_null(round->update.sample) &&
+                         !round->update.has_changes &&
+                         !round->update.has_excess &&
+                         history->quiet_rounds >= 2 &&
+                         !controller_is_clustered(history->options.controller);
+    history->sleep_clock_ms = lag_clock_ms(history);
+    if (!history->is_asleep) {
+        lag_set_timer(history);
+    }
 }
 
 static void lag_write_done(struct work *work)
@@ -185,69 +242,59 @@ static void lag_write_done(struct work *work)
     struct lag_history *history =
         container_of(work, struct lag_history, round.work);
     struct lag_round *round = &history->round;
-    int64_t last_ms = round->last_ms;
+    bool was_last = round->is_last;
 
-    if (round->is_last) {
-        lag_free(history);
-        return;
-    }
     history->idle_until_ms = 0;
-    history->failures = round->err ? history->failures + 1 : 0;
-    if (history->failures == LAG_FAILURES_TO_WARN && history->closed == NULL) {
-        trace(TRACE_WARN, "lag_history: samples are missing, will retry: %s",
-              round->why.text);
+    if (!history->is_stopped) {
+        lag_plan_next(history);
     }
-    if (!round->err) {
-        history->next_rebalance = round->next_rebalance;
-    }
-    history->is_asleep = !round->err && !str_is_null(round->update.sample) &&
-                         !round->update.has_changes &&
-                         history->quiet_rounds >= 2 &&
-                         !controller_is_clustered(history->options.controller);
     arena_reset(&round->arena);
+    arena_reset(&round->rebalances.arena);
     *round = (struct lag_round){0};
-    history->has_round = history->closed != NULL;
-    if (history->closed != NULL) {
+    history->has_round = false;
+    if (history->is_stopped && !was_last) {
         lag_start_write(history);
-    } else if (!history->is_asleep) {
-        lag_set_timer(history, last_ms);
+    } else if (history->closed != NULL) {
+        lag_free(history);
     }
 }
 
-/* A rebalance that is under way is stored again when it has finished. */
-static void lag_copy_rebalances(struct lag_history *history)
+static struct lag_rebalances
+lag_copy_rebalances(const struct lag_history *history)
 {
     const struct rebalances *all =
         coordinator_rebalances(history->options.coordinator);
-    struct lag_round *round = &history->round;
-    struct lag_rebalance *copies = NULL;
+    struct lag_rebalances copies = {.next = UINT64_MAX};
     uint64_t next = history->next_rebalance;
-    uint64_t first_open = UINT64_MAX;
     const struct rebalance *it;
-    size_t count = 0;
 
     while ((it = rebalances_next(all, &next)) != NULL) {
         struct lag_rebalance copy = {next - 1, *it};
 
-        copy.it.group_id = arena_str(&round->arena, it->group_id);
-        *ARRAY_PUSH_LEAN(&round->arena, copies, count) = copy;
-        if (it->duration_ms < 0) {
-            first_open = MIN(first_open, copy.number);
+        if (it->duration_ms < 0) { /* under way */
+            copies.next = MIN(copies.next, copy.number);
+        } else {
+            copy.it.group_id = arena_str(&copies.arena, it->group_id);
+            *ARRAY_PUSH_LEAN(&copies.arena, copies.items, copies.count) = copy;
         }
     }
-    round->next_rebalance = MIN(next, first_open);
-    round->update.rebalances = copies;
-    round->update.rebalances_count = count;
+    copies.next = MIN(copies.next, next);
+    return copies;
 }
 
 static void lag_start_write(struct lag_history *history)
 {
     struct lag_round *round = &history->round;
 
-    lag_copy_rebalances(history);
+    history->has_round = true;
+    round->is_last = history->is_stopped;
+    round->rebalances = round->is_last ? history->last_rebalances
+                                       : lag_copy_rebalances(history);
+    round->update.rebalances = round->rebalances.items;
+    round->update.rebalances_count = round->rebalances.count;
+    round->update.now_ms = env_expiry_time(
+        history->env, lag_steady_ms(history, history->opened_clock_ms));
     round->idle_until_ms = lag_idle_until(history);
-    round->update.now_ms = env_expiry_now(history->env);
-    round->is_last = history->closed != NULL;
     round->work = (struct work){.run = lag_write_run,
                                 .done = lag_write_done,
                                 .key = (uintptr_t)history,
@@ -362,14 +409,21 @@ static void lag_read_run(struct work *work)
     }
 }
 
-/* If the read has found the file gone, there is no sample to repeat. */
+/* A sleeping broker has no sample to repeat if the file is gone, or if the
+ * clock has jumped. */
 static void lag_read_done(struct work *work)
 {
     struct lag_history_read *read =
         container_of(work, struct lag_history_read, work);
+    struct lag_history *history = read->history;
 
-    if (!read->has_period) {
-        lag_wake(read->history);
+    if (history->is_asleep &&
+        (!read->has_period || llabs(lag_clock_ms(history) -
+                                    history->sleep_clock_ms) > LAG_DRIFT_MS)) {
+        lag_wake(history);
+    }
+    if (read->err == ERR_NONE) {
+        read->why = history->failure;
     }
     read->done(read);
 }
@@ -406,6 +460,7 @@ struct lag_history *lag_history_open(const struct lag_history_options *options)
                                   .keep_ms = options->keep_ms,
                                   .bytes_max = options->bytes_max};
     env_random(history->env, &history->db.run, sizeof(history->db.run));
+    history->opened_clock_ms = history->sleep_clock_ms = lag_clock_ms(history);
     history->waiter.notify = lag_hear_activity;
     list_init(&history->waiter.node);
     lag_await_activity(history);
@@ -413,11 +468,27 @@ struct lag_history *lag_history_open(const struct lag_history_options *options)
         !history->had_groups && !controller_is_clustered(options->controller);
     if (history->is_asleep) {
         lag_db_begin_empty(&history->db,
-                           lag_step_due(history) + options->every_ms);
+                           lag_idle_until(history) + options->every_ms);
     } else {
-        lag_set_timer(history, 0);
+        lag_set_timer(history);
     }
     return history;
+}
+
+void lag_history_stop(struct lag_history *history)
+{
+    if (history == NULL) {
+        return;
+    }
+    history->is_stopped = true;
+    history->last_rebalances = lag_copy_rebalances(history);
+    list_remove(&history->waiter.node);
+    env_timer_stop(history->env, &history->timer);
+    if (history->round.child != NULL) {
+        child_kill(history->round.child);
+    } else if (!history->has_round) {
+        lag_start_write(history);
+    }
 }
 
 void lag_history_close(struct lag_history *history, void (*done)(void *arg),
@@ -429,11 +500,7 @@ void lag_history_close(struct lag_history *history, void (*done)(void *arg),
     }
     history->closed = done;
     history->closed_arg = arg;
-    list_remove(&history->waiter.node);
-    env_timer_stop(history->env, &history->timer);
-    if (history->round.child != NULL) {
-        child_kill(history->round.child);
-    } else if (!history->has_round) {
-        lag_start_write(history);
+    if (!history->has_round) {
+        lag_free(history);
     }
 }

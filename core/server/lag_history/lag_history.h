@@ -18,7 +18,7 @@ struct controller;
 struct coordinator;
 struct lag_history;
 
-/* All is borrowed until the history is closed. */
+/* All is borrowed: the folder until the close, the rest until the stop. */
 struct lag_history_options {
     struct controller *controller;
     const struct coordinator *coordinator;
@@ -35,8 +35,11 @@ struct lag_history_options {
 
 /* Takes only memory. NULL: keep_ms is 0, which turns the history off. */
 struct lag_history *lag_history_open(const struct lag_history_options *options);
-/* Stores how long the broker ran, and frees all. No read may be under way.
- * history: NULL is accepted. done: perhaps at once. */
+/* Begins the last write, which delays no other part of the stop.
+ * No read may be under way. history: NULL is accepted, also by the next. */
+void lag_history_stop(struct lag_history *history);
+/* After the stop: waits for that write, and frees all. done: perhaps at once.
+ */
 void lag_history_close(struct lag_history *history, void (*done)(void *arg),
                        void *arg);
 
@@ -49,7 +52,7 @@ struct lag_history_read {
     void (*done)(
         struct lag_history_read *read); /* later, on the control loop */
     enum err err;                       /* out */
-    struct why why;
+    struct why why; /* without an error: why the last sample failed, or empty */
 
     struct lag_history *history; /* private from here on */
     struct work work;

@@ -76,7 +76,8 @@ static void verbs_send_periods(struct lag_history_read *read)
     }
     if (!call->is_relayed) {
         ADMIN_ROW(call, JSON_BOOL("is_off", call->options->lag_history == NULL),
-                  JSON_IF(read->err, JSON_WORD("problem", read->why.text)));
+                  JSON_IF(read->why.text[0] != '\0',
+                          JSON_WORD("problem", read->why.text)));
     }
     admin_rows(call, verbs_period_row, verbs_end);
 }

@@ -10,11 +10,10 @@
 #include "io/loop/cluster_time.h"
 #include "tools/cli/print.h"
 #include "tools/client/place.h"
+#include "tools/sql/time_table.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
-
-enum { RESET_CLOCKS_DIFFER_MS = 60000 }; /* of this machine and a broker */
 
 struct reset {
     struct cli cli;
@@ -50,7 +49,6 @@ static void reset_check_how(struct cli *cli)
     }
 }
 
-/* A time in the future was probably meant in another zone. */
 static void reset_take_as_of(struct reset *reset, const char *text)
 {
     int64_t now_ms = cluster_time_now_ms();
@@ -62,11 +60,8 @@ static void reset_take_as_of(struct reset *reset, const char *text)
                    "--as-of: expected a time such as '2026-11-25 02:00' or a "
                    "duration such as 2h (ago), got \"%s\"",
                    text);
-    } else if (place.number > now_ms + RESET_CLOCKS_DIFFER_MS) {
-        cli_misuse(&reset->cli,
-                   "--as-of: \"%s\" is in the future; a time is UTC unless it "
-                   "has a zone, such as +01:00",
-                   text);
+    } else if (place.number > now_ms + TIME_CLOCKS_DIFFER_MS) {
+        cli_misuse(&reset->cli, "--as-of: \"%s\" " TIME_IS_FUTURE, text);
     }
     reset->as_of_ms = place.number;
 }
@@ -314,6 +309,25 @@ static enum err reset_choose_past(const struct past_topic *topic, int64_t then,
     return err;
 }
 
+/* to_start: the partitions that had no offset then. */
+static void reset_tell_past(const struct offset_history *history,
+                            int64_t to_start, bool is_trimmed)
+{
+    char time[PRINT_TIME_BYTES];
+
+    fprintf(stderr, "note: %s the sample at %s\n",
+            history->topics == NULL ? "the group did not read any topic in"
+                                    : "these are the offsets of",
+            print_time(history->at_ms, time));
+    if (to_start > 0) {
+        fprintf(stderr,
+                "note: %" PRId64 " partition%s had no offset then, and so go%s "
+                "to the start%s\n",
+                to_start, to_start == 1 ? "" : "s", to_start == 1 ? "es" : "",
+                is_trimmed ? "; older records are deleted already" : "");
+    }
+}
+
 /* A partition that the group read neither then nor now stays as it is. */
 static enum err reset_choose_all_past(const struct reset *reset,
                                       const struct offset_history *history,
@@ -322,8 +336,8 @@ static enum err reset_choose_all_past(const struct reset *reset,
 {
     bool is_named = args_has(reset->cli.args, "topic") || reset->partition >= 0;
     struct group_offset **place = &group->offsets;
-    char time[PRINT_TIME_BYTES];
     int64_t to_start = 0;
+    bool is_trimmed = false;
     enum err err = ERR_NONE;
 
     while (!err && *place != NULL) {
@@ -337,18 +351,12 @@ static enum err reset_choose_all_past(const struct reset *reset,
             *place = o->next;
         } else {
             to_start += then == NULL || *then < 0;
+            is_trimmed |= (then == NULL || *then < 0) && o->first > 0;
             place = &o->next;
         }
     }
     if (!err) {
-        fprintf(stderr, "note: these are the offsets of the sample at %s\n",
-                print_time(history->at_ms, time));
-    }
-    if (!err && to_start > 0) {
-        fprintf(stderr,
-                "note: %" PRId64 " partition%s had no offset then, and so go%s "
-                "to the start\n",
-                to_start, to_start == 1 ? "" : "s", to_start == 1 ? "es" : "");
+        reset_tell_past(history, to_start, is_trimmed);
     }
     return err;
 }
@@ -362,7 +370,7 @@ static enum err reset_plan_past(struct reset *reset, struct why *why)
     enum err err = offset_history_read(&history, reset->cli.place, reset->group,
                                        reset->as_of_ms, why);
 
-    if (err == ERR_INVALID) {
+    if (err == ERR_INVALID && strstr(why->text, "lag_history ") == why->text) {
         err = why_set(why, err,
                       "--as-of: %s. Choose a time with samples, or go by the "
                       "times of the records with --to",

@@ -139,14 +139,14 @@ static enum err history_begin(void *own, void *arg,
     *(struct history_scan *)own =
         (struct history_scan){live, scope, .points = ""};
     if (!err && live->first_ms == 0) {
-        time_warn(live->context,
+        time_warn(live->context, TIME_IS_NOT_IN_MEMORY,
                   "history is empty, because this broker has no console; "
                   "lag_history has the earlier lag of groups");
     } else if (!err && (scope->to_ms < live->first_ms ||
                         (scope->from_ms > INT64_MIN &&
                          scope->from_ms < live->first_ms - live->step_ms))) {
         time_warn(
-            live->context,
+            live->context, TIME_IS_NOT_IN_MEMORY,
             "history begins at %s, because it keeps one day and a restart "
             "empties it; lag_history has the earlier lag of groups",
             print_time(live->first_ms, time));

@@ -122,7 +122,7 @@ static void lag_column(void *own, int column, sqlite3_context *result)
         sqlite3_result_int64(result, number);
     } else if (column == COLUMN_LAG) {
         time_warn(
-            cursor->context,
+            cursor->context, TIME_LAG_IS_UNKNOWN,
             "\"%.*s-%d\" had no leader at %s, so its lag is NULL, and sums "
             "of lag may be too low; `end_offset is null` finds such rows",
             STR_ARG(row->topic), row->partition,

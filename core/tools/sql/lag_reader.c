@@ -27,10 +27,13 @@ struct lag_reader {
     struct lag_listed *periods; /* the earlier ones have precedence */
     size_t periods_count;
     struct lag_timeline timeline;
+    /* Of the scan that ended last. SQLite begins a new scan for each run of a
+     * correlated subquery. */
+    struct lag_loaded spare;
     bool has_local;
     bool has_others;
     bool is_off;        /* on the asked broker, like the next */
-    struct str problem; /* null: it could read its file */
+    struct str problem; /* null: it reads its file, and takes samples */
 };
 
 /* ---- periods ---- */
@@ -64,16 +67,21 @@ static enum err reader_list(struct lag_reader *reader, bool of_others,
 {
     const struct sql_source *source = reader->context->source;
     bool *has = of_others ? &reader->has_others : &reader->has_local;
+    enum err err;
 
     if (*has) {
         return ERR_NONE;
     }
     *has = true;
-    return source->ask(source->arg,
-                       of_others
-                           ? STR_LIT("{\"verb\":\"lag_history.all\"}")
-                           : STR_LIT("{\"verb\":\"lag_history.periods\"}"),
-                       reader_take_period, reader, why);
+    err = source->ask(source->arg,
+                      of_others ? STR_LIT("{\"verb\":\"lag_history.all\"}")
+                                : STR_LIT("{\"verb\":\"lag_history.periods\"}"),
+                      reader_take_period, reader, why);
+    return err != ERR_UNKNOWN_VERB
+               ? err
+               : why_set(
+                     why, err,
+                     "this broker's version has no lag_history: upgrade it");
 }
 
 /* Lists the periods that a scan of these times needs. */
@@ -107,6 +115,7 @@ static enum err reader_drop(struct lag_reader *reader, size_t period,
 
 /* ---- gaps ---- */
 
+/* The asked broker knows only why it takes no samples now. */
 static void reader_explain_gap(const struct lag_reader *reader,
                                const struct lag_gap *gap, struct why *why)
 {
@@ -118,23 +127,24 @@ static void reader_explain_gap(const struct lag_reader *reader,
     bool has_after = lag_timeline_find(timeline, &after_ms, false) != NULL;
     const char *before = print_time(before_ms, times[0]);
     const char *after = has_after ? print_time(after_ms, times[1]) : "now";
-    const char *cause = reader->is_off
+    const char *cause = has_after ? NULL
+                        : reader->is_off
                             ? "history.keep = 0 turns it off on this broker"
-                        : !str_is_null(reader->problem) ? reader->problem.ptr
-                                                        : NULL;
+                            : reader->problem.ptr;
 
     if (has_before) {
-        (void)why_set(why, ERR_INVALID,
-                      "lag_history has no samples between %s and %s: %s",
-                      before, after,
-                      cause ? cause
-                            : "the brokers that answer now were down then, or "
-                              "their logs say why they took none");
+        (void)why_set(
+            why, ERR_INVALID,
+            "lag_history has no samples between %s and %s: %s", before, after,
+            cause ? cause
+                  : "no broker that answers now took any, as during a "
+                    "downtime or with a full disk");
     } else if (has_after) {
-        (void)why_set(why, ERR_INVALID, "lag_history begins at %s: %s", after,
-                      cause ? cause
-                            : "earlier samples were not taken, or are beyond "
-                              "history.keep or history.size");
+        (void)why_set(
+            why, ERR_INVALID,
+            "lag_history begins at %s: earlier samples were not taken, "
+            "or are beyond history.keep or history.size",
+            after);
     } else {
         (void)why_set(why, ERR_INVALID, "lag_history has no samples yet: %s",
                       cause ? cause
@@ -143,38 +153,46 @@ static void reader_explain_gap(const struct lag_reader *reader,
     }
 }
 
-/* Warns of a gap between the two times. */
+/* Warns if the history begins after the earlier of two times, and of the first
+ * gap between them. */
 static void scan_check_gap(const struct lag_scan *scan, int64_t a_ms,
                            int64_t b_ms)
 {
-    struct lag_reader *reader = scan->reader;
-    struct lag_gap gap;
+    struct time_context *context = scan->reader->context;
+    struct lag_gap gap = {INT64_MIN, INT64_MIN};
+    int64_t from_ms = MIN(a_ms, b_ms);
     struct why why;
 
-    if (!scan->is_quiet &&
-        lag_timeline_find_gap(&reader->timeline, MIN(a_ms, b_ms),
-                              MAX(a_ms, b_ms), reader->context->now_ms,
-                              LAG_GAP_SAMPLES, &gap)) {
-        reader_explain_gap(reader, &gap, &why);
-        time_warn(reader->context, "%s", why.text);
+    while (!scan->is_quiet && gap.first_ms == INT64_MIN &&
+           gap.last_ms < MAX(a_ms, b_ms) &&
+           lag_timeline_find_gap(&scan->reader->timeline, from_ms,
+                                 MAX(a_ms, b_ms), context->now_ms,
+                                 LAG_GAP_SAMPLES, &gap)) {
+        reader_explain_gap(scan->reader, &gap, &why);
+        time_warn(context,
+                  gap.first_ms == INT64_MIN ? TIME_BEGINS_LATER : TIME_HAS_GAP,
+                  "%s", why.text);
+        from_ms = INT64_MIN;
     }
 }
 
 /* A period between two samples has no rows, which looks like no lag. */
 static void scan_check_empty(const struct lag_scan *scan)
 {
+    const struct lag_timeline *timeline = &scan->reader->timeline;
+    struct time_context *context = scan->reader->context;
     int64_t at_ms = scan->scope.to_ms;
     char time[PRINT_TIME_BYTES];
-    bool is_backward =
-        lag_timeline_find(&scan->reader->timeline, &at_ms, true) != NULL;
+    bool is_before = lag_timeline_find(timeline, &at_ms, true) != NULL;
 
     if (!scan->is_quiet && !scan->has_samples &&
-        (is_backward ||
-         lag_timeline_find(&scan->reader->timeline, &at_ms, false) != NULL)) {
+        context->warnings[TIME_BEGINS_LATER].text[0] == '\0' &&
+        context->warnings[TIME_HAS_GAP].text[0] == '\0' &&
+        (is_before || lag_timeline_find(timeline, &at_ms, false) != NULL)) {
         time_warn(
-            scan->reader->context,
+            context, TIME_HAS_NO_SAMPLE,
             "lag_history has no sample in the asked period; the %s is at %s",
-            is_backward ? "last one before it" : "first one",
+            is_before ? "last one before it" : "first one",
             print_time(at_ms, time));
     }
 }
@@ -187,6 +205,9 @@ enum err lag_reader_find_sample(struct lag_reader *reader, int64_t *at_ms,
     const struct lag_span *span;
     struct lag_gap gap = {asked_ms, asked_ms};
 
+    if (*at_ms > reader->context->now_ms + TIME_CLOCKS_DIFFER_MS) {
+        return why_set(why, ERR_INVALID, "the time " TIME_IS_FUTURE);
+    }
     *at_ms = asked_ms;
     span = lag_timeline_find(&reader->timeline, at_ms, true);
     if (!err && (span == NULL || asked_ms - *at_ms >= span->every_ms)) {
@@ -249,8 +270,8 @@ static bool scan_parse(struct lag_scan *scan, struct str bytes)
 
     reader_init(&r, bytes.ptr, bytes.len);
     while (reader_left(&r) > 0) {
-        if (!lag_change_read(&r,
-                             ARRAY_PUSH_LEAN(&scan->arena, changes, count))) {
+        if (!lag_change_read(
+                &r, ARRAY_PUSH_LEAN(&scan->loaded.arena, changes, count))) {
             return false;
         }
     }
@@ -264,7 +285,8 @@ static bool scan_parse(struct lag_scan *scan, struct str bytes)
             end++;
         }
         if (scan_shows_group(scan, id)) {
-            *ARRAY_PUSH_LEAN(&scan->arena, scan->loaded, scan->loaded_count) =
+            *ARRAY_PUSH_LEAN(&scan->loaded.arena, scan->loaded.groups,
+                             scan->loaded.count) =
                 (struct lag_group){id, &changes[at], end - at, 0};
         }
     }
@@ -281,17 +303,17 @@ static enum err scan_load(struct lag_scan *scan, size_t number, struct str only,
     struct lag_loading loading = {0};
     enum err err = ERR_NONE;
 
-    arena_reset(&scan->arena);
-    scan->period = scan->loaded_count = 0;
-    scan->loaded = NULL;
+    arena_reset(&scan->loaded.arena);
+    scan->loaded.period = scan->loaded.count = 0;
+    scan->loaded.groups = NULL;
     scan->loads++;
-    scan->only = arena_str(&scan->arena, only);
-    writer_init(&loading.bytes, &scan->arena, 4096);
+    scan->loaded.only = arena_str(&scan->loaded.arena, only);
+    writer_init(&loading.bytes, &scan->loaded.arena, 4096);
     if (period->id != 0) {
         err = source->ask(
             source->arg,
             JSON_PRINT(
-                &scan->arena, JSON_WORD("verb", "lag_history.changes"),
+                &scan->loaded.arena, JSON_WORD("verb", "lag_history.changes"),
                 JSON_IF(period->broker >= 0,
                         JSON_NUMBER("broker", period->broker)),
                 JSON_NUMBER("period", period->id),
@@ -307,7 +329,7 @@ static enum err scan_load(struct lag_scan *scan, size_t number, struct str only,
         !scan_parse(scan, writer_output(&loading.bytes))) {
         return ERR_NOT_FOUND;
     }
-    scan->period = number + 1;
+    scan->loaded.period = number + 1;
     return ERR_NONE;
 }
 
@@ -324,17 +346,18 @@ static enum err scan_enter(struct lag_scan *scan, size_t number,
     struct str wanted = scan->scope.names[0];
     enum err err = ERR_NONE;
 
-    if (scan->period != number + 1) {
+    if (scan->loaded.period != number + 1) {
         err = scan_load(scan, number, wanted, why);
-    } else if (!str_is_null(scan->only) &&
-               (str_is_null(wanted) || !str_eq(scan->only, wanted))) {
+    } else if (!str_is_null(scan->loaded.only) &&
+               (str_is_null(wanted) || !str_eq(scan->loaded.only, wanted))) {
         err = scan_load(scan, number, STR_NULL, why);
     }
-    scan->groups = scan->loaded;
-    scan->groups_count = scan->loaded_count;
-    if (!str_is_null(wanted) && scan->loaded_count > 0) {
-        scan->groups = bsearch(&wanted, scan->loaded, scan->loaded_count,
-                               sizeof(*scan->loaded), scan_compare_group);
+    scan->groups = scan->loaded.groups;
+    scan->groups_count = scan->loaded.count;
+    if (!str_is_null(wanted) && scan->loaded.count > 0) {
+        scan->groups =
+            bsearch(&wanted, scan->loaded.groups, scan->loaded.count,
+                    sizeof(*scan->loaded.groups), scan_compare_group);
         scan->groups_count = scan->groups != NULL;
     }
     return err;
@@ -349,6 +372,11 @@ enum err lag_scan_begin(struct lag_scan *scan, struct lag_reader *reader,
 {
     enum err err = reader_cover(reader, scope->from_ms, scope->to_ms, why);
 
+    if (scan->reader == NULL) {
+        scan->loaded = reader->spare;
+        scan->loads++;
+        reader->spare = (struct lag_loaded){0};
+    }
     scan->reader = reader;
     scan->scope = *scope;
     scan->next_ms = scope->is_backward ? scope->to_ms : scope->from_ms;
@@ -409,7 +437,10 @@ const struct lag_change *lag_scan_state(const struct lag_scan *scan,
 
 void lag_scan_fini(struct lag_scan *scan)
 {
-    arena_reset(&scan->arena);
+    if (scan->reader != NULL) {
+        arena_reset(&scan->reader->spare.arena);
+        scan->reader->spare = scan->loaded;
+    }
 }
 
 /* ---- life ---- */
@@ -431,6 +462,7 @@ void lag_reader_forget(struct lag_reader *reader)
 {
     if (reader != NULL) {
         arena_reset(&reader->arena);
+        arena_reset(&reader->spare.arena);
         *reader = (struct lag_reader){.context = reader->context};
     }
 }

@@ -26,6 +26,15 @@ struct lag_group {
     size_t known; /* private: so many were not after the last sample */
 };
 
+/* Private: the changes of one period. */
+struct lag_loaded {
+    struct arena arena;
+    size_t period;   /* its number, from 1; 0: none is loaded */
+    struct str only; /* the only group that is loaded; null: all are */
+    struct lag_group *groups;
+    size_t count;
+};
+
 /* Zero before the first lag_scan_begin(). */
 struct lag_scan {
     int64_t at_ms;    /* of the current sample */
@@ -40,11 +49,7 @@ struct lag_scan {
     struct time_scope scope;
     int64_t next_ms; /* where the search for the next sample begins */
     bool has_samples;
-    struct arena arena; /* of the loaded period */
-    size_t period;      /* its number, from 1; 0: none is loaded */
-    struct str only;    /* the only group that is loaded; null: all are */
-    struct lag_group *loaded;
-    size_t loaded_count;
+    struct lag_loaded loaded;
 };
 
 /* The first name of the scope selects a group, and is borrowed.

@@ -433,8 +433,10 @@ static void sql_warn(const struct sql *sql, const struct sql_sink *sink)
     if (sql->warning.text[0] != '\0') {
         sink->warn(sql->warning.text);
     }
-    if (sql->times.warning.text[0] != '\0') {
-        sink->warn(sql->times.warning.text);
+    for (size_t i = 0; i < TIME_WARNINGS; i++) {
+        if (sql->times.warnings[i].text[0] != '\0') {
+            sink->warn(sql->times.warnings[i].text);
+        }
     }
     if (partition_live_take_unknown_lag(sql->partitions)) {
         sink->warn(
@@ -493,7 +495,7 @@ static enum err sql_begin(struct sql *sql, struct why *why)
 {
     sql->now_ms = cluster_time_now_ms();
     sql->times.now_ms = sql->now_ms;
-    sql->times.warning.text[0] = '\0';
+    memset(sql->times.warnings, 0, sizeof(sql->times.warnings));
     sql->read.column = NULL;
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;
@@ -555,8 +557,12 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
 
 const char *sql_warning(const struct sql *sql)
 {
-    return sql->warning.text[0] != '\0' ? sql->warning.text
-                                        : sql->times.warning.text;
+    const char *text = sql->warning.text;
+
+    for (size_t i = 0; i < TIME_WARNINGS && text[0] == '\0'; i++) {
+        text = sql->times.warnings[i].text;
+    }
+    return text;
 }
 
 bool sql_is_remote(const struct sql *sql)

@@ -49,7 +49,7 @@ struct sql_sink {
     bool (*row)(void *arg, const struct sql_value *values, size_t count);
     void *arg;
     /* After the rows of a query that probably does not ask what was meant, or
-     * that lacks rights: at most once for each of the two. NULL is accepted. */
+     * that lacks rights: once for each kind of doubt. NULL is accepted. */
     void (*warn)(const char *text);
 };
 

@@ -31,14 +31,15 @@ struct time_cursor {
     bool is_done;
 };
 
-void time_warn(struct time_context *context, const char *format, ...)
+void time_warn(struct time_context *context, enum time_warning kind,
+               const char *format, ...)
 {
+    struct why *warning = &context->warnings[kind];
     va_list arguments;
 
-    if (context->warning.text[0] == '\0') {
+    if (warning->text[0] == '\0') {
         va_start(arguments, format);
-        vsnprintf(context->warning.text, sizeof(context->warning.text), format,
-                  arguments);
+        vsnprintf(warning->text, sizeof(warning->text), format, arguments);
         va_end(arguments);
     }
 }
@@ -194,6 +195,11 @@ static int time_filter(sqlite3_vtab_cursor *it, int is_backward,
                 &cursor->names,
                 str_sub(text, (size_t)sqlite3_value_bytes(values[i])));
         }
+    }
+    if (strpbrk(plan, ">]") != NULL && scope->from_ms < INT64_MAX &&
+        scope->from_ms > table->context->now_ms + TIME_CLOCKS_DIFFER_MS) {
+        time_warn(table->context, TIME_HAS_NO_SAMPLE,
+                  "the asked period " TIME_IS_FUTURE);
     }
     if (!err && scope->from_ms > scope->to_ms) {
         err = ERR_NOT_FOUND;

@@ -18,19 +18,33 @@ struct sqlite3_context;
 
 enum { TIME_NAMES_MAX = 3 };
 
+/* A query gives the first warning of each kind. */
+enum time_warning {
+    TIME_BEGINS_LATER,
+    TIME_HAS_GAP,
+    TIME_HAS_NO_SAMPLE,
+    TIME_LAG_IS_UNKNOWN,
+    TIME_IS_NOT_IN_MEMORY,
+    TIME_WARNINGS,
+};
+
+enum { TIME_CLOCKS_DIFFER_MS = 60000 }; /* a later time is the future */
+
+#define TIME_IS_FUTURE                                                         \
+    "is in the future; a time is UTC unless it has a zone, such as +01:00"
+
 /* The engine's, and borrowed by its tables. */
 struct time_context {
     const struct sql_source *source;
     const struct sql_viewer *viewer; /* NULL: all rows are shown */
     struct filter *filter;           /* NULL: there is no viewer */
     struct permit *permit;
-    int64_t now_ms;     /* when the query began */
-    struct why warning; /* the first one of the query; empty: none */
+    int64_t now_ms;                     /* when the query began */
+    struct why warnings[TIME_WARNINGS]; /* empty: none */
 };
 
-/* Sets the warning, unless there is one. */
-void time_warn(struct time_context *context, const char *format, ...)
-    PRINTF_LIKE(2, 3);
+void time_warn(struct time_context *context, enum time_warning kind,
+               const char *format, ...) PRINTF_LIKE(3, 4);
 
 struct time_scope {
     int64_t from_ms; /* INT64_MIN: the query has no lower bound */

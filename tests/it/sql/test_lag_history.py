@@ -12,6 +12,7 @@ from lag_samples import QUICK, now_ms, query, sampled
 from launcher import switches
 from records import batch
 from secure import BOSS, running
+from sql_command import ask as ask_sql
 from waiting import until
 from wire import Connection
 
@@ -104,7 +105,10 @@ def test_a_period_that_is_not_covered_warns(start_broker):
         return query(folder, f"select count(*) from lag_history where {condition}")[1]
 
     assert "lag_history begins at" in warning("at > ago('12h')")
-    for condition in ("1", f"at >= {first}", f"at = {stopped // 1000 * 1000 + 3000}",
+    assert "lag_history begins at" in warning("date(at) = '2026-01-31'")
+    assert "is in the future" in warning("at > now() + 3600000")
+    assert "is in the future" in ask_sql(folder, "select sample_at(now() + 3600000)", code=1)
+    for condition in ("1", "at > ago('12h')", f"at >= {first}", f"at = {stopped // 1000 * 1000 + 3000}",
                       f"at >= {first} and group_id = 'unknown'"):
         assert "has no samples between" in warning(condition), condition
     assert "no sample in the asked period" in warning(f"at = {first + 1}")

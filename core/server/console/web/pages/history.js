@@ -86,18 +86,26 @@ function describeRange(lag, rangeMs, stored) {
 }
 
 /**
- * Gives a function that reads the stored points of a range, and keeps them for a while.
- * @param {string | undefined} topic @param {string | undefined} group
+ * Gives a function that has the stored points of a range. It reads them in the background, because a long history takes
+ * seconds, and keeps them or their failure for a while.
+ * @param {import("../ui.js").View} view @param {string | undefined} topic @param {string | undefined} group
+ * @param {() => void} onRead
  */
-function storedLag(topic, group) {
-  /** @type {{rangeMs: number, at: number, stored: Stored | null}} */
-  let last = { rangeMs: 0, at: 0, stored: null };
-  return async (/** @type {number} */ rangeMs, /** @type {AbortSignal} */ signal) => {
+function storedLag(view, topic, group, onRead) {
+  /** @type {{rangeMs: number, at: number, stored?: Stored, failure?: string}} */
+  let last = { rangeMs: 0, at: 0 };
+  return (/** @type {number} */ rangeMs) => {
     if (last.rangeMs !== rangeMs || Date.now() - last.at > STORED_REFRESH_MS) {
-      const [{ chart }] = await query(sql`select live_lag_chart(${rangeMs}, ${topic}, ${group}) as chart`, { signal });
-      last = { rangeMs, at: Date.now(), stored: JSON.parse(chart) };
+      const read = { rangeMs, at: Date.now(), stored: last.rangeMs === rangeMs ? last.stored : undefined };
+      last = read;
+      query(sql`select live_lag_chart(${rangeMs}, ${topic}, ${group}) as chart`, { signal: view.signal })
+        .then(([{ chart }]) => ({ stored: JSON.parse(chart) }), (error) => ({ failure: error.message }))
+        .then((result) => {
+          Object.assign(read, result);
+          if (read === last && !view.signal.aborted) onRead();
+        });
     }
-    return last.stored;
+    return last;
   };
 }
 
@@ -118,17 +126,12 @@ export function historyCharts(view, { topic, group, charts, onLatest }) {
   const hint = h("span");
   const grid = h("div.charts", { hidden: true }, shown.map(({ node }) => node));
 
-  const readStored = storedLag(topic, group);
+  const storedOf = storedLag(view, topic, group, () => status.reload());
 
-  /** A failed query of the stored points must not hide the recent ones. @param {AbortSignal} signal */
-  const load = async (signal) => {
-    const rangeMs = RANGES[range].ms;
-    const rows = await call("history.chart", { topic, group, span_ms: Math.min(rangeMs, DAY_MS) }, { signal });
-    if (covers(rows[0], rangeMs) || !shown.some(({ metric }) => metric === "lag")) return { rows, stored: null, failure: "" };
-    return readStored(rangeMs, signal).then((stored) => ({ rows, stored, failure: "" }), (error) => ({ rows, stored: null, failure: error.message }));
-  };
-  /** @param {{rows: Row[], stored: Stored | null, failure: string}} data */
-  const draw = ({ rows, stored, failure }) => {
+  /** @param {Row[]} rows */
+  const draw = (rows) => {
+    const needsStored = !covers(rows[0], RANGES[range].ms) && shown.some(({ metric }) => metric === "lag");
+    const { stored = null, failure = "" } = needsStored ? storedOf(RANGES[range].ms) : {};
     const byMetric = Object.fromEntries(rows.map((row) => [row.metric, row]));
     grid.hidden = false;
     hint.textContent = describeRange(byMetric.lag, RANGES[range].ms, stored);
@@ -138,7 +141,7 @@ export function historyCharts(view, { topic, group, charts, onLatest }) {
     return shown.some(({ metric }) => byMetric[metric].is_partial)
       && notice({ tone: "info" }, "The history has room only for the busiest topics and groups, so these charts may be incomplete.");
   };
-  const status = live(view, load, draw);
+  const status = live(view, (signal) => call("history.chart", { topic, group, span_ms: Math.min(RANGES[range].ms, DAY_MS) }, { signal }), draw);
   const picker = segmented(Object.entries(RANGES).map(([value, { label }]) => [value, label]), range, (value) => {
     range = value;
     view.setQuery({ range: value === DEFAULT_RANGE ? null : value });
