@@ -87,6 +87,15 @@ static const struct args_option cli_undo_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option cli_group_delete_options[] = {
+    {"topic", "TOPIC",
+     "only the offsets in this topic, while the consumers\n"
+     "may read other topics; may be repeated"},
+    CLI_CHANGE,
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option cli_produce_options[] = {
     {"keys", "SEPARATOR", "lines are KEY SEPARATOR VALUE; '\\t' is a tab"},
     {"key", "TEXT", "the key of every record"},
@@ -319,7 +328,7 @@ static const struct args_command cli_table[] = {
      .about = "Deletes consumer groups and their offsets. Their consumers must "
               "be stopped.\n`tidemark group undo` brings the offsets back.",
      .example = "tidemark group delete billing",
-     OPTIONS(cli_undo_options),
+     OPTIONS(cli_group_delete_options),
      .run = group_verb_delete},
     {.name = "produce",
      .operands = "TOPIC [VALUE...]",

@@ -318,6 +318,9 @@ natural join main.partitions;
 -- broker has skipped for the group. Brokers below feature level 8 cannot be
 -- asked for rates, and their table of topics has no view_of. In a queue, "next"
 -- is the oldest open record, and "unread" follows the newest one.
+--
+-- The partitions are those of core/coordinator/group/lag.h. The JSON array of
+-- zeros only counts them: views have no rows in main.partitions.
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
     cast(max(records_end - ifnull(unread, next), 0) + open as integer) as lag,
@@ -339,7 +342,7 @@ select group_id, topic, partition, "offset", end_offset,
 from (
     select *,
         coalesce(
-            case when topic in (
+            case when is_new_queue or topic in (
                 select (select name from main.topics
                     where name = t.name and view_of is not null)
                 from main.topics t, (select null as view_of))
@@ -355,22 +358,38 @@ from (
     from (
         select group_id, topic, partition, "offset", committed_at,
             next_offset as unread,
-            cast(ifnull(open_records, 0) as integer) as open
+            cast(ifnull(open_records, 0) as integer) as open,
+            cast(0 as integer) as is_new_queue
         from main.offsets
         left join queue_positions using (group_id, topic, partition)
         union all
-        select distinct g.group_id, p.name, cast(i.value as integer),
+        select distinct group_id, topic, partition,
             cast(null as integer), cast(null as integer),
-            cast(null as integer), cast(0 as integer)
-        from main.groups g
-        cross join main.group_members m on m.group_id = g.group_id
-        cross join json_each(assigned_partitions(m.assignment)) t
-        cross join json_each(t.value) i
-        cross join main.topics p
-            on p.name = t.key and i.value between 0 and p.partitions - 1
-        where g.protocol_type = 'consumer' and not exists (
-            select 1 from main.offsets o where o.group_id = g.group_id
-                and o.topic = t.key and o.partition = i.value)));
+            cast(null as integer), cast(0 as integer),
+            cast(protocol_type = 'share' as integer)
+        from (
+            select g.group_id, g.protocol_type, p.name as topic,
+                cast(i.value as integer) as partition
+            from main.groups g
+            cross join main.group_members m on m.group_id = g.group_id
+            cross join json_each(assigned_partitions(m.assignment)) t
+            cross join json_each(t.value) i
+            cross join main.topics p
+                on p.name = t.key and i.value between 0 and p.partitions - 1
+            where g.protocol_type = 'consumer'
+            union all
+            select g.group_id, g.protocol_type, p.name, cast(i.key as integer)
+            from main.groups g
+            cross join main.topics p on p.name in (
+                select topic from main.offsets where group_id = g.group_id)
+            cross join json_each('[0' ||
+                replace(hex(zeroblob(p.partitions - 1)), '00', ',0') || ']') i
+            where g.protocol_type in ('consumer', 'share')
+                and p.partitions > (select count(*) from main.offsets
+                    where group_id = g.group_id and topic = p.name)) r
+        where not exists (
+            select 1 from main.offsets o where o.group_id = r.group_id
+                and o.topic = r.topic and o.partition = r.partition)));
 
 -- A group may only have commits, or be in its first rebalance. Below feature
 -- level 8 the stored table lacks the last three columns, and the inner queries

@@ -240,6 +240,9 @@ bool removal_knows(const struct coordinator *coordinator, struct str group_id);
 /* Whether a group of either type has no members, or does not exist. */
 bool removal_is_empty(const struct coordinator *coordinator,
                       struct str group_id);
+/* Whether members of the group subscribe to the topic, or do not tell. */
+bool removal_is_read(const struct coordinator *coordinator, struct str group_id,
+                     const struct topic *topic);
 /* A group that was deleted, and is still in memory as it could not be stored,
  * is let go. */
 void removal_forget(struct coordinator *coordinator, struct str group_id);

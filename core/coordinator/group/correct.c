@@ -5,6 +5,7 @@
  * applied, as its group is stored by a later one. */
 #include "coordinator/group/correct.h"
 
+#include "base/array.h"
 #include "coordinator/group/coordinator_private.h"
 #include "coordinator/group/member_walk.h"
 #include "coordinator/group/pending.h"
@@ -70,6 +71,45 @@ enum err correct_check_group(const struct coordinator *coordinator,
                    count == 1 ? "it" : "them", text);
 }
 
+enum err correct_check_unread(const struct coordinator *coordinator,
+                              struct str group_id, const struct topic *topic,
+                              struct why *why)
+{
+    enum err err = correct_check_group(coordinator, group_id, why);
+
+    if (err != ERR_NON_EMPTY_GROUP || topic == NULL ||
+        !str_is_null(pipeline_of_group(group_id))) {
+        return err;
+    }
+    return removal_is_read(coordinator, group_id, topic)
+               ? why_wrap(why, err, "topic \"%.*s\" is in use",
+                          STR_ARG(topic->name))
+               : ERR_NONE;
+}
+
+static enum err
+correct_check_members(struct correct *correct,
+                      const struct command_correct_groups_group *group)
+{
+    const struct coordinator *coordinator = correct->ask.coordinator;
+    const struct state *state =
+        controller_state(coordinator->options.controller);
+    enum err err = ERR_NONE;
+
+    if (group->topics_count == 0 ||
+        (!correct->keeps_groups &&
+         !str_eq(correct->command.kind, STR_LIT("undo")))) {
+        return correct_check_group(coordinator, group->group_id, &correct->why);
+    }
+    for (int32_t i = 0; !err && i < group->topics_count; i++) {
+        err = correct_check_unread(
+            coordinator, group->group_id,
+            topics_find_id(&state->topics, group->topics[i].topic_id),
+            &correct->why);
+    }
+    return err;
+}
+
 /* Whether all groups can change, and have room. */
 static enum err correct_check(struct correct *correct)
 {
@@ -81,14 +121,15 @@ static enum err correct_check(struct correct *correct)
 
     for (int32_t i = 0; i < command->groups_count; i++) {
         struct str group_id = command->groups[i].group_id;
-        enum err err =
-            correct_check_group(coordinator, group_id, &correct->why);
+        enum err err = correct_check_members(correct, &command->groups[i]);
 
         if (err != ERR_NONE) {
             return err;
         }
-        /* It was taken before this correction, and would undo it. */
-        if (committed_awaits(&coordinator->committed, group_id)) {
+        /* It was taken before this correction, and would undo it. Members
+         * commit other topics. */
+        if (removal_is_empty(coordinator, group_id) &&
+            committed_awaits(&coordinator->committed, group_id)) {
             return why_set(&correct->why, ERR_INVALID_REQUEST,
                            "group \"%.*s\" commits offsets just now; nothing "
                            "was changed",
@@ -108,7 +149,8 @@ static void correct_follow(const struct correct *correct)
 {
     const struct command_correct_groups *command = &correct->command;
     struct coordinator *coordinator = correct->ask.coordinator;
-    bool deletes = str_eq(command->kind, STR_LIT("delete"));
+    bool deletes =
+        str_eq(command->kind, STR_LIT("delete")) && !correct->keeps_groups;
     struct author by;
 
     AUTHOR_COPY(&by, &command->by);
@@ -135,6 +177,51 @@ static void correct_done(struct controller_change *change)
     coordinator_change_done(coordinator);
 }
 
+/* The same offsets as in the command of OffsetDelete. */
+static struct command_delete_offsets_group
+correct_convert_group(const struct command_correct_groups_group *from,
+                      struct arena *arena)
+{
+    struct command_delete_offsets_group to = {
+        .group_id = from->group_id,
+        .coordinator_epoch = from->coordinator_epoch,
+        .topics =
+            arena_array(arena, (size_t)from->topics_count, sizeof(*to.topics)),
+        .topics_count = from->topics_count};
+
+    for (int32_t t = 0; t < from->topics_count; t++) {
+        struct command_delete_offsets_topic *topic = &to.topics[t];
+
+        topic->topic_id = from->topics[t].topic_id;
+        for (int32_t i = 0; i < from->topics[t].partitions_count; i++) {
+            *ARRAY_PUSH_LEAN(arena, topic->partitions,
+                             topic->partitions_count) =
+                (struct command_delete_offsets_partition){
+                    .index = from->topics[t].partitions[i].index,
+                    .only_if_at_ms = -1};
+        }
+    }
+    return to;
+}
+
+static struct command correct_command(const struct correct *correct)
+{
+    const struct command_correct_groups *from = &correct->command;
+    struct command_delete_offsets to = {.at_ms = from->at_ms};
+
+    if (!correct->keeps_groups) {
+        return (struct command){.type = COMMAND_CORRECT_GROUPS,
+                                .correct_groups = *from};
+    }
+    AUTHOR_COPY(&to.by, &from->by);
+    for (int32_t i = 0; i < from->groups_count; i++) {
+        *ARRAY_PUSH_LEAN(correct->ask.arena, to.groups, to.groups_count) =
+            correct_convert_group(&from->groups[i], correct->ask.arena);
+    }
+    return (struct command){.type = COMMAND_DELETE_OFFSETS,
+                            .delete_offsets = to};
+}
+
 static void correct_run(struct coordinator_ask *ask)
 {
     struct correct *correct = container_of(ask, struct correct, ask);
@@ -154,10 +241,8 @@ static void correct_run(struct coordinator_ask *ask)
                 command->groups[i].group_id)
                 ->epoch;
     }
-    correct->change =
-        (struct controller_change){.done = correct_done,
-                                   .command = {.type = COMMAND_CORRECT_GROUPS,
-                                               .correct_groups = *command}};
+    correct->change = (struct controller_change){
+        .done = correct_done, .command = correct_command(correct)};
     coordinator_change(coordinator, &correct->change);
 }
 

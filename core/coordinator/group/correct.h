@@ -1,7 +1,9 @@
 /* correct.h - offsets of groups that somebody resets, restores or deletes.
  *
  * All groups of a correction change in one command, or none does. A group with
- * members is refused: they hold offsets of their own, and would commit them. */
+ * members is refused: they hold offsets of their own, and would commit them.
+ * Only the offsets of topics that they do not read can be deleted or restored.
+ */
 #ifndef COORD_CORRECT_H
 #define COORD_CORRECT_H
 
@@ -11,7 +13,8 @@ struct correct {
     struct coordinator_ask ask; /* its group_id is not looked at */
     /* What is to change; epochs and the time are filled in here. */
     struct command_correct_groups command;
-    struct why why; /* out, with an error */
+    bool keeps_groups; /* a deletion removes only the named offsets */
+    struct why why;    /* out, with an error */
 
     struct controller_change change; /* private */
 };
@@ -29,5 +32,10 @@ void correct_groups(struct correct *correct);
  *         ERR_COORDINATOR_NOT_AVAILABLE. */
 MUST_USE enum err correct_check_group(const struct coordinator *coordinator,
                                       struct str group_id, struct why *why);
+/* The same for a deletion or an undo in one topic. topic: NULL is accepted. */
+MUST_USE enum err correct_check_unread(const struct coordinator *coordinator,
+                                       struct str group_id,
+                                       const struct topic *topic,
+                                       struct why *why);
 
 #endif

@@ -18,7 +18,7 @@
 struct lag_place {
     struct uuid topic_id;
     int32_t partition;
-    bool is_assigned;
+    bool is_read; /* even without a commit */
 };
 
 /* A place, as it is in this turn. */
@@ -52,6 +52,19 @@ static uint64_t lag_view_reader(const struct state *state,
                : reader;
 }
 
+/* An added partition always starts at its first record. */
+bool lag_queue_starts_first(const struct controller *controller,
+                            const struct lag_view_place *place)
+{
+    struct queue_settings settings =
+        image_queue_settings(controller_image(controller), place->group_id);
+
+    return settings.start_ms == QUEUE_START_EARLIEST ||
+           place->partition >=
+               offsets_first_partitions(&controller_state(controller)->offsets,
+                                        place->group_id, place->view_id);
+}
+
 int64_t lag_view_position(const struct controller *controller,
                           const struct replicas *replicas,
                           const struct lag_view_place *place)
@@ -81,6 +94,10 @@ int64_t lag_view_position(const struct controller *controller,
             replica_records_end(replica, replica_high_watermark(replica));
 
         return MIN(offset->queue->next, end) - offset->queue->open;
+    }
+    if (offset == NULL && groups_is_share(&state->groups, place->group_id) &&
+        !lag_queue_starts_first(controller, place)) {
+        return replica_high_watermark(replica);
     }
     if (!topic_is_view(at.view)) {
         return -1;
@@ -196,12 +213,32 @@ static void lag_merge_places(struct lag_walk *walk)
     qsort(places, walk->places_count, sizeof(*places), lag_compare_places);
     for (size_t i = 1; i < walk->places_count; i++) {
         if (lag_compare_places(&places[last], &places[i]) == 0) {
-            places[last].is_assigned |= places[i].is_assigned;
+            places[last].is_read |= places[i].is_read;
         } else {
             places[++last] = places[i];
         }
     }
     walk->places_count = last + 1;
+}
+
+static void lag_add_committed(struct lag_walk *walk,
+                              const struct offsets_topic *offsets,
+                              bool is_whole_topic)
+{
+    const struct topics *topics = &lag_state(walk)->topics;
+    int32_t count =
+        is_whole_topic
+            ? topics_resolve(topics, topics_find_id(topics, offsets->topic_id))
+                  ->partitions_count
+            : offsets->count;
+
+    for (int32_t i = 0; i < count; i++) {
+        lag_add_place(
+            walk,
+            (struct lag_place){offsets->topic_id,
+                               is_whole_topic ? i : offsets->items[i].partition,
+                               is_whole_topic});
+    }
 }
 
 static void lag_list_places(struct lag_walk *walk, struct str group_id)
@@ -210,21 +247,18 @@ static void lag_list_places(struct lag_walk *walk, struct str group_id)
     const struct stored_group *stored = groups_find(&state->groups, group_id);
     const struct offsets_group *group =
         offsets_find_group(&state->offsets, group_id);
+    bool is_consumer =
+        stored != NULL && str_eq(stored->protocol_type, STR_LIT("consumer"));
+    bool subscribes = is_consumer || groups_is_share(&state->groups, group_id);
     bool has_assigned;
 
     walk->place = walk->places_count = 0;
-    if (stored != NULL && str_eq(stored->protocol_type, STR_LIT("consumer"))) {
+    if (is_consumer) {
         lag_add_assigned(walk, stored);
     }
     has_assigned = walk->places_count > 0;
     for (int32_t t = 0; group != NULL && t < group->count; t++) {
-        const struct offsets_topic *topic = &group->topics[t];
-
-        for (int32_t i = 0; i < topic->count; i++) {
-            lag_add_place(walk,
-                          (struct lag_place){topic->topic_id,
-                                             topic->items[i].partition, false});
-        }
+        lag_add_committed(walk, &group->topics[t], subscribes);
     }
     if (has_assigned) { /* offsets are sorted */
         lag_merge_places(walk);
@@ -263,15 +297,15 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
     if (p.offset != NULL && offset_is_expired(p.offset, wall_ms)) {
         p.offset = NULL;
     }
-    if (p.offset == NULL && !place->is_assigned) {
+    if (p.offset == NULL && !place->is_read) {
         p.topic = NULL;
     }
     if (p.replica != NULL && !replica_leads(p.replica)) {
         p.replica = NULL;
     }
     p.position = -1;
-    if (p.topic != NULL && topic_is_view(p.topic) &&
-        (p.offset == NULL || p.offset->queue == NULL)) {
+    if (p.topic != NULL && (p.offset == NULL || (topic_is_view(p.topic) &&
+                                                 p.offset->queue == NULL))) {
         p.position = lag_view_position(
             walk->controller, walk->replicas,
             &(struct lag_view_place){walk->group_ids[walk->at - 1],
@@ -308,6 +342,19 @@ static int64_t lag_of(const struct lag_partition *p)
                          : lag_records(p->replica, lag_next(p));
 }
 
+/* p: has a replica. The same as the column `lost` in schema/live.sql. */
+static int64_t lag_lost(const struct lag_partition *p)
+{
+    const struct stored_queue *queue = p->offset ? p->offset->queue : NULL;
+    int64_t start = replica_start_offset(p->replica);
+    int64_t next = lag_next(p);
+    int64_t lost = next < 0 ? 0 : MAX(start - next, (int64_t)0);
+
+    return queue == NULL
+               ? lost
+               : MIN(lost, MAX(start - queue->next, (int64_t)0) + queue->open);
+}
+
 static void lag_add(struct lag *lag, const struct lag_partition *p)
 {
     int64_t records = p->replica == NULL ? 0 : lag_of(p);
@@ -315,6 +362,7 @@ static void lag_add(struct lag *lag, const struct lag_partition *p)
     lag->topic = p->topic->name;
     lag->partitions++;
     lag->records += records;
+    lag->lost += records == 0 ? 0 : MIN(lag_lost(p), records);
     lag->most_records = MAX(lag->most_records, records);
 }
 
@@ -405,6 +453,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
         out->records = lag_of(&p);
         out->consumed = consumed.per_second;
         out->position = p.position;
+        out->chosen_offset = p.offset == NULL ? 0 : p.offset->chosen_offset;
         out->produced =
             replica_rate_within(p.replica, env_now_ms(lag_env(walk)),
                                 lag_span_ms(stored, consumed, wall_ms));

@@ -2,7 +2,9 @@
  * both move.
  *
  * A group reads the partitions in which it has committed an offset, and those
- * that its last complete rebalance assigned. Every broker knows both. Only the
+ * that its last complete rebalance assigned. Members subscribe to whole topics,
+ * so a group that has ever had one also reads the other partitions of the
+ * topics in which it has committed. Every broker knows all this. Only the
  * partitions that this broker leads have numbers here, so the numbers of all
  * brokers add up.
  *
@@ -36,6 +38,7 @@ struct lag {
     int32_t partitions;   /* that the group reads; 0: it has left the topic */
     int64_t records;      /* the lag of these together */
     int64_t most_records; /* the largest of one partition */
+    int64_t lost;         /* the part of `records` that was deleted */
 };
 
 /* A group and a partition. Both rates are records a second, and cover the same
@@ -50,8 +53,9 @@ struct lag_rates {
     int64_t next;    /* the first offset that the group has not read */
     int64_t records; /* its lag */
     double produced;
-    double consumed;  /* by the committed offset */
-    int64_t position; /* lag_view_position() */
+    double consumed;       /* by the committed offset */
+    int64_t position;      /* lag_view_position() */
+    int64_t chosen_offset; /* as in struct offset */
 };
 
 /* A group's partition of a view. */
@@ -69,6 +73,11 @@ struct lag_view_place {
 int64_t lag_view_position(const struct controller *controller,
                           const struct replicas *replicas,
                           const struct lag_view_place *place);
+
+/* Control loop. Whether the share group's queue in this partition would start
+ * at the first record, if a worker created it now. */
+bool lag_queue_starts_first(const struct controller *controller,
+                            const struct lag_view_place *place);
 
 /* Control loop. The lag of a group that reads `next` next. */
 int64_t lag_records(struct replica *replica, int64_t next);

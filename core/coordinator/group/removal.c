@@ -196,13 +196,13 @@ static void removal_add_member(struct removal_reads *reads, struct str metadata)
     arena_reset(&scratch);
 }
 
-static enum err removal_find_reads(const struct coordinator_ask *ask,
+static enum err removal_find_reads(const struct coordinator *coordinator,
+                                   struct str group_id,
                                    struct removal_reads *reads)
 {
-    const struct hosted *hosted =
-        map_find(&ask->coordinator->groups, ask->group_id);
+    const struct hosted *hosted = map_find(&coordinator->groups, group_id);
 
-    if (removal_is_empty(ask->coordinator, ask->group_id)) {
+    if (removal_is_empty(coordinator, group_id)) {
         return ERR_NONE;
     }
     if (hosted->consumer != NULL) {
@@ -236,6 +236,19 @@ static enum err removal_check_partition(const struct removal_reads *reads,
                     consumer_offsets_are_in_use(reads->consumer, topic->id))
                ? ERR_GROUP_SUBSCRIBED_TO_TOPIC
                : ERR_NONE;
+}
+
+bool removal_is_read(const struct coordinator *coordinator, struct str group_id,
+                     const struct topic *topic)
+{
+    struct removal_reads reads = {0};
+    bool is_read =
+        removal_find_reads(coordinator, group_id, &reads) != ERR_NONE ||
+        removal_check_partition(&reads, &removal_state(coordinator)->topics,
+                                topic, 0) == ERR_GROUP_SUBSCRIBED_TO_TOPIC;
+
+    map_fini(&reads.topics);
+    return is_read;
 }
 
 /* The offsets of the topic that can go join the command. */
@@ -362,7 +375,7 @@ static void removal_offsets_run(struct coordinator_ask *ask)
         err = ERR_GROUP_ID_NOT_FOUND;
     }
     if (err == ERR_NONE) {
-        err = removal_find_reads(ask, &reads);
+        err = removal_find_reads(ask->coordinator, ask->group_id, &reads);
     }
     if (err == ERR_NONE && is_share) {
         removal_list_queues(removal);

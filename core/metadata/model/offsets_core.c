@@ -313,6 +313,7 @@ struct offset *offsets_put(struct offsets *offsets,
     offset->committed_at_ms = value->committed_at_ms;
     offset->expire_at_ms = value->expire_at_ms;
     offset->pace = value->pace;
+    offset->chosen_offset = MAX(offset->chosen_offset, value->chosen_offset);
     offsets->digest +=
         offset_fingerprint(place->group_id, place->topic_id, offset);
     if (rows != NULL) {

@@ -3,7 +3,7 @@
  * group -> topic id -> partition. A topic that is made again has another id,
  * so an offset of the old one is never taken for one of the new. Arrays that
  * are sorted, as a group reads few topics and commits all their partitions:
- * 72 bytes an offset and its text. Pure; belongs to the control loop. */
+ * one struct offset and its text each. Pure; belongs to the control loop. */
 #ifndef META_OFFSETS_CORE_H
 #define META_OFFSETS_CORE_H
 
@@ -23,6 +23,9 @@ struct offset {
     /* Of the commits that this node has applied since its start and the last
      * reset. It is not stored, and no decision may depend on it. */
     struct pace pace;
+    /* The first commit, if the group had no members then; otherwise 0. It is
+     * not stored either. */
+    int64_t chosen_offset;
     struct stored_queue *queue; /* owned; NULL unless a share group has one */
 };
 

@@ -82,6 +82,13 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
     } else if (!is_copied) {
         state_losses_follow_reset(commit->step, &place, c->at_ms, p->offset);
     }
+    if (state_committed(state, &place) < 0) {
+        const struct stored_group *group =
+            groups_find(&state->groups, c->group_id);
+
+        value.chosen_offset =
+            group == NULL || group->members_count == 0 ? p->offset : 0;
+    }
     state_put_offset(commit->step, &place, &value, p->metadata);
     if (is_copied && p->finished_count > 0) {
         state_copy_queue(commit->step, &place, p);

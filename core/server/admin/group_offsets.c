@@ -13,6 +13,28 @@
 #include "io/loop/read_work.h"
 #include "metadata/model/pipeline_core.h"
 
+/* Whether members keep the listed offsets from changing. */
+static enum err listing_check(const struct group_listing *o, struct why *why)
+{
+    const struct admin_options *options = o->call->options;
+    const struct topics *topics =
+        &controller_state(options->controller)->topics;
+    enum err err = ERR_NONE;
+
+    if (o->count == 0 ||
+        (!o->undo && jsontree_member(o->call->request, "delete")->whole == 0)) {
+        return correct_check_group(options->coordinator, o->group_id, why);
+    }
+    for (size_t i = 0; !err && i < o->count; i++) {
+        if (i == 0 || !str_eq(o->items[i].topic, o->items[i - 1].topic)) {
+            err = correct_check_unread(options->coordinator, o->group_id,
+                                       topics_find(topics, o->items[i].topic),
+                                       why);
+        }
+    }
+    return err;
+}
+
 /* The group itself. refusal: why it cannot be changed now. */
 static void listing_head(const struct group_listing *o)
 {
@@ -21,8 +43,7 @@ static void listing_head(const struct group_listing *o)
     const struct correction *last =
         corrections_find(&state->corrections, o->group_id);
     struct why why = {{0}};
-    bool refused = correct_check_group(call->options->coordinator, o->group_id,
-                                       &why) != ERR_NONE;
+    bool refused = listing_check(o, &why) != ERR_NONE;
     bool exists = groups_find(&state->groups, o->group_id) != NULL ||
                   offsets_find_group(&state->offsets, o->group_id) != NULL;
     struct str pipeline = pipeline_of_group(o->group_id);

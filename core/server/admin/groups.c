@@ -1,5 +1,5 @@
 /* groups.c - verbs that change the offsets of groups: group.reset, group.undo,
- * group.delete.
+ * group.delete, group.delete_offsets.
  *
  * Each reads the same members. "groups" is what shall change:
  *
@@ -187,7 +187,8 @@ static bool change_removes(const struct jsontree *topic)
  * needs describe on the topics that it names, because the answer would reveal
  * whether they exist. False: the call has failed. */
 static bool change_authorize(struct admin_call *call,
-                             const struct jsontree *group, bool deletes)
+                             const struct jsontree *group, bool deletes,
+                             bool keeps_groups)
 {
     struct str name = jsontree_member(group, "group")->text;
 
@@ -197,8 +198,9 @@ static bool change_authorize(struct admin_call *call,
     }
     for (const struct jsontree *at = jsontree_member(group, "topics")->first;
          at != NULL; at = at->next) {
-        struct access topic = {deletes ? ACL_DESCRIBE : ACL_READ, ACL_TOPIC,
-                               jsontree_member(at, "topic")->text};
+        struct access topic = {deletes && !keeps_groups ? ACL_DESCRIBE
+                                                        : ACL_READ,
+                               ACL_TOPIC, jsontree_member(at, "topic")->text};
 
         if (!admin_require(call, topic) ||
             (change_removes(at) &&
@@ -265,7 +267,8 @@ static void change_corrected(struct coordinator_ask *ask)
     }
 }
 
-static void change_correct(struct admin_call *call, enum correction_kind kind)
+static void change_correct(struct admin_call *call, enum correction_kind kind,
+                           bool keeps_groups)
 {
     const struct admin_options *options = call->options;
     struct correct *correct = ARENA_NEW(&call->arena, struct correct);
@@ -278,7 +281,7 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
     for (const struct jsontree *at =
              jsontree_member(call->request, "groups")->first;
          at != NULL; at = at->next) {
-        if (!change_authorize(call, at, deletes)) {
+        if (!change_authorize(call, at, deletes, keeps_groups)) {
             return;
         }
     }
@@ -287,12 +290,14 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
         admin_fail(call, "%s", correct->why.text);
         return;
     }
-    for (int32_t i = 0; deletes && i < change.command.groups_count; i++) {
+    for (int32_t i = 0;
+         deletes && !keeps_groups && i < change.command.groups_count; i++) {
         change_add_hidden(call, &change.command.groups[i]);
     }
     correct->ask = (struct coordinator_ask){.coordinator = options->coordinator,
                                             .arena = &call->arena,
                                             .done = change_corrected};
+    correct->keeps_groups = keeps_groups;
     correct->command = change.command;
     correct->command.kind = str_of(correction_kind_name(kind));
     correct->command.source = STR_LIT("cli");
@@ -305,17 +310,22 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
 
 static void change_reset(struct admin_call *call)
 {
-    change_correct(call, CORRECTION_RESET);
+    change_correct(call, CORRECTION_RESET, false);
 }
 
 static void change_undo(struct admin_call *call)
 {
-    change_correct(call, CORRECTION_UNDO);
+    change_correct(call, CORRECTION_UNDO, false);
 }
 
 static void change_delete(struct admin_call *call)
 {
-    change_correct(call, CORRECTION_DELETE);
+    change_correct(call, CORRECTION_DELETE, false);
+}
+
+static void change_delete_offsets(struct admin_call *call)
+{
+    change_correct(call, CORRECTION_DELETE, true);
 }
 
 const struct admin_verb admin_group_verbs[] = {
@@ -324,7 +334,7 @@ const struct admin_verb admin_group_verbs[] = {
      "partition; \"group\"; \"topics\": an array, all their partitions; "
      "\"time\": also finds the first record from then on; \"undo\": true, only "
      "partitions of the last reset, undo or deletion, and what was there "
-     "before.",
+     "before; \"delete\": true, members of other topics are no refusal.",
      admin_group_offsets, ADMIN_CONTROLLER,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"group.reset",
@@ -337,5 +347,9 @@ const struct admin_verb admin_group_verbs[] = {
     {"group.delete",
      "Deletes groups; \"groups\" as above, with all their offsets.",
      change_delete, ADMIN_CONTROLLER, ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"group.delete_offsets",
+     "Deletes only these offsets, as OffsetDelete does; members may read other "
+     "topics.",
+     change_delete_offsets, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
     {0},
 };

@@ -110,7 +110,9 @@ static bool live_rates_row(struct admin_call *call)
                   JSON_NUMBER("partition", rates.partition),
                   JSON_NUMBER_OR_NULL("produced", live_rate(rates.produced)),
                   JSON_NUMBER_OR_NULL("consumed", live_rate(rates.consumed)),
-                  JSON_NUMBER_OR_NULL("position", rates.position));
+                  JSON_NUMBER_OR_NULL("position", rates.position),
+                  JSON_IF(rates.chosen_offset > 0,
+                          JSON_NUMBER("chosen_offset", rates.chosen_offset)));
     }
     return true;
 }

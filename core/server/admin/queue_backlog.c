@@ -81,11 +81,10 @@ bool queue_backlog_read(const struct admin_call *call,
     if (offset == NULL || offset->queue == NULL || offset->queue->next < 0) {
         struct uuid id = topics_find(&state->topics, report->topic)->id;
 
-        /* An added partition starts at its first record too. */
         stats->start = stats->next = replica_start_offset(replica);
-        return settings.start_ms == QUEUE_START_EARLIEST ||
-               report->partition >= offsets_first_partitions(
-                                        &state->offsets, report->group_id, id);
+        return lag_queue_starts_first(
+            controller,
+            &(struct lag_view_place){report->group_id, id, report->partition});
     }
     stats->start = offset->offset;
     stats->next = offset->queue->next;

@@ -244,10 +244,15 @@ static const struct metric certificates[] = {
 static const struct metric groups[] = {
     {"tidemark_group_lag_records", "gauge",
      "Records of the topic that the group has not committed yet; all stored "
-     "records of an assigned partition without a commit.",
+     "records of a partition without a commit. It counts offsets, so it "
+     "includes the markers between transactions.",
      NULL},
     {"tidemark_group_partition_lag_records_max", "gauge",
      "The same for the partition that is furthest behind.", NULL},
+    {"tidemark_group_lost_records", "gauge",
+     "The part of tidemark_group_lag_records that retention or a trim deleted "
+     "before the group read it.",
+     NULL},
 };
 
 static const struct metric plugins[] = {

@@ -139,6 +139,7 @@ bool metrics_gather_groups(struct metrics *m)
         if (values != NULL) {
             values[0] = (double)lag.records;
             values[1] = (double)lag.most_records;
+            values[2] = (double)lag.lost;
         }
     }
     return true;

@@ -360,6 +360,24 @@ int group_partition_compare(const void *a, const void *b)
     return x->index < y->index ? -1 : x->index > y->index;
 }
 
+/* Puts the found partitions into the state. */
+static void group_list_found(struct group_finds *finds)
+{
+    struct group_state *state = &finds->query->state;
+
+    state->partitions_count = 0;
+    state->partitions =
+        arena_array(finds->arena, finds->count, sizeof(*state->partitions));
+    for (const struct group_found *found = finds->newest; found != NULL;
+         found = found->next) {
+        state->partitions[state->partitions_count++] = found->partition;
+    }
+    if (finds->count > 0) {
+        qsort(state->partitions, finds->count, sizeof(*state->partitions),
+              group_partition_compare);
+    }
+}
+
 /* Adds the assigned partitions to the committed ones, and puts all of them
  * into the state. A group with an error gets no partitions. */
 static void group_complete(struct group_finds *finds, bool has_members,
@@ -391,22 +409,13 @@ static void group_complete(struct group_finds *finds, bool has_members,
             }
         }
     }
-    state->partitions =
-        arena_array(finds->arena, finds->count, sizeof(*state->partitions));
-    for (const struct group_found *found = finds->newest; found != NULL;
-         found = found->next) {
-        state->partitions[state->partitions_count++] = found->partition;
-    }
-    if (finds->count > 0) {
-        qsort(state->partitions, finds->count, sizeof(*state->partitions),
-              group_partition_compare);
-    }
+    group_list_found(finds);
 }
 
 /* Whether the partition's lag depends on the offset at this place. */
 static bool group_needs(const struct group_partition *part, int64_t place)
 {
-    if (place == PLACE_RECORDS_END) {
+    if (place == PLACE_RECORDS_END || place == PLACE_MARKERS_END) {
         return group_partition_lag(part) > 0;
     }
     return place == PLACE_END || part->committed < 0;
@@ -454,7 +463,7 @@ group_new_place(const struct metadata_response_topic *topic,
 }
 
 /* Adds the topics that the batch needs to `known`, with their offsets at this
- * place: PLACE_FIRST, PLACE_END or PLACE_RECORDS_END. */
+ * place, which is one of those that group_needs() knows, or PLACE_FIRST. */
 static enum err group_ask_place(struct group_batch *batch, int64_t place,
                                 struct map *known, struct why *why)
 {
@@ -496,6 +505,37 @@ static const int64_t *group_offset(const struct map *known,
                    part->index >= of->topic->partitions_count
                ? NULL
                : &of->offsets[part->index];
+}
+
+/* Members subscribe to whole topics. So this adds the other partitions of each
+ * topic in which a group of members has committed. */
+static void group_add_uncommitted(const struct group_topics *topics,
+                                  struct group_finds *finds)
+{
+    const struct group_state *state = &finds->query->state;
+    struct str last = STR_NULL;
+
+    if (state->partitions_count == 0 ||
+        (state->consumer == NULL &&
+         !str_eq(state->group->protocol_type, STR_LIT("consumer")))) {
+        return;
+    }
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        const struct group_partition *part = &state->partitions[i];
+        const struct place_topic *of = map_find(&topics->ends, part->topic);
+
+        if (part->committed < 0 || of->topic == NULL ||
+            str_eq(part->topic, last)) {
+            continue;
+        }
+        last = part->topic;
+        for (int32_t p = 0; p < of->topic->partitions_count; p++) {
+            (void)group_find(finds, last, p);
+        }
+    }
+    if (finds->count > state->partitions_count) {
+        group_list_found(finds);
+    }
 }
 
 static void group_take_ranges(const struct group_topics *topics,
@@ -594,6 +634,9 @@ static enum err group_ask_batch(struct group_batch *batch, struct why *why)
         return err;
     }
     err = err ? err : group_ask_place(batch, PLACE_END, &topics->ends, why);
+    for (size_t i = 0; !err && i < batch->count; i++) {
+        group_add_uncommitted(topics, &batch->groups[i]);
+    }
     err = err ? err : group_ask_place(batch, PLACE_FIRST, &topics->firsts, why);
     for (size_t i = 0; !err && i < batch->count; i++) {
         group_take_ranges(topics, &batch->groups[i].query->state);
@@ -659,6 +702,35 @@ enum err group_state_ask(struct client *client, struct str group,
     } while (client_retry(client, query.err, deadline_ms));
     *out = query.state;
     return query.err;
+}
+
+bool group_state_counts_markers(struct client *client,
+                                const struct group_state *state,
+                                struct arena *arena)
+{
+    struct group_query query = {.state = *state};
+    struct group_topics topics = {0};
+    struct group_batch batch = {.client = client,
+                                .arena = arena,
+                                .topics = &topics,
+                                .groups =
+                                    &(struct group_finds){.query = &query},
+                                .count = 1};
+    bool is_known =
+        !group_ask_place(&batch, PLACE_MARKERS_END, &topics.ends, NULL);
+    bool is_found = false;
+
+    for (size_t i = 0; is_known && i < state->partitions_count; i++) {
+        const struct group_partition *part = &state->partitions[i];
+        const int64_t *end = group_needs(part, PLACE_MARKERS_END)
+                                 ? group_offset(&topics.ends, part)
+                                 : NULL;
+
+        is_found |=
+            end != NULL && *end > part->records_end - group_partition_lag(part);
+    }
+    group_topics_fini(&topics);
+    return is_found;
 }
 
 void group_state_ask_node(struct client *client, int32_t node, bool is_thorough,

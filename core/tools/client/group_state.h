@@ -9,8 +9,7 @@
 #include "wire/describe_groups.h"
 #include "wire/list_groups.h"
 
-/* A partition that the group has committed an offset of, or that a member has.
- */
+/* A partition that the group reads: see coordinator/group/lag.h. */
 struct group_partition {
     struct str topic;
     int32_t index;
@@ -78,9 +77,15 @@ void group_state_ask_many(struct client *client, struct group_query *queries,
                           size_t count, struct group_topics *topics,
                           struct arena *arena);
 
-/* The same without the partitions' ends, from the coordinator `node`.
- * is_thorough: also asks for members, and for ERR_UNSTABLE_OFFSET_COMMIT.
- * Otherwise state.group is NULL. */
+/* Asks whether a transaction has ended among the group's unread offsets. False
+ * if that is not known. */
+bool group_state_counts_markers(struct client *client,
+                                const struct group_state *state,
+                                struct arena *arena);
+
+/* group_state_ask_many() without the partitions' ends, from the coordinator
+ * `node`. is_thorough: also asks for members, and for
+ * ERR_UNSTABLE_OFFSET_COMMIT. Otherwise state.group is NULL. */
 void group_state_ask_node(struct client *client, int32_t node, bool is_thorough,
                           struct group_query *queries, size_t count,
                           struct arena *arena);

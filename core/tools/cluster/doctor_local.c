@@ -35,7 +35,8 @@ static const char local_address[] =
  * what it reads, once it has had the time to fetch. A pipeline leaves out
  * records only if it is declared to start at the end. Groups may have read a
  * mirrored topic or its views at the source, or a partition from its former
- * leader. */
+ * leader. A tool has chosen an offset that is not the end, if it was committed
+ * without a member and before any record below it was read. */
 static const char groups_query[] =
     "with unread as ("
     "  select group_id, topic, partition,"
@@ -47,6 +48,12 @@ static const char groups_query[] =
     "  where not exists (select 1 from offsets_history h"
     "    where h.group_id = o.group_id and h.topic = o.topic"
     "    and h.partition = o.partition)"
+    "  and case when records > 0"
+    "    and (select max(version) from migrations) >= 8"
+    "    then live_chosen_offset(group_id, topic, partition) <= min("
+    "      live_high_watermark(topic, partition) - 1,"
+    "      ifnull(live_lowest_read(topic, partition), \"offset\"))"
+    "    end is not true"
     "  union all"
     "  select m.group_id, a.key, p.value,"
     "    ifnull(live_lowest_read(a.key, p.value),"

@@ -14,6 +14,7 @@ static const char *const group_change_verbs[] = {
     [GROUP_CHANGE_RESET] = "group.reset",
     [GROUP_CHANGE_UNDO] = "group.undo",
     [GROUP_CHANGE_DELETE] = "group.delete",
+    [GROUP_CHANGE_DELETE_OFFSETS] = "group.delete_offsets",
 };
 
 /* Asking for offsets. */
@@ -120,7 +121,23 @@ static struct str group_change_request(const struct group_change *change,
         JSON_IF(question->topics_count > 0,
                 JSON_TEXTS("topics", question->topics, question->topics_count)),
         JSON_IF(question->time_ms >= 0, JSON_NUMBER("time", question->time_ms)),
-        JSON_IF(change->kind == GROUP_CHANGE_UNDO, JSON_BOOL("undo", true)));
+        JSON_IF(change->kind == GROUP_CHANGE_UNDO, JSON_BOOL("undo", true)),
+        JSON_IF(change->kind == GROUP_CHANGE_DELETE_OFFSETS,
+                JSON_BOOL("delete", true)));
+}
+
+void group_question_take_topics(struct group_question *question,
+                                const struct args *args)
+{
+    const char *const *topics =
+        args_values(args, "topic", &question->topics_count);
+    struct str *names =
+        arena_array(args->arena, question->topics_count, sizeof(*names));
+
+    for (size_t i = 0; i < question->topics_count; i++) {
+        names[i] = str_of(topics[i]);
+    }
+    question->topics = names;
 }
 
 enum err group_change_ask(struct group_change *change,
@@ -253,8 +270,9 @@ static enum err group_change_check(const struct group_change *change,
 
 static bool group_change_agree(struct group_change *change)
 {
-    const char *what = change->kind == GROUP_CHANGE_DELETE
-                           ? "delete"
+    const char *what = change->kind == GROUP_CHANGE_DELETE ? "delete"
+                       : change->kind == GROUP_CHANGE_DELETE_OFFSETS
+                           ? "delete these offsets of"
                            : "change the offsets of";
 
     return cli_agree(
@@ -267,7 +285,10 @@ static bool group_change_agree(struct group_change *change)
 static void group_change_tell(struct group_change *change)
 {
     printf("%s %s; to take it back: tidemark group undo ",
-           change->kind == GROUP_CHANGE_DELETE ? "deleted" : "changed",
+           change->kind == GROUP_CHANGE_DELETE ? "deleted"
+           : change->kind == GROUP_CHANGE_DELETE_OFFSETS
+               ? "deleted these offsets of"
+               : "changed",
            group_show_whose(change));
     if (change->groups->next == NULL) {
         struct str name = change->groups->name;
@@ -283,7 +304,7 @@ static void group_change_tell(struct group_change *change)
 static void group_change_warn(const struct group_change *change, FILE *out)
 {
     for (const struct group_changed *g = change->groups; g; g = g->next) {
-        if (change->kind == GROUP_CHANGE_DELETE && !str_is_null(g->pipeline)) {
+        if (group_change_deletes(change) && !str_is_null(g->pipeline)) {
             print_text(
                 out,
                 arena_printf(

@@ -41,6 +41,7 @@ enum group_change_kind {
     GROUP_CHANGE_RESET,
     GROUP_CHANGE_UNDO,
     GROUP_CHANGE_DELETE,
+    GROUP_CHANGE_DELETE_OFFSETS, /* of some topics */
 };
 
 /* Set cli, kind and arena; the rest begins as zero. */
@@ -52,6 +53,12 @@ struct group_change {
     struct group_changed *last;
 };
 
+static inline bool group_change_deletes(const struct group_change *change)
+{
+    return change->kind == GROUP_CHANGE_DELETE ||
+           change->kind == GROUP_CHANGE_DELETE_OFFSETS;
+}
+
 struct group_question {
     struct str group;
     const struct str *topics; /* all their partitions; none: all committed */
@@ -59,6 +66,9 @@ struct group_question {
     int64_t time_ms; /* -1: nothing is searched */
 };
 
+/* Sets the topics to those of --topic. */
+void group_question_take_topics(struct group_question *question,
+                                const struct args *args);
 /* Adds a group with its offsets; for an undo, those of its last change. *out:
  * in the arena.
  * Errors: of ask(). */

@@ -164,17 +164,10 @@ static enum err reset_choose(const struct reset *reset,
 static enum err reset_plan(struct reset *reset, struct why *why)
 {
     struct group_question question = {.group = reset->group, .time_ms = -1};
-    const char *const *topics =
-        args_values(reset->cli.args, "topic", &question.topics_count);
-    struct str *names =
-        arena_array(reset->change.arena, question.topics_count, sizeof(*names));
     struct group_changed *group;
     enum err err;
 
-    for (size_t i = 0; i < question.topics_count; i++) {
-        names[i] = str_of(topics[i]);
-    }
-    question.topics = names;
+    group_question_take_topics(&question, reset->cli.args);
     if (reset->to.kind == PLACE_OFFSET ? reset->to.number >= PLACE_TIME_MIN
                                        : reset->to.kind == PLACE_TIME) {
         question.time_ms = reset->to.number; /* below 0: nothing to search */
@@ -198,7 +191,7 @@ static enum err reset_plan(struct reset *reset, struct why *why)
 
 /* Sets the offsets that the list names in a group, and takes the others out.
  * Both are sorted alike. */
-static enum err reset_take(struct reset *reset, const struct offset_list *list,
+static enum err reset_take(struct reset *reset, struct offset_list *list,
                            struct group_changed *group,
                            const struct offset_entry *entry, size_t count,
                            struct why *why)
@@ -220,6 +213,17 @@ static enum err reset_take(struct reset *reset, const struct offset_list *list,
                            list->place, entry[i].number,
                            STR_ARG(entry[i].topic), entry[i].partition);
         }
+        if (entry[i].is_null && offset->committed >= 0) {
+            return why_set(why, ERR_INVALID,
+                           "--from-sql: row %" PRId64
+                           ": the offset is NULL; to keep the committed "
+                           "offset, add `where offset is not null`",
+                           entry[i].number);
+        }
+        if (entry[i].is_null) {
+            list->skipped++;
+            continue;
+        }
         err = group_offset_choose(offset, entry[i].offset, why);
         if (offset->wanted != entry[i].offset && reset->outside++ == 0) {
             reset->first_outside = entry[i];
@@ -232,8 +236,7 @@ static enum err reset_take(struct reset *reset, const struct offset_list *list,
 }
 
 /* The entries of one group. */
-static enum err reset_plan_group(struct reset *reset,
-                                 const struct offset_list *list,
+static enum err reset_plan_group(struct reset *reset, struct offset_list *list,
                                  const struct offset_entry *entry, size_t count,
                                  struct why *why)
 {

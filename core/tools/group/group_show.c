@@ -57,7 +57,7 @@ static void group_show_table(struct group_change *change, FILE *out)
         .titles = {"GROUP", "TOPIC", "PARTITION", "COMMITTED", "NEW", "SKIPPED",
                    "READ AGAIN"},
         /* A deletion has nothing new. */
-        .columns = change->kind == GROUP_CHANGE_DELETE ? 4 : 7};
+        .columns = group_change_deletes(change) ? 4 : 7};
 
     for (const struct group_changed *g = change->groups; g; g = g->next) {
         for (const struct group_offset *o = g->offsets; o; o = o->next) {
@@ -127,6 +127,10 @@ void group_show(struct group_change *change, const struct group_sum *sum,
         text = arena_printf(
             arena, "%s would be deleted with %s\n", whose,
             group_show_many(arena, sum->offsets, "committed offset"));
+    } else if (change->kind == GROUP_CHANGE_DELETE_OFFSETS) {
+        text = arena_printf(
+            arena, "%s of %s would be deleted\n",
+            group_show_many(arena, sum->offsets, "committed offset"), whose);
     } else {
         text = arena_printf(
             arena, "%s of %s would change: %s%s skipped, %s%s read again\n",

@@ -55,19 +55,52 @@ static enum err group_undo_plan(struct group_change *change, const char *name,
     return err;
 }
 
+/* Leaves the committed offsets in the list; each topic must have one. */
+static enum err group_delete_choose(struct group_changed *group,
+                                    const struct group_question *question,
+                                    struct why *why)
+{
+    for (struct group_offset **at = &group->offsets; *at != NULL;) {
+        if ((*at)->committed < 0) {
+            *at = (*at)->next;
+        } else {
+            at = &(*at)->next;
+        }
+    }
+    for (size_t i = 0; i < question->topics_count; i++) {
+        const struct group_offset *o = group->offsets;
+
+        while (o != NULL && !str_eq(o->topic, question->topics[i])) {
+            o = o->next;
+        }
+        if (o == NULL) {
+            return why_set(why, ERR_NOT_FOUND,
+                           "group \"%.*s\" has no offset in topic \"%.*s\"; "
+                           "`tidemark group describe` shows its topics",
+                           STR_ARG(group->name), STR_ARG(question->topics[i]));
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err group_delete_plan(struct group_change *change, const char *name,
                                   struct why *why)
 {
     struct group_question question = {.group = str_of(name), .time_ms = -1};
     struct group_changed *group;
-    enum err err = group_change_ask(change, &question, &group, why);
+    enum err err;
 
-    return err || group->exists
+    group_question_take_topics(&question, change->cli->args);
+    err = group_change_ask(change, &question, &group, why);
+    if (!err && !group->exists) {
+        return why_set(why, ERR_GROUP_ID_NOT_FOUND,
+                       "group \"%s\" does not exist; `tidemark group list` "
+                       "shows all groups",
+                       name);
+    }
+    return err || question.topics_count == 0
                ? err
-               : why_set(why, ERR_GROUP_ID_NOT_FOUND,
-                         "group \"%s\" does not exist; `tidemark group list` "
-                         "shows all groups",
-                         name);
+               : group_delete_choose(group, &question, why);
 }
 
 /* Plans all groups, then changes them together. */
@@ -97,5 +130,8 @@ int group_verb_undo(const struct args *args)
 
 int group_verb_delete(const struct args *args)
 {
-    return group_undo_run(args, GROUP_CHANGE_DELETE, group_delete_plan);
+    return group_undo_run(args,
+                          args_has(args, "topic") ? GROUP_CHANGE_DELETE_OFFSETS
+                                                  : GROUP_CHANGE_DELETE,
+                          group_delete_plan);
 }

@@ -608,6 +608,10 @@ int group_verb_describe(const struct args *args)
             group_verb_json(&state);
         } else {
             group_verb_table(&state, &arena);
+            if (group_state_counts_markers(cli.client, &state, &arena)) {
+                puts("LAG counts offsets, and transactions use some for their "
+                     "markers and aborted records, so fewer records may wait");
+            }
         }
         group_topics_fini(&topics);
         arena_reset(&arena);

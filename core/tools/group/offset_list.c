@@ -28,7 +28,8 @@ enum err offset_list_add(struct offset_list *list,
                        "as in `tidemark group reset GROUP`",
                        list->place, own.number);
     }
-    if (own.offset < 0 || own.partition < 0 || own.topic.len == 0) {
+    if ((own.offset < 0 && !own.is_null) || own.partition < 0 ||
+        own.topic.len == 0) {
         return why_set(why, ERR_INVALID,
                        "%s %" PRId64 ": expected a topic, a partition and an "
                        "offset",

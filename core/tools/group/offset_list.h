@@ -20,6 +20,7 @@ struct offset_entry {
     int64_t offset;
     int64_t number; /* of the line or row, from 1 */
     bool is_cell;   /* group is as CSV spelled it, until the list is finished */
+    bool is_null;   /* a query gave no offset, as `lag` does without a commit */
 };
 
 /* Zero but for the members before `place`. */

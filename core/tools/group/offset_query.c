@@ -5,7 +5,6 @@
 #include "tools/cli/print.h"
 #include "tools/sql/sql_ask.h"
 #include "tools/sql/sql_bounds.h"
-#include <inttypes.h>
 #include <strings.h>
 
 enum { QUERY_TIMEOUT_MS = 10000, QUERY_MEMORY_BYTES = 256 << 20 };
@@ -82,19 +81,12 @@ static bool query_row(void *arg, const struct sql_value *values, size_t count)
     if (query->err != ERR_NONE) {
         return false;
     }
-    if (values[query->places[QUERY_OFFSET]].kind == SQL_NULL) {
-        query->err = why_set(&query->why, ERR_INVALID,
-                             "row %" PRId64 ": the offset is NULL; to skip "
-                             "partitions without a commit, add `where offset "
-                             "is not null`",
-                             entry.number);
-        return false;
-    }
     entry.group = query_text(query, values, QUERY_GROUP);
     entry.topic = query_text(query, values, QUERY_TOPIC);
     entry.partition =
         (int32_t)MIN(query_number(query, values, QUERY_PARTITION), INT32_MAX);
     entry.offset = query_number(query, values, QUERY_OFFSET);
+    entry.is_null = values[query->places[QUERY_OFFSET]].kind == SQL_NULL;
     query->err = offset_list_add(query->list, &entry, &query->why);
     return query->err == ERR_NONE;
 }

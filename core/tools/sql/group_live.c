@@ -19,6 +19,7 @@ struct group_rates {
     int64_t produced; /* records in 1,000 seconds, as the next */
     int64_t consumed;
     int64_t position;
+    int64_t chosen_offset;
 };
 
 struct group_facts {
@@ -244,6 +245,7 @@ static void group_take_rates(void *arg, const struct jsontree *row)
         rates->produced = jsontree_number(row, "produced");
         rates->consumed = jsontree_number(row, "consumed");
         rates->position = jsontree_number(row, "position");
+        rates->chosen_offset = jsontree_number(row, "chosen_offset");
         (void)map_put(&group->rates,
                       group_key(&key, jsontree_member(row, "topic")->text,
                                 jsontree_number(row, "partition")),
@@ -322,6 +324,17 @@ static void group_call_position(sqlite3_context *context, int count,
     }
 }
 
+static void group_call_chosen(sqlite3_context *context, int count,
+                              sqlite3_value **values)
+{
+    const struct group_rates *rates = group_find_rates(context, values);
+
+    (void)count;
+    if (rates != NULL && rates->chosen_offset >= 0) {
+        sqlite3_result_int64(context, rates->chosen_offset);
+    }
+}
+
 struct group_live *group_live_open(struct sqlite3 *db,
                                    const struct sql_source *source)
 {
@@ -336,6 +349,7 @@ struct group_live *group_live_open(struct sqlite3 *db,
         {"live_produced", 3, group_call_produced},
         {"live_consumed", 3, group_call_consumed},
         {"live_view_position", 3, group_call_position},
+        {"live_chosen_offset", 3, group_call_chosen},
         {"assigned_partitions", 1, group_call_assigned},
     };
     struct group_live *live = MEM_NEW(struct group_live);

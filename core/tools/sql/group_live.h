@@ -6,6 +6,8 @@
  *                                records a second; NULL where unknown
  *   live_view_position(group_id, topic, partition)
  *                                see lag_view_position(); NULL for none
+ *   live_chosen_offset(group_id, topic, partition)
+ *                                see struct offset; NULL for none
  *   live_owner(group_id, topic, partition)   a member id; NULL for none
  *   assigned_partitions(blob)    a consumer's assignment as {"topic":[0,1]}
  *

@@ -12,6 +12,7 @@ import pytest
 import clients
 from calls import append, commit, create, fetch
 from commands import doctor, problems
+from group_calls import settle
 from records import batch
 from wire import Connection
 
@@ -119,6 +120,27 @@ def test_groups_that_began_at_the_end_are_found(start_broker):
         # Once somebody has read them, nobody can tell.
         fetch(raw, "t", 0)
     assert doctor(broker.bootstrap, broker.dir(), code=0)[-1][1] == "ok"
+
+
+def test_an_offset_that_a_tool_has_chosen_is_not_the_end(start_broker):
+    broker = start_broker(**{"coordinator.initial_rebalance_delay": "0s"})
+
+    def accused():
+        return [text.split('"')[1] for _, _, text, _ in problems(
+            broker.bootstrap, broker.dir())]
+
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t")
+        append(raw, "t", batch([b"x"] * 10))
+        commit(raw, "moved", "t", 4)
+        joined = settle(raw, "member", SessionTimeoutMs=300000)
+        assert commit(raw, "member", "t", 4, MemberId=joined["MemberId"],
+                      GenerationIdOrMemberEpoch=joined["GenerationId"]) == 0
+        assert accused() == ["member"]
+        fetch(raw, "t", 4)
+        commit(raw, "moved", "t", 10)
+        commit(raw, "reader", "t", 8)  # it has read before its first commit
+        assert accused() == ["member", "reader"]
 
 
 def test_groups_that_near_their_limit_are_found(start_broker):

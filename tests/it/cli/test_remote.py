@@ -21,6 +21,7 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
+            "group.delete_offsets",
             "registry.request", "sql.require", "transaction.list",
             "transaction.abort", "live.queues",
             "registry.decoder"}

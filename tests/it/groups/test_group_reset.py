@@ -7,7 +7,7 @@ import pytest
 import calls
 from clients import CONFLUENT, Member
 from commands import Groups
-from group_calls import delete_groups, leave, reads, settle
+from group_calls import beat, delete_groups, leave, reads, settle
 from launcher import AGELESS, FOLDERS, serving
 from records import batch
 from wire import Connection
@@ -179,3 +179,35 @@ def test_a_folder_of_the_fourth_schema_opens(tables, tmp_path):
         assert groups.change("undo", "billing") == {("billing", 0): (0, 2)}
         process.terminate()
         assert process.wait(20) == 0
+
+
+def test_a_running_group_loses_a_topic_that_it_does_not_read(start_broker):
+    broker = start_broker(**{"coordinator.initial_rebalance_delay": "0s"})
+    groups = Groups(broker.dir())
+    with Connection(broker.bootstrap) as raw:
+        for topic in ("old", "new", "other"):
+            calls.create(raw, topic, 2)
+            calls.append(raw, topic, batch([b"x"] * 9))
+        calls.commit(raw, "g", "old", 3)
+        calls.commit(raw, "g", "new", 5)
+        both = calls.committed(raw, "g")
+        joined = settle(raw, "g", SessionTimeoutMs=300000, **reads("new"))
+        old = ("delete", "g", "--topic", "old")
+        assert groups.run(*old, "--dry-run").endswith(
+            '1 committed offset of group "g" would be deleted\n')
+        assert 'topic "new" is in use' in groups.run(
+            *old, "--topic", "new", "--yes", code=1)
+        assert 'no offset in topic "other"' in groups.run(
+            *old, "--topic", "other", "--yes", code=1)
+        for verb in ("group.delete_offsets", "group.undo"):
+            assert 'topic "new" is in use' in calls.ask(
+                f"{broker.dir()}/admin.sock", {"verb": verb, "groups": [
+                    {"group": "g", "topics": [
+                        {"topic": "new", "offsets": [[0, 5, None]]}]}]})[-1][
+                            "error"]
+        assert calls.committed(raw, "g") == both
+        assert "tidemark group undo g" in groups.run(*old, "--yes")
+        assert len(calls.committed(raw, "g")) == 1 and beat(raw, "g", joined) == 0
+        assert groups.history("g") == [("delete", "client", 0, 3, None)]
+        assert groups.change("undo", "g") == {("g", 0): (None, 3)}
+        assert calls.committed(raw, "g") == both

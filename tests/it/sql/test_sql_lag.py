@@ -5,12 +5,13 @@ import time
 import pytest
 
 from calls import append, commit, create
-from commands import Cli, doctor
+from commands import Cli, Groups, doctor
 from consumers import assignment
 from group_calls import join, sync, to_join
 from http_clients import LISTENER, Pages, value
 from records import batch
-from sql_command import QUESTIONS, rows, tuples, wait_rows
+from sql_command import QUESTIONS, rows, tuples, wait_rows, wait_tuples
+from txn import Producer
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -51,13 +52,14 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
                       " lost, committed_at is null, behind_ms is null from lag"
                       " order by 1, 2, 3") == [
             ("half", "a", 0, 290, 10, 0, 0, 0),
+            ("half", "a", 1, None, 0, 0, 1, 0),
             ("half", "b", 0, None, 200, 0, 1, 0),
             ("never", "a", 0, None, 300, 0, 1, 0),
             ("never", "a", 1, None, 0, 0, 1, 0)]
         assert tuples(broker, "select count(*) from lag where lag > '30'"
                       " and partition = '0'") == [(2,)]
         assert tuples(broker, "select distinct owner from lag"
-                      " where group_id = 'half'") == [(half["MemberId"],)]
+                      " where group_id = 'half' and partition = 0") == [(half["MemberId"],)]
         metrics = Pages(broker).metrics()
         assert [value(metrics, "group_lag_records", group=group, topic=topic)
                 for group, topic in (("half", "a"), ("half", "b"),
@@ -69,17 +71,66 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
             ["never", "Stable", "consumer", "1", "300", "classic"]]
         half = json.loads(cli.run("group", "describe", "half", "--json"))
         assert [(p["committed_offset"], p["lag"])
-                for p in half["partitions"]] == [(290, 10), (None, 200)]
-        assert "add `where offset is not null`" in cli.run(
-            "group", "reset", "--from-sql", "select * from lag", "--dry-run",
-            "--data", broker.dir(), code=1)
+                for p in half["partitions"]] == [
+                    (290, 10), (None, 0), (None, 200)]
         leave(raw, "never", never)
         wait_rows(broker.dir(), "select 1 where not exists "
                   "(select 1 from lag where group_id = 'never')")
 
 
-def test_records_that_were_deleted_unread_are_lost(start_broker):
+def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
+    """A group without members chooses its partitions, so others don't count."""
+    broker = start_broker(**QUICK, **LISTENER)
+    cli, groups = Cli(broker.bootstrap), Groups(broker.dir())
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t", 2)
+        create(raw, "unread")
+        member = enter(raw, "stopped", assignment({"t": [0, 1], "unread": [0]}))
+        assert commit(raw, "stopped", "t", 4, **member) == 0
+        leave(raw, "stopped", member)
+        assert commit(raw, "assigns", "t", 4) == 0
+        cli.run("topic", "alter", "t", "--partitions", "3", "--yes")
+        for partition in range(3):
+            append(raw, "t", batch([b"x"] * 10), partition=partition)
+    wait_tuples(broker.dir(), "select group_id, topic, partition, offset, lag"
+                " from lag order by 1, 3", ("assigns", "t", 0, 4, 6),
+                ("stopped", "t", 0, 4, 6), ("stopped", "t", 1, None, 10),
+                ("stopped", "t", 2, None, 10))
+    assert cli.run("sql", "select * from lag", "--csv").count("\n") == 5
+    metrics = Pages(broker).metrics()
+    assert [value(metrics, "group_lag_records", group=group, topic="t")
+            for group in ("assigns", "stopped")] == [6, 26]
+    assert [line.split()[4] for line in cli.lines("group", "list")[1:]] == [
+        "6", "26"]
+    assert "markers" not in cli.run("group", "describe", "stopped")
+
+    query = "select group_id, topic, partition, {} as offset from lag"
+    assert "add `where offset is not null`" in groups.run(
+        "reset", "--from-sql", query.format("null"), "--dry-run", code=1)
+    assert groups.change("reset", "--from-sql", query.format("offset - 1")) == {
+        ("assigns", 0): (4, 3), ("stopped", 0): (4, 3)}
+
+
+def test_describe_tells_when_lag_counts_markers(start_broker):
     broker = start_broker()
+    cli = Cli(broker.bootstrap)
+    with (Connection(broker.bootstrap) as raw,
+          Producer(broker.bootstrap, "id") as producer):
+        create(raw, "t")
+        producer.init()
+        for _ in range(3):
+            producer.send("t", b"x")
+            producer.commit()
+        producer.await_markers()
+        append(raw, "t", batch([b"x"]))
+        for group, offset in (("before", 0), ("after", 6)):
+            assert commit(raw, group, "t", offset) == 0
+    assert "markers" in cli.lines("group", "describe", "before")[-1]
+    assert "markers" not in cli.run("group", "describe", "after")
+
+
+def test_records_that_were_deleted_unread_are_lost(start_broker):
+    broker = start_broker(**LISTENER)
     cli = Cli(broker.bootstrap)
     lag = "select group_id, lag, lost, catch_up_ms from lag order by 1"
     with Connection(broker.bootstrap) as raw:
@@ -89,6 +140,9 @@ def test_records_that_were_deleted_unread_are_lost(start_broker):
         assert commit(raw, "prompt", "t", 120) == 0
     cli.run("topic", "trim", "t", "--before", "120", "--yes")
     assert tuples(broker, lag) == [("late", 100, 100, 0), ("prompt", 0, 0, 0)]
+    metrics = Pages(broker).metrics()
+    assert [value(metrics, "group_lost_records", group=group, topic="t")
+            for group in ("late", "prompt")] == [100, 0]
     found = doctor(broker.bootstrap, broker.dir(), code=1)
     assert [row[2] for row in found if row[1] == "problem"] == [
         'group "late" is behind the first record of topic "t": 100 records '

@@ -43,7 +43,7 @@ async function loadSummary(id, signal) {
 function lagTiles(sums) {
   const { text, hint, tone } = trendOf(sums);
   return tiles(
-    tile({ label: "Lag", value: lagText(sums), hint: `${sums.lag === 1 ? "record" : "records"} in ${format.plural(sums.partitions, "partition")}` }),
+    tile({ label: "Lag", value: lagText(sums), hint: `${sums.lag === 1 ? "record" : "records"} in ${format.plural(sums.partitions, "partition")}, counting transaction markers` }),
     tile({ label: "Time behind", value: format.duration(sums.behind_ms), hint: "age of the oldest unread record" }),
     tile({ label: "Trend", value: text, hint, tone }),
     tile({ label: "Reads", value: format.rate(sums.consumed), hint: sums.produced != null && `${format.rate(sums.produced)} are written` }));
