@@ -5,5 +5,6 @@
 
 #define OWN_CLIENT_CLI     "tidemark-cli"
 #define OWN_CLIENT_CONSOLE "console"
+#define OWN_CLIENT_SQL     "tidemark-sql"
 
 #endif

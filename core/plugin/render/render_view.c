@@ -143,7 +143,7 @@ static void view_begin(struct view_run *run)
         .first_offset = render->first_offset,
         .last_try_offset = render->is_last_try ? render->first_offset : -1,
         .takes_zstd = render->takes_zstd};
-    run->filter.source.is_for_copy = !is_view && render->waits_for_plugins;
+    run->filter.source.is_for_copy = !is_view && render->is_for_copy;
     if (render->queue != NULL) {
         run->filter.wanted = render->queue->wanted;
         run->filter.form = render->queue->form;

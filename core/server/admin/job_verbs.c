@@ -333,17 +333,15 @@ static void job_start_consequences(struct admin_call *call)
     }
 }
 
-/* Whether the stored bytes show more than a consumer gets. No consumer can read
- * a journal. */
-static bool job_hides_stored_bytes(const struct admin_call *call,
-                                   struct str name)
+/* Whether the stored bytes show no more than a consumer gets. */
+static bool job_is_unmasked(const struct admin_call *call, struct str name)
 {
     const struct topic *topic =
         image_find_topic(controller_image(call->options->controller), name);
 
-    return topic_name_is_lanes(name) ||
-           (topic != NULL && topic->serializers != NULL &&
-            (topic->serializers->flags & ATTACHMENT_HAS_ON_FETCH) != 0);
+    return topic != NULL &&
+           (topic->serializers == NULL ||
+            (topic->serializers->flags & ATTACHMENT_HAS_ON_FETCH) == 0);
 }
 
 /* A job asks it, so that its denials are decided and recorded like all others.
@@ -355,9 +353,13 @@ static void job_require(struct admin_call *call)
         acl_operation_of(admin_text(call, "operation"));
 
     if (!str_is_null(topic)) {
+        struct access alter = access_to_cluster(ACL_ALTER);
+
+        /* No consumer can read a journal. */
         if (admin_require(call, (struct access){ACL_READ, ACL_TOPIC, topic}) &&
-            (!job_hides_stored_bytes(call, topic) ||
-             admin_require(call, access_to_cluster(ACL_ALTER)))) {
+            (!topic_name_is_lanes(topic) || admin_require(call, alter))) {
+            ADMIN_ROW(call, JSON_BOOL("stored", job_is_unmasked(call, topic) ||
+                                                    admin_allows(call, alter)));
             admin_done(call);
         }
     } else if (operation == ACL_DESCRIBE_CONFIGS) {
@@ -380,7 +382,8 @@ const struct admin_verb admin_job_verbs[] = {
      job_start_sql, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"sql.require",
      "Fails unless SQL may show the caller the records of a \"topic\", or the "
-     "caller may do an \"operation\" on the cluster.",
+     "caller may do an \"operation\" on the cluster. A row says whether it may "
+     "see them as \"stored\".",
      job_require, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
     {"topic.create",
      "Creates a \"topic\" with \"partitions\", \"replication_factor\" and "

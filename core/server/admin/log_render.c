@@ -10,6 +10,7 @@
 #include "storage/log/log_txn.h"
 #include "plugin/render/render.h"
 #include "server/api/api.h"
+#include "wire/own_clients.h"
 
 enum {
     LOG_RENDER_BYTES_MAX = 1 << 20,     /* that a request may ask for */
@@ -90,7 +91,7 @@ static struct plugin_context log_render_context(struct admin_call *call,
 {
     const struct principal *principal = call->principal;
     struct plugin_context context = {.topic = topic,
-                                     .client_id = STR_LIT("tidemark-sql"),
+                                     .client_id = STR_LIT(OWN_CLIENT_SQL),
                                      .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
                                      .host = STR_LIT(""),
                                      .listener = STR_LIT("")};

@@ -174,6 +174,10 @@ void fetch_read_fail(struct fetch_item *item, enum err err);
 void fetch_read_drop(struct fetch_item *item);
 /* Whether the client is the worker of a pipeline. */
 bool fetch_read_is_by_worker(const struct fetch *f);
+/* Whether it gets no records while a plugin is disabled, instead of null
+ * values.
+ */
+bool fetch_read_waits_for_plugins(const struct fetch *f);
 
 /* fetch_view.c */
 enum fetch_view_step {

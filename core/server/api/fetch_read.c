@@ -14,6 +14,7 @@
 #include "plugin/render/replay_core.h"
 #include "plugin/route/route.h"
 #include "plugin/view/skip_marker_core.h"
+#include "wire/own_clients.h"
 
 enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
 enum { FETCH_TAKES_EMPTY_VERSION = 5 }; /* kafka-python 2.0 sends version 4 */
@@ -49,6 +50,12 @@ bool fetch_read_is_by_worker(const struct fetch *f)
     struct str name = api_principal(f->r)->name;
 
     return str_eq(str_sub(name.ptr, MIN(name.len, prefix.len)), prefix);
+}
+
+bool fetch_read_waits_for_plugins(const struct fetch *f)
+{
+    return fetch_read_is_by_worker(f) ||
+           str_eq(f->r->client_id, STR_LIT(OWN_CLIENT_SQL));
 }
 
 /* How many bytes the partition may add to the answer. */
@@ -180,7 +187,7 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
 {
     struct plugin_set *plugins;
 
-    if (fetch_read_is_by_worker(f)) {
+    if (fetch_read_waits_for_plugins(f)) {
         fetch_read_drop(item);
         return fetch_view_read(item);
     }

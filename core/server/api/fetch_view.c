@@ -14,7 +14,7 @@
  * limit of an answer, and it goes to the end of its session.
  *
  * A topic is scanned as its own view in two cases: to hide uncommitted records,
- * and to make the worker of a pipeline wait for a disabled plugin.
+ * and to make a pipeline's worker or SQL wait for a disabled plugin.
  *
  * A scan holds for one version of the view, of its source's serializers and of
  * the roles. After a change, the answer leaves the scan out, and the consumer's
@@ -314,7 +314,8 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
         .first_offset = scan->covered.scanned_end,
         .is_last_try = scan->overruns + 1 >= RENDER_VIEW_TRIES,
         .waits_for_plugins =
-            topic_is_view(scan->view) || fetch_read_is_by_worker(f),
+            topic_is_view(scan->view) || fetch_read_waits_for_plugins(f),
+        .is_for_copy = fetch_read_is_by_worker(f),
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
         .max_bytes = fetch_view_room(item),
         .whole_first = f->read_bytes == 0,

@@ -108,6 +108,7 @@ static enum err receiver_batch(struct receiver *receiver,
             .timestamp_ms = record_timestamp(header, &record),
             .producer_id = header->producer_id,
             .record = &record,
+            .batch = header,
         };
 
         if (out.offset < part->position) {

@@ -48,6 +48,7 @@ struct receiver_record {
     int64_t timestamp_ms;
     int64_t producer_id; /* -1: none */
     const struct record *record;
+    const struct batch_header *batch; /* set only by a receiver */
 };
 
 /* False: enough; nothing more is handed on, and the record counts as taken. */

@@ -8,7 +8,6 @@
 #include "tools/sql/mistake.h"
 #include "tools/sql/sql_ask.h"
 #include "metadata/db/db.h"
-#include "metadata/model/topic_config_core.h"
 #include "security/acl/authorizer_core.h"
 #include "tools/sql/sql_remote.h"
 #include "tools/sql/viewer.h"
@@ -31,7 +30,8 @@ struct query {
     struct query_decision topic;
     struct query_decision group;
     struct query_decision transactional_id;
-    struct map granted; /* the requests to sql.require that have passed */
+    /* The requests to sql.require that have passed -> their bool "stored". */
+    struct map granted;
     int64_t rows_left;
     bool has_long_row;
 };
@@ -70,20 +70,35 @@ static bool query_may_describe_configs(void *arg, enum acl_resource resource,
         .is_allowed;
 }
 
+/* A row of sql.require */
+static void query_take_stored(void *is_stored, const struct jsontree *row,
+                              struct str text)
+{
+    (void)text;
+    *(bool *)is_stored = jsontree_member(row, "stored")->whole != 0;
+}
+
+/* is_masked: out, only for a topic. */
 static enum err query_require(struct query *query, const char *member,
-                              struct str value, struct why *why)
+                              struct str value, bool *is_masked,
+                              struct why *why)
 {
     struct memtext request;
+    bool *is_stored;
     enum err err = ERR_NONE;
 
     JSON_WRITE(memtext_open(&request), JSON_WORD("verb", "sql.require"),
                JSON_TEXT(member, value));
-    if (map_find(&query->granted, memtext_get(&request)) == NULL) {
-        err = ask(query->job->folder, memtext_get(&request), NULL, NULL, why);
+    is_stored = map_find(&query->granted, memtext_get(&request));
+    if (is_stored == NULL) {
+        is_stored = ARENA_NEW(&query->job->arena, bool);
+        err = ask(query->job->folder, memtext_get(&request), query_take_stored,
+                  is_stored, why);
     }
     if (!err) {
-        (void)map_put(&query->granted, memtext_get(&request), query);
+        (void)map_put(&query->granted, memtext_get(&request), is_stored);
     }
+    *is_masked = !*is_stored;
     memtext_free(&request);
     return err;
 }
@@ -91,32 +106,20 @@ static enum err query_require(struct query *query, const char *member,
 static enum err query_require_cluster(void *arg, enum acl_operation operation,
                                       const char *table, struct why *why)
 {
-    enum err err = query_require(arg, "operation",
-                                 str_of(acl_operation_name(operation)), why);
+    enum err err =
+        query_require(arg, "operation", str_of(acl_operation_name(operation)),
+                      &(bool){false}, why);
 
     return err ? why_wrap(why, err, "cannot read the table %s", table)
                : ERR_NONE;
 }
 
 static enum err query_require_records(void *arg, struct str topic,
-                                      struct why *why)
+                                      bool *is_masked, struct why *why)
 {
-    struct query *query = arg;
-    struct access read = {ACL_READ, ACL_TOPIC, topic};
-    enum err err = query_require(query, "topic", topic, why);
+    enum err err = query_require(arg, "topic", topic, is_masked, why);
 
-    /* An analyst should not ask for alter on the cluster to get past this. */
-    if (err == ERR_DENIED && !topic_name_is_lanes(topic) &&
-        authorizer_decide(query->auth, &query->job->principal, &read)
-            .is_allowed) {
-        return why_wrap(why, err,
-                        "a plugin masks topic \"%.*s\", and SQL would show the "
-                        "stored bytes (`tidemark consume` shows the masked "
-                        "records)",
-                        STR_ARG(topic));
-    }
-    return err ? why_wrap(why, err, "cannot read the stored records")
-               : ERR_NONE;
+    return err ? why_wrap(why, err, "cannot read the records") : ERR_NONE;
 }
 
 /* --- struct sql_sink --- */

@@ -321,10 +321,8 @@ void mistake_explain_topic(sqlite3 *db, struct partition_live *partitions,
         return;
     }
     (void)why_set(&mistake->why, ERR_INVALID,
-                  str_is_null(log.view_of)
-                      ? "\"%.*s\" is a topic, not a table; write: from records "
-                        "where topic = '%.*s'"
-                      : "\"%.*s\" is a view, not a table; read it with "
-                        "`tidemark consume %.*s`",
-                  STR_ARG(name), STR_ARG(name));
+                  "\"%.*s\" is a %s, not a table; write: from records where "
+                  "topic = '%.*s'",
+                  STR_ARG(name), str_is_null(log.view_of) ? "topic" : "view",
+                  STR_ARG(name));
 }

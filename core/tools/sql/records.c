@@ -6,6 +6,7 @@
 #include "tools/sql/decimal_watch.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
+#include "tools/sql/records_fetch.h"
 #include "tools/sql/records_plan.h"
 #include "tools/sql/records_scan.h"
 #include "tools/sql/records_text.h"
@@ -25,6 +26,7 @@ static const char records_declaration[] =
 struct records_table {
     sqlite3_vtab table; /* first: SQLite's part */
     struct records_options options;
+    struct records_consumer consumer;
 };
 
 struct records_cursor {
@@ -35,7 +37,9 @@ struct records_cursor {
     int64_t partition;            /* that is scanned, or was last */
     struct records_folder folder; /* of the partition */
     struct records_scan scan;
-    struct records_back back;      /* instead of scan, if query.is_backward */
+    struct records_back back;   /* instead of scan, if query.is_backward */
+    struct records_fetch fetch; /* instead of both, for views and masks */
+    bool is_masked; /* the caller may not see the stored bytes of the topic */
     const struct records_row *row; /* of that which is used; NULL: none is */
     int64_t remote_id;             /* as in struct partition_range */
     struct records_decoded decoded;
@@ -81,13 +85,17 @@ static int records_connect(sqlite3 *db, void *arg, int count,
     (void)sqlite3_vtab_config(db, SQLITE_VTAB_INNOCUOUS);
     table = MEM_NEW(struct records_table);
     table->options = *options;
+    table->consumer.folder = options->data_folder;
     *out = &table->table;
     return SQLITE_OK;
 }
 
-static int records_disconnect(sqlite3_vtab *table)
+static int records_disconnect(sqlite3_vtab *it)
 {
-    mem_free(container_of(table, struct records_table, table));
+    struct records_table *table = container_of(it, struct records_table, table);
+
+    records_consumer_fini(&table->consumer);
+    mem_free(table);
     return SQLITE_OK;
 }
 
@@ -108,6 +116,8 @@ static void records_leave(struct records_cursor *cursor)
         records_scan_fini(&cursor->scan);
     } else if (cursor->row == &cursor->back.row) {
         records_back_fini(&cursor->back);
+    } else if (cursor->row == &cursor->fetch.row) {
+        records_fetch_fini(&cursor->fetch);
     }
     if (cursor->row != NULL) {
         records_folder_fini(&cursor->folder);
@@ -142,9 +152,6 @@ static enum err records_enter(struct records_cursor *cursor,
 {
     struct records_range range = cursor->query.range;
 
-    if (!str_is_null(log->view_of)) { /* a name from another table */
-        return ERR_NOT_FOUND;
-    }
     if (log->high_watermark < 0) {
         return why_set(&cursor->why, ERR_DAMAGED,
                        "the broker could not open %s-%" PRId64
@@ -156,6 +163,17 @@ static enum err records_enter(struct records_cursor *cursor,
     range.last = MIN(range.last, log->stable_offset - 1);
     if (range.first > range.last || range.since > range.until) {
         return ERR_NONE;
+    }
+    if (cursor->is_masked || !str_is_null(log->view_of)) {
+        struct records_table *table =
+            container_of(cursor->cursor.pVtab, struct records_table, table);
+
+        cursor->fetch = (struct records_fetch){
+            .range = range, .is_backward = cursor->query.is_backward};
+        cursor->row = &cursor->fetch.row;
+        return records_fetch_start(&cursor->fetch, &table->consumer,
+                                   str_of(cursor->topic),
+                                   (int32_t)cursor->partition, &cursor->why);
     }
     cursor->remote_id = log->remote_id;
     records_folder_init(&cursor->folder, cursor->options, log,
@@ -200,6 +218,8 @@ static int records_next(sqlite3_vtab_cursor *it)
             err = records_scan_next(&cursor->scan, &cursor->why);
         } else if (cursor->row == &cursor->back.row) {
             err = records_back_next(&cursor->back, &cursor->why);
+        } else if (cursor->row == &cursor->fetch.row) {
+            err = records_fetch_next(&cursor->fetch, &cursor->why);
         } else {
             err = ERR_NOT_FOUND;
         }
@@ -223,22 +243,17 @@ static enum err records_check_topic(struct records_cursor *cursor)
 {
     const struct sql_viewer *viewer = cursor->options->viewer;
     struct partition_range log;
-    enum err err = viewer == NULL
-                       ? ERR_NONE
-                       : viewer->require_records(
-                             viewer->arg, str_of(cursor->topic), &cursor->why);
+    enum err err =
+        viewer == NULL
+            ? ERR_NONE
+            : viewer->require_records(viewer->arg, str_of(cursor->topic),
+                                      &cursor->is_masked, &cursor->why);
 
     if (err || !cursor->query.is_named) {
         return err;
     }
     err = partition_live_range(cursor->options->partitions,
                                str_of(cursor->topic), 0, &log, &cursor->why);
-    if (err == ERR_NONE && !str_is_null(log.view_of)) {
-        return why_set(&cursor->why, ERR_INVALID,
-                       "\"%s\" is a view, which stores no records: read it "
-                       "with `tidemark consume %s`",
-                       cursor->topic, cursor->topic);
-    }
     return err != ERR_NOT_FOUND
                ? err
                : why_set(&cursor->why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
@@ -361,7 +376,9 @@ static int records_of_consumers(struct records_cursor *cursor,
                                           .broker_id = cursor->remote_id,
                                           .topic = cursor->topic,
                                           .partition = cursor->partition,
-                                          .offset = cursor->row->offset};
+                                          .offset = cursor->row->offset,
+                                          .is_fetched = cursor->row ==
+                                                        &cursor->fetch.row};
 
     if (records_decoded_find(&cursor->decoded, &place, &value, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
@@ -393,7 +410,9 @@ static void records_note_read(const struct records_cursor *cursor,
 static int records_of_record(struct records_cursor *cursor,
                              sqlite3_context *context, int column)
 {
-    const struct record *record = &cursor->back.record;
+    const struct record *record = cursor->row == &cursor->fetch.row
+                                      ? &cursor->fetch.record
+                                      : &cursor->back.record;
 
     if (cursor->row == &cursor->scan.row &&
         records_scan_read(&cursor->scan, &record, &cursor->why)) {

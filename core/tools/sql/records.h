@@ -5,7 +5,8 @@
  *
  * Reads the partitions' own files between log start and last stable offset,
  * which the running broker says when a query begins. For a local copy, the
- * broker only tells which transactions were aborted.
+ * broker only tells which transactions were aborted. Views and masked records
+ * are fetched instead: see records_fetch.h.
  * core/docs/reference/sql.md explains the columns. */
 #ifndef SQL_RECORDS_H
 #define SQL_RECORDS_H

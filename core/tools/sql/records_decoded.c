@@ -218,7 +218,9 @@ enum err records_decoded_find(struct records_decoded *decoded,
             (struct records_decoded){.topic = str_dup(str_of(place->topic))};
         decoded->schemas.place = place->source->data_folder;
         decoded->schemas.topic = str_of(decoded->topic);
-        err = decoded_ask(decoded, place, JSON_NONE, why);
+        decoded->is_as_stored = place->is_fetched;
+        err = place->is_fetched ? ERR_NONE
+                                : decoded_ask(decoded, place, JSON_NONE, why);
     }
     if (!err && !decoded->is_as_stored &&
         (place->partition != decoded->partition ||

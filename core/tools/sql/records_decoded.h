@@ -27,13 +27,14 @@ struct records_decoded {
     size_t values_count;
 };
 
-/* A stored record. */
+/* A record. */
 struct records_decoded_place {
     const struct sql_source *source;
     int64_t broker_id; /* that has it; -1: the asked broker */
     const char *topic;
     int64_t partition;
     int64_t offset;
+    bool is_fetched; /* the serializers have run already */
 };
 
 /* value: the stored value; it becomes the consumers' value, which is valid

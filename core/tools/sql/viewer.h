@@ -15,7 +15,9 @@ struct sql_viewer {
     /* These two end the query with their error. */
     enum err (*require_cluster)(void *arg, enum acl_operation operation,
                                 const char *table, struct why *why);
-    enum err (*require_records)(void *arg, struct str topic, struct why *why);
+    /* is_masked: out; the caller may see only what a Fetch gives it. */
+    enum err (*require_records)(void *arg, struct str topic, bool *is_masked,
+                                struct why *why);
     void *arg;
     bool may_alter_cluster;
     bool is_superuser;

@@ -1,5 +1,6 @@
 """`sql`, `plan`, `apply`, `records` and `produce` from another machine, on a
 broker that lacks the partitions in question."""
+import json
 import time
 
 import pytest
@@ -68,6 +69,33 @@ def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
     remote = ci.run("plan", code=2)
     assert "3 records" in remote[1]
     assert remote == ci.run("plan", "--data", first.data)
+
+
+def test_an_analyst_queries_masks_and_views_on_all_brokers(secure):
+    first = secure[1]
+    first.cli("user", "add", "ann", "--password-file", "-", "--read", "notes*",
+              data=PASSWORD)
+    (secure.folder / "notes.lua").write_text(
+        CONFIG.replace("mails", "notes").replace("wages", "-- wages")
+        + 'views = { ["notes.two"] = { from = "notes",'
+          ' where = { ["value.n"] = 2 } } }')
+    first.cli("apply", "--yes", "--config", secure.folder / "notes.lua",
+              "--data", first.data)
+    for partition in range(3):
+        first.cli("produce", "notes", "--partition", partition, "--data",
+                  first.data, *(f'{{"n":{n},"to":"a@b.c"}}' for n in (1, 2, 3)))
+    assert len(first.sql("select distinct leader from partitions"
+                         " where topic = 'notes'")) == 3
+    ann = Remote(secure.folder / "ann", first.bootstrap,
+                 first.data / "ca.crt", "ann")
+    query = ("select topic, count(*) as n, sum(value like '%a@b.c%') as clear"
+             " from records where topic in ('notes', 'notes.two')"
+             " and timestamp > ago('1h') group by 1")
+    assert ann.rows(query) == [{"topic": "notes", "n": 9, "clear": 0},
+                               {"topic": "notes.two", "n": 3, "clear": 0}]
+    assert [tuple(json.loads(line).values()) for line in secure[2].cli(
+        "sql", "--json", query).stdout.splitlines()] == [
+            ("notes", 9, 9), ("notes.two", 3, 0)]
 
 
 def test_records_come_from_all_leaders_also_while_one_is_dead(secure):

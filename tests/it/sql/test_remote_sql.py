@@ -198,7 +198,7 @@ def test_not_even_a_superuser_gets_sealed_keys(shop):
         {"bytes": 0}]
 
 
-def test_records_need_read_and_masked_records_need_more(shop):
+def test_records_need_read_and_stored_bytes_of_masks_need_more(shop):
     def read(user, topic, code=1):
         return "".join(shop.users[user].run(
             "sql",
@@ -210,9 +210,7 @@ def test_records_need_read_and_masked_records_need_more(shop):
     assert read("ann", "wages") == read("ann", "nobody").replace(
         "nobody", "wages")
     assert 'needs read on topic "orders.dlq"' in read("ops", "orders.dlq")
-    masked = read("ann", "orders.masked")
-    assert "needs alter on the cluster" in masked
-    assert "`tidemark consume` shows the masked records" in masked
+    assert "a@b.c" not in read("ann", "orders.masked", 0)
     assert "a@b.c" not in shop.users["ann"].run(
         "sql",
         "select value from records where topic = 'orders.dlq' || char(0)")[1]
