@@ -28,6 +28,7 @@ import plugins
 import queues
 import records
 import results
+import scans
 import schemas
 import scrub
 import security
@@ -77,6 +78,7 @@ CASES = {
     "assignors": assignors.run,
     "group_join": group_join.run,
     "records": records.run,
+    "sql_scans": scans.run,
     "one_test": one_test.run,
     "scrub": scrub.run,
     "console_pages": console.run_pages,

@@ -3,6 +3,7 @@
  * The input is a query. If SQLite accepts it, it must also accept the rewritten
  * query, with as many columns. */
 #include "base/must.h"
+#include "tools/sql/records.h"
 #include "tools/sql/rewrite.h"
 #include "tools/sql/time_functions.h"
 
@@ -13,20 +14,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 static sqlite3 *database(void)
 {
     static struct why warning;
+    static struct json_fields json = {.warning = &warning};
     static sqlite3 *db;
 
     if (db == NULL) {
         must(sqlite3_open(":memory:", &db) == SQLITE_OK);
-        /* An FTS table has a hidden column with its own name. */
         must(sqlite3_exec(db,
                           "create table t(at integer, n integer, s text);"
-                          "create virtual table decoded using fts4(s);"
                           "create table readable_t(at text, n integer)",
                           NULL, NULL, NULL) == SQLITE_OK);
         must(sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ==
              SQLITE_OK);
         time_functions_register(db, &warning);
         rewrite_register(db, &warning);
+        json_field_register(db, &json);
+        must(records_register(db, &(struct records_options){0}, NULL) ==
+             ERR_NONE);
     }
     return db;
 }

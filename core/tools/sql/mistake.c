@@ -262,9 +262,7 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
     case SQLITE_INTERRUPT:
         return why_set(&mistake->why, ERR_CANCELLED, "the query was ended");
     case SQLITE_NOMEM:
-        return why_set(&mistake->why, ERR_TOO_LARGE,
-                       "the query needs more memory than it may "
-                       "use" MISTAKE_MEMORY_REMEDY);
+        return why_set(&mistake->why, ERR_TOO_LARGE, MISTAKE_MEMORY);
     case SQLITE_TOOBIG:
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "a value is larger than a quarter of the memory that "

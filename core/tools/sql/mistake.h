@@ -9,6 +9,8 @@
 
 /* Ends a message about memory. A job replaces it at the broker's limit. */
 #define MISTAKE_MEMORY_REMEDY "; --memory allows more"
+#define MISTAKE_MEMORY                                                         \
+    "the query needs more memory than it may use" MISTAKE_MEMORY_REMEDY
 
 /* Explains the last error of the connection.
  * text: all queries. at: where the one that failed begins in it.

@@ -6,6 +6,7 @@
 #include "tools/sql/decimal_watch.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
+#include "tools/sql/records_fields.h"
 #include "tools/sql/records_plan.h"
 #include "tools/sql/records_scan.h"
 #include "tools/sql/records_text.h"
@@ -19,8 +20,7 @@ static const char records_declaration[] =
     "producer_epoch integer hidden, sequence integer hidden, "
     "leader_epoch integer hidden, codec text hidden, "
     "batch_offset integer hidden, batch_bytes integer hidden, "
-    "decoded text hidden, "
-    "primary key (topic, partition, \"offset\")) without rowid";
+    "decoded text hidden, ";
 
 struct records_table {
     sqlite3_vtab table; /* first: SQLite's part */
@@ -39,6 +39,7 @@ struct records_cursor {
     const struct records_row *row; /* of that which is used; NULL: none is */
     int64_t remote_id;             /* as in struct partition_range */
     struct records_decoded decoded;
+    struct fields_reader fields;
     bool is_done;
     struct why why; /* of the last error */
 };
@@ -51,12 +52,22 @@ static struct records_cursor *records_of(sqlite3_vtab_cursor *cursor)
 static int records_declare(sqlite3 *db, struct permit *permit)
 {
     bool is_ours = permit == NULL || permit->is_ours;
+    sqlite3_str *text = sqlite3_str_new(db);
     int result;
 
+    sqlite3_str_appendall(text, records_declaration);
+    for (int i = 0; i < RECORDS_FIELDS_MAX; i++) {
+        sqlite3_str_appendf(text, "\"$%d\" hidden, ", i);
+    }
+    sqlite3_str_appendall(
+        text, "primary key (topic, partition, \"offset\")) without rowid");
     if (!is_ours) {
         permit->is_ours = true;
     }
-    result = sqlite3_declare_vtab(db, records_declaration);
+    result = sqlite3_str_errcode(text);
+    result =
+        result ? result : sqlite3_declare_vtab(db, sqlite3_str_value(text));
+    sqlite3_free(sqlite3_str_finish(text));
     if (!is_ours) {
         permit->is_ours = false;
     }
@@ -121,6 +132,7 @@ static int records_close(sqlite3_vtab_cursor *it)
 
     records_leave(cursor);
     records_decoded_fini(&cursor->decoded);
+    fields_reader_fini(&cursor->fields);
     mem_free(cursor->topic);
     mem_free(cursor);
     return SQLITE_OK;
@@ -193,9 +205,10 @@ static enum err records_advance(struct records_cursor *cursor)
 static int records_next(sqlite3_vtab_cursor *it)
 {
     struct records_cursor *cursor = records_of(it);
-    enum err err;
+    enum err err = ERR_NOT_FOUND;
 
-    for (;;) {
+    fields_reader_next(&cursor->fields);
+    while (!cursor->fields.is_repeating) {
         if (cursor->row == &cursor->scan.row) {
             err = records_scan_next(&cursor->scan, &cursor->why);
         } else if (cursor->row == &cursor->back.row) {
@@ -211,7 +224,7 @@ static int records_next(sqlite3_vtab_cursor *it)
             break;
         }
     }
-    cursor->is_done = err != ERR_NONE;
+    cursor->is_done = err != ERR_NONE && !fields_reader_repeat(&cursor->fields);
     return err == ERR_NONE || err == ERR_NOT_FOUND ? SQLITE_OK
                                                    : records_fail(cursor);
 }
@@ -254,6 +267,9 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
     enum err err;
 
     (void)count;
+    fields_reader_fini(&cursor->fields);
+    cursor->fields.fields = cursor->options->fields;
+    cursor->fields.json = cursor->options->json;
     records_leave(cursor);
     err = records_plan_read(number, text, values, &cursor->query, &cursor->why);
     if (err) {
@@ -286,9 +302,11 @@ static void records_number(sqlite3_context *context, int64_t number)
 
 /* SQLite copies the bytes: a sort or an aggregate keeps them for longer than a
  * batch is in memory. */
-static void records_bytes(sqlite3_context *context, struct str bytes)
+static void records_bytes(struct records_cursor *cursor,
+                          sqlite3_context *context, struct str bytes)
 {
-    if (str_is_null(bytes)) {
+    if (str_is_null(bytes) ||
+        fields_reader_give(&cursor->fields, context, bytes)) {
         return;
     }
     if (records_is_text(bytes)) {
@@ -299,7 +317,8 @@ static void records_bytes(sqlite3_context *context, struct str bytes)
     }
 }
 
-static void records_headers(sqlite3_context *context,
+static void records_headers(struct records_cursor *cursor,
+                            sqlite3_context *context,
                             const struct record *record)
 {
     char *text = NULL;
@@ -313,7 +332,8 @@ static void records_headers(sqlite3_context *context,
     must(out != NULL);
     records_write_headers(out, record);
     must(fclose(out) == 0);
-    sqlite3_result_text64(context, text, bytes, free, SQLITE_UTF8);
+    records_bytes(cursor, context, str_sub(text, bytes));
+    free(text);
 }
 
 /* A column that the header of the batch answers. */
@@ -371,7 +391,7 @@ static int records_of_consumers(struct records_cursor *cursor,
         decimal_watch_see(cursor->options->watch, value,
                           &cursor->decoded.schemas.decimals);
     }
-    records_bytes(context, value);
+    records_bytes(cursor, context, value);
     return SQLITE_OK;
 }
 
@@ -407,17 +427,17 @@ static int records_of_record(struct records_cursor *cursor,
         break;
     case RECORDS_KEY:
         records_note_read(cursor, "key");
-        records_bytes(context, record->key);
+        records_bytes(cursor, context, record->key);
         break;
     case RECORDS_VALUE:
         records_note_read(cursor, "value");
-        records_bytes(context, record->value);
+        records_bytes(cursor, context, record->value);
         break;
     case RECORDS_DECODED:
         records_note_read(cursor, "decoded");
         return records_of_consumers(cursor, context, record->value);
     default:
-        records_headers(context, record);
+        records_headers(cursor, context, record);
         break;
     }
     return SQLITE_OK;
@@ -428,7 +448,10 @@ static int records_column(sqlite3_vtab_cursor *it, sqlite3_context *context,
 {
     struct records_cursor *cursor = records_of(it);
 
+    column = fields_reader_choose(&cursor->fields, context, column);
     switch (column) {
+    case -1:
+        break;
     case RECORDS_TOPIC:
         sqlite3_result_text(context, cursor->topic, -1, SQLITE_TRANSIENT);
         break;

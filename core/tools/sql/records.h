@@ -11,9 +11,12 @@
 #define SQL_RECORDS_H
 
 #include "io/loop/file.h"
+#include "tools/sql/json_field.h"
 #include "tools/sql/partition_live.h"
 #include "tools/sql/permit.h"
 #include "tools/sql/viewer.h"
+
+struct records_fields;
 
 /* The key or value of a record. */
 struct records_place {
@@ -35,6 +38,9 @@ struct records_options {
     /* Borrowed, or NULL: gets the place of each key and value that is read. */
     struct records_place *read;
     struct decimal_watch *watch; /* the same for each value of `decoded` */
+    /* Both are borrowed, or both are NULL: the columns of fields are NULL. */
+    const struct records_fields *fields;
+    struct json_fields *json;
 };
 
 /* Gives the connection the table temp.records. Errors: ERR_INVALID, why has

@@ -1,6 +1,8 @@
 /* records_json.c - see records_json.h. */
 #include "tools/sql/records_json.h"
 
+#include "tools/sql/mistake.h"
+
 #include <sqlite3.h>
 
 /* Names the first record at these positions that is not JSON. False: there is
@@ -42,6 +44,16 @@ void records_json_explain(sqlite3 *db, const struct records_place *read,
     struct records_place place = *read; /* the searches change *read */
     char last[80];
 
+    if (place.column != NULL && strcmp(why->text, MISTAKE_MEMORY) == 0) {
+        (void)why_set(why, ERR_TOO_LARGE,
+                      "the query needs more memory than it may use, because "
+                      "grouping and sorting "
+                      "keep a row for each record; read fewer records, as with "
+                      "timestamp > ago('1h') "
+                      "or partition = 0, or make the rows small first, as in "
+                      "with r as materialized (select key, length(value) as n "
+                      "from records ...)" MISTAKE_MEMORY_REMEDY);
+    }
     if (sqlite3_strlike("%malformed JSON%", why->text, 0) != 0) {
         return;
     }

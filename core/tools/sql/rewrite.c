@@ -44,6 +44,12 @@ void rewrite_wrap(struct rewrite *r, const struct term *term,
     r->is_changed = true;
 }
 
+void rewrite_replace(struct rewrite *r, size_t at, const char *text)
+{
+    r->tokens[MIN(at, r->count)].instead = text;
+    r->is_changed = true;
+}
+
 void rewrite_fail(struct rewrite *r, size_t at, const char *message)
 {
     if (r->err == ERR_NONE) {
@@ -114,16 +120,21 @@ static struct str rewrite_join(const struct rewrite *r)
     char *at;
 
     for (size_t i = 0; i < r->count; i++) {
-        bytes +=
-            str_of(r->tokens[i].before).len + str_of(r->tokens[i].after).len;
+        const struct rewrite_token *it = &r->tokens[i];
+
+        bytes += str_of(it->alias).len + str_of(it->before).len +
+                 str_of(it->instead).len + str_of(it->after).len;
     }
     at = text = arena_alloc(r->arena, bytes + 1);
     for (size_t i = 0; i < r->count; i++) {
         struct str token = r->tokens[i].token.text;
 
         at = rewrite_append(at, str_sub(copied, (size_t)(token.ptr - copied)));
+        at = rewrite_append(at, str_of(r->tokens[i].alias));
         at = rewrite_append(at, str_of(r->tokens[i].before));
-        at = rewrite_append(at, token);
+        at = rewrite_append(at, r->tokens[i].instead == NULL
+                                    ? token
+                                    : str_of(r->tokens[i].instead));
         at = rewrite_append(at, str_of(r->tokens[i].after));
         copied = token.ptr + token.len;
     }
@@ -153,6 +164,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
     out->warning = r.warning == NULL ? "" : r.warning;
     out->watch = r.watch;
+    out->fields = r.fields;
     out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));
     for (size_t i = 0; i < count && column != NULL; i++) {
         out->is_time[i] =

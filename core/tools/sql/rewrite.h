@@ -8,7 +8,7 @@
  *
  *   committed_at < time_number('2020-01-01', 1, 1)
  *
- * It only inserts text. A query that compares times with numbers is unchanged.
+ * It also changes how fields of JSON are read: see rewrite_json.c.
  * A comparison that may be right as it is gets a warning, never an error.
  */
 #ifndef SQL_REWRITE_H
@@ -16,6 +16,7 @@
 
 #include "base/arena.h"
 #include "tools/sql/decimal_watch.h"
+#include "tools/sql/records_fields.h"
 #include "tools/sql/sql.h"
 
 struct sqlite3;
@@ -28,6 +29,7 @@ struct rewritten {
     bool *is_time;
     const char *warning; /* the first doubt about the query; empty: none */
     struct decimal_watch watch;
+    struct records_fields fields; /* the hidden columns that text names */
 };
 
 /* query: prepared, so its syntax and names are valid. out: in the arena.

@@ -169,6 +169,9 @@ void doubt_path(struct rewrite *r)
     const char *at =
         token.kind == TOKEN_STRING ? token_value(token, r->arena).ptr : "";
 
+    if (*at != '$') {
+        return; /* json_field() reads the index */
+    }
     /* Dots behind a double quote may be part of a name. */
     for (; *at != '\0' && *at != '"'; at++) {
         size_t digits = *at == '.' ? strspn(at + 1, "0123456789") : 0;

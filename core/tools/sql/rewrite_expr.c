@@ -134,6 +134,7 @@ static struct type expr_call(struct rewrite *r, struct token function)
     function.kind = TOKEN_WORD;
     type = type_of_call(r, function, arguments);
     type.field = field_of_call(r, function, arguments);
+    json_rewrite_call(r, function, arguments);
     return type;
 }
 
@@ -150,6 +151,7 @@ static struct term *expr_column(struct rewrite *r, size_t first)
     }
     term = expr_new(r, first, select_find(r, table, name));
     term->name = name;
+    term->record = select_find_record(r, table, name);
     return term;
 }
 
@@ -285,6 +287,7 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
 
     if (level == LEVEL_COLLATE) {
         left->last = r->at++;
+        left->record = 0;
         return left;
     }
     if (token_is(sign, "-> ->>")) {
@@ -299,9 +302,11 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
         struct term *right = expr_above(r, level);
 
         type = type_of_operator(r, left, sign, right);
-        type.field = token_is(sign, "-> ->>")
-                         ? field_below(r, left->type.field, right)
-                         : NULL;
+        type.field = NULL;
+        if (token_is(sign, "-> ->>")) {
+            type.field = field_below(r, left->type.field, right);
+            json_rewrite_arrow(r, left, right);
+        }
     } else {
         (void)expr_above(r, level);
     }

@@ -49,9 +49,13 @@ struct term {
     struct type type;
     size_t first; /* the tokens of an expression; last is inclusive */
     size_t last;
-    struct str name;    /* of a column, or of a reference to one; else null */
-    struct str table;   /* the name or alias of a column's table */
-    bool is_merged;     /* by USING, so `*` leaves this column out */
+    struct str name;  /* of a column, or of a reference to one; else null */
+    struct str table; /* the name or alias of a column's table */
+    bool is_merged;   /* by USING, so `*` leaves this column out */
+    bool is_hidden;   /* `*` and NATURAL leave this column out */
+    /* Of a column of `records` that may have JSON, and of a reference to it
+     * from the same SELECT; otherwise zero. */
+    enum records_column record;
     bool is_watched;    /* by warn_if_unlike() */
     bool is_query;      /* a query in parentheses */
     struct term *items; /* the columns of that query, or a row's expressions */
@@ -63,6 +67,8 @@ struct rewrite_token {
     size_t close;       /* of "(": the position of its ")" */
     const char *before; /* inserted text, or NULL */
     const char *after;
+    const char *instead; /* replaces the token, or NULL */
+    const char *alias;   /* AS and a name, for the result before the token */
 };
 
 struct rewrite {
@@ -79,6 +85,11 @@ struct rewrite {
     const char *warning; /* the first one, or NULL */
     const char *text;
     struct decimal_watch watch;
+    struct records_fields fields;
+    enum records_column last_record; /* of the latest field; zero: none */
+    /* The compound queries around this token whose ORDER BY repeats an
+     * expression of their results. Both must get the same changes. */
+    int matching_count;
 };
 
 /* ---- rewrite.c ---- */
@@ -94,6 +105,8 @@ size_t rewrite_skip(const struct rewrite *r, size_t at);
 /* Inserts text around the expression, outside of earlier insertions. */
 void rewrite_wrap(struct rewrite *r, const struct term *term,
                   const char *before, const char *after);
+/* Replaces the token at this position. */
+void rewrite_replace(struct rewrite *r, size_t at, const char *text);
 /* Fails the query at this token, unless it has failed before. */
 void rewrite_fail(struct rewrite *r, size_t at, const char *message);
 /* Warns about the query, unless it has a warning. message: borrowed. */
@@ -112,6 +125,9 @@ struct term *select_table(struct rewrite *r);
 /* The type of a column that is visible here. table: null if none is named. */
 struct type select_find(const struct rewrite *r, struct str table,
                         struct str name);
+/* The same for term.record. */
+enum records_column select_find_record(const struct rewrite *r,
+                                       struct str table, struct str name);
 /* Whether a result of the current SELECT has this name. */
 bool select_has_result(const struct rewrite *r, struct str name);
 
@@ -130,7 +146,7 @@ struct term *expr_read_all(struct rewrite *r, size_t end);
 void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
                    bool is_ordered);
 /* Warns if the next token is a JSON path with an index in the form of
- * `--where`: 'items.0.sku'. */
+ * `--where`: '$.items.0.sku'. */
 void doubt_path(struct rewrite *r);
 
 /* ---- rewrite_fields.c ---- */
@@ -146,6 +162,20 @@ const char *field_of_each(struct rewrite *r, const struct term *arguments);
 void field_order(struct rewrite *r, const struct term *term);
 void field_compare(struct rewrite *r, const struct term *term,
                    const struct term *other, bool is_ordered);
+
+/* ---- rewrite_json.c ---- */
+
+/* These change `json -> step` or `json ->> step`, and a call of any function.
+ */
+void json_rewrite_arrow(struct rewrite *r, const struct term *json,
+                        const struct term *step);
+void json_rewrite_call(struct rewrite *r, struct token function,
+                       const struct term *arguments);
+/* Makes a SELECT of `records` alone add up weights instead of counting rows, if
+ * that gives the same result. Call it after the SELECT was read.
+ * first, end: its tokens after SELECT. where: `group` if it has no WHERE. */
+void json_rewrite_count(struct rewrite *r, size_t first, size_t where,
+                        size_t group, size_t end);
 
 /* ---- rewrite_times.c ---- */
 

@@ -65,13 +65,17 @@ struct type select_find(const struct rewrite *r, struct str table,
             return found->type;
         }
     }
-    /* The scopes lack hidden columns. */
-    if (select_is_named(name, STR_LIT("decoded"))) {
-        return (struct type){.field = ""};
-    }
     /* The alias of a join in parentheses is not recorded. */
     return str_is_null(table) ? (struct type){0}
                               : select_find(r, STR_NULL, name);
+}
+
+enum records_column select_find_record(const struct rewrite *r,
+                                       struct str table, struct str name)
+{
+    const struct term *found = select_column(r->scope->columns, table, name);
+
+    return found == NULL ? 0 : found->record;
 }
 
 bool select_has_result(const struct rewrite *r, struct str name)
@@ -138,6 +142,22 @@ static struct term *select_stored(struct rewrite *r, struct str schema,
     return columns;
 }
 
+/* Marks the columns of `records` that may have JSON, and adds the hidden one.
+ */
+static struct term *select_records(struct rewrite *r, struct term *columns)
+{
+    struct term **last = &columns;
+
+    for (int i = 0; *last != NULL; last = &(*last)->next, i++) {
+        (*last)->record = i >= RECORDS_KEY ? i : 0;
+    }
+    (void)select_add(r, last, STR_LIT("decoded"), (struct type){.field = ""});
+    (*last)->record = RECORDS_DECODED;
+    (*last)->is_hidden = true;
+    r->watch.tables_count++;
+    return columns;
+}
+
 /* A copy of the table's columns. scope: that of its WITH clause. */
 static struct term *select_common(struct rewrite *r, struct scope *scope,
                                   struct common_table *table)
@@ -185,8 +205,9 @@ struct term *select_table(struct rewrite *r)
             }
         }
     }
-    r->watch.tables_count += select_is_named(name, STR_LIT("records"));
-    return select_stored(r, schema, name);
+    return select_is_named(name, STR_LIT("records"))
+               ? select_records(r, select_stored(r, schema, name))
+               : select_stored(r, schema, name);
 }
 
 /* Reads the alias of a table or of a result, if one follows before `end`. */
@@ -237,6 +258,10 @@ static struct term *select_source(struct rewrite *r, size_t end,
         columns = rewrite_is(r, r->at, "select with values")
                       ? select_read(r, after - 1)
                       : select_joins(r, after - 1, later);
+        /* SQLite makes a subquery of such a join, without hidden columns. */
+        for (struct term *at = columns; at != NULL; at = at->next) {
+            at->record = 0;
+        }
         r->at = after;
     } else {
         columns = select_table(r);
@@ -266,6 +291,7 @@ static void select_merge(struct rewrite *r, size_t at, struct term *left,
     left = right == NULL ? NULL : select_column(left, STR_NULL, right->name);
     if (left != NULL) {
         right->is_merged = true;
+        left->record = 0; /* the name may now mean either column */
         type_require_alike(r, at, left->type, right->type);
     }
 }
@@ -288,7 +314,7 @@ static struct term *select_joins(struct rewrite *r, size_t end,
         size_t how = select_seek(r, r->at, next, "on using");
 
         for (struct term *at = added; at != NULL && is_natural; at = at->next) {
-            select_merge(r, first, columns, at);
+            select_merge(r, first, columns, at->is_hidden ? NULL : at);
         }
         if (how < next && rewrite_is(r, how, "on")) {
             select_defer(r, later, how + 1, next);
@@ -331,12 +357,26 @@ static struct term **select_star(struct rewrite *r, struct term **last,
                                  struct str table)
 {
     for (const struct term *at = r->scope->columns; at != NULL; at = at->next) {
-        if (str_is_null(table) ? !at->is_merged
-                               : select_is_named(at->table, table)) {
+        if (!at->is_hidden &&
+            (str_is_null(table) ? !at->is_merged
+                                : select_is_named(at->table, table))) {
             last = select_add(r, last, at->name, at->type);
         }
     }
     return last;
+}
+
+/* Keeps the name of a subquery's column if its expression changes. */
+static void select_keep_name(struct rewrite *r, size_t end, struct str name)
+{
+    char *alias = sqlite3_mprintf(" as \"%w\" ", name.ptr);
+
+    if (alias == NULL) {
+        rewrite_fail(r, r->at, "out of memory" MISTAKE_MEMORY_REMEDY);
+        return;
+    }
+    r->tokens[end].alias = arena_str(r->arena, str_of(alias)).ptr;
+    sqlite3_free(alias);
 }
 
 /* Appends the result that ends before the token `end`. */
@@ -358,6 +398,9 @@ static struct term **select_result(struct rewrite *r, struct term **last,
         name = arena_str(
             r->arena,
             str_sub(first.ptr, (size_t)(final.ptr + final.len - first.ptr)));
+        if (r->depth > 1 && term->first != term->last) {
+            select_keep_name(r, end, name);
+        }
     }
     return select_add(r, last, name, term->type);
 }
@@ -393,10 +436,12 @@ static struct term *select_core(struct rewrite *r, size_t end)
     size_t rest =
         select_seek(r, results, end, "where group having window order limit");
     size_t from = select_seek(r, results, rest, "from");
+    size_t group = select_seek(r, rest, end, "group");
 
     r->at = from + 1;
     scope.columns = select_joins(r, rest, &later);
     r->scope = &scope;
+    r->last_record = 0;
     select_read_each(r, later);
     r->at = results;
     scope.results = select_results(r, from);
@@ -404,6 +449,10 @@ static struct term *select_core(struct rewrite *r, size_t end)
     for (; later != NULL; later = later->next) {
         r->at = later->first;
         (void)expr_read_all(r, later->end);
+    }
+    if (group < end && select_seek(r, from, rest, ", join") == rest &&
+        select_find_record(r, STR_NULL, STR_LIT("value")) != 0) {
+        json_rewrite_count(r, results, rest, group, end);
     }
     r->scope = scope.outer;
     return scope.results;
@@ -479,6 +528,15 @@ static void select_order(struct rewrite *r, const struct term *columns,
     }
 }
 
+/* Whether the query is compound, and its ORDER BY has a call or a field. */
+static bool select_is_matching(const struct rewrite *r, size_t end)
+{
+    size_t compound = select_seek(r, r->at, end, select_compounds);
+    size_t order = select_seek(r, compound, end, "order");
+
+    return select_seek(r, order, end, "( -> ->>") < end;
+}
+
 /* table: the common table that this query defines, or NULL. It gets the columns
  * after the first SELECT, because the later ones may be recursive. */
 static struct term *select_query(struct rewrite *r, size_t end,
@@ -488,10 +546,12 @@ static struct term *select_query(struct rewrite *r, size_t end,
     struct term *columns = NULL;
     size_t first = r->at;
     size_t compound = end;
+    bool is_matching = select_is_matching(r, end);
 
     if (!rewrite_enter(r)) {
         return NULL;
     }
+    r->matching_count += is_matching;
     r->scope = &scope;
     if (rewrite_take(r, "with")) {
         select_with(r, &scope, end);
@@ -517,6 +577,7 @@ static struct term *select_query(struct rewrite *r, size_t end,
         r->at = next + 1 + rewrite_is(r, next + 1, "all");
     }
     select_order(r, columns, first, end);
+    r->matching_count -= is_matching;
     r->scope = scope.outer;
     r->depth--;
     return columns;

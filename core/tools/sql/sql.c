@@ -49,6 +49,8 @@ struct sql {
     struct permit permit;
     struct records_place read;
     struct decimal_watch watch;
+    struct records_fields fields;
+    struct json_fields json;
     int64_t now_ms;     /* when the query began */
     struct why warning; /* the first one of the query; empty: none */
 };
@@ -162,6 +164,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
                                       .permit = &sql->permit,
                                       .viewer = sql->options.viewer,
                                       .read = &sql->read,
+                                      .fields = &sql->fields,
+                                      .json = &sql->json,
                                       .watch = &sql->watch};
     enum err err;
 
@@ -173,6 +177,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
     }
     time_functions_register(sql->db, &sql->warning);
     rewrite_register(sql->db, &sql->warning);
+    sql->json.warning = &sql->warning;
+    json_field_register(sql->db, &sql->json);
     patterns_register(sql->db, &sql->warning);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
@@ -278,6 +284,7 @@ enum err sql_open(const struct sql_options *options, struct sql **out,
 void sql_close(struct sql *sql)
 {
     if (sql != NULL) {
+        json_field_fini(&sql->json);
         sqlite3_close(sql->db);
         partition_live_close(sql->partitions);
         group_live_close(sql->groups);
@@ -365,6 +372,7 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
                         mistake);
     (void)why_set(&sql->warning, ERR_INVALID, "%s", query->rewritten.warning);
     sql->watch = query->rewritten.watch;
+    sql->fields = query->rewritten.fields;
     if (err || str_is_null(query->rewritten.text)) {
         return err;
     }
@@ -372,8 +380,8 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     if (sqlite3_prepare_v2(sql->db, query->rewritten.text.ptr, -1,
                            &query->statement, NULL) != SQLITE_OK) {
         return why_set(&mistake->why, ERR_INVALID,
-                       "could not run the query after converting its dates and "
-                       "row lists: %s",
+                       "could not run the query after converting its dates, "
+                       "fields and row lists: %s",
                        sqlite3_errmsg(sql->db));
     }
     return ERR_NONE;
@@ -432,6 +440,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
     }
     sqlite3_finalize(query.statement);
     sql->watch = (struct decimal_watch){0};
+    sql->fields.count = 0;
     arena_reset(&query.arena);
     *at = end == NULL ? text.len : (size_t)(end - text.ptr);
     return err;

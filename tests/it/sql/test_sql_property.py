@@ -125,7 +125,8 @@ class Copy:
         for table, column, declared in run(folder, [
                 "select t.name, c.name, lower(c.type) from pragma_table_list t,"
                 " pragma_table_xinfo(t.name, t.schema) c"
-                " where t.name not like 'sqlite%' and (t.schema = 'temp' or"
+                " where c.name not glob '$*'"  # see test_sql_fields.py
+                " and t.name not like 'sqlite%' and (t.schema = 'temp' or"
                 " t.name not in (select name from temp.sqlite_schema))"
                 " order by t.name, c.cid"])[0]:
             self.declared.setdefault(table, {})[column] = declared

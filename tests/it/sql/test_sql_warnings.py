@@ -90,7 +90,7 @@ def run(folder, *args):
     (f"{RECORDS} value ->> 's' > 999", 3, "cast("),
     (f"{RECORDS} value -> 'n' = 200", 0, "cast("),
     (f"{RECORDS} value -> 'to' = 'ada'", 0, "write ->>"),
-    (f"{RECORDS} value ->> 'items.0.sku' = 's1'", 0, "brackets"),
+    (f"{RECORDS} value ->> 'items.0.sku' = 's1'", 3, None),
     (f"{RECORDS} value -> '$.items.0' is not null", 0, "brackets"),
     (f"{RECORDS} value ->> '$.items[0].sku' = 's1'", 3, None),
     (f"{RECORDS} value ->> '$.a.2fa' is null", 3, None),

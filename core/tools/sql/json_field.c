@@ -1,0 +1,437 @@
+/* json_field.c - see json_field.h. It reads strict JSON itself, and passes all
+ * other input to SQLite, which may accept it: JSON5, blobs, deep nesting. */
+#include "tools/sql/json_field.h"
+
+#include "base/jsonscan.h"
+#include "base/must.h"
+
+#include <stdlib.h>
+
+enum {
+    FIELD_ESCAPED_BYTES_MAX = 1024,
+    FIELD_SHORT_BYTES = 128,
+    FIELD_DIGITS_MAX = 18, /* always fit into an int64_t */
+};
+
+static const char field_digits[] = "0123456789";
+
+/* ---- paths ---- */
+
+/* The bytes of the index at the start of the text: [7] or [#-7]; 0: none. */
+static size_t path_index_bytes(const char *at)
+{
+    size_t start = strncmp(at, "[#-", 3) == 0 ? 3 : 1;
+    size_t digits = *at == '[' ? strspn(at + start, field_digits) : 0;
+
+    return digits > 0 && digits < 10 && at[start + digits] == ']'
+               ? start + digits + 1
+               : 0;
+}
+
+/* The same for a name, with or without double quotes. */
+static size_t path_name_bytes(const char *at)
+{
+    size_t bytes = strcspn(at + (*at == '"'), *at == '"' ? "\"" : ".[\"");
+
+    if (*at != '"') {
+        return bytes;
+    }
+    return bytes > 0 && at[bytes + 1] == '"' ? bytes + 2 : 0;
+}
+
+/* Whether the text is a list of steps, such as .a[0]."b.c" */
+static bool path_are_steps(const char *at)
+{
+    while (*at != '\0') {
+        size_t bytes =
+            *at == '.' ? path_name_bytes(++at) : path_index_bytes(at);
+
+        if (bytes == 0) {
+            return false;
+        }
+        at += bytes;
+    }
+    return true;
+}
+
+/* Whether a short path is such a list without the first dot. */
+static bool path_is_nested(const char *path)
+{
+    return *path != '\0' && *path != '.' &&
+           path_are_steps(path + path_name_bytes(path));
+}
+
+bool json_field_is_path(const char *path)
+{
+    if (*path == '\0' || strchr(path, '\\') != NULL) {
+        return false;
+    }
+    if (*path == '$') {
+        return path_are_steps(path + 1);
+    }
+    return path_is_nested(path) || strchr(path, '"') == NULL;
+}
+
+/* ---- strict JSON ---- */
+
+struct field_search {
+    struct jsonscan scan;
+    bool is_short;   /* the path has no `$` */
+    bool is_checked; /* the text is known to be JSON */
+    bool saw_dot;    /* a short path would have matched a name with a dot */
+};
+
+/* Returns the rest of the path behind this member's name, or NULL. */
+static const char *field_behind_name(struct field_search *search,
+                                     const char *path, struct str name)
+{
+    const char *start = path + (*path == '"');
+    size_t bytes = 0;
+
+    while (bytes < name.len && start[bytes] != '\0' &&
+           start[bytes] == name.ptr[bytes]) {
+        bytes++;
+    }
+    if (bytes < name.len || bytes == 0) {
+        return NULL;
+    }
+    if (*path == '"') {
+        return path_name_bytes(path) == bytes + 2 ? path + bytes + 2 : NULL;
+    }
+    if (path[bytes] != '\0' && path[bytes] != '.' && path[bytes] != '[') {
+        return NULL;
+    }
+    if (!search->is_short && path_name_bytes(path) != bytes) {
+        search->saw_dot = true;
+        return NULL;
+    }
+    return path + bytes;
+}
+
+static const char *field_behind_escaped(struct field_search *search,
+                                        const char *path, struct str name)
+{
+    char plain[FIELD_ESCAPED_BYTES_MAX];
+
+    if (name.len > sizeof(plain)) {
+        search->scan.failed = true;
+        return NULL;
+    }
+    return field_behind_name(search, path,
+                             str_sub(plain, jsonscan_unescape(name, plain)));
+}
+
+/* The same for the element of an array. */
+static const char *field_behind_index(struct field_search *search,
+                                      const char *path, size_t index)
+{
+    const char *digits = path + (*path == '[');
+    const char *end = digits + strspn(digits, field_digits);
+
+    search->scan.failed |= *path == '[' && *digits == '#'; /* for SQLite */
+    if (end == digits || strtoull(digits, NULL, 10) != index) {
+        return NULL;
+    }
+    if (*path == '[') {
+        return *end == ']' ? end + 1 : NULL;
+    }
+    return search->is_short && strchr(".[", *end) != NULL ? end : NULL;
+}
+
+/* Reads the next value, and returns its part at the path; null if it has none.
+ * path: the remaining steps; the first name has no dot before it. */
+// NOLINTNEXTLINE(misc-no-recursion): JSONSCAN_DEPTH_MAX bounds it
+static struct str field_find(struct field_search *search, const char *path)
+{
+    struct jsonscan *scan = &search->scan;
+    const char *tried = path; /* of equal names, the first one counts */
+    const char *best = path;
+    struct str found = STR_NULL;
+    struct jsonscan_level level;
+    struct jsonscan_value it;
+
+    if (*path == '\0' || !jsonscan_enter(scan, &level)) {
+        size_t quote;
+
+        if (!jsonscan_read(scan, &it) || *path != '\0') {
+            return STR_NULL;
+        }
+        quote = it.kind == JSONSCAN_TEXT;
+        return str_sub(it.text.ptr - quote, it.text.len + 2 * quote);
+    }
+    while (jsonscan_member(scan, &level, &it)) {
+        const char *rest =
+            !level.is_object ? field_behind_index(search, path, level.count - 1)
+            : it.is_escaped  ? field_behind_escaped(search, path, it.text)
+                             : field_behind_name(search, path, it.text);
+        struct str part;
+
+        if (rest == NULL || rest <= best || rest == tried) {
+            (void)jsonscan_read(scan, &it);
+            continue;
+        }
+        tried = rest;
+        part = field_find(search, rest + (rest[0] == '.' && rest[1] != '\0'));
+        found = str_is_null(part) ? found : part;
+        best = str_is_null(part) ? best : rest;
+        if (search->is_checked && scan->depth == 1 && *best == '\0') {
+            break;
+        }
+    }
+    return found;
+}
+
+/* Like json_field_find(), but leaves its outcome in the search. */
+static struct str field_search(struct field_search *search, struct str json,
+                               const char *path)
+{
+    struct str found;
+
+    search->scan =
+        (struct jsonscan){.at = json.ptr, .end = json.ptr + json.len};
+    search->is_short = path != NULL && *path != '$';
+    found =
+        field_find(search, path == NULL       ? ""
+                           : search->is_short ? path
+                                              : path + 1 + (path[1] == '.'));
+    search->scan.failed |= !search->is_checked && !jsonscan_ends(&search->scan);
+    search->is_checked |= !search->scan.failed;
+    return path == NULL ? STR_LIT("0") : found;
+}
+
+bool json_field_find(struct str json, const char *path, bool *is_checked,
+                     struct str *out)
+{
+    struct field_search search = {.is_checked = *is_checked};
+
+    *out = field_search(&search, json, path);
+    *is_checked = search.is_checked;
+    return !search.scan.failed && !(str_is_null(*out) && search.saw_dot);
+}
+
+/* SQLite allocates twice for a text without a NUL, if a function reads it. */
+static void field_result(sqlite3_context *context, struct str text)
+{
+    char copy[FIELD_SHORT_BYTES];
+
+    if (str_copy(text, copy, sizeof(copy))) {
+        sqlite3_result_text(context, copy, -1, SQLITE_TRANSIENT);
+    } else {
+        sqlite3_result_text64(context, text.ptr, text.len, SQLITE_TRANSIENT,
+                              SQLITE_UTF8);
+    }
+}
+
+/* Sets the result. False: the text is for SQLite to read. */
+static bool field_scan(struct json_fields *fields, sqlite3_context *context,
+                       struct str json, const char *path, bool *is_checked)
+{
+    struct field_search search = {.is_checked = *is_checked};
+    struct str found = field_search(&search, json, path);
+
+    if (search.scan.failed) {
+        return false;
+    }
+    *is_checked = true;
+    if (!str_is_null(found)) {
+        field_result(context, found);
+    } else if (search.saw_dot && fields->warning->text[0] == '\0') {
+        const char *steps = path + 1 + (path[1] == '.');
+
+        if (!str_is_null(field_search(&search, json, steps))) {
+            (void)why_set(fields->warning, ERR_INVALID,
+                          "'%.80s' misses a field whose name contains a dot; "
+                          "write ->> '%.80s', or put that name in double "
+                          "quotes",
+                          path, steps);
+        }
+    }
+    return true;
+}
+
+/* ---- all other input ---- */
+
+/* The field of ?1 at the path ?2, or else at ?3; with ?4, only its syntax. */
+static const char field_finder[] =
+    "select case when ?4 then iif(json_valid(?1), '0', '?') "
+    "else coalesce(?1 -> ?2, ?1 -> ?3) end";
+
+/* Prepares the statement at its first use. False: it has set an error. */
+static bool field_prepare(sqlite3_context *context, const char *text,
+                          sqlite3_stmt **query)
+{
+    if (*query == NULL &&
+        sqlite3_prepare_v2(sqlite3_context_db_handle(context), text, -1, query,
+                           NULL) != SQLITE_OK) {
+        sqlite3_result_error_code(
+            context, sqlite3_errcode(sqlite3_context_db_handle(context)));
+    }
+    return *query != NULL;
+}
+
+/* Binds a text of sqlite3_mprintf(). */
+static int field_bind_printed(sqlite3_stmt *query, int place, char *text)
+{
+    return text == NULL
+               ? SQLITE_NOMEM
+               : sqlite3_bind_text(query, place, text, -1, sqlite3_free);
+}
+
+/* Binds a short path in both meanings: as one name, and as a list of steps. */
+static int field_bind_path(sqlite3_stmt *query, const char *path)
+{
+    int rc = SQLITE_OK;
+
+    if (path == NULL) {
+        return sqlite3_bind_int(query, 4, 1);
+    }
+    if (*path == '$') {
+        return sqlite3_bind_text(query, 2, path, -1, SQLITE_STATIC);
+    }
+    if (strchr(path, '"') == NULL) {
+        rc = field_bind_printed(query, 2, sqlite3_mprintf("$.\"%s\"", path));
+    }
+    if (rc == SQLITE_OK && path_is_nested(path)) {
+        bool is_index = path[strspn(path, field_digits)] == '\0';
+
+        rc = field_bind_printed(query, 3,
+                                sqlite3_mprintf(is_index       ? "$[%s]"
+                                                : *path == '[' ? "$%s"
+                                                               : "$.%s",
+                                                path));
+    }
+    return rc;
+}
+
+/* Runs the statement, and sets the result. rc: of binding its parameters. */
+static void field_ask(const struct json_fields *fields, sqlite3_stmt *query,
+                      sqlite3_context *context, int rc)
+{
+    sqlite3 *db = sqlite3_db_handle(query);
+
+    rc = rc == SQLITE_OK ? sqlite3_step(query) : rc;
+    if (rc == SQLITE_ROW) {
+        sqlite3_result_value(context, sqlite3_column_value(query, 0));
+    } else if (rc != SQLITE_ERROR) {
+        sqlite3_result_error_code(context, rc);
+    } else if (query == fields->finder &&
+               strcmp(sqlite3_errmsg(db), "malformed JSON") == 0) {
+        sqlite3_result_text(context, "?", -1, SQLITE_STATIC);
+    } else {
+        sqlite3_result_error(context, sqlite3_errmsg(db), -1);
+    }
+    sqlite3_reset(query);
+    sqlite3_clear_bindings(query);
+}
+
+void json_field_give(struct json_fields *fields, sqlite3_context *context,
+                     struct str json, bool is_text, const char *path,
+                     bool *is_checked)
+{
+    int rc;
+
+    if ((is_text && field_scan(fields, context, json, path, is_checked)) ||
+        !field_prepare(context, field_finder, &fields->finder)) {
+        return;
+    }
+    rc = is_text ? sqlite3_bind_text64(fields->finder, 1, json.ptr, json.len,
+                                       SQLITE_STATIC, SQLITE_UTF8)
+                 : sqlite3_bind_blob64(fields->finder, 1, json.ptr, json.len,
+                                       SQLITE_STATIC);
+    field_ask(fields, fields->finder, context,
+              rc ? rc : field_bind_path(fields->finder, path));
+}
+
+/* ---- the functions ---- */
+
+/* Null for a value of another type, and without memory. */
+static struct str field_text(sqlite3_value *value)
+{
+    const unsigned char *text = sqlite3_value_type(value) == SQLITE_TEXT
+                                    ? sqlite3_value_text(value)
+                                    : NULL;
+
+    return text == NULL ? STR_NULL
+                        : str_sub(text, (size_t)sqlite3_value_bytes(value));
+}
+
+static void field_call(sqlite3_context *context, int count,
+                       sqlite3_value **values)
+{
+    struct json_fields *fields = sqlite3_user_data(context);
+    struct str json = field_text(values[0]);
+    const char *path = field_text(values[1]).ptr;
+    bool is_path = path != NULL && json_field_is_path(path);
+    bool is_checked = false;
+
+    (void)count;
+    if (is_path && !str_is_null(json)) {
+        json_field_give(fields, context, json, true, path, &is_checked);
+    } else if (field_prepare(context, field_finder, &fields->finder)) {
+        sqlite3_stmt *query = fields->finder;
+        int rc = sqlite3_bind_value(query, 1, values[0]);
+
+        field_ask(fields, query, context,
+                  rc        ? rc
+                  : is_path ? field_bind_path(query, path)
+                            : sqlite3_bind_value(query, 2, values[1]));
+    }
+}
+
+/* Sets the result for a simple field. False: SQLite must convert it. */
+static bool field_convert(sqlite3_context *context, sqlite3_value *field)
+{
+    struct str text = field_text(field);
+    struct jsonscan scan = {.at = text.ptr};
+    struct jsonscan_value it;
+
+    if (str_is_null(text)) {
+        return sqlite3_value_type(field) == SQLITE_NULL;
+    }
+    scan.end = text.ptr + text.len;
+    if (!jsonscan_read(&scan, &it) || !jsonscan_ends(&scan)) {
+        return false;
+    }
+    if (it.kind == JSONSCAN_TEXT && !it.is_escaped) {
+        sqlite3_result_text64(context, it.text.ptr, it.text.len,
+                              SQLITE_TRANSIENT, SQLITE_UTF8);
+    } else if (it.kind == JSONSCAN_NUMBER && !it.is_integer) {
+        sqlite3_result_double(context, sqlite3_value_double(field));
+    } else if (it.kind == JSONSCAN_NUMBER && text.len <= FIELD_DIGITS_MAX) {
+        sqlite3_result_int64(context, sqlite3_value_int64(field));
+    } else if (it.kind == JSONSCAN_TRUE || it.kind == JSONSCAN_FALSE) {
+        sqlite3_result_int(context, it.kind == JSONSCAN_TRUE);
+    } else {
+        return it.kind == JSONSCAN_NULL;
+    }
+    return true;
+}
+
+static void field_call_value(sqlite3_context *context, int count,
+                             sqlite3_value **values)
+{
+    struct json_fields *fields = sqlite3_user_data(context);
+
+    (void)count;
+    if (!field_convert(context, values[0]) &&
+        field_prepare(context, "select ?1 ->> '$'", &fields->converter)) {
+        field_ask(fields, fields->converter, context,
+                  sqlite3_bind_value(fields->converter, 1, values[0]));
+    }
+}
+
+void json_field_register(sqlite3 *db, struct json_fields *fields)
+{
+    int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS | SQLITE_DETERMINISTIC;
+
+    must(sqlite3_create_function(db, "json_field", 2, flags, fields, field_call,
+                                 NULL, NULL) == SQLITE_OK);
+    must(sqlite3_create_function(db, "json_field_value", 1, flags, fields,
+                                 field_call_value, NULL, NULL) == SQLITE_OK);
+}
+
+void json_field_fini(struct json_fields *fields)
+{
+    sqlite3_finalize(fields->finder);
+    sqlite3_finalize(fields->converter);
+}
