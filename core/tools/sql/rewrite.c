@@ -16,6 +16,15 @@ bool rewrite_is(const struct rewrite *r, size_t at, const char *words)
     return token_is(rewrite_token(r, at), words);
 }
 
+const char *rewrite_string(const struct rewrite *r, const struct term *term)
+{
+    struct token token = rewrite_token(r, term->first);
+
+    return term->first == term->last && token.kind == TOKEN_STRING
+               ? token_value(token, r->arena).ptr
+               : NULL;
+}
+
 bool rewrite_take(struct rewrite *r, const char *words)
 {
     bool is_taken = rewrite_is(r, r->at, words);
@@ -101,6 +110,7 @@ static void rewrite_split(struct rewrite *r)
             r->tokens[open].close = r->count;
             open = outer;
         }
+        r->has_collation |= token_is(it->token, "collate");
         r->count +=
             it->token.kind != TOKEN_UNCLOSED && !token_is(it->token, ";");
     }

@@ -39,8 +39,8 @@ MUST_USE enum err rewrite_query(struct sqlite3_stmt *query, struct arena *arena,
                                 struct rewritten *out,
                                 struct sql_mistake *mistake);
 
-/* Defines warn_if_unlike(), which rewritten queries call. warning: borrowed;
- * gets a text if it is empty. */
+/* Defines warn_if_unlike() and the collation warn_if_numbers for rewritten
+ * queries. warning: borrowed; gets a text if it is empty. */
 void rewrite_register(struct sqlite3 *db, struct why *warning);
 
 #endif

@@ -107,11 +107,18 @@ static struct type expr_case(struct rewrite *r)
 static struct type expr_cast(struct rewrite *r)
 {
     size_t after = rewrite_skip(r, r->at++);
-    struct type type = expr_read(r)->type;
+    const struct term *term = expr_read(r);
+    struct token to = rewrite_token(r, r->at + 1);
 
-    type = type_of_cast(type, rewrite_token(r, r->at + 1));
+    doubt_cast(r, term, to);
     r->at = after;
-    return type;
+    return type_of_cast(term->type, to);
+}
+
+static bool expr_is_headers(const struct term *term)
+{
+    return term != NULL &&
+           token_is((struct token){TOKEN_WORD, term->name}, "headers");
 }
 
 /* Reads from after the name of a function. */
@@ -134,7 +141,10 @@ static struct type expr_call(struct rewrite *r, struct token function)
     function.kind = TOKEN_WORD;
     type = type_of_call(r, function, arguments);
     type.field = field_of_call(r, function, arguments);
+    type.hides_numbers |=
+        token_is(function, "json_extract") && expr_is_headers(arguments);
     json_rewrite_call(r, function, arguments);
+    doubt_call(r, function, arguments);
     return type;
 }
 
@@ -197,7 +207,9 @@ static struct term *expr_primary(struct rewrite *r)
         token.kind != TOKEN_STRING) {
         return expr_of(r, first, TYPE_UNKNOWN);
     }
-    if (!rewrite_is(r, r->at, "(")) {
+    /* These keywords may stand before an expression, and are not functions. */
+    if (!rewrite_is(r, r->at, "(") ||
+        token_is(token, "offset rows range groups")) {
         return expr_column(r, first);
     }
     return token_is(token, "cast")
@@ -301,10 +313,14 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
     } else if (level >= LEVEL_SUM) {
         struct term *right = expr_above(r, level);
 
+        if (token_is(sign, "+ - * /")) {
+            doubt_arithmetic(r, left, right);
+        }
         type = type_of_operator(r, left, sign, right);
         type.field = NULL;
         if (token_is(sign, "-> ->>")) {
             type.field = field_below(r, left->type.field, right);
+            type.hides_numbers = token_is(sign, "->") || expr_is_headers(left);
             json_rewrite_arrow(r, left, right);
         }
     } else {
@@ -361,6 +377,7 @@ struct term *expr_read_all(struct rewrite *r, size_t end)
             if (is_order && ((*last)->first != (*last)->last ||
                              !select_has_result(r, (*last)->name))) {
                 field_order(r, *last);
+                doubt_order(r, *last, (*last)->type);
             }
             last = &(*last)->next;
         }

@@ -9,16 +9,6 @@
 
 #include <ctype.h>
 
-/* The value of a string constant; NULL for any other expression. */
-static const char *json_constant(struct rewrite *r, const struct term *term)
-{
-    struct token token = rewrite_token(r, term->first);
-
-    return term->first == term->last && token.kind == TOKEN_STRING
-               ? token_value(token, r->arena).ptr
-               : NULL;
-}
-
 /* Returns the name of the hidden column for the field; NULL: none is left. */
 static const char *json_assign(struct rewrite *r, struct records_field field)
 {
@@ -76,7 +66,7 @@ void json_rewrite_arrow(struct rewrite *r, const struct term *json,
     bool is_number = step->first == step->last && token.kind == TOKEN_NUMBER;
     const char *path =
         is_number ? arena_printf(r->arena, "$[%.*s]", STR_ARG(token.text)).ptr
-                  : json_constant(r, step);
+                  : rewrite_string(r, step);
 
     if (path != NULL && json_field_is_path(path) &&
         json_use_column(r, json, path)) {
@@ -100,7 +90,7 @@ void json_rewrite_call(struct rewrite *r, struct token function,
 {
     const struct term *step = arguments == NULL ? NULL : arguments->next;
     const char *path =
-        step == NULL || step->next != NULL ? NULL : json_constant(r, step);
+        step == NULL || step->next != NULL ? NULL : rewrite_string(r, step);
 
     if (arguments != NULL && step == NULL && token_is(function, "json_valid")) {
         (void)json_use_column(r, arguments, NULL);

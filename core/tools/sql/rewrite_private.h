@@ -40,6 +40,10 @@ struct type {
     bool is_quoted;     /* a string constant that is not empty */
     bool is_computed;   /* has no affinity, so SQLite converts no text for it */
     bool converts_text; /* to a number in a comparison, by its affinity */
+    bool is_text;       /* a column that is declared as text */
+    bool is_config;     /* the value of a config: a text, and often a number */
+    bool hides_numbers; /* in text: a config, a header, the result of -> */
+    const char *words;  /* the usual values, with blanks between; or NULL */
     const char *field;  /* its path in records.decoded, or NULL */
     double value;       /* of a constant number, also in quotes; 0: unknown */
 };
@@ -80,7 +84,8 @@ struct rewrite {
     int depth;
     struct scope *scope; /* the names that are visible at this token */
     bool is_changed;
-    enum err err; /* the first error */
+    bool has_collation; /* the query chooses how texts compare */
+    enum err err;       /* the first error */
     struct sql_mistake *mistake;
     const char *warning; /* the first one, or NULL */
     const char *text;
@@ -98,6 +103,8 @@ struct rewrite {
 struct token rewrite_token(const struct rewrite *r, size_t at);
 /* Whether the token at this position is one of the words: see token_is(). */
 bool rewrite_is(const struct rewrite *r, size_t at, const char *words);
+/* The value of a string constant; NULL for any other expression. */
+const char *rewrite_string(const struct rewrite *r, const struct term *term);
 /* Moves past the next token if it is one of the words. */
 bool rewrite_take(struct rewrite *r, const char *words);
 /* The position after this token, or after the parentheses that it opens. */
@@ -145,9 +152,27 @@ struct term *expr_read_all(struct rewrite *r, size_t end);
  * The result of the comparison stays the same. */
 void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
                    bool is_ordered);
+/* The same for a value that the query sorts, or passes to min() or max().
+ * type: that of the result, if the term is its name or position. */
+void doubt_order(struct rewrite *r, const struct term *term, struct type type);
+/* The same for the operands of + - * /, before type_of_operator(). */
+void doubt_arithmetic(struct rewrite *r, const struct term *a,
+                      const struct term *b);
+/* The same for the arguments of any function, and for CAST. */
+void doubt_call(struct rewrite *r, struct token function,
+                const struct term *arguments);
+void doubt_cast(struct rewrite *r, const struct term *term, struct token to);
 /* Warns if the next token is a JSON path with an index in the form of
  * `--where`: '$.items.0.sku'. */
 void doubt_path(struct rewrite *r);
+
+/* ---- rewrite_words.c ---- */
+
+/* For type.words. table: in lower case. */
+const char *words_of_column(const char *table, const char *name);
+/* Warns if `other` is one of the term's words in another spelling. */
+void words_compare(struct rewrite *r, const struct term *term,
+                   const struct term *other);
 
 /* ---- rewrite_fields.c ---- */
 
@@ -179,7 +204,8 @@ void json_rewrite_count(struct rewrite *r, size_t first, size_t where,
 
 /* ---- rewrite_times.c ---- */
 
-/* declared: the column's type in its table; NULL for a computed column. */
+/* table: in lower case.
+ * declared: the column's type in its table; NULL for a computed column. */
 struct type type_of_column(const char *table, const char *name,
                            const char *declared);
 struct type type_of_string(struct str value);

@@ -4,6 +4,7 @@
 
 #include "tools/sql/mistake.h"
 
+#include <ctype.h>
 #include <sqlite3.h>
 
 /* A table of a WITH clause. It is read at its first use: it may name tables
@@ -124,7 +125,11 @@ static struct term *select_stored(struct rewrite *r, struct str schema,
     sqlite3_stmt *all = NULL;
     struct term *columns = NULL;
     struct term **last = &columns;
+    char *table = arena_alloc(r->arena, name.len + 1);
 
+    for (size_t i = 0; i <= name.len; i++) {
+        table[i] = (char)tolower((unsigned char)name.ptr[i]);
+    }
     if (text == NULL ||
         sqlite3_prepare_v2(r->db, text, -1, &all, NULL) == SQLITE_NOMEM) {
         rewrite_fail(r, r->at, "out of memory" MISTAKE_MEMORY_REMEDY);
@@ -133,16 +138,16 @@ static struct term *select_stored(struct rewrite *r, struct str schema,
         struct str column =
             arena_str(r->arena, str_of(sqlite3_column_name(all, i)));
 
-        last = select_add(r, last, column,
-                          type_of_column(name.ptr, column.ptr,
-                                         sqlite3_column_decltype(all, i)));
+        last = select_add(
+            r, last, column,
+            type_of_column(table, column.ptr, sqlite3_column_decltype(all, i)));
     }
     sqlite3_finalize(all);
     sqlite3_free(text);
     return columns;
 }
 
-/* Marks the columns of `records` that may have JSON, and adds the hidden one.
+/* Marks the columns of `records` that may have JSON, and adds the hidden texts.
  */
 static struct term *select_records(struct rewrite *r, struct term *columns)
 {
@@ -153,6 +158,10 @@ static struct term *select_records(struct rewrite *r, struct term *columns)
     }
     (void)select_add(r, last, STR_LIT("decoded"), (struct type){.field = ""});
     (*last)->record = RECORDS_DECODED;
+    (*last)->is_hidden = true;
+    last = &(*last)->next;
+    (void)select_add(r, last, STR_LIT("codec"),
+                     type_of_column("records", "codec", "text"));
     (*last)->is_hidden = true;
     r->watch.tables_count++;
     return columns;
@@ -522,6 +531,8 @@ static void select_order(struct rewrite *r, const struct term *columns,
         for (const struct term *it = columns; it != NULL; it = it->next) {
             if (--position == 0 || select_is_named(it->name, name)) {
                 field_order(r, it);
+                doubt_order(r, &(struct term){.first = at, .last = at},
+                            it->type);
                 break;
             }
         }

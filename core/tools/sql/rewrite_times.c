@@ -46,6 +46,15 @@ bool sql_is_time_name(struct str name)
            (name.len > 3 && memcmp(name.ptr + name.len - 3, "_at", 3) == 0);
 }
 
+static bool type_is_config(const char *table, const char *name)
+{
+    return strcmp(name, "value") == 0
+               ? sqlite3_strglob("*_configs", table) == 0 ||
+                     strcmp(table, "settings") == 0
+               : strcmp(name, "old_value") == 0 ||
+                     strcmp(name, "new_value") == 0;
+}
+
 struct type type_of_column(const char *table, const char *name,
                            const char *declared)
 {
@@ -61,9 +70,14 @@ struct type type_of_column(const char *table, const char *name,
         bool is_number = declared != NULL
                              ? sqlite3_stricmp(declared, "integer") == 0
                              : sqlite3_strglob("*_ms", name) == 0;
+        bool is_config = !is_number && type_is_config(table, name);
 
         return (struct type){.kind = is_number ? TYPE_NUMBER : TYPE_UNKNOWN,
-                             .converts_text = is_number};
+                             .converts_text = is_number,
+                             .is_text = is_text,
+                             .is_config = is_config,
+                             .hides_numbers = is_config,
+                             .words = words_of_column(table, name)};
     }
     type.is_column = true;
     return is_text ? type_of(TYPE_STAMP) : type;
@@ -122,6 +136,8 @@ static struct type type_common(struct type a, struct type b)
     a.is_shifted |= b.is_shifted;
     a.is_quoted &= b.is_quoted;
     a.is_computed &= b.is_computed;
+    a.is_config &= b.is_config;
+    a.words = a.words == b.words ? a.words : NULL;
     a.value = a.value == b.value ? a.value : 0;
     return a;
 }
