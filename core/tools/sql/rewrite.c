@@ -16,6 +16,15 @@ bool rewrite_is(const struct rewrite *r, size_t at, const char *words)
     return token_is(rewrite_token(r, at), words);
 }
 
+const char *rewrite_string(const struct rewrite *r, const struct term *term)
+{
+    struct token token = rewrite_token(r, term->first);
+
+    return term->first == term->last && token.kind == TOKEN_STRING
+               ? token_value(token, r->arena).ptr
+               : NULL;
+}
+
 bool rewrite_take(struct rewrite *r, const char *words)
 {
     bool is_taken = rewrite_is(r, r->at, words);
@@ -41,6 +50,12 @@ void rewrite_wrap(struct rewrite *r, const struct term *term,
     last->after = arena_printf(r->arena, "%s%s",
                                last->after == NULL ? "" : last->after, after)
                       .ptr;
+    r->is_changed = true;
+}
+
+void rewrite_replace(struct rewrite *r, size_t at, const char *text)
+{
+    r->tokens[MIN(at, r->count)].instead = text;
     r->is_changed = true;
 }
 
@@ -95,6 +110,7 @@ static void rewrite_split(struct rewrite *r)
             r->tokens[open].close = r->count;
             open = outer;
         }
+        r->has_collation |= token_is(it->token, "collate");
         r->count +=
             it->token.kind != TOKEN_UNCLOSED && !token_is(it->token, ";");
     }
@@ -114,16 +130,21 @@ static struct str rewrite_join(const struct rewrite *r)
     char *at;
 
     for (size_t i = 0; i < r->count; i++) {
-        bytes +=
-            str_of(r->tokens[i].before).len + str_of(r->tokens[i].after).len;
+        const struct rewrite_token *it = &r->tokens[i];
+
+        bytes += str_of(it->alias).len + str_of(it->before).len +
+                 str_of(it->instead).len + str_of(it->after).len;
     }
     at = text = arena_alloc(r->arena, bytes + 1);
     for (size_t i = 0; i < r->count; i++) {
         struct str token = r->tokens[i].token.text;
 
         at = rewrite_append(at, str_sub(copied, (size_t)(token.ptr - copied)));
+        at = rewrite_append(at, str_of(r->tokens[i].alias));
         at = rewrite_append(at, str_of(r->tokens[i].before));
-        at = rewrite_append(at, token);
+        at = rewrite_append(at, r->tokens[i].instead == NULL
+                                    ? token
+                                    : str_of(r->tokens[i].instead));
         at = rewrite_append(at, str_of(r->tokens[i].after));
         copied = token.ptr + token.len;
     }
@@ -153,6 +174,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
     out->warning = r.warning == NULL ? "" : r.warning;
     out->watch = r.watch;
+    out->fields = r.fields;
     out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));
     for (size_t i = 0; i < count && column != NULL; i++) {
         out->is_time[i] =
