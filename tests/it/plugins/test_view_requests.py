@@ -229,8 +229,8 @@ def test_commands_and_sql_tell_a_view_from_a_topic(site):
 
     assert "from records where topic = 'eu'" in site.run(
         "sql", "select * from eu", code=1)
-    assert {("eu",), ("orders",)} <= set(site.rows(
-        "select distinct name from topics t join records r on r.topic = t.name"))
+    assert site.rows("select distinct name from topics t join records r "
+                     "on r.topic = t.name") == [("orders",)]
     assert site.rows("select 1 from partitions where topic = 'eu'") == []
     assert 'name its source "orders"' in site.run(
         "cluster", "verify", "eu", code=1)

@@ -114,6 +114,8 @@ def test_no_condition_tests_a_hidden_value(shop):
         assert count(boss, "german", condition) == 0
     assert count(shop.bob, "german", "true") == COUNT // 7 + 1
     assert count(shop.bob, "german", "offset = 1") == 0
+    assert select(shop.bob, "select name, count(*) from topics t join records r"
+                  " on r.topic = t.name") == [("german", COUNT // 7 + 1)]
     assert select(shop.ann, "select codec, batch_offset from records where"
                   " topic = 'orders' and offset = 150") == [("gzip", 100)]
     assert select(shop.ann, "select count(*) from records a join records b"
