@@ -328,7 +328,7 @@ select group_id, topic, partition, "offset", end_offset,
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,
     committed_at,
-    cast(iif(next < 0, 0, min(max(log_start - next, 0),
+    cast(iif(log_start <= next or next < 0, 0, min(log_start - next,
         max(log_start - ifnull(unread, next), 0) + open)) as integer) as lost,
     cast(produced as real) as produced_per_second,
     cast(consumed as real) as consumed_per_second,
@@ -378,15 +378,15 @@ from (
                 on p.name = t.key and i.value between 0 and p.partitions - 1
             where g.protocol_type = 'consumer'
             union all
-            select g.group_id, g.protocol_type, p.name, cast(i.key as integer)
-            from main.groups g
-            cross join main.topics p on p.name in (
-                select topic from main.offsets where group_id = g.group_id)
+            select c.group_id, g.protocol_type, c.topic, cast(i.key as integer)
+            from (select group_id, topic, count(*) as commits
+                from main.offsets group by group_id, topic) c
+            cross join main.topics p
+                on p.name = c.topic and p.partitions > c.commits
+            cross join main.groups g on g.group_id = c.group_id
             cross join json_each('[0' ||
                 replace(hex(zeroblob(p.partitions - 1)), '00', ',0') || ']') i
-            where g.protocol_type in ('consumer', 'share')
-                and p.partitions > (select count(*) from main.offsets
-                    where group_id = g.group_id and topic = p.name)) r
+            where g.protocol_type in ('consumer', 'share')) r
         where not exists (
             select 1 from main.offsets o where o.group_id = r.group_id
                 and o.topic = r.topic and o.partition = r.partition)));

@@ -34,6 +34,9 @@ views = {
 MOODY = """return { api = 1, kind = "serializer", name = "moody",
   version = "1.0.0", on_fetch = function(record)
     while record.value == "spin" do end
+    if record.value == "own" then
+      return { value = tm.NULL, headers = { ["tidemark.mark"] = "private" } }
+    end
     assert(record.value == "fine", "it is 4111")
     return "masked"
   end }
@@ -133,14 +136,13 @@ def test_a_view_needs_read_on_itself_and_gives_none_on_its_source(shop):
 
 
 def test_a_withheld_value_looks_as_it_does_for_consumers(shop):
-    """A pipeline is told which of them were stored as tombstones."""
-    mark = b"on_fetch failed: see `tidemark plugin errors`"
-    calls.append(shop.raw, "marks", batch([b"fine", b"other"]),
-                 batch([None], headers=[[("tidemark.mark", mark)]]))
+    """A pipeline gets a further mark."""
+    calls.append(shop.raw, "marks", batch([b"fine", b"other", b"own"]))
     rows = select(shop.ann, "select value, headers from records"
                   " where topic = 'marks'")
     assert [value for value, _ in rows] == ["masked", None, None]
-    assert CARD not in str(rows) and "tombstone" not in str(rows)
+    assert CARD not in str(rows)
+    assert json.loads(rows[2][1]) == {"tidemark.mark": "private"}
     error = shop.ann.run("sql", "select value ->> 'a' from records"
                          " where topic = 'marks'", code=1)[2]
     assert "offset 0 is not JSON" in error and "fine" not in error
