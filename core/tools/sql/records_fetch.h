@@ -7,7 +7,7 @@
 #define SQL_RECORDS_FETCH_H
 
 #include "tools/client/receiver.h"
-#include "tools/sql/records_scan.h"
+#include "tools/sql/records_row.h"
 
 /* The client that all cursors share. Zero is valid but for the folder. */
 struct records_consumer {

@@ -207,7 +207,8 @@ def test_a_running_group_loses_a_topic_that_it_does_not_read(start_broker):
                             "error"]
         assert calls.committed(raw, "g") == both
         assert "tidemark group undo g" in groups.run(*old, "--yes")
-        assert len(calls.committed(raw, "g")) == 1 and beat(raw, "g", joined) == 0
+        assert len(calls.committed(raw, "g")) == 1
+        assert beat(raw, "g", joined) == 0
         assert groups.history("g") == [("delete", "client", 0, 3, None)]
         assert groups.change("undo", "g") == {("g", 0): (None, 3)}
         assert calls.committed(raw, "g") == both

@@ -59,7 +59,8 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
         assert tuples(broker, "select count(*) from lag where lag > '30'"
                       " and partition = '0'") == [(2,)]
         assert tuples(broker, "select distinct owner from lag"
-                      " where group_id = 'half' and partition = 0") == [(half["MemberId"],)]
+                      " where group_id = 'half' and partition = 0") == [
+            (half["MemberId"],)]
         metrics = Pages(broker).metrics()
         assert [value(metrics, "group_lag_records", group=group, topic=topic)
                 for group, topic in (("half", "a"), ("half", "b"),

@@ -164,8 +164,8 @@ def test_a_scan_keeps_only_a_part_of_large_records(shop):
     calls.append(shop.raw, "large", packed(values, "zstd"))
     for way, step in (("asc", 1), ("desc", -1)):
         assert select(shop.ann, "select value ->> 'id' from records where topic"
-                      f" = 'large' and partition = 0 order by offset {way}") == [
-            (n,) for n in range(25)][::step]
+                      f" = 'large' and partition = 0 order by offset {way}"
+                      ) == [(n,) for n in range(25)][::step]
 
 
 def test_only_committed_records_count(shop):
@@ -180,8 +180,8 @@ def test_only_committed_records_count(shop):
             for way, step in (("asc", 1), ("desc", -1)):
                 assert select(
                     shop.ann, "select offset, value ->> 'id' from records where"
-                    f" topic = '{topic}' and partition = 0 order by offset {way}"
-                ) == [(0, 0), (4, 2)][::step]
+                    f" topic = '{topic}' and partition = 0"
+                    f" order by offset {way}") == [(0, 0), (4, 2)][::step]
 
 
 def test_a_query_fails_while_a_plugin_is_disabled(shop):
