@@ -29,6 +29,7 @@ import plugins
 import queues
 import records
 import results
+import scans
 import schemas
 import scrub
 import security
@@ -78,6 +79,7 @@ CASES = {
     "assignors": assignors.run,
     "group_join": group_join.run,
     "records": records.run,
+    "sql_scans": scans.run,
     "one_test": one_test.run,
     "scrub": scrub.run,
     "lag_history_queries": lag_history.run_queries,

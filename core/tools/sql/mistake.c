@@ -265,9 +265,7 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
     case SQLITE_INTERRUPT:
         return why_set(&mistake->why, ERR_CANCELLED, "the query was ended");
     case SQLITE_NOMEM:
-        return why_set(&mistake->why, ERR_TOO_LARGE,
-                       "the query needs more memory than it may "
-                       "use" MISTAKE_MEMORY_REMEDY);
+        return why_set(&mistake->why, ERR_TOO_LARGE, MISTAKE_MEMORY);
     case SQLITE_TOOBIG:
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "a value is larger than a quarter of the memory that "
@@ -328,10 +326,8 @@ void mistake_explain_topic(sqlite3 *db, struct partition_live *partitions,
         return;
     }
     (void)why_set(&mistake->why, ERR_INVALID,
-                  str_is_null(log.view_of)
-                      ? "\"%.*s\" is a topic, not a table; write: from records "
-                        "where topic = '%.*s'"
-                      : "\"%.*s\" is a view, not a table; read it with "
-                        "`tidemark consume %.*s`",
-                  STR_ARG(name), STR_ARG(name));
+                  "\"%.*s\" is a %s, not a table; write: from records where "
+                  "topic = '%.*s'",
+                  STR_ARG(name), str_is_null(log.view_of) ? "topic" : "view",
+                  STR_ARG(name));
 }

@@ -6,6 +6,8 @@
 #include "tools/sql/decimal_watch.h"
 #include "tools/sql/records_back.h"
 #include "tools/sql/records_decoded.h"
+#include "tools/sql/records_fetch.h"
+#include "tools/sql/records_fields.h"
 #include "tools/sql/records_plan.h"
 #include "tools/sql/records_scan.h"
 #include "tools/sql/records_text.h"
@@ -19,12 +21,12 @@ static const char records_declaration[] =
     "producer_epoch integer hidden, sequence integer hidden, "
     "leader_epoch integer hidden, codec text hidden, "
     "batch_offset integer hidden, batch_bytes integer hidden, "
-    "decoded text hidden, "
-    "primary key (topic, partition, \"offset\")) without rowid";
+    "decoded text hidden, ";
 
 struct records_table {
     sqlite3_vtab table; /* first: SQLite's part */
     struct records_options options;
+    struct records_consumer consumer;
 };
 
 struct records_cursor {
@@ -35,10 +37,13 @@ struct records_cursor {
     int64_t partition;            /* that is scanned, or was last */
     struct records_folder folder; /* of the partition */
     struct records_scan scan;
-    struct records_back back;      /* instead of scan, if query.is_backward */
+    struct records_back back;   /* instead of scan, if query.is_backward */
+    struct records_fetch fetch; /* instead of both, for views and masks */
+    bool is_masked; /* the caller may not see the stored bytes of the topic */
     const struct records_row *row; /* of that which is used; NULL: none is */
     int64_t remote_id;             /* as in struct partition_range */
     struct records_decoded decoded;
+    struct fields_reader fields;
     bool is_done;
     struct why why; /* of the last error */
 };
@@ -51,12 +56,22 @@ static struct records_cursor *records_of(sqlite3_vtab_cursor *cursor)
 static int records_declare(sqlite3 *db, struct permit *permit)
 {
     bool is_ours = permit == NULL || permit->is_ours;
+    sqlite3_str *text = sqlite3_str_new(db);
     int result;
 
+    sqlite3_str_appendall(text, records_declaration);
+    for (int i = 0; i < RECORDS_FIELDS_MAX; i++) {
+        sqlite3_str_appendf(text, "\"$%d\" hidden, ", i);
+    }
+    sqlite3_str_appendall(
+        text, "primary key (topic, partition, \"offset\")) without rowid");
     if (!is_ours) {
         permit->is_ours = true;
     }
-    result = sqlite3_declare_vtab(db, records_declaration);
+    result = sqlite3_str_errcode(text);
+    result =
+        result ? result : sqlite3_declare_vtab(db, sqlite3_str_value(text));
+    sqlite3_free(sqlite3_str_finish(text));
     if (!is_ours) {
         permit->is_ours = false;
     }
@@ -81,13 +96,17 @@ static int records_connect(sqlite3 *db, void *arg, int count,
     (void)sqlite3_vtab_config(db, SQLITE_VTAB_INNOCUOUS);
     table = MEM_NEW(struct records_table);
     table->options = *options;
+    table->consumer.folder = options->data_folder;
     *out = &table->table;
     return SQLITE_OK;
 }
 
-static int records_disconnect(sqlite3_vtab *table)
+static int records_disconnect(sqlite3_vtab *it)
 {
-    mem_free(container_of(table, struct records_table, table));
+    struct records_table *table = container_of(it, struct records_table, table);
+
+    records_consumer_fini(&table->consumer);
+    mem_free(table);
     return SQLITE_OK;
 }
 
@@ -108,6 +127,8 @@ static void records_leave(struct records_cursor *cursor)
         records_scan_fini(&cursor->scan);
     } else if (cursor->row == &cursor->back.row) {
         records_back_fini(&cursor->back);
+    } else if (cursor->row == &cursor->fetch.row) {
+        records_fetch_fini(&cursor->fetch);
     }
     if (cursor->row != NULL) {
         records_folder_fini(&cursor->folder);
@@ -121,6 +142,7 @@ static int records_close(sqlite3_vtab_cursor *it)
 
     records_leave(cursor);
     records_decoded_fini(&cursor->decoded);
+    fields_reader_fini(&cursor->fields);
     mem_free(cursor->topic);
     mem_free(cursor);
     return SQLITE_OK;
@@ -152,9 +174,6 @@ static enum err records_enter(struct records_cursor *cursor,
 {
     struct records_range range = cursor->query.range;
 
-    if (!str_is_null(log->view_of)) { /* a name from another table */
-        return ERR_NOT_FOUND;
-    }
     if (log->high_watermark < 0) {
         return why_set(&cursor->why, ERR_DAMAGED,
                        "the broker could not open %s-%" PRId64
@@ -166,6 +185,17 @@ static enum err records_enter(struct records_cursor *cursor,
     range.last = MIN(range.last, log->stable_offset - 1);
     if (range.first > range.last || range.since > range.until) {
         return ERR_NONE;
+    }
+    if (cursor->is_masked || !str_is_null(log->view_of)) {
+        struct records_table *table =
+            container_of(cursor->cursor.pVtab, struct records_table, table);
+
+        cursor->fetch = (struct records_fetch){
+            .range = range, .is_backward = cursor->query.is_backward};
+        cursor->row = &cursor->fetch.row;
+        return records_fetch_start(&cursor->fetch, &table->consumer,
+                                   str_of(cursor->topic),
+                                   (int32_t)cursor->partition, &cursor->why);
     }
     cursor->remote_id = log->remote_id;
     records_folder_init(&cursor->folder, cursor->options, log,
@@ -203,13 +233,16 @@ static enum err records_advance(struct records_cursor *cursor)
 static int records_next(sqlite3_vtab_cursor *it)
 {
     struct records_cursor *cursor = records_of(it);
-    enum err err;
+    enum err err = ERR_NOT_FOUND;
 
-    for (;;) {
+    fields_reader_next(&cursor->fields);
+    while (!cursor->fields.is_repeating) {
         if (cursor->row == &cursor->scan.row) {
             err = records_scan_next(&cursor->scan, &cursor->why);
         } else if (cursor->row == &cursor->back.row) {
             err = records_back_next(&cursor->back, &cursor->why);
+        } else if (cursor->row == &cursor->fetch.row) {
+            err = records_fetch_next(&cursor->fetch, &cursor->why);
         } else {
             err = ERR_NOT_FOUND;
         }
@@ -221,7 +254,7 @@ static int records_next(sqlite3_vtab_cursor *it)
             break;
         }
     }
-    cursor->is_done = err != ERR_NONE;
+    cursor->is_done = err != ERR_NONE && !fields_reader_repeat(&cursor->fields);
     return err == ERR_NONE || err == ERR_NOT_FOUND ? SQLITE_OK
                                                    : records_fail(cursor, err);
 }
@@ -233,22 +266,17 @@ static enum err records_check_topic(struct records_cursor *cursor)
 {
     const struct sql_viewer *viewer = cursor->options->viewer;
     struct partition_range log;
-    enum err err = viewer == NULL
-                       ? ERR_NONE
-                       : viewer->require_records(
-                             viewer->arg, str_of(cursor->topic), &cursor->why);
+    enum err err =
+        viewer == NULL
+            ? ERR_NONE
+            : viewer->require_records(viewer->arg, str_of(cursor->topic),
+                                      &cursor->is_masked, &cursor->why);
 
     if (err || !cursor->query.is_named) {
         return err;
     }
     err = partition_live_range(cursor->options->partitions,
                                str_of(cursor->topic), 0, &log, &cursor->why);
-    if (err == ERR_NONE && !str_is_null(log.view_of)) {
-        return why_set(&cursor->why, ERR_INVALID,
-                       "\"%s\" is a view, which stores no records: read it "
-                       "with `tidemark consume %s`",
-                       cursor->topic, cursor->topic);
-    }
     return err != ERR_NOT_FOUND
                ? err
                : why_set(&cursor->why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
@@ -264,6 +292,9 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
     enum err err;
 
     (void)count;
+    fields_reader_fini(&cursor->fields);
+    cursor->fields.fields = cursor->options->fields;
+    cursor->fields.json = cursor->options->json;
     records_leave(cursor);
     err = records_plan_read(number, text, values, &cursor->query, &cursor->why);
     if (err) {
@@ -296,9 +327,11 @@ static void records_number(sqlite3_context *context, int64_t number)
 
 /* SQLite copies the bytes: a sort or an aggregate keeps them for longer than a
  * batch is in memory. */
-static void records_bytes(sqlite3_context *context, struct str bytes)
+static void records_bytes(struct records_cursor *cursor,
+                          sqlite3_context *context, struct str bytes)
 {
-    if (str_is_null(bytes)) {
+    if (str_is_null(bytes) ||
+        fields_reader_give(&cursor->fields, context, bytes)) {
         return;
     }
     if (records_is_text(bytes)) {
@@ -309,7 +342,8 @@ static void records_bytes(sqlite3_context *context, struct str bytes)
     }
 }
 
-static void records_headers(sqlite3_context *context,
+static void records_headers(struct records_cursor *cursor,
+                            sqlite3_context *context,
                             const struct record *record)
 {
     char *text = NULL;
@@ -323,7 +357,8 @@ static void records_headers(sqlite3_context *context,
     must(out != NULL);
     records_write_headers(out, record);
     must(fclose(out) == 0);
-    sqlite3_result_text64(context, text, bytes, free, SQLITE_UTF8);
+    records_bytes(cursor, context, str_sub(text, bytes));
+    free(text);
 }
 
 /* A column that the header of the batch answers. */
@@ -371,7 +406,9 @@ static int records_of_consumers(struct records_cursor *cursor,
                                           .broker_id = cursor->remote_id,
                                           .topic = cursor->topic,
                                           .partition = cursor->partition,
-                                          .offset = cursor->row->offset};
+                                          .offset = cursor->row->offset,
+                                          .is_fetched = cursor->row ==
+                                                        &cursor->fetch.row};
 
     if (records_decoded_find(&cursor->decoded, &place, &value, &cursor->why)) {
         sqlite3_result_error(context, cursor->why.text, -1);
@@ -381,7 +418,7 @@ static int records_of_consumers(struct records_cursor *cursor,
         decimal_watch_see(cursor->options->watch, value,
                           &cursor->decoded.schemas.decimals);
     }
-    records_bytes(context, value);
+    records_bytes(cursor, context, value);
     return SQLITE_OK;
 }
 
@@ -403,7 +440,9 @@ static void records_note_read(const struct records_cursor *cursor,
 static int records_of_record(struct records_cursor *cursor,
                              sqlite3_context *context, int column)
 {
-    const struct record *record = &cursor->back.record;
+    const struct record *record = cursor->row == &cursor->fetch.row
+                                      ? &cursor->fetch.record
+                                      : &cursor->back.record;
 
     if (cursor->row == &cursor->scan.row &&
         records_scan_read(&cursor->scan, &record, &cursor->why)) {
@@ -418,17 +457,17 @@ static int records_of_record(struct records_cursor *cursor,
         break;
     case RECORDS_KEY:
         records_note_read(cursor, "key");
-        records_bytes(context, record->key);
+        records_bytes(cursor, context, record->key);
         break;
     case RECORDS_VALUE:
         records_note_read(cursor, "value");
-        records_bytes(context, record->value);
+        records_bytes(cursor, context, record->value);
         break;
     case RECORDS_DECODED:
         records_note_read(cursor, "decoded");
         return records_of_consumers(cursor, context, record->value);
     default:
-        records_headers(context, record);
+        records_headers(cursor, context, record);
         break;
     }
     return SQLITE_OK;
@@ -439,7 +478,10 @@ static int records_column(sqlite3_vtab_cursor *it, sqlite3_context *context,
 {
     struct records_cursor *cursor = records_of(it);
 
+    column = fields_reader_choose(&cursor->fields, context, column);
     switch (column) {
+    case -1:
+        break;
     case RECORDS_TOPIC:
         sqlite3_result_text(context, cursor->topic, -1, SQLITE_TRANSIENT);
         break;

@@ -5,15 +5,19 @@
  *
  * Reads the partitions' own files between log start and last stable offset,
  * which the running broker says when a query begins. For a local copy, the
- * broker only tells which transactions were aborted.
+ * broker only tells which transactions were aborted. Views and masked records
+ * are fetched instead: see records_fetch.h.
  * core/docs/reference/sql.md explains the columns. */
 #ifndef SQL_RECORDS_H
 #define SQL_RECORDS_H
 
 #include "io/loop/file.h"
+#include "tools/sql/json_field.h"
 #include "tools/sql/partition_live.h"
 #include "tools/sql/permit.h"
 #include "tools/sql/viewer.h"
+
+struct records_fields;
 
 /* The key or value of a record. */
 struct records_place {
@@ -35,6 +39,9 @@ struct records_options {
     /* Borrowed, or NULL: gets the place of each key and value that is read. */
     struct records_place *read;
     struct decimal_watch *watch; /* the same for each value of `decoded` */
+    /* Both are borrowed, or both are NULL: the columns of fields are NULL. */
+    const struct records_fields *fields;
+    struct json_fields *json;
 };
 
 /* Gives the connection the table temp.records. Errors: ERR_INVALID, why has
