@@ -111,14 +111,16 @@ def kill_job(pid):
     ["--json", "select 0.1, 1e999, -9223372036854775808, null, '', x'', "
      "x'ff00' as b, cast(x'ff' as text) as t, 'a' || char(0, 27, 10) as c"],
     ["--csv", "select * from records where topic = 'orders'"],
+    ["select value ->> 'email', count(*) from records where topic = 'orders' "
+     "group by 1"],
     ["--rows", "2", "select name from topics"],
     ["select 1;\nselect nme from topics"],
     ["select count(*) from topics where created_at > 1700000000"],
     ["delete from topics"],
     ["--memory", "4MiB", "select zeroblob(2000000)"],
     ["--timeout", "300ms", ENDLESS],
-], ids=["table", "values", "csv", "rows", "mistake", "warning", "write",
-        "memory", "timeout"])
+], ids=["table", "values", "csv", "fields", "rows", "mistake", "warning",
+        "write", "memory", "timeout"])
 def test_the_output_equals_the_local_one(shop, args):
     boss = shop.users[BOSS]
     assert boss.run("sql", *args) == boss.run("sql", *args, "--data", shop.data)

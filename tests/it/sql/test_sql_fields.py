@@ -210,6 +210,20 @@ def test_a_query_may_have_more_fields_than_there_are_hidden_columns(site):
     assert list(row.values()) == [*range(40), 1]
 
 
+def test_a_column_of_a_join_may_be_that_of_the_other_table(orders):
+    assert rows(orders, """
+        select value ->> 'a' as a from records r
+        right join (select '{"a":1}' as value, 'orders' as topic) t
+        using (value, topic)""") == [{"a": 1}]
+
+
+def test_a_query_that_names_a_hidden_column_gets_an_error(orders):
+    for column in ("offset", "key ->> 'a'"):
+        assert "internal" in ask(orders, f"""
+            select min(iif("$1" > 1 or "$2" > 1, {column}, 0)), count(*)
+            {ORDERS} group by value ->> 'country'""", code=1)
+
+
 def test_a_name_may_contain_dots_or_escapes(site):
     value = json.dumps({
         "http.status": 200, "address": {"city": "Bonn"}, "größe": 4, "7": 5,
