@@ -212,16 +212,16 @@ def test_a_query_may_have_more_fields_than_there_are_hidden_columns(site):
 
 def test_a_column_of_a_join_may_be_that_of_the_other_table(orders):
     assert rows(orders, """
-        select value ->> 'a' as a from records r
-        right join (select '{"a":1}' as value, 'orders' as topic) t
-        using (value, topic)""") == [{"a": 1}]
+        select value ->> 'a' as a from (select 1) cross join records r
+        on topic = 'orders' and offset = 0
+        right join (select '{"a":1}' as value) using (value)""") == [{"a": 1}]
 
 
 def test_a_query_that_names_a_hidden_column_gets_an_error(orders):
-    for column in ("offset", "key ->> 'a'"):
-        assert "internal" in ask(orders, f"""
-            select min(iif("$1" > 1 or "$2" > 1, {column}, 0)), count(*)
-            {ORDERS} group by value ->> 'country'""", code=1)
+    for condition in ("[$1] > 1, offset", "[$2] > 1, key ->> 'a'"):
+        assert "internal" in ask(
+            orders, f"select value ->> 'country' as k, count(*) {ORDERS} and"
+            f" iif({condition}, 1) group by value ->> 'country'", code=1)
 
 
 def test_a_name_may_contain_dots_or_escapes(site):
