@@ -27,7 +27,8 @@ QUERIES = (
 FIELDS = ("id", "country", "total")
 REFERENCE = """
 import duckdb, json, sys, time
-db = duckdb.connect(config={"threads": 1, "autoinstall_known_extensions": False})
+db = duckdb.connect(config={"threads": 1,
+                            "autoinstall_known_extensions": False})
 db.execute("set enable_progress_bar = false")
 began = time.process_time()
 rows = db.execute(sys.argv[1]).fetchall()

@@ -20,7 +20,7 @@ RECORDS = "records where topic = 't' and"
 TEXT, SECONDS, QUOTES = "compared as text", "* 1000", "without quotes"
 CONFIGS = "topic_configs where name = 'retention.ms' and"
 SORTED = "(select {} from records where topic = 'u' {})"
-AS_TEXT, YEAR, DIGITS = "numbers are compared", "only its year", "leading digits"
+AS_TEXT, YEAR, DIGITS = "numbers are compared", "its year", "leading digits"
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,8 @@ def folder(tmp_path_factory):
             [b'{"n":80,"to":"b","day":"2026-12-10T10:00:00Z","ms":5}',
              b'{"n":4057,"to":"a","day":"2026-12-12","ms":7}'],
             key=[b"9", b"10"],
-            headers=[[("n", b"9"), ("id", b"1e9")], [("n", b"10"), ("id", b"2e1")]]))
+            headers=[[("n", b"9"), ("id", b"1e9")],
+                     [("n", b"10"), ("id", b"2e1")]]))
         append(raw, "t", batch(
             [b'{"n":200,"s":"200","paid":true,"word":"true","to":"ada",'
              b'"items":[{"sku":"s1"}],"city":"K\\u00f6ln"}'] * 3))
@@ -189,7 +190,8 @@ def test_each_listed_word_of_a_column_is_known(folder):
     queries = []
     for table, text in re.findall(r"\n### `(\w+)`\n(.*?)(?=\n#|$)", PAGE, re.S):
         for column, about in re.findall(
-                r"\n\| `(state|kind|stage|mode|event|cause|codec)` \| (.*)", text):
+                r"\n\| `(state|kind|stage|mode|event|cause|codec)` \| (.*)",
+                text):
             about = re.sub(r"(as in|type) `\w+`|never `codec`", "", about)
             queries += [(f"select 1 from {table} where 0 and {column} ="
                          f" '{word.swapcase()}';", word)
@@ -202,7 +204,8 @@ def test_each_listed_word_of_a_column_is_known(folder):
 
 def test_the_queries_of_the_manual_get_no_warning(folder):
     queries = [query for page in (clients.ROOT / "core/docs").rglob("*.md")
-               for query in re.findall(r"```sql\n(.*?)```", page.read_text(), re.S)]
+               for query in re.findall(r"```sql\n(.*?)```", page.read_text(),
+                                       re.S)]
     assert len(queries) > 15
     for query in queries:
         query = re.sub(r"topic = '[^']*'", "topic = 't'", query)
