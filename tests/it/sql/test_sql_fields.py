@@ -158,6 +158,19 @@ def test_random_queries_of_fields_agree_with_sqlite(site, seed):
                 assert repr(answer(site, text)) == repr(plain), text
 
 
+def test_each_unusual_value_gives_the_result_or_error_of_sqlite(site):
+    fill(site, "odd", ODD)
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.execute("create table records(topic, offset, value)")
+        db.executemany("insert into records values ('odd', ?, ?)",
+                       enumerate(map(as_stored, ODD)))
+        for offset in range(len(ODD)):
+            for result in ("hex(value ->> 'a')", "json_valid(value)"):
+                text = (f"select {result} from records where topic = 'odd' and"
+                        f" offset = {offset}")
+                assert answer(site, text) == plain_answer(db, text), ODD[offset]
+
+
 @pytest.fixture(scope="module")
 def orders(site):
     """The values have 8 MB, and a sort of the countries needs 2 MB."""
@@ -215,6 +228,20 @@ def test_a_column_of_a_join_may_be_that_of_the_other_table(orders):
         select value ->> 'a' as a from (select 1) cross join records r
         on topic = 'orders' and offset = 0
         right join (select '{"a":1}' as value) using (value)""") == [{"a": 1}]
+
+
+def test_a_left_join_counts_its_rows_without_a_record(orders):
+    assert rows(orders, """
+        select value ->> 'a' as a, count(*) as n from brokers
+        left join records on topic = 'orders' and offset < 0 group by a
+        """) == [{"a": None, "n": 1}]
+
+
+def test_a_compound_query_sorts_by_the_field_of_its_first_part(orders):
+    assert rows(orders, f"""
+        select value ->> 'total' as n from (select '{{"total":2}}' as value)
+        union select 1 {ORDERS} order by value ->> 'total' desc
+        """) == [{"n": 2}, {"n": 1}]
 
 
 def test_a_query_that_names_a_hidden_column_gets_an_error(orders):
