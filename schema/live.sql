@@ -317,7 +317,10 @@ natural join main.partitions;
 -- zeros only counts them: views have no rows in main.partitions.
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
-    cast(max(records_end - ifnull(unread, next), 0) + open as integer) as lag,
+    cast(max(records_end - ifnull(unread, next), 0) + open + iif(
+        live_markers_end(topic, partition) > ifnull(unread, next)
+            and records_end > ifnull(unread, next) + 1,
+        live_note_markers(), 0) as integer) as lag,
     cast(case when records_end <= next then 0
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,

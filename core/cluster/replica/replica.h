@@ -292,6 +292,7 @@ struct replica_stats {
     int64_t last_read_at_ms;
     int64_t opened_end;  /* the high watermark when the log was opened */
     int64_t lowest_read; /* the lowest offset that a client was sent */
+    int64_t markers_end; /* log_markers_end() */
 };
 
 /* Any loop, within one turn. Does not count as a read of the log. */

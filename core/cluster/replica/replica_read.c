@@ -162,7 +162,8 @@ struct replica_stats replica_stats(const struct replica *replica)
                                   .newest_at_ms = log_newest_ms(replica->log),
                                   .last_read_at_ms = -1,
                                   .opened_end = replica->opened_end,
-                                  .lowest_read = -1};
+                                  .lowest_read = -1,
+                                  .markers_end = log_markers_end(replica->log)};
 
     for (unsigned i = 0; i < replica->loops_count; i++) {
         int64_t read_at_ms = atomic_load_explicit(&replica->news[i].read_at_ms,

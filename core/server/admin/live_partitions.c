@@ -49,6 +49,8 @@ static void live_partitions_write(struct admin_call *call,
         JSON_NUMBER_OR_NULL("lowest_read", stats.lowest_read),
         JSON_NUMBER_OR_NULL("last_stable_offset", stats.last_stable_offset),
         JSON_NUMBER_OR_NULL("records_end", records_end),
+        JSON_IF(stats.markers_end > 0,
+                JSON_NUMBER("markers_end", stats.markers_end)),
         JSON_IF(call->names_broker, JSON_WORD("role", role),
                 JSON_BOOL("local", !call->is_relayed)));
 }

@@ -260,7 +260,9 @@ static void expr_in(struct rewrite *r, struct term *left)
 /* Reads from after an operator of LEVEL_EQUAL. */
 static void expr_test(struct rewrite *r, struct term *left, struct token sign)
 {
-    if (token_is(sign, "not")) {
+    bool is_negated = token_is(sign, "not");
+
+    if (is_negated) {
         sign = rewrite_token(r, r->at++);
     }
     if (token_is(sign, "isnull notnull null")) {
@@ -288,6 +290,9 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         left->next->next = expr_above(r, LEVEL_EQUAL);
     }
     type_compare(r, left, token_is(sign, "between"));
+    if (!is_negated && token_is(sign, "= == between")) {
+        type_bound_days(r, left, true);
+    }
 }
 
 /* Reads the operator of this level that follows `left`, and its operands. */
@@ -310,6 +315,9 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
     } else if (level == LEVEL_ORDER) {
         left->next = expr_above(r, level);
         type_compare(r, left, true);
+        if (token_is(sign, "> >=")) {
+            type_bound_days(r, left, false);
+        }
     } else if (level >= LEVEL_SUM) {
         struct term *right = expr_above(r, level);
 

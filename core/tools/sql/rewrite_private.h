@@ -220,7 +220,11 @@ struct type type_of_cast(struct type from, struct token to);
 /* Makes the expressions of the list comparable with each other.
  * is_ordered: by <, > or the like, and not only for equality. */
 void type_compare(struct rewrite *r, struct term *operands, bool is_ordered);
-/* The same for `left IN set`; set: parentheses, or the name of a table. */
+/* For `date(at)` and the dates that it is at least, and perhaps at most: adds
+ * that as a condition on `at`, which a history needs to know its period. */
+void type_bound_days(struct rewrite *r, const struct term *day, bool has_end);
+/* type_compare() for `left IN set`; set: parentheses, or the name of a table.
+ */
 void type_compare_in(struct rewrite *r, struct term *left, struct term *set);
 /* Checks `left LIKE pattern` and `left GLOB pattern`. */
 void type_match(struct rewrite *r, const struct term *left,

@@ -140,6 +140,8 @@ def test_conditions_and_orders_give_the_rows_of_a_plain_copy(start_broker):
             f"and at >= {middle}.5 and topic = 'bills' order by 1, 2, 3, 4",
             f"and at = '{middle}' and group_id = 7 order by 1, 2, 3, 4",
             "and group_id in ('night', '7') order by at, group_id, topic, partition",
+            "and date(at) between date('now', '-1 day') and date('now') order by 1, 2, 3, 4",
+            "and not date(a.at) = '2026-01-31' and date(at) > '2026-01-31' order by 1, 2, 3, 4",
             "and group_id = 'NIGHT' collate nocase order by 1, 2, 3, 4",
             f"and (at = {middle} or group_id = 'night') order by 1, 2, 3, 4",
             "and exists (select 1 from lag_history b where b.at = a.at - 1000 and "
@@ -147,7 +149,7 @@ def test_conditions_and_orders_give_the_rows_of_a_plain_copy(start_broker):
         text = f"select * from lag_history a where at <= {last} {rest}"
         found = query(folder, text)[0]
         assert found == query(folder, copy + text)[0], text
-        assert found or "exists" in rest or "<" in rest, text
+        assert found or "exists" in rest or "at <" in rest, text
 
 
 @pytest.mark.parametrize("damage", ["header", "change", "deleted"])

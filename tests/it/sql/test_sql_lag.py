@@ -9,6 +9,7 @@ from commands import Cli, Groups, doctor
 from consumers import assignment
 from group_calls import join, sync, to_join
 from http_clients import LISTENER, Pages, value
+from lag_samples import query
 from records import batch
 from sql_command import QUESTIONS, rows, tuples, wait_rows, wait_tuples
 from txn import Producer
@@ -112,7 +113,7 @@ def test_a_stopped_group_lags_in_all_partitions_of_its_topics(start_broker):
         ("assigns", 0): (4, 3), ("stopped", 0): (4, 3)}
 
 
-def test_describe_tells_when_lag_counts_markers(start_broker):
+def test_describe_and_sql_tell_when_lag_counts_markers(start_broker):
     broker = start_broker()
     cli = Cli(broker.bootstrap)
     with (Connection(broker.bootstrap) as raw,
@@ -128,6 +129,10 @@ def test_describe_tells_when_lag_counts_markers(start_broker):
             assert commit(raw, group, "t", offset) == 0
     assert "markers" in cli.lines("group", "describe", "before")[-1]
     assert "markers" not in cli.run("group", "describe", "after")
+    for columns, group, warns in (("lag", "before", True), ("lag", "after", False),
+                                  ("offset", "before", False)):
+        said = query(broker.dir(), f"select {columns} from lag where group_id = '{group}'")[1]
+        assert ("markers" in said) == warns
 
 
 def test_records_that_were_deleted_unread_are_lost(start_broker):
