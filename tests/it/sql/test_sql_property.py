@@ -85,6 +85,7 @@ def fill(site, raw):
     socket = os.path.join(site.broker.dir(), "admin.sock")
     ask(socket, {"verb": "console.link"})  # starts the history
     until(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
+    until(lambda: run(site.broker.dir(), ["select 1 from lag_history"])[0], pause=0.5)
 
 
 def decode(row):
@@ -205,7 +206,8 @@ def confirm(copy, query):
 @pytest.fixture(scope="module")
 def copy(tmp_path_factory):
     with serving(tmp_path_factory.mktemp("sql"), {}, **{
-            "coordinator.initial_rebalance_delay": "0s"}) as site, \
+            "coordinator.initial_rebalance_delay": "0s",
+            "history.every": "10s"}) as site, \
             site.connect() as raw:
         fill(site, raw)
         yield Copy(site.broker.dir())
@@ -241,8 +243,9 @@ def test_every_number_column_reads_text_as_a_number(copy):
     pytest.param(seed, marks=pytest.mark.slow)
     for seed in range(1, int(os.environ.get("SQL_SEEDS", "2"))))])
 def test_random_queries_agree_with_a_plain_copy(copy, seed):
-    # `history` grows every 10 s, so its joins would have no bound.
-    before, _, after = copy.take([t for t in copy.declared if t != "history"])
+    # These two grow every 10 s, so their joins would have no bound.
+    before, _, after = copy.take(
+        [t for t in copy.declared if t not in ("history", "lag_history")])
     moving = changed(before, after)
     steady = {table: [c for c in columns if c.name not in moving[table]]
               or columns for table, columns in before.items()}
